@@ -10,7 +10,11 @@ from pathlib import Path
 
 ROOT = Path(__file__).parents[1]
 TARGETS = ("x86_64-unknown-linux-gnu", "aarch64-apple-darwin")
-LICENSES = ("LICENSE-MIT", "LICENSE", "LICENSE.md")
+LICENSES = ("LICENSE-MIT", "LICENSE", "LICENSE.md", "LICENSE.txt")
+FURTHER = ("LICENSE-BoringSSL", "LICENSE-other-bits")
+"""Licences of parts of a crate."""
+WITHOUT_TEXT = "Used under the Apache License 2.0 (see LICENSE)."
+"""For crates that offer this licence and contain no text."""
 HEAD = """\
 The compiled extension of nacos-core contains the Rust crates below. Where a
 crate offers a choice of licences, it is used under the one that is given here.
@@ -31,7 +35,14 @@ def cargo(*arguments: str) -> str:
 
 def linked_crates() -> set[str]:
     """Return name and version of each crate that is linked, without those that only run at build time."""
-    tree = ("tree", "--package=nacos-core-python", "--edges=normal,no-proc-macro", "--prefix=none", "--format={p}")
+    tree = (
+        "tree",
+        "--package=nacos-core-python",
+        "--all-features",
+        "--edges=normal,no-proc-macro",
+        "--prefix=none",
+        "--format={p}",
+    )
     lines = {line for target in TARGETS for line in cargo(*tree, f"--target={target}").splitlines()}
     return {" ".join(line.split()[:2]).replace(" v", " ") for line in lines if str(ROOT) not in line}
 
@@ -40,11 +51,13 @@ def notices() -> str:
     """Return the text of each licence once, below the crates that it applies to."""
     linked, crates_by_text = linked_crates(), defaultdict[str, list[str]](list)
     platforms = (f"--filter-platform={target}" for target in TARGETS)
-    for package in json.loads(cargo("metadata", "--format-version=1", *platforms))["packages"]:
+    for package in json.loads(cargo("metadata", "--all-features", "--format-version=1", *platforms))["packages"]:
         if (crate := f"{package['name']} {package['version']}") in linked:
             folder = Path(package["manifest_path"]).parent
-            (path, *_) = (folder / name for name in LICENSES if (folder / name).exists())
-            crates_by_text[path.read_text().strip()].append(f"{crate} ({package['license']})")
+            files = [next((name for name in LICENSES if (folder / name).exists()), ""), *FURTHER]
+            texts = [(folder / name).read_text().strip() for name in files if name and (folder / name).exists()]
+            assert texts or "Apache-2.0" in package["license"], f"{crate} has no licence text"
+            crates_by_text["\n\n".join(texts) or WITHOUT_TEXT].append(f"{crate} ({package['license']})")
     sections = sorted("\n".join([*sorted(crates), "", text, ""]) for text, crates in crates_by_text.items())
     return f"\n{'-' * 80}\n\n".join([HEAD, *sections])
 

@@ -1,15 +1,18 @@
-"""The Rust core: stores, wire engines, router and reactor.
+"""The Rust core: stores, protocol engines, router and reactor.
 
-A connection is an int that is never used again within a process; a call is an int that says which request of that
-connection. Answers to a connection that has gone are dropped silently. Times are wall milliseconds, handed in.
+Connections are identified by an int that is never reused within a process, and requests by an int within their
+connection (`call`). Responses to closed connections are dropped silently. All times are wall-clock milliseconds, passed
+in by the caller.
 """
 
 from collections.abc import Mapping, Sequence, Set
 from ipaddress import IPv4Address, IPv6Address
 from os import PathLike
-from typing import TypeAlias, final
+from typing import final, overload
 
 __all__ = [
+    "HISTORY_KEEP_COUNT",
+    "NAMESPACE_CHARACTERS_MAX",
     "Access",
     "Appended",
     "ClientClosed",
@@ -20,14 +23,17 @@ __all__ = [
     "ConfigView",
     "Configs",
     "Conflict",
-    "ConnectionGone",
+    "ConnectionClosed",
     "ConnectionReady",
     "Connections",
     "Distro",
     "DistroApplied",
     "DistroDifferences",
-    "DistroHolder",
+    "DistroOwner",
     "DistroPublisher",
+    "EntryRun",
+    "FilteredParameter",
+    "ForwardRequired",
     "Frozen",
     "FuzzyWatched",
     "GrayView",
@@ -36,6 +42,7 @@ __all__ = [
     "HistoryEvent",
     "HttpRequest",
     "Hub",
+    "InstanceChanged",
     "InvalidInstance",
     "KindConflict",
     "Log",
@@ -45,18 +52,23 @@ __all__ = [
     "LogFull",
     "LogLocked",
     "LongPoll",
-    "Misplaced",
+    "MemberTls",
     "Naming",
     "PersistentInstance",
     "PushAcknowledged",
+    "PushShown",
     "Reactor",
+    "RequestShown",
     "ServiceSearch",
     "SimulatedDisk",
     "Synced",
+    "TlsSession",
     "UdpSubscribed",
     "__version__",
     "check_grant",
     "check_gray_rule",
+    "duration_bounds",
+    "find_key_error",
     "parse_metadata",
     "read_flag",
     "service_key",
@@ -64,12 +76,18 @@ __all__ = [
 ]
 
 __version__: str
+HISTORY_KEEP_COUNT: int
+"""Number of history events kept per existing configuration, regardless of age."""
+NAMESPACE_CHARACTERS_MAX: int
 
 class InvalidInstance(ValueError):
-    """An instance or the name of a service is wrong; the message says what."""
+    """An instance or a service name is invalid; the message names the reason."""
+
+class FilteredParameter(InvalidInstance):
+    """The parameter filter of Nacos finds this error, before any handler runs."""
 
 class KindConflict(ValueError):
-    """The service holds persistent instances, and the instance is ephemeral."""
+    """The service contains persistent instances, but the new instance is ephemeral, or vice versa."""
 
 # --- events ------------------------------------------------------------------------------------------------------
 
@@ -80,33 +98,33 @@ class HttpRequest:
     connection: int
     call: int
     method: str
-    """GET for HEAD, whose answer only lacks the body."""
+    """GET for a HEAD request, whose response only omits the body."""
     path: str
-    """Without the query, repeated and trailing slashes, and escapes that it does not need."""
+    """Normalized path, without query, repeated or trailing slashes and unnecessary escapes."""
     parameters: dict[str, str]
-    """Query, then form body; the first value of a name counts."""
-    behind_content: list[str]
-    """Names of parameters that may be the rest of a content, which was sent without being encoded."""
+    """Parameters of the query, then of the form body; the first value of a name wins."""
+    names_after_content: list[str]
+    """Names of parameters that may be a part of an unencoded `content` value."""
     headers: dict[str, str]
-    """Names in lower case."""
+    """Names are in lower case."""
     body: bytes
-    """Empty if it was a form without a file."""
+    """Empty for a form without files."""
     is_foreign: bool
-    """A web page of another site has sent it."""
+    """Sent by a web page of another site."""
     client_ip: str
-    """As proxies name it, else the socket's; anybody can claim any."""
+    """Client ip from proxy headers, else from the socket; clients can forge it."""
     remote_ip: str
-    """The socket's."""
+    """Ip of the socket."""
     authorized: bool
-    """Authentication is off, or it is known who has sent it."""
+    """Authentication is off, or the sender is authenticated."""
     user: str | None
-    """Who has sent it; None: authentication is off, or that is not known."""
+    """The authenticated user; None if authentication is off or the sender is unknown."""
     denied: str | None
-    """Which right its sender lacks, where the core has found that out."""
+    """The missing permission, if the core has denied the request."""
 
 @final
 class GrpcRequest:
-    """A unary gRPC request of a connection that was set up, which the core does not answer itself."""
+    """A unary gRPC request over a connection that was set up, which the core does not answer itself."""
 
     connection: int
     call: int
@@ -117,18 +135,45 @@ class GrpcRequest:
     client_ip: str
     remote_ip: str
     authorized: bool
-    """This and the next two as in `HttpRequest`."""
+    """This and the next two fields are as in `HttpRequest`."""
     user: str | None
     denied: str | None
 
 @final
+class RequestShown:
+    """A new request of a client that the core has not routed yet. Only if the hub shows its traffic.
+
+    The request may have no valid parameters. Continue with `Connections.route_shown`, or answer it.
+    """
+
+    request: HttpRequest | GrpcRequest
+
+@final
+class InstanceChanged:
+    """A user has registered or removed an instance through a route for people. The core answers the request."""
+
+    request: HttpRequest
+
+@final
+class PushShown:
+    """A push that is not sent yet. Only if the hub shows its traffic. Continue with `Connections.send_shown`."""
+
+    connection: int
+    request_id: int
+    """The number in its acknowledgement."""
+    type: str
+    key: tuple[str, str, str] | None
+    """Namespace, group and name of the service or config that has changed; None for other pushes."""
+    body: bytes
+
+@final
 class PersistentInstance:
-    """A validated registration or removal of a persistent instance, which must go through the log."""
+    """A validated registration or removal of a persistent instance. It must go through the log."""
 
     connection: int
     call: int
     api: str
-    """"v1", "v3" or "grpc": the shape that the answer must have."""
+    """"v1", "v3" or "grpc": the format of the response."""
     register: bool
     namespace: str
     group: str
@@ -137,42 +182,42 @@ class PersistentInstance:
     """JSON for `Naming.apply_persistent`."""
 
 @final
-class Misplaced:
-    """A registration, beat or deregistration over HTTP of an address that another member of the cluster handles."""
+class ForwardRequired:
+    """A registration, beat or deregistration over HTTP of an instance address that another node owns."""
 
     connection: int
     call: int
     node_id: str
-    """The member that is responsible for the address."""
+    """The node that owns the address."""
     request: bytes
-    """For `Connections.serve_forwarded` of that member; without what said who asks, as that is decided."""
+    """Serialized request for `Connections.serve_forwarded` of that node, without credentials."""
     remote_ip: str
 
 @final
 class LongPoll:
-    """A 1.x listener request of which nothing has changed yet (protocol/semantics.md section 4.2)."""
+    """A 1.x long poll without changes so far (protocol/semantics.md section 4.2)."""
 
     connection: int
     call: int
     client_ip: str
-    """As proxies name it, else the socket's."""
+    """Client ip from proxy headers, else from the socket."""
     tag: str | None
-    """The tag that the client has."""
+    """The client's tag."""
     user: str | None
-    """On whose behalf it waits; None: authentication is off."""
+    """The user; None if authentication is off."""
     keys: list[tuple[str, str, str | None, str]]
     """(data id, group, tenant as sent or None, md5)."""
     hang_ms: int
 
 @final
 class UdpSubscribed:
-    """A list request that asked for UDP push; it has been answered already."""
+    """A client subscribed to UDP pushes with a list request, which is already answered."""
 
     ip: str
     port: int
     agent: str
     user: str | None
-    """On whose behalf; None: authentication is off."""
+    """The user; None if authentication is off."""
     namespace: str
     group: str
     service: str
@@ -180,20 +225,22 @@ class UdpSubscribed:
 
 @final
 class FuzzyWatched:
-    """A connection watches a pattern, or has said anew what it knows; it has been answered already."""
+    """A connection started to watch a pattern, or reported its known keys again. The request is already answered."""
 
     connection: int
     module: str
     """`naming` or `config`."""
     pattern: str
     is_initial: bool
-    """It waits for the first list."""
+    """The client waits for the initial list."""
     keys: list[tuple[str, str, str]]
-    """(namespace, group, name) of what it does not know, and of what it knows that is gone; in that order."""
+    """(namespace, group, name) of keys that exist but are unknown to the client, and of keys that it knows but that no
+    longer exist; in ascending order.
+    """
 
 @final
 class ConnectionReady:
-    """A gRPC connection has introduced itself."""
+    """A gRPC connection was set up."""
 
     connection: int
     connection_id: str
@@ -203,46 +250,61 @@ class ConnectionReady:
     labels: dict[str, str]
 
 @final
-class ConnectionGone:
-    """A gRPC connection has gone; what it published, subscribed and listened to is dropped already."""
+class ConnectionClosed:
+    """A gRPC connection was closed. Its publications, subscriptions and listeners are already dropped."""
 
     connection: int
 
 @final
 class PushAcknowledged:
-    """A client has answered a push."""
+    """A client acknowledged a push."""
 
     connection: int
     request_id: int
     succeeded: bool
     body: bytes
-    """Of a `ClientConfigMetricResponse`; empty of all others."""
+    """Body of a `ClientConfigMetricResponse`; empty for all other types."""
 
 Event = (
     HttpRequest
     | GrpcRequest
     | PersistentInstance
-    | Misplaced
+    | ForwardRequired
     | LongPoll
     | UdpSubscribed
     | FuzzyWatched
     | ConnectionReady
-    | ConnectionGone
+    | ConnectionClosed
     | PushAcknowledged
+    | RequestShown
+    | PushShown
+    | InstanceChanged
 )
 
 @final
 class ConfigView:
-    """A config as it is stored. Its id is given when it is created and stays until it is removed."""
+    """A configuration as a node knows it. It has all attributes of the configurations that clients return.
 
+    The only difference is ``content``: it is bytes here and a text there. ``text`` is the same in both.
+    """
+
+    namespace: str
+    group: str
+    data_id: str
     id: int
-    content: bytes
+    """Number from the creation of the configuration until its removal."""
     text: str
-    md5: str
+    """The content."""
+    content: bytes
+    """The content in UTF-8."""
     type: str
+    """text, json, xml, yaml, html, properties or toml."""
+    md5: str
     created_ms: int
     last_modified_ms: int
     encrypted_data_key: str
+    is_stale: bool
+    """Always False. Clients return outdated configurations while no server responds."""
     description: str | None
     application: str
     tags: str | None
@@ -251,10 +313,12 @@ class ConfigView:
     schema: str | None
     source_user: str | None
     source_ip: str | None
+    def attributes(self) -> dict[str, str | None]:
+        """Return the optional attributes, from the description to the schema, by name."""
 
 @final
 class ConfigSearch:
-    """A search for configs, to be carried on by `Configs.search`. What is empty leaves nothing out."""
+    """A config search. Call `Configs.search` until it returns True. Empty criteria match everything."""
 
     def __new__(
         cls,
@@ -271,43 +335,66 @@ class ConfigSearch:
         skip_count: int = 0,
         count: int = ...,
     ) -> ConfigSearch:
-        """`namespace`: None for all. `exact`: data id, group and tags are names, not patterns with `*`. `content` is
-        part of it, or a pattern with `*`. Any of the tags, one of the types, one of the ids. Kept of it: `count`
-        configs behind the first `skip_count`."""
+        """Create a search that keeps `count` matches after the first `skip_count`.
+
+        Args:
+            namespace: None searches all namespaces.
+            exact: data id, group and tags are exact names, not patterns with `*`.
+            content: a part of the content, or a pattern with `*`.
+            tags: a config matches if it has any of these tags.
+            types: accepted types.
+            ids: accepted ids.
+        """
 
     total_count: int
-    """How many there are on all pages."""
+    """Number of matches on all pages."""
     found_count: int
-    """How many were kept."""
+    """Number of matches in the page."""
     content_bytes: int
-    """What the contents of those that were kept take."""
+    """Total size of the contents in the page."""
     def to_json(self, shown: str, first: int = 0, count: int = ...) -> bytes:
-        """Those that were kept, or some of them, as an array. `shown`: "whole", in the words of v1; "without content",
-        in the same; or "basic", in the words of v3."""
+        """Return up to `count` configs of the page from `first` on, as a JSON array.
+
+        `shown` selects the format: "whole" (v1), "without content" (v1), or "basic" (v3).
+        """
 
     def found(self, first: int = 0, count: int = ...) -> list[tuple[str, str, str, ConfigView]]:
-        """(namespace, group, data id, config) of those that were kept, or some of them, in that order."""
+        """Return up to `count` configs of the page from `first` on, each as (namespace, group, data id, config)."""
+
+    def sort(self, order: str, is_descending: bool) -> None:
+        """Sort the page by name, group, type, time or user, without the GIL. Equal configs keep their order."""
 
     def release(self) -> None:
-        """Lets go of what was found. With very much of it that takes milliseconds, without the interpreter."""
+        """Free the results without the GIL. This takes milliseconds if there are very many."""
 
 @final
 class ServiceSearch:
-    """A search for services, to be carried on by `Naming.search`."""
+    """A service search. Call `Naming.search` until it returns True."""
 
     def __new__(
-        cls, namespace: str, group_part: str, name_part: str, *, with_empty: bool, page_no: int, page_size: int
+        cls,
+        namespace: str,
+        group_part: str,
+        name_part: str,
+        *,
+        with_empty: bool,
+        page_no: int,
+        page_size: int,
+        only_unhealthy: bool = False,
     ) -> ServiceSearch: ...
     def to_json(self) -> bytes:
-        """The services whose group and name contain the parts, or are like them where they have a `*`; a page of them:
-        count and serviceList, sorted."""
+        """Return a page of services as JSON with count and serviceList, sorted.
+
+        A service matches if its group and name contain `group_part` and `name_part`, or match them as patterns with
+        `*`.
+        """
 
 @final
 class HistoryEvent:
-    """A publication that changed something, or a removal. It shows what came, or what was there before (U and D)."""
+    """A publication that changed something, or a removal."""
 
     id: int
-    """Rises with every event of all configs."""
+    """Increases with every event of all configs."""
     namespace: str
     group: str
     data_id: str
@@ -317,11 +404,11 @@ class HistoryEvent:
     source_user: str | None
     source_ip: str | None
     config: ConfigView
-    """What is shown of it."""
+    """The version that the history shows: the new one of an insertion, the old one of an update or removal."""
     updated: ConfigView | None
-    """What came; None for a removal."""
+    """The new version; None for a removal."""
     gray: tuple[str, int, str, str] | None
-    """Name, priority, kind and rule of the gray release that it happened to; None: to the formal version."""
+    """Name, priority, kind and rule of the gray release that changed; None for the formal version."""
 
 @final
 class GrayView:
@@ -329,144 +416,177 @@ class GrayView:
 
     name: str
     priority: int
-    """Of several releases for one client, it gets that of the highest; of equal ones the first by name."""
+    """If several releases match a client, it gets the one with the highest priority, and among equal priorities the
+    first by name.
+    """
     kind: str
     """beta, tag, label or percent."""
     rule: str
     config: ConfigView
 
 def check_grant(action: str, resource: str) -> None:
-    """Raises `ValueError` unless `action` is r, w or rw and `resource` is `namespace:group:type/name`, with `*` for any
-    text."""
+    """Raise `ValueError` unless `action` is r, w or rw, and `resource` is `namespace:group:type/name`, with `*` for any
+    text.
+    """
 
 def check_gray_rule(kind: str, rule: str) -> None:
-    """ValueError says what is wrong with the rule."""
+    """Raise `ValueError` with the reason if the rule is invalid."""
 
 # --- the hub -----------------------------------------------------------------------------------------------------
 
-PublicationFields: TypeAlias = tuple[
-    str,
-    str,
-    str,
-    bytes,
-    str,
-    str,
-    bool,
-    str,
-    str | None,
-    str | None,
-    str | None,
-    str | None,
-    str | None,
-    str | None,
-    str | None,
-    str | None,
-    int,
-]
-"""Namespace, group, data id, content, type, cas_md5 ("" for none), create_only, encrypted_data_key; then description,
-application, tags, use, effect, schema, source_user, source_ip; then the attributes that are omitted, as a sum of
-`commands.Omitted`."""
-
-Publication: TypeAlias = tuple[int, PublicationFields]
-"""The time of a publication (wall milliseconds), and its fields."""
-
 @final
 class Frozen:
-    """Configs with their history and persistent instances as they were at one moment."""
+    """State produced by the log at one moment: configs with their history, persistent instances, naming metadata."""
 
     def encode(self) -> bytes:
-        """The bytes for `Hub.restore_snapshot`. It takes a while, without the interpreter: call it from a thread.
+        """Encode the state for `Hub.restore_snapshot`.
 
-        Nodes that hold the same write the same."""
+        This can take long and runs without the GIL, so call it from a worker thread. Nodes with the same state return
+        the same bytes.
+        """
 
 @final
 class DistroApplied:
-    """What came of a batch of another node."""
+    """Result of applying a batch of another node."""
 
     applied: int
-    """Records and removals that were news."""
+    """Number of records and removals that were newer than the local ones."""
     older: int
-    """Those that were not."""
+    """Number of records and removals that were not newer."""
     ours: bytes
-    """A batch for the sender, who does not know: what is newer here than what it showed, as of addresses that were
-    taken over, or of what a holder removed that is gone since. Empty if there is nothing."""
+    """A batch to send back: records that are newer here, such as adopted addresses, and removals
+    by an owner that has left since. Empty if there are none.
+    """
 
 @final
-class DistroHolder:
-    """One run of a node and what is known of its ephemeral publications here."""
+class DistroOwner:
+    """One incarnation of a node, and its ephemeral publications as known here."""
 
     node_id: str
-    boot: int
-    """Which of the node's runs; later ones are greater."""
+    incarnation: int
+    """Later runs of the node have greater numbers."""
     records: int
-    """Publications: what one publisher has in one service."""
+    """Number of publications. One publication holds all instances of a publisher in a service."""
     instances: int
     digest: bytes
-    """16 bytes over all records; equal on nodes that know the same of this holder. Zeros if there is none."""
+    """16 bytes over all records; equal on nodes with the same records of this owner. Zeros if there are none."""
     revision: int
-    """Of this node: the last that was given to a change. Of others: the newest that was seen."""
+    """For this node the last assigned revision, for other nodes the newest one received."""
     changed_ms: int
-    """Wall time here when something of it last changed; 0 if nothing has."""
+    """Local wall-clock time of the last change; 0 if there was none."""
 
 @final
 class DistroDifferences:
-    """What another node has of a holder and this one has not, and the other way round."""
+    """Differences between the records of an owner on another node and on this node."""
 
     wanted: bytes
-    """For `Distro.fetch` of the other node. Not more than 10,000 keys at once: the next comparison finds the
-    rest."""
+    """Keys for `Distro.fetch` of the other node, at most 10,000. The next comparison finds the rest."""
     wanted_count: int
     surplus: int
-    """How many records are here that the other node has not."""
+    """Number of records that only this node has."""
 
 @final
 class DistroPublisher:
-    """An ephemeral publication of a service: whose it is, and why it is there."""
+    """An ephemeral publication in a service, with its owner and its history."""
 
     node_id: str
-    """The node that holds it; empty on a node that is alone."""
-    boot: int
+    """The owner; empty on a standalone node."""
+    incarnation: int
     kind: str
     """`connection` or `address`."""
     publisher: str
-    """The number of the connection at its holder, or ip:port."""
+    """The connection number on the owner, or ip:port."""
     epoch: int
-    """How often it was taken over by another node."""
+    """Number of times that another node took over the publication."""
     revision: int
-    """Which change of its holder made it what it is."""
+    """The owner's revision of the last change."""
     published_ms: int | None
-    """Wall time of the registration; None on a node that is alone."""
+    """Wall-clock time of the registration; None on a standalone node."""
     last_beat_ms: int | None
-    """None where this node does not time its beats."""
+    """None if this node does not track the beats."""
+    is_adopted: bool
+    """This node took over the beats and has received none yet: `last_beat_ms` is the time of the takeover."""
+    deadlines_ms: tuple[int, int] | None
+    """Wall-clock times at which its instances become unhealthy and are removed without another beat. None if this node
+    does not track the beats, or if the instances stay without them.
+    """
     instances: int
     hidden: int
-    """How many of its instances are not shown because a newer publication of another holder has them, too."""
+    """Number of instances that are hidden because a newer publication of another owner contains them too."""
+
+def find_key_error(namespace: str, group: str, data_id: str) -> tuple[str, str] | None:
+    """Check the names of a configuration; an empty group or data id is accepted.
+
+    Return None if they are valid, else the error text of Nacos and a sentence with the wrong value.
+    """
 
 def service_key(namespace: str, group: str, name: str) -> tuple[str, str, str]:
-    """Namespace, group and bare name as a client wrote them, with defaults. InvalidInstance."""
+    """Return namespace, group and name of a service, with defaults filled in. Raise InvalidInstance if they are
+    invalid.
+    """
 
 def parse_metadata(text: str) -> dict[str, str]:
-    """A JSON object, or `k=v,k2=v2`. InvalidInstance."""
+    """Parse metadata: a JSON object, or `k=v,k2=v2`. Raise InvalidInstance if it is neither."""
 
 def read_flag(text: str) -> bool | None:
-    """What is meant by a word such as `true`, `no` or `1`, in any case; None: neither yes nor no."""
+    """Parse a boolean word such as `true`, `no` or `1`, in any case. Return None for any other text."""
+
+def duration_bounds() -> list[float]:
+    """Return the upper bounds of the buckets of `Connections.request_metrics`, in seconds. One more bucket follows."""
 
 @final
 class Connections:
     """Client connections: bytes, responses and pushes."""
 
     def set_limits(self, *, connections_count: int, input_bytes: int) -> None:
-        """Lowers the limits of open connections and of the bytes of unfinished requests."""
+        """Lower the limits for open connections and for the bytes of unanswered input."""
+    def set_tls(self, chain: bytes, key: bytes, client_authorities: bytes | None, *, required: bool) -> int:
+        """Accept TLS with these PEM files from now on, and only TLS if `required`. Open connections keep theirs.
+
+        With `client_authorities`, clients need a certificate of one of them. Return the end of the certificate's
+        validity in seconds since 1970.
+
+        Raises:
+            ValueError: a file cannot be used, or the key belongs to another certificate. Nothing has changed.
+        """
+    def take_tls_failures(self) -> list[tuple[str, str]]:
+        """Return address and reason of the failed handshakes since the last call, at most 16."""
+    def measure(self, routes: Sequence[tuple[str, str]], *, slow_seconds: float | None = None) -> None:
+        """Count these routes separately: method and path, or an empty method and the type of a gRPC request.
+
+        Keep requests that take at least `slow_seconds` for `take_slow_requests`.
+        """
+    def lock_wait_seconds(self) -> float:
+        """Return the total time that threads have waited for each other."""
+    def request_metrics(self) -> list[tuple[str, str, int, list[int], float]]:
+        """Return method, route, status, number of requests in each bucket, and total seconds.
+
+        The status of a gRPC request is its error code, and 0 for a success. Unknown routes are empty.
+        """
+    def take_slow_requests(self) -> list[tuple[str, str, int, float, float]]:
+        """Return the slow requests since the last call: method, route, status, duration, seconds since the response."""
     def proceed(self, connection: int, call: int, user: str, now_ms: int) -> None:
-        """Routes a request again that came up with `authorized=False`, now that it is known who has sent it."""
+        """Resume a request with `authorized=False` after its sender was authenticated as `user`."""
+    def route_shown(self, connection: int, call: int, now_ms: int) -> None:
+        """Handle the request of a `RequestShown` event."""
+    def send_shown(self, connection: int, type: str, body: bytes) -> None:
+        """Send the push of a `PushShown` event."""
+    def cut_answer(self, connection: int, call: int) -> None:
+        """Close the connection in the middle of the answer to a request. Call this before `route_shown`."""
+    def clear_answer_md5(self, connection: int, call: int) -> None:
+        """Replace the MD5 in the answer to a request by zeros. Call this before `route_shown`."""
+    def abort(self, connection: int) -> None:
+        """Close a connection at once and discard its output."""
     def reply_http(
         self, connection: int, call: int, status: int, headers: Sequence[tuple[str, str]], body: bytes
     ) -> None: ...
     def begin_http(self, connection: int, call: int, status: int, headers: Sequence[tuple[str, str]]) -> bool:
-        """Begins an answer that comes in parts: `continue_http` follows. False: nobody waits for it."""
+        """Begin a response in parts; `continue_http` sends them. Return False if the request is no longer waiting."""
     def continue_http(self, connection: int, call: int, part: bytes | None) -> int | None:
-        """The next part, or with None the end; how many bytes wait to be written then. None: nobody waits for it any
-        more."""
+        """Send the next part of a response, or end it with None.
+
+        Return the number of unwritten output bytes, or None if the request is no longer waiting.
+        """
     def reply_grpc(self, connection: int, call: int, type: str, body: bytes) -> None: ...
     def reply_config(
         self,
@@ -481,80 +601,103 @@ class Connections:
         tag: str | None = None,
         by_tag: bool = False,
     ) -> bool:
-        """Answers with what `config_for` gives, in the shape of the v1 or the v3 client API; False if that is nothing:
-        not answered."""
+        """Respond with the config for this client in the format of the v1 or the v3 client API.
+
+        Return False, without responding, if there is none. The client arguments are as in `Configs.get_for_client`.
+        """
     def reply_long_poll(self, connection: int, call: int, changed: Sequence[tuple[str, str, str | None]]) -> None:
-        """`changed`: (data id, group, tenant as sent or None) each; empty means that nothing has changed."""
+        """Respond to a long poll. `changed` holds (data id, group, tenant as sent or None); empty if nothing has
+        changed.
+        """
     def push(self, connection: int, type: str, module: str, fields: bytes) -> int | None:
-        """`fields`: a JSON object."""
+        """Send a push. `fields` is a JSON object. Return the request id, or None if the connection has no stream."""
     def push_service(self, namespace: str, group: str, service: str, now_ms: int) -> list[tuple[int, int]]:
-        """To every subscriber: (connection, request id) each."""
+        """Push the service to all subscribers. Return (connection, request id) of each push."""
     def push_service_to(self, connection: int, namespace: str, group: str, service: str, now_ms: int) -> int | None: ...
     def push_config_change(self, namespace: str, group: str, data_id: str) -> list[tuple[int, int]]:
-        """To every gRPC listener that may hold something else than what is there for it: (connection, request id)."""
+        """Notify all gRPC listeners that may not have the current version. Return (connection, request id) of each
+        push.
+        """
     def push_config_change_to(self, connection: int, namespace: str, group: str, data_id: str) -> int | None: ...
     def fuzzy_watchers(self, module: str, namespace: str, group: str, name: str) -> list[int]:
-        """The connections with a pattern that it is like, in order."""
+        """Return the connections that watch a key and may read it, in ascending order."""
     def is_present(self, module: str, namespace: str, group: str, name: str) -> bool:
-        """Whether watchers count it as there: a service in which somebody publishes, or that was created; a config."""
+        """Return whether a key exists for watchers: a config, or a service that was created or has publications."""
     def is_fuzzy_watching(self, module: str, connection: int, pattern: str) -> bool: ...
     def idle(self, now_ms: int, idle_ms: int) -> list[int]:
-        """gRPC connections that were set up and have sent nothing for that long."""
+        """Return the gRPC connections that were set up and have sent nothing for `idle_ms`."""
     def clients(self) -> list[tuple[int, str]]:
-        """(connection, connection id) of each gRPC connection that was set up."""
+        """Return (connection, connection id) of each gRPC connection that was set up."""
+    def postpone_timeouts(self, by_ms: int) -> None:
+        """Move the timeouts of idle connections by `by_ms`, after a test has moved the clocks forward by as much."""
     def drop_stalled(self, now_ms: int) -> int:
-        """Lets go of connections whose peers have taken nothing of what waits for them for half a minute; how many."""
-    def close_quiet(self, now_ms: int, quiet_ms: int) -> int:
-        """Closes all others that have done nothing for that long and wait for no answer; gives how many."""
+        """Close connections whose peer has read none of the waiting output for 30 s. Return their number."""
+    def close_inactive(self, now_ms: int, quiet_ms: int) -> int:
+        """Close connections that were inactive for `quiet_ms` and wait for no response, except gRPC connections that
+        were set up.
+
+        Return their number.
+        """
     def take_unregistered(self) -> str | None:
-        """Where the first request over a connection that was not set up came from; once, and then never again."""
+        """Return the address of the first client that sent a request before its setup. Reported only once."""
     def close(self, connection: int) -> None:
-        """Drops what it published and closes it once its output is written. Also ends a local publisher."""
+        """Drop a connection's publications and close it after its output is written. Also ends a local publisher."""
     def serve_forwarded(self, request: bytes, remote_ip: str, now_ms: int) -> bytes:
-        """Handles a request of a `Misplaced` event of another node here and now, whoever is responsible for its
-        address; that node has authorized it. Gives the whole HTTP answer. ValueError: it is no such request."""
-    def handle_here(self, connection: int, call: int, now_ms: int) -> None:
-        """Handles a misplaced request here after all."""
+        """Handle a request that another node authorized and forwarded, whichever node owns its address.
+
+        Return the complete HTTP response. Raise ValueError if nodes do not forward such a request.
+        """
+    def handle_locally(self, connection: int, call: int, now_ms: int) -> None:
+        """Handle the request of a `ForwardRequired` event on this node although another node owns the address."""
     def reply_raw(self, connection: int, call: int, response: bytes) -> None:
-        """Answers a misplaced request by what `serve_forwarded` gave at the other node. ValueError: it is no such
-        answer, and the client still waits."""
+        """Respond to a forwarded request with the result of `serve_forwarded` on the other node.
+
+        Raise ValueError if the response is malformed; the client is still waiting then.
+        """
     def open(self, remote_ip: str, remote_port: int, *, grpc: bool, now_ms: int) -> int:
-        """OSError if there are too many connections."""
+        """Register a connection. Raise OSError if the connection limit is reached."""
     def feed(self, connection: int, data: bytes, now_ms: int) -> list[Event]: ...
     def end_of_input(self, connection: int, now_ms: int) -> list[Event]: ...
     def closed(self, connection: int, now_ms: int) -> list[Event]:
-        """The driver has closed the stream."""
+        """Release the resources of a connection that its driver has closed."""
     def take_output(self, connection: int) -> bytes: ...
     def wants_close(self, connection: int) -> bool:
-        """To be closed once its output is written."""
+        """Return whether to close the connection after its output is written."""
     def take_dirty(self) -> list[int]:
-        """Streams that have output to write or want to be closed."""
-    def take_events(self) -> list[Event]: ...
+        """Return the connections that have output to write or must be closed."""
+    def take_events(self) -> list[Event]:
+        """Return the events of this thread. Only `Reactor.turn` returns those of others, which may never end."""
 
 @final
 class Naming:
     """The registry of services and instances."""
 
     def take_changed(self) -> list[tuple[str, str, str]]:
-        """(namespace, group, service) whose effective list has changed since the last call."""
+        """Return (namespace, group, service) of the services whose effective list has changed since the last call."""
     def take_new_subscriptions(self) -> list[tuple[int, str, str, str]]:
-        """(connection, namespace, group, service) subscribed since the last call."""
+        """Return (connection, namespace, group, service) of the subscriptions added since the last call."""
     def take_presence_changes(self) -> list[tuple[str, str, str]]:
-        """(namespace, group, service) that came or went since the last call, in order, as long as anybody watches."""
+        """Return the services that appeared or disappeared since the last call, in order. Recorded only while there are
+        watchers.
+        """
     def open_publisher(self) -> int:
-        """A publisher inside the process."""
+        """Create a publisher inside the process."""
     def register(self, publisher: int, namespace: str, group: str, service: str, instances: bytes, now_ms: int) -> None:
-        """Replaces the publisher's publication by a JSON array of instances. KindConflict."""
+        """Replace the publisher's instances in a service by a JSON array of instances. Raise KindConflict if the
+        service has persistent instances.
+        """
     def check_kind(self, namespace: str, group: str, service: str, ephemeral: bool) -> None:
-        """Refuses beforehand what is decided by the log. KindConflict."""
+        """Check before a proposal that a service may contain this kind of instance. Raise KindConflict if not."""
     def deregister(self, publisher: int, namespace: str, group: str, service: str, now_ms: int) -> bool: ...
     def apply_persistent(
         self, register: bool, namespace: str, group: str, service: str, instance: bytes, now_ms: int
     ) -> None:
-        """Applies a command of the log. It depends on the log alone, so it is taken beside ephemeral instances, too."""
+        """Apply a command of the log. The result depends only on the log, so the instance is accepted even if the
+        service has ephemeral instances.
+        """
     @staticmethod
     def check_persistent(namespace: str, group: str, service: str, instance: bytes) -> None:
-        """Raises what `apply_persistent` would raise."""
+        """Check an instance before a proposal. Raise the errors of `apply_persistent`."""
     def service_info(
         self,
         namespace: str,
@@ -566,88 +709,154 @@ class Naming:
         *,
         grouped_name: bool = False,
     ) -> bytes:
-        """ServiceInfo JSON; an unknown service has no hosts."""
+        """Return the ServiceInfo JSON; an unknown service has no hosts."""
     def list_services(self, namespace: str, group: str, page_no: int, page_size: int) -> tuple[int, list[str]]: ...
     def find_dotted(self, namespace: str, name: str) -> tuple[list[tuple[str, str, str]], bool]:
-        """(namespace, group, service) of the services that read `service.group` in any case, the longest names of
-        services first; and whether names of services end with it."""
-    def draw_instances(
+        """Return the services whose `service.group` equals `name` in any case, the longest service names first, and
+        whether names of services end with `name`.
+        """
+    def sample_instances(
         self, namespace: str, group: str, service: str, version: int | None, count: int, seed: int
     ) -> list[tuple[str, int, float]]:
-        """(ip, port, weight) of up to `count` healthy, enabled instances with a weight, drawn by it; with an address of
-        IP `version` if one is given."""
+        """Choose up to `count` healthy, enabled instances at random by weight. Return (ip, port, weight) of each.
+
+        `version` selects the IP version of the addresses; None accepts both.
+        """
     def has_address(self, namespace: str, group: str, service: str, address: IPv4Address | IPv6Address) -> bool:
-        """Whether a healthy instance has it."""
-    def service_keys(self, place: int, look_count: int) -> tuple[list[tuple[str, str, str]], int | None]:
-        """(namespace, group, service) of those at so many places from this one, of all namespaces, in no order; and the
-        place to go on at, None at the end. What comes and goes between two calls may be missed."""
+        """Return whether a healthy instance has this address."""
+    def service_keys(self, place: int, scan_count: int) -> tuple[list[tuple[str, str, str]], int | None]:
+        """Scan `scan_count` positions from `place` on, over all namespaces.
+
+        Return (namespace, group, service) of the services found, in no particular order, and the position for the next
+        call, or None at the end. Services created or removed during the scan may be missing.
+        """
     @staticmethod
     def check_metadata_change(change: bytes) -> None:
-        """ValueError says what is wrong with it."""
+        """Raise ValueError with the reason if the metadata change is invalid."""
     def change_metadata(self, namespace: str, group: str, service: str, change: bytes, now_ms: int) -> None:
-        """Applies a command of the log. ValueError: refused, on every node alike."""
+        """Apply a metadata change of the log. Raise ValueError if it is rejected, which all nodes do alike."""
     def expired_metadata(
         self, now_ms: int, after_ms: int, sees_all: bool
     ) -> list[tuple[tuple[str, str, str], int | None, list[tuple[str, int]]]]:
-        """What has belonged to nothing for so long: (service, revision of its own, (ip:port:cluster, revision) each).
+        """Return metadata of services and instances that have not existed for `after_ms`. Call this every few seconds.
 
-        `sees_all`: instances that are not here are nowhere else. To be called every few seconds.
+        Each item is (service, revision of the service metadata or None, [(ip:port:cluster, revision), ...]).
+        `sees_all`: this node knows the instances of all nodes, so an instance that is missing here does not exist.
         """
     def service_detail(self, namespace: str, group: str, service: str) -> bytes | None:
-        """JSON of what is known of the service itself and its clusters; None if there is none."""
+        """Return the metadata of a service and its clusters as JSON; None if there is none."""
     def all_instances(self, namespace: str, group: str, service: str) -> bytes:
-        """JSON array of all instances with their metadata, the disabled ones too, without protection."""
+        """Return a JSON array of all instances with their metadata, including disabled ones, and without protection."""
     def registered_instances(self, service: tuple[str, str, str], ip: str, port: int) -> bytes:
-        """Return a JSON array of the instances of one address as they were registered, whatever operators set."""
+        """Return a JSON array of the instances at one address as registered, without changes by operators."""
     def search(self, search: ServiceSearch) -> bool:
-        """Carries on with a search for less than a millisecond; whether it is done."""
+        """Run the next slice of a search, for less than 1 ms. Return whether the search is complete."""
     def service_names(self, namespace: str | None, part: str) -> list[tuple[str, str]]:
-        """Namespace and `group@@name` of the services whose grouped name contains the part, sorted; None: of all
-        namespaces."""
+        """Return namespace and `group@@name` of the services whose grouped name contains `part`, sorted. None searches
+        all namespaces.
+        """
     def responsible_counts(self) -> tuple[int, int]:
-        """How many publishers this node handles itself, and how many instances they have; looks at all of them."""
+        """Return the number of publishers that this node owns, and of their instances. This scans all publishers."""
     def expire(self, now_ms: int) -> tuple[int, int, bool]:
-        """Applies heartbeat timeouts to a bounded number of instances; gives how many (turned unhealthy, were
-        removed), and whether more are late."""
+        """Apply heartbeat timeouts to a limited number of instances.
+
+        Return how many became unhealthy, how many were removed, and whether more are overdue.
+        """
     def clean_empty_services(self, now_ms: int, unchanged_for_ms: int) -> int: ...
     def set_client_timing(
         self, *, light_beat: bool, ephemeral_default: bool, beat_interval_ms: int, cache_ms: int
     ) -> None:
-        """What clients are told from now on: whether beats may be light, how often to beat unless the instance says so
-        itself, and how long to rely on a list; and the kind of instances that come over HTTP without a word of it."""
+        """Set the parameters that are sent to clients, and the default kind of instances.
+
+        Args:
+            light_beat: whether beats may omit the instance.
+            ephemeral_default: whether instances registered over HTTP are ephemeral if the request does not specify it.
+            beat_interval_ms: interval between beats, unless the instance sets its own.
+            cache_ms: how long clients may use a service list before they refresh it.
+        """
     def clock_stepped(self, by_ms: int) -> None:
-        """Move all deadlines: the wall clock was set forward by `by_ms`, or back if negative. To be called before any
-        other method is given the new time."""
+        """Move all deadlines after the wall clock was set forward by `by_ms` (back if negative).
+
+        Call this before passing the new time to any other method.
+        """
     def missed_beats(self, now_ms: int, within_ms: int, show_count: int) -> bytes:
-        """JSON of how the beats are: how many addresses are watched here, how many become unhealthy or are removed
-        within that time unless they beat, and those whose time is nearest."""
-    def checked_instances(self, place: int, look_count: int) -> tuple[bytes, int | None]:
-        """Looks at so many publishers from a place on (0: the first). JSON array of the persistent instances among them
-        that this node has to check, and the place to go on from; None: that was the last."""
+        """Return the state of heartbeats as JSON.
+
+        It contains the number of addresses whose beats this node tracks, how many become unhealthy or are removed
+        within `within_ms` without another beat, and the `show_count` addresses with the nearest deadline.
+        """
+    def checked_instances(self, place: int, scan_count: int) -> tuple[bytes, int | None]:
+        """Scan `scan_count` publishers from `place` on (0: the first).
+
+        Return a JSON array of the persistent instances that this node must check, and the position for the next call,
+        or None at the end.
+        """
     def client_ids(self, place: int) -> tuple[list[str], int | None]:
-        """Some of the connections to this node, then of the addresses that are known here, in no order, from a place on
-        (0: the first), and the place to go on from; None: that was the last."""
+        """Return some client ids from `place` on (0: the first), and the position for the next call, or None at the
+        end.
+
+        Connections to this node come first, then the addresses known here, in no particular order.
+        """
+    def connected_clients(
+        self, place: int
+    ) -> tuple[list[tuple[str, str, int, str, str, int, int, int, int]], int | None]:
+        """Return some clients that are connected to this node from `place` on (0: the first), and the position for the
+        next call, or None at the end.
+
+        Each is client id, ip, port, type and version, application, time of its last message in ms, and the numbers of
+        its instances, subscriptions and configuration listeners.
+        """
     def client_summary(self, client_id: str) -> bytes | None:
-        """JSON of what is known of a client; None: there is none of this id."""
+        """Return the summary of a client as JSON, or None if the id is unknown."""
     def client_published(self, client_id: str) -> list[tuple[str, str, str, str, int, str]] | None:
-        """Namespace, group, service, ip, port and cluster each."""
+        """Return namespace, group, service, ip, port and cluster of each published instance."""
     def client_subscribed(self, client_id: str) -> list[tuple[str, str, str, str]] | None:
-        """Namespace, group, service and clusters each."""
+        """Return namespace, group, service and clusters of each subscription."""
+    def client_listened(self, client_id: str) -> list[tuple[str, str, str, str]] | None:
+        """Return namespace, group, data id and last reported md5 of each config that the client listens to over its
+        connection, or None if the id is unknown.
+        """
     def publishers(self, namespace: str, group: str, service: str) -> list[tuple[str, str, int, str]]:
-        """Client id, ip, port and cluster each, of all nodes; `number@node` for connections to other nodes."""
+        """Return client id, ip, port and cluster of each publisher on all nodes. Connections to other nodes are
+        `number@node`.
+        """
     def subscribers(self, namespace: str, group: str, service: str) -> list[tuple[str, str, int, str, str, str]]:
-        """Client id, ip, port, agent, application and clusters each, over connections to this node."""
+        """Return client id, ip, port, agent, application and clusters of each subscriber that is connected to this
+        node.
+        """
     def service_digest(self, namespace: str, group: str, service: str) -> bytes | None:
-        """16 bytes over the effective list, or None for an unknown service."""
+        """Return a digest of 16 bytes over the effective list, or None for an unknown service."""
 
 @final
 class Configs:
     """The store of configurations, with their history, gray releases and quotas."""
 
     def listeners(self, namespace: str, group: str, data_id: str) -> list[tuple[str, str]]:
-        """Ip and the md5 that it holds each, over connections to this node."""
+        """Return ip and last reported md5 of each listener that is connected to this node."""
     def listened_from(self, ip: str) -> list[tuple[str, str, str, str]]:
-        """Namespace, group, data id and the md5 that is held each, by the clients at an ip."""
+        """Return namespace, group, data id and last reported md5 of each config that clients with this ip listen to."""
+    def deliveries(
+        self,
+        namespace: str,
+        group: str,
+        data_id: str,
+        *,
+        rule: tuple[str, str] | None = None,
+        polls: Sequence[tuple[str, str | None, str]] = ...,
+    ) -> bytes:
+        """Return the listeners of a config as a JSON list, with the versions that they have and should have.
+
+        Args:
+            rule: kind and text of a rule, which may be that of a planned gray release. `isSelected` says whether it
+                selects a client.
+            polls: ip, tag and md5 of clients that poll over HTTP. They are added to the list.
+        """
+    def count_listeners(self, first: int, scan_count: int) -> tuple[list[tuple[str, str, str, int, int]], int | None]:
+        """Scan up to `scan_count` keys from the entry `first` on, and count the listeners that are connected here.
+
+        Return (namespace, group, data id, number of listeners, number of those without the current version), and the
+        entry to continue with; None after the last one.
+        """
     def put(
         self,
         namespace: str,
@@ -657,20 +866,14 @@ class Configs:
         *,
         type: str,
         now_ms: int,
-        encrypted_data_key: str = "",
-        description: str | None = None,
-        application: str | None = None,
-        tags: str | None = None,
-        use: str | None = None,
-        effect: str | None = None,
-        schema: str | None = None,
-        source_user: str | None = None,
-        source_ip: str | None = None,
+        **attributes: str | None,
     ) -> str:
-        """Gives the md5."""
+        """Store a config and return its md5. `attributes` are the further fields of `commands.PublishConfig`."""
     def get(self, namespace: str, group: str, data_id: str) -> ConfigView | None: ...
     def kept_schema(self, namespace: str, group: str, data_id: str, type: str) -> tuple[str, str] | None:
-        """Type and schema that a publication of this type keeps if it says nothing of a schema; None: there is none."""
+        """Return type and schema that a publication of this type keeps if it omits the schema; None if there is no
+        schema.
+        """
     def remove(
         self,
         namespace: str,
@@ -681,7 +884,7 @@ class Configs:
         source_user: str | None = None,
         source_ip: str | None = None,
     ) -> bool:
-        """Whether there was one."""
+        """Remove a config. Return whether it existed."""
     def roll_back(
         self,
         namespace: str,
@@ -693,10 +896,12 @@ class Configs:
         source_user: str | None = None,
         source_ip: str | None = None,
     ) -> tuple[str | list[str] | None, bool]:
-        """Makes it what it was before the event: the md5, or None if it was not there; and whether that is a change.
-        Or a refusal, [kind, words], as of `put_configs`: it would be over a quota.
+        """Restore the version of a config before an event.
 
-        ValueError: that is not one of its events."""
+        Return the md5, or None if the config did not exist then; and whether that is a change. If a quota would be
+        exceeded, return [error code, message] instead of the md5, as in `publish`. Raise ValueError if the event is not
+        one of this config.
+        """
     def describe(
         self,
         namespace: str,
@@ -709,12 +914,14 @@ class Configs:
         source_user: str | None = None,
         source_ip: str | None = None,
     ) -> bool:
-        """Sets description and tags, and leaves the content as it is: None leaves one of them, too, and an empty text
-        takes it away. Whether there is such a config."""
+        """Set description and tags without changing the content. None keeps a value, an empty text removes it.
+
+        Return whether the config exists.
+        """
     def md5(self, namespace: str, group: str, data_id: str) -> str:
-        """Empty if there is no such config."""
+        """Return the md5 of a config; empty if it does not exist."""
     def count(self, namespace: str | None = None) -> int:
-        """Of one namespace, or of all."""
+        """Return the number of configs in one namespace, or in all."""
     def set_quotas(
         self,
         quotas: Sequence[tuple[str, str, int, int]],
@@ -724,16 +931,30 @@ class Configs:
         namespace_count: int,
         content_bytes: int,
     ) -> None:
-        """Sets all quotas of configs: (namespace, group, count, bytes) for each that has its own, a namespace having no
-        group, and 0 saying nothing; and what holds for all others. What is there stays, however much it is."""
+        """Replace all config quotas. Existing configs stay, even above a quota.
+
+        Args:
+            quotas: (namespace, group, count, bytes) for each explicit quota. An empty group means the whole namespace;
+                0 means that
+                the value of the next wider scope applies.
+            enforced: whether quotas are enforced.
+            cluster_count: maximum number of configs in all namespaces together.
+            namespace_count: maximum number of configs in a namespace without its own quota.
+            content_bytes: maximum size of a content without its own quota.
+        """
     def quota(self, namespace: str, group: str | None = None) -> tuple[int, int, int]:
-        """Of a namespace or of a group of one: how many configs it has, how many it may have, and how many bytes each
-        of them, whether that is enforced or not."""
+        """Return the number of configs in a namespace or group, their maximum number, and the maximum size of each in
+        bytes.
+
+        The limits are returned whether they are enforced or not.
+        """
     def check_quotas(self, wanted: Sequence[tuple[str, str, str, bytes]]) -> list[str] | None:
-        """Why these cannot all be published together, as an outcome of `put_configs`; None: they can. Each is
-        namespace, group, data id and content."""
+        """Check whether all these configs (namespace, group, data id, content) may be published together.
+
+        Return None if so, else [error code, message] as in `publish`.
+        """
     def search(self, search: ConfigSearch) -> bool:
-        """Carries on with a search for less than a millisecond; whether it is done."""
+        """Run the next slice of a search, for less than 1 ms. Return whether the search is complete."""
     def publish_gray(
         self,
         namespace: str,
@@ -753,8 +974,11 @@ class Configs:
         source_user: str | None = None,
         source_ip: str | None = None,
     ) -> str | list[str]:
-        """Stores a release under its name; an empty type is that of the formal version. Gives its md5. ValueError: the
-        rule cannot be read."""
+        """Store a gray release and return its md5, or [error code, message]. An empty type means that of the formal
+        version.
+
+        Raise ValueError if the rule is invalid.
+        """
     def remove_gray(
         self,
         namespace: str,
@@ -778,11 +1002,14 @@ class Configs:
         source_user: str | None = None,
         source_ip: str | None = None,
     ) -> str | list[str]:
-        """Makes what a release holds the formal version, and removes the release. Gives the md5."""
+        """Make the content of a gray release the formal version, and remove the release.
+
+        Return the md5, or [error code, message].
+        """
     def grays(self, namespace: str, group: str, data_id: str) -> list[GrayView]:
-        """The releases of one config in the order in which they are tried."""
+        """Return the gray releases of a config in the order of evaluation."""
     def gray_count(self) -> int:
-        """The releases of all configs."""
+        """Return the number of gray releases of all configs."""
     def get_for_client(
         self,
         namespace: str,
@@ -793,149 +1020,237 @@ class Configs:
         tag: str | None = None,
         by_tag: bool = False,
     ) -> tuple[ConfigView, GrayView | None] | None:
-        """What a client of HTTP gets, and of which release. `by_tag`: it asks for its tag, and for nothing else."""
+        """Return the version of a config for an HTTP client, and its gray release or None.
+
+        With `by_tag` the client requests its tag, so it gets None if no release matches.
+        """
     def withhold(self, namespace: str, group: str, data_id: str, index: int) -> None:
-        """Hides a change from listeners until `release_configs` with this index or a later one."""
+        """Hide a change from listeners until `release` is called with this log index or a later one."""
+    def withhold_new_changes(self) -> None:
+        """Hide all changes from now until the next call, so that no other thread shows one before `withhold`."""
     def release(self, index: int) -> None:
-        """Lets listeners hear of all changes up to this index of the log."""
+        """Show listeners all changes up to this log index."""
     def md5_for_client(
         self, namespace: str, group: str, data_id: str, *, client_ip: str, tag: str | None = None
     ) -> str:
-        """The md5 of that, without asking for the tag; empty if it is nothing."""
+        """Return the md5 of the version for a client, without `by_tag`; empty if there is none."""
     def history(
         self, namespace: str, group: str, data_id: str, skip_count: int, count: int
     ) -> tuple[int, list[HistoryEvent]]:
-        """How many events there are of a key, and some of them, the newest first."""
+        """Return the number of events of a config, and up to `count` of them after the first `skip_count`, the newest
+        first.
+        """
     def history_event(self, id: int) -> HistoryEvent | None: ...
+    def events_before(self, id: int, count: int) -> list[HistoryEvent]:
+        """Return up to `count` events of all configs before the event `id`, the newest first."""
     def history_event_before(self, namespace: str, group: str, data_id: str, id: int) -> HistoryEvent | None:
-        """The event of the key before this one. The id of the config itself stands for what comes next."""
+        """Return the event of a config before the event `id`. The id of the config itself returns the latest event."""
     @property
     def last_event_id(self) -> int:
-        """Of the newest event there ever was; 0: none. Ids of configurations are those of the events that made them."""
+        """Id of the newest event ever recorded; 0 if there was none. The id of a config is the id of the event that
+        created it.
+        """
     def history_size(self) -> tuple[int, int]:
-        """How many events there are, and about how many bytes they take beside what the configs take."""
-    def old_history(self, before_ms: int, keep_count: int, after_id: int, look_count: int) -> tuple[int, int]:
-        """How many events ``trim_history`` would forget, and what it would give."""
-    def trim_history(self, before_ms: int, keep_count: int, after_id: int, look_count: int) -> int:
-        """Forgets what is older, but not the last events of a config that exists. Looks at some events after the one
-        named, and gives the last one it looked at; 0: there is nothing more to look at."""
-    def publish_all(self, publications: Sequence[Publication]) -> tuple[Sequence[str | list[str]], Sequence[int]]:
-        """Stores one after the other. Gives the outcome of each, and the positions of those that changed a content.
+        """Return the number of events, and their estimated memory in addition to the configs."""
+    def count_old_history(self, before_ms: int, keep_count: int, after_id: int, scan_count: int) -> tuple[int, int]:
+        """Return how many events `trim_history` would remove, and its return value."""
+    def trim_history(self, before_ms: int, keep_count: int, after_id: int, scan_count: int) -> int:
+        """Remove events older than `before_ms`, but keep the last `keep_count` events of each existing config.
 
-        An outcome is the md5, or a refusal, [kind, words]: "exists" where there is a config that must not be there,
-        "cas" where there is one of another md5 than the one named, "refused" where the publication makes no sense,
-        "quota.cluster", "quota.namespace", "quota.group" and "quota.size" where it would be too much."""
+        Scan at most `scan_count` events after the event `after_id`. Return the last scanned event, or 0 if the scan is
+        complete.
+        """
+    def publish(self, now_ms: int, command: bytes) -> tuple[str | list[str], bool]:
+        """Store the publication of an encoded `PublishConfig`. Return its outcome, and whether the content changed.
+
+        The outcome is the md5, or [error code, message] for a rejected publication. Error codes: "exists" (the config
+        exists, but `create_only` is set), "cas" (the existing config has another md5), and "quota.cluster",
+        "quota.namespace", "quota.group" or "quota.size" (the quota would be exceeded). Raise ValueError for any other
+        command.
+        """
+    def publish_run(self, run: EntryRun, first: int) -> tuple[list[str | list[str]], list[tuple[str, str, str]]]:
+        """Store the publications of a run from the position `first` up to the next other command.
+
+        Return the outcome of each, as in `publish`, and the keys of those that changed a content.
+        """
 
 @final
 class Distro:
-    """Ephemeral publications as members of a cluster replicate them.
+    """Ephemeral publications that the nodes of a cluster replicate.
 
-    An owner is one run of a node: its id, and an incarnation that rises with every start. Batches, versions and wanted
-    keys are bytes for the same methods of another node; ValueError if they are malformed, and nothing has changed then.
+    An owner is one incarnation of a node: its id, and a number that increases with every start. Batches, versions and
+    wanted keys are opaque bytes for the same methods on another node. Malformed bytes raise ValueError and change
+    nothing.
     """
 
     def set_members(self, node_ids: Sequence[str], *, own_id: str | None = None) -> None:
-        """From now on these nodes share the addresses, this one always among them; with no other, all are handled
-        here, as before the first call. `own_id`: stays what it was if it is not given; ValueError if it never was."""
+        """Distribute the instance addresses over these nodes. This node is always one of them.
+
+        Before the first call, and without other nodes, this node owns all addresses. `own_id` is required in the first
+        call with nodes (else ValueError) and keeps its value if omitted later.
+        """
     def responsible(self, ip: str, port: int) -> str:
-        """The id of the node that handles an address; "" as long as no members were set."""
-    def open(self, node_id: str, boot: int, *, alone: bool = False) -> None:
-        """Note this node's publications from now on. ValueError if there are any already. `alone`: no other node will
-        ever compare its records with these, so no digests are computed."""
+        """Return the id of the node that owns an address; "" until members are set."""
+    def open(self, node_id: str, incarnation: int, *, alone: bool = False, move_grace_ms: int = 0) -> None:
+        """Start to record the publications of this node. Raise ValueError if there are any already.
+
+        `alone`: no other node will ever compare its records with these, so no digests are computed.
+        `move_grace_ms`: how long `expect_move` keeps instances.
+        """
+    def expect_move(self, connection: int) -> None:
+        """Keep the instances of a client that was asked to connect to another node.
+
+        After it has disconnected, they stay until it has registered again or the grace period ends.
+        """
+    def end_moves(self, now_ms: int) -> int:
+        """Remove the kept instances of clients that have registered again or have not returned in time.
+
+        Call this every second. Return the number of publications of clients that have not returned.
+        """
     def leave(self) -> None:
-        """This node stops: from now on nothing is noted, so that others keep what its connections take with them."""
+        """Stop recording before this node shuts down. So the other nodes keep the publications of its connections."""
     def take_changes(self, bytes_max: int) -> bytes | None:
-        """A batch of own records and removals that changed since the last call, each as it is now: about so many bytes,
-        and at least one record. None: nothing more."""
+        """Return a batch of own records and removals that changed since the last call, in their current state.
+
+        It has about `bytes_max` bytes, but at least one record. Return None if there are no more changes.
+        """
     def apply(self, batch: bytes, now_ms: int) -> DistroApplied:
-        """Takes in what is newer than what is known here. A batch of another node is all that it may be given."""
+        """Apply the records of another node's batch that are newer than the local ones."""
     def load(self, after: bytes, bytes_max: int) -> tuple[bytes, bytes]:
-        """A batch of records of all holders for a node that starts, and the cursor after which to go on: b"" at the
-        beginning, and at the end."""
+        """Return a batch of records of all owners for a starting node, and the cursor for the next call.
+
+        The cursor is b"" in the first call, and b"" is returned at the end.
+        """
     def forget_removals(self, now_ms: int, up_to_revision: int) -> int:
-        """Forgets own removals up to a revision that all live members have seen, and those of others after a minute.
-        To be called every few seconds. Gives how many."""
-    def digests(self, node_id: str, boot: int, parent: int) -> bytes:
-        """64 digests of 16 bytes: those of the 64 nodes below the root (`parent` -1), or of the 64 leaves below a node.
-        Leaf 64 * n + l is the l-th below node n. Zeros for a holder that is not known."""
-    def versions(self, node_id: str, boot: int, leaves: list[int]) -> bytes:
-        """What is held of the records in these leaves, for `distro_differences` of another node: 28 bytes a record."""
-    def differences(self, node_id: str, boot: int, leaves: list[int], theirs: bytes) -> DistroDifferences:
-        """Compares `theirs`, the versions of another node, with what is held here."""
-    def fetch(self, node_id: str, boot: int, wanted: bytes) -> bytes:
-        """A batch of the records that another node asks for, as far as they are still there, of about 4 MiB at most:
-        the next comparison finds the rest."""
-    def drop_surplus(self, node_id: str, boot: int, leaves: list[int], theirs: bytes, now_ms: int) -> int:
-        """Drops the records in these leaves that the holder has not got, by the versions that *it* gave. What it
-        changed since then stays. Gives how many were dropped."""
-    def owners(self) -> list[DistroHolder]:
-        """This node's own run first, then the others in the order of their ids."""
-    def adopt(self, node_id: str, boot: int, now_ms: int) -> int:
-        """Takes over those addresses of a holder that this node is responsible for; their beats are timed from now.
-        Gives how many records."""
-    def drop_owner(self, node_id: str, boot: int, now_ms: int, *, with_addresses: bool = False) -> int:
-        """Drops what connections to a holder published that is gone for good, and forgets the holder once nothing of it
-        is left. Gives how many records. If it lives after all, they come back when digests are compared.
-        `with_addresses`: its addresses, too, which nobody has adopted."""
-    def drop_replaced(self, node_id: str, boot: int, now_ms: int) -> int:
-        """Drop publications of connections to an earlier run of a node whose instances were all registered again.
-        Return their number."""
+        """Forget own removals up to a revision that all live nodes have received, and removals of other nodes after 1
+        minute.
+
+        Call this every few seconds. Return the number of forgotten removals.
+        """
+    def digests(self, node_id: str, incarnation: int, parent: int) -> bytes:
+        """Return 64 digests of 16 bytes: of the 64 tree nodes below the root (`parent` -1), or of the 64 leaves below a
+        tree node.
+
+        Leaf 64 * n + l is leaf l below tree node n. The digests of an unknown owner are zeros.
+        """
+    def versions(self, node_id: str, incarnation: int, leaves: list[int]) -> bytes:
+        """Return the local versions of the records in these leaves for `differences` on another node: 28 bytes per
+        record.
+        """
+    def differences(self, node_id: str, incarnation: int, leaves: list[int], theirs: bytes) -> DistroDifferences:
+        """Compare the versions of another node (`theirs`) with the local records."""
+    def fetch(self, node_id: str, incarnation: int, wanted: bytes) -> bytes:
+        """Return a batch of the requested records that still exist, about 4 MiB at most. The next comparison finds the
+        rest.
+        """
+    def drop_surplus(self, node_id: str, incarnation: int, leaves: list[int], theirs: bytes, now_ms: int) -> int:
+        """Drop the records in these leaves that their owner no longer has. `theirs` must be the versions returned by
+        the owner itself.
+
+        Records that the owner changed since then stay. Return the number of dropped records.
+        """
+    def owners(self) -> list[DistroOwner]:
+        """Return the own incarnation first, then the other owners in the order of their ids."""
+    def adopt(self, node_id: str, incarnation: int, now_ms: int) -> int:
+        """Take over the addresses of another owner that now belong to this node. Their beat timeouts restart now.
+
+        Return the number of records.
+        """
+    def drop_owner(self, node_id: str, incarnation: int, now_ms: int, *, with_addresses: bool = False) -> int:
+        """Drop the connection publications of an owner that has left for good, and the owner itself when it has no
+        records left.
+
+        Return the number of records. If the owner is still alive, the next comparison of digests restores them.
+        `with_addresses`: also drop its addresses, which no node has adopted.
+        """
+    def drop_replaced(self, node_id: str, incarnation: int, now_ms: int) -> int:
+        """Drop the connection publications of an earlier incarnation whose instances were all registered again.
+
+        Return their number.
+        """
     def publishers(self, namespace: str, group: str, service: str) -> list[DistroPublisher]:
-        """All ephemeral publications of a service, the oldest known here first."""
+        """Return all ephemeral publications in a service, the oldest known here first."""
 
 @final
 class Access:
-    """Users, roles and permissions, as the core checks them."""
+    """Users, roles and permissions that the core checks."""
 
     def set_user(self, user: str, roles: Sequence[str] | None) -> None:
-        """Which roles a user has from now on; None: it may do everything."""
+        """Set the roles of a user. None means full access."""
     def set_role(self, role: str, grants: Sequence[tuple[str, str]]) -> None:
-        """What all who have a role may from now on: (action, resource) each, as `check_grant` takes them."""
+        """Set the permissions of a role: (action, resource) pairs as accepted by `check_grant`."""
     def remove_user(self, user: str) -> None:
-        """There is no such user any more: its tokens end, its connections are closed, and what they published goes."""
+        """Remove a user, revoke its tokens, close its connections and drop their publications."""
     def end_tokens(self, user: str | None) -> None:
-        """The tokens that a user has are good no longer, and it is pushed only what it asks for with a new one.
+        """Revoke the tokens of a user, and stop pushes to its connections until they send a request with a new token.
 
-        None: the tokens of everybody, and that alone.
+        None revokes the tokens of all users, but does not stop pushes.
         """
     def allow_token(self, token: str, user: str, until_ms: int) -> None:
-        """Requests that carry the token are the user's until then."""
-    def has_permission_in(self, user: str, namespace: str) -> bool:
-        """Whether a user may do anything at all in a namespace."""
+        """Accept `token` for `user` until `until_ms`."""
+    def has_permission_in(self, user: str, namespace: str, only: tuple[str, str] | None = None) -> bool:
+        """Return whether a user has any permission in a namespace.
+
+        `only` is an action (r or w) and a kind (config or naming): then other permissions do not count.
+        """
     def denial_reason(self, user: str, action: str, kind: str, namespace: str, group: str, name: str) -> str | None:
-        """Which right a user lacks; None: none. `action`: r or w; `kind`: config or naming. `*` in group or name asks
-        for all that it may stand for."""
+        """Return the missing permission of a user as a message, or None if the action is allowed.
+
+        `action` is r or w, `kind` is config or naming. `*` in group or name means all groups or names.
+        """
 
 @final
 class Hub:
-    """Client connections, the router, and the stores that answers come from. Sans-IO."""
+    """Client connections, the request router and the stores. Sans-IO."""
     def __new__(
         cls,
         *,
         digest_key: bytes,
         abilities: Mapping[str, bool],
         require_tokens: bool,
+        application_routes: Sequence[tuple[str, str]] | None = None,
         udp_push: bool = True,
         retired: Sequence[tuple[str, str]] = ...,
         allowed_origins: Sequence[str] = ...,
+        shows_traffic: bool = False,
+        threads_count: int = 1,
     ) -> Hub:
-        """`digest_key`: 16 bytes, the same on every node of a cluster. `abilities`: the server's ability table.
-        `retired`: method and path of what comes up even where the hub holds the answer. `allowed_origins`: of web pages
-        that may change something."""
-    def counts(self) -> dict[str, int]:
-        """services, instances, subscribers, connection_publishers, ephemeral_publishers, persistent_publishers,
-        connections, configs, gray_releases, clients (gRPC connections that were set up), config_listeners; since the
-        start: http_requests, grpc_requests."""
-    def freeze(self) -> Frozen:
-        """What both are now. It shares the contents, so it takes little time and memory."""
-    def restore_snapshot(self, data: bytes, now_ms: int) -> list[tuple[str, str, str]]:
-        """Replaces both by what `Frozen.encode` wrote, and answers the configs whose content is not what it was.
-        ValueError says what is wrong; nothing has changed then.
+        """Create a hub.
 
-        Reading it takes longest, and needs neither the stores nor the interpreter: call it from a worker thread if it
-        is large and others want to go on."""
+        Args:
+            digest_key: 16 bytes, the same on every node of a cluster.
+            abilities: the server's ability table.
+            require_tokens: whether every request except health checks and login needs a valid token.
+            application_routes: method and path of the HTTP routes of applications. If they are given, neither these
+                routes nor gRPC requests need a token.
+            udp_push: whether list requests may subscribe to UDP pushes.
+            retired: method and path of retired routes, which are always delegated to Python.
+            allowed_origins: origins of web pages that may send changes.
+            shows_traffic: emit an event for every request and push before it is handled, for tests of clients.
+            threads_count: number of threads that serve the clients of a reactor. With 1, the caller of ``turn`` does.
+        """
+    def counts(self) -> dict[str, int]:
+        """Return counters by name.
+
+        Current numbers: services, instances, subscribers, connection_publishers, ephemeral_publishers,
+        persistent_publishers, connections, configs, gray_releases, clients (gRPC connections that were set up),
+        config_listeners. Since the start: http_requests, grpc_requests.
+        """
+    def freeze(self) -> Frozen:
+        """Return the current state produced by the log. It shares the contents with the stores, so it takes little time
+        and memory.
+        """
+    def restore_snapshot(self, data: bytes | memoryview, now_ms: int) -> list[tuple[str, str, str]]:
+        """Replace the state by the result of `Frozen.encode`. Return the configs whose content changed.
+
+        Raise ValueError if the data is invalid; nothing has changed then. Decoding takes longest and needs neither the
+        stores nor the GIL, so call this from a worker thread if the data is large.
+        """
     def set_ready(self, ready: bool) -> None:
-        """While not ready, gRPC answers that the server is starting and HTTP requests all come up."""
+        """Set whether the node is ready.
+
+        Until then gRPC requests fail with "server is starting", and HTTP requests are delegated to Python.
+        """
     @property
     def connections(self) -> Connections: ...
     @property
@@ -949,52 +1264,57 @@ class Hub:
 
 @final
 class Reactor:
-    """The pump: owns the sockets of one hub and moves the bytes of all of them in one call."""
+    """The event loop that owns the sockets of one hub and serves all of them in one call."""
 
     def __new__(cls, hub: Hub) -> Reactor: ...
     def listen(self, fd: int, *, grpc: bool) -> None:
-        """Accepts from a bound, listening socket, whose descriptor is duplicated. With `grpc=False` HTTP/1.1 and
-        gRPC by prior knowledge are told apart by their first bytes."""
+        """Accept connections from a bound, listening socket, whose descriptor is duplicated.
+
+        With `grpc=False` the first bytes of a connection decide between HTTP/1.1 and gRPC with prior knowledge.
+        """
 
     def fileno(self) -> int:
-        """Readable when there is something to do."""
+        """Return a file descriptor that is readable when there is work."""
 
     def turn(self, now_ms: int, budget_us: int) -> list[Event]:
-        """Accepts, reads, answers and writes until nothing is ready or the budget is used up. Releases the GIL."""
+        """Accept, read, respond and write until no socket is ready or the time budget is used up. Releases the GIL."""
 
     def flush(self, now_ms: int) -> None:
-        """Writes what answers and pushes have queued since."""
+        """Write the output that responses and pushes have queued since the last turn."""
 
     @property
+    def has_changed(self) -> bool:
+        """Return whether requests may have changed the stores during the last turn, or in another thread."""
+    @property
     def more(self) -> bool:
-        """Work was left: turn again without waiting."""
+        """Whether work is left, so that `turn` must be called again without waiting."""
 
     @property
     def connection_count(self) -> int: ...
     def stop_listening(self) -> None: ...
     def close(self, now_ms: int) -> None:
-        """Closes every connection after one last attempt to write what it has."""
+        """Close all connections after one last attempt to write their output."""
 
 # --- the log -----------------------------------------------------------------------------------------------------
 
 class LogError(Exception):
-    """The log refuses an operation, or the disk does; the log is as it was before."""
+    """An operation of the log failed and changed nothing."""
 
 class LogCorrupt(LogError):
-    """Bytes that had been synced are not what was written; the message names the file and the offset."""
+    """The log is damaged: synced bytes have changed. The message names the file and the offset."""
 
 class LogLocked(LogError):
-    """Another process has the data folder; the message names it."""
+    """Another process uses the data folder; the message names the folder."""
 
 class LogFailed(LogError):
-    """A write or a sync failed: the log is failed for good and refuses everything."""
+    """A write or a sync failed. The log accepts no more operations."""
 
 class LogFull(LogError):
-    """The disk is full. Nothing is lost, and the log goes on by itself once there is room."""
+    """The disk is full. Nothing is lost, and the log continues by itself when there is space again."""
 
 @final
 class Appended:
-    """The log agrees with the leader's up to `last_index`."""
+    """The log matches the leader's log up to `last_index`."""
 
     __match_args__ = ("last_index",)
     def __new__(cls, last_index: int) -> Appended: ...
@@ -1005,8 +1325,10 @@ class Appended:
 
 @final
 class Conflict:
-    """The entry at `prev_index` has another term, which starts at `first_index`; both are None where the log ends
-    (at `last_index`) before `prev_index`."""
+    """The entry at `prev_index` has another term, which starts at `first_index`.
+
+    Both are None if there is no such entry because the log ends at `last_index`.
+    """
 
     __match_args__ = ("term", "first_index", "last_index")
     def __new__(cls, term: int | None, first_index: int | None, last_index: int) -> Conflict: ...
@@ -1021,7 +1343,7 @@ class Conflict:
 
 @final
 class Synced:
-    """What is durable: the entries up to `index`, and every operation up to `ticket`."""
+    """Durable state: the entries up to `index`, and all operations up to `ticket`."""
 
     __match_args__ = ("index", "ticket")
     def __new__(cls, index: int, ticket: int) -> Synced: ...
@@ -1033,66 +1355,107 @@ class Synced:
     def __ne__(self, other: object, /) -> bool: ...
 
 @final
+class EntryRun(Sequence[tuple[int, int, bytes]]):
+    """Consecutive entries of the log: writes of one incarnation of a node (`raft/entries.py`), or other entries.
+
+    It is the sequence of the writes: log index, time and command of each. Their sequence numbers increase, their times
+    never decrease, and the node waited for each of them when it sent it. Without writes it is empty. Slices are not
+    supported.
+    """
+
+    @property
+    def origin(self) -> tuple[str, int, int] | None:
+        """Id and incarnation of the node, and the lowest sequence number that it still waits for."""
+    @property
+    def sequences(self) -> list[int]: ...
+    @property
+    def stamps(self) -> tuple[int, int]:
+        """Times of the first and of the last write. Raise ValueError if there are no writes."""
+    @property
+    def last_index(self) -> int:
+        """Log index of the last entry."""
+    @property
+    def payload_bytes(self) -> int:
+        """Size of all entries."""
+    def entries(self) -> list[tuple[int, int, bytes]]:
+        """Return all entries as `Log.slice` does."""
+    def __len__(self) -> int: ...
+    @overload
+    def __getitem__(self, at: int, /) -> tuple[int, int, bytes]: ...
+    @overload
+    def __getitem__(self, at: slice, /) -> Sequence[tuple[int, int, bytes]]: ...
+
+@final
 class Log:
-    """The replicated log of one node: entries, hard state and snapshots, durable in the order in which they came."""
+    """The replicated log of one node: entries, hard state and snapshots, made durable in the order of the calls."""
 
     @staticmethod
     def open(directory: str | PathLike[str], *, segment_bytes: int | None = None, unsafe_no_sync: bool = False) -> Log:
-        """Opens the log in a folder, or creates it; a segment holds 64 MiB unless told otherwise.
+        """Open or create the log in a folder. The default segment size is 64 MiB.
 
-        With `unsafe_no_sync` nothing survives a power cut: for measurements only.
+        With `unsafe_no_sync` no data survives a power cut: for measurements only.
 
-        Raises LogLocked where another process has it, and LogCorrupt where it is damaged other than by a torn write."""
+        Raise LogLocked if another process uses the folder, and LogCorrupt if the log has other damage than a torn
+        write.
+        """
     @staticmethod
     def in_memory() -> Log:
-        """A log that is kept nowhere; everything is durable at once."""
+        """Create a log without storage. All operations count as durable at once."""
     @staticmethod
     def open_simulated(
         disk: SimulatedDisk, *, segment_bytes: int | None = None, cache_bytes: int | None = None, salt: int
     ) -> Log:
-        """Opens the log on a simulated disk, or creates it. It has no thread, and nothing depends on chance but what
-        the disk's seed and the `salt` (a random number, for the checksums of a new log) decide.
+        """Open or create a log on a simulated disk.
 
-        Nothing is written except by `begin_sync` and `complete_sync`; `sync` and `close` do both at once, and
-        `save_snapshot` writes at once. `fileno` raises LogError: nobody would raise the descriptor. A log that is
-        dropped without `close` writes nothing; once the power was cut or the process killed, no call does."""
+        The log has no thread. All random behavior depends on the seed of the disk and on `salt`, a random number for
+        the checksums of a new log.
+
+        Only `begin_sync` and `complete_sync` write data; `sync` and `close` do both at once, and `save_snapshot` writes
+        at once. `fileno` raises LogError, because there is no descriptor. A log that is dropped without `close` writes
+        nothing, and after a simulated power cut or process kill no call writes anything.
+        """
     def begin_sync(self) -> bool:
-        """Takes what has gathered as the group that is under way; False when there is nothing, or one is under way.
+        """Start a sync of all waiting operations. Return False if there are none, or if a sync is in progress.
 
-        Only for a simulated log, as `complete_sync`: LogError for any other."""
+        Only for simulated logs, like `complete_sync`; raises LogError for any other.
+        """
     def complete_sync(self) -> None:
-        """Writes and syncs the group that is under way, if one is; `poll` says then what is durable.
+        """Write and sync the operations taken by `begin_sync`, if any. `poll` then returns the new durable state.
 
-        Without room on the disk the group stays under way, `full` says why, and another call tries again. Raises
-        LogFailed when it fails otherwise; the log is failed for good then."""
+        If the disk is full, the sync stays in progress, `full` returns the reason, and the next call tries again. Raise
+        LogFailed on any other failure; the log accepts no more operations then.
+        """
     @property
     def full(self) -> str | None:
-        """Why nothing can be written at the moment, while the disk is full.
+        """The reason why writing is not possible while the disk is full, else None.
 
-        Appending goes on in memory. `try_append` and `try_append_packed` raise LogFull once much waits there, and
-        `sync` and `save_snapshot` do at once."""
+        Entries can still be appended in memory. `try_append` and `try_append_packed` raise LogFull when much data is
+        waiting, `sync` and `save_snapshot` raise it at once.
+        """
     @property
     def has_work(self) -> bool:
-        """Whether something waits to be written and nothing is under way."""
+        """Whether operations wait to be written and no sync is in progress."""
     @property
     def recovery_report(self) -> str | None:
-        """What recovery cut, in words."""
+        """Description of the data that recovery removed, or None."""
     @property
     def first_index(self) -> int:
-        """The first entry that can be read; one more than `last_index` when there is none."""
+        """Index of the first readable entry; `last_index` + 1 if there is none."""
     @property
     def last_index(self) -> int:
-        """The last entry, or the last one compacted away; 0 in a new log."""
+        """Index of the last entry, or of the last compacted one; 0 in a new log."""
     @property
     def last_term(self) -> int: ...
     @property
     def synced_index(self) -> int: ...
     @property
     def committed_index(self) -> int:
-        """What was declared committed. After a restart: what the last synced group says of it, or the snapshot."""
+        """The committed index. After a restart it is the one in the last synced write or in the snapshot."""
     @property
     def ticket(self) -> int:
-        """The newest operation handed in (entries, a cut, a hard state): durable once `poll().ticket` reaches it."""
+        """Ticket of the newest operation (entries, truncation, hard state). It is durable when `poll().ticket` reaches
+        it.
+        """
     @property
     def term(self) -> int: ...
     @property
@@ -1102,63 +1465,81 @@ class Log:
     @property
     def snapshot_term(self) -> int: ...
     def set_hard_state(self, term: int, vote: str) -> int:
-        """Sets term and vote; durable once `poll()` has answered a ticket that is not below the one returned here."""
+        """Set term and vote, and return a ticket. They are durable when `poll()` returns this ticket or a later one."""
     def append(self, term: int, payloads: Sequence[bytes]) -> int:
-        """Appends entries of one term, as a leader does; answers the new last index."""
+        """Append entries of one term as the leader. Return the new last index."""
     def try_append(self, prev_index: int, prev_term: int, entries: Sequence[tuple[int, bytes]]) -> Appended | Conflict:
-        """Appends what a leader sent, (term, payload) each, if the log agrees with the leader's at `prev_index`.
+        """Append (term, payload) entries from the leader if the log matches the leader's log at `prev_index`.
 
-        Entries that are there already are kept; the first that differs cuts the log there. Raises LogError, and changes
-        nothing, where that would replace a committed entry."""
+        Existing entries stay. The first entry that differs truncates the log there. Raise LogError, and change nothing,
+        if that would replace a committed entry.
+        """
     def try_append_packed(self, prev_index: int, prev_term: int, packed: bytes) -> Appended | Conflict:
-        """Like `try_append`, with entries that `pack` of another log has made.
+        """Like `try_append`, with entries packed by `pack` of another log.
 
-        Raises ValueError, and changes nothing, where the bytes are malformed."""
+        Raise ValueError, and change nothing, if the bytes are malformed.
+        """
     def commit(self, index: int) -> None:
-        """Declares the entries up to `index` committed: an attempt to replace them is refused from then on.
+        """Mark the entries up to `index` as committed. They can never be replaced from then on.
 
-        It is written down with the next group that is synced, whatever that holds."""
+        The index is written with the next sync.
+        """
     def mark_commit(self) -> int:
-        """Has the commit index written down now, though nothing else may be to write; for a clean stop.
+        """Write the commit index even if there is nothing else to write, for a clean shutdown.
 
-        Answers the ticket of that."""
+        Return the ticket of this operation.
+        """
     def slice(self, first: int, last: int, max_bytes: int) -> list[tuple[int, int, bytes]]:
-        """The entries from `first` to `last`, (index, term, payload) each: at least one, and what fits `max_bytes`.
+        """Return the entries from `first` to `last` as (index, term, payload): as many as fit into `max_bytes`, but at
+        least one.
 
-        It may end early: ask again for the rest. Entries that are no longer in memory are read from the disk."""
+        The result may end early; call again for the rest. Entries that are no longer in memory are read from the disk.
+        """
+    def runs(self, first: int, last: int, max_bytes: int) -> list[EntryRun]:
+        """Return the same entries as `slice`, divided into runs that are as long as possible."""
     def pack(self, first: int, last: int, max_bytes: int) -> tuple[int, bytes]:
-        """The entries from `first` to `last` in one blob for `try_append_packed`: at least one, and what fits into
-        `max_bytes`. Answers the last index that was packed, and the blob. With `last` = `first` - 1 it is empty."""
+        """Pack entries from `first` to `last` into one blob for `try_append_packed`: as many as fit into `max_bytes`,
+        but at least one.
+
+        Return the last packed index and the blob. With `last` = `first` - 1 the blob is empty.
+        """
     def indexes_starting_with(self, byte: int, first: int, last: int) -> list[int]:
-        """The entries from `first` to `last`, as far as they are there, whose payload starts with the byte.
+        """Return the indexes from `first` to `last` of entries whose payload starts with `byte`.
 
-        No entry is read for it."""
+        This does not read the entries.
+        """
     def last_index_of_term(self, term: int) -> int | None:
-        """The last entry of exactly this term that the log holds, or has compacted away last."""
+        """Return the last index of exactly this term, including the last compacted entry."""
     def term_at(self, index: int) -> int | None:
-        """The term of an entry, of the last one compacted away, or of the snapshot's last; None for any other index."""
-    def fileno(self) -> int:
-        """A descriptor that is readable when a sync completed or failed, until `poll()`."""
-    def poll(self) -> Synced:
-        """What is durable now; makes the descriptor unreadable. Raises LogFailed after a failed sync."""
-    def sync(self, timeout_ms: int = 60000) -> None:
-        """Waits until everything that was appended so far is durable."""
-    def save_snapshot(self, index: int, term: int, data: bytes) -> None:
-        """Makes a snapshot durable, in place of the one before. It blocks: call it from a worker thread.
+        """Return the term of an entry, including the last compacted entry and the last entry of the snapshot.
 
-        A log that does not agree with it (it ends before `index`, or has another term there) starts over behind it."""
+        Return None for any other index.
+        """
+    def fileno(self) -> int:
+        """Return a file descriptor that becomes readable when a sync completes or fails, until `poll()` is called."""
+    def poll(self) -> Synced:
+        """Return the durable state, and make the descriptor unreadable again. Raise LogFailed after a failed sync."""
+    def sync(self, timeout_ms: int = 60000) -> None:
+        """Wait until all earlier operations are durable."""
+    def save_snapshot(self, index: int, term: int, data: bytes) -> None:
+        """Save a snapshot durably, replacing the previous one. This blocks, so call it from a worker thread.
+
+        If the log does not match the snapshot (it ends before `index`, or has another term there), it restarts after
+        `index`.
+        """
     def load_snapshot(self) -> tuple[int, int, bytes] | None:
-        """Index, term and data of the last snapshot, every byte checked."""
+        """Return index, term and data of the last snapshot after checking all bytes, or None if there is none."""
     def compact(self, index: int) -> None:
-        """Forgets the entries up to `index`, which the last snapshot must cover."""
+        """Remove the entries up to `index`, which the last snapshot must cover."""
     def close(self) -> None:
-        """Syncs what is left, ends the writer and gives the folder free. Closing twice is fine."""
+        """Sync the remaining operations, stop the writer and unlock the folder. Closing twice is allowed."""
 
 @final
 class SimulatedDisk:
-    """A disk in memory that does what real ones do at their worst, replayable from a seed.
+    """An in-memory disk with the worst behavior of real disks, reproducible from a seed.
 
-    What was written is in the page cache until it is synced; now and then a sector reaches the disk before that."""
+    Written data stays in the page cache until it is synced, but some sectors reach the disk earlier.
+    """
 
     def __new__(cls, seed: int) -> SimulatedDisk: ...
     def set_faults(
@@ -1168,87 +1549,120 @@ class SimulatedDisk:
         fail_sync: int | None = None,
         capacity_bytes: int | None = None,
     ) -> None:
-        """Says what is to go wrong from now on; counting starts anew. A crash ends it.
+        """Set the faults to inject. This resets the operation counter. A crash removes the faults.
 
-        `stop_at_operation`: from this call on (counted from 0) everything fails, as if the machine had stopped; a write
-        gets half through. `fail_sync`: this sync of a file (counted from 1) fails, and its pages are lost at the next
-        power cut, though they can be read until then. `capacity_bytes`: what all files together may have."""
+        Args:
+            stop_at_operation: from this operation on (counted from 0) everything fails, as if the machine had stopped;
+                a write is
+                half completed.
+            fail_sync: this sync of a file (counted from 1) fails. Its pages are lost at the next power cut, but can be
+                read until then.
+            capacity_bytes: maximum size of all files together.
+        """
     @property
     def operations(self) -> int:
-        """How many calls there were since `set_faults`."""
+        """Number of operations since `set_faults`."""
     def cut_power(self) -> None:
-        """What was not synced is there or not, sector by sector. A log that was open is dead."""
+        """Simulate a power cut: each unsynced sector may or may not survive. Open logs become unusable."""
     def kill_process(self) -> None:
-        """What was written stays, synced or not. A log that was open is dead."""
+        """Simulate a killed process: all written data survives, synced or not. Open logs become unusable."""
     def files(self) -> list[tuple[str, int]]:
-        """Name and length of each file, by name."""
+        """Return name and length of each file, sorted by name."""
     def flip_bit(self, name: str, byte: int, bit: int) -> None:
-        """Flips one bit of a file, on the disk and in the page cache. ValueError if there is no such file."""
+        """Flip one bit of a file, on the disk and in the page cache. Raise ValueError if there is no such file."""
 
 def unpack(packed: bytes) -> list[tuple[int, bytes]]:
-    """Term and payload of each entry of a blob that `Log.pack` has made. ValueError where it is malformed."""
+    """Return term and payload of each entry in a blob of `Log.pack`. Raise ValueError if it is malformed."""
 
 # --- the client's side -------------------------------------------------------------------------------------------
 
 @final
 class ClientMessage:
-    """A message from the server: the answer to a call, or a push on the stream."""
+    """A message from the server: the response to a call, or a push on the stream."""
 
     @property
     def call(self) -> int: ...
     @property
     def type(self) -> str:
-        """The simple class name that says what the body is."""
+        """Type name of the body, which is the simple class name in the Java server."""
     @property
     def body(self) -> bytes:
         """JSON."""
 
 @final
 class ClientEnded:
-    """A call is over, after its last message."""
+    """A call has ended, after its last message."""
 
     @property
     def call(self) -> int: ...
     @property
     def status(self) -> int:
-        """A code of gRPC; 0 is success."""
+        """gRPC status code; 0 is success."""
     @property
     def message(self) -> str: ...
 
 @final
 class ClientGoingAway:
-    """The server takes no new calls on this connection; those that it has accepted go on."""
+    """The server accepts no new calls on this connection. Accepted calls continue."""
 
     @property
     def reason(self) -> str: ...
 
 @final
 class ClientClosed:
-    """The connection ended, and every call with it: the last event."""
+    """The connection has ended, with all its calls. This is the last event."""
 
     @property
     def reason(self) -> str | None:
-        """What went wrong; None for an orderly end."""
+        """The error; None after a normal end."""
 
 @final
 class GrpcClient:
     """One gRPC connection to a server, without its socket: calls and received bytes in, messages and bytes out.
 
-    What a method led to is written by sending `take_output()`."""
+    After each method call, send the result of `take_output()`.
+    """
 
     def __new__(cls, authority: str) -> GrpcClient:
-        """`authority` is `host:port` of the server."""
+        """Create a connection. `authority` is `host:port` of the server."""
     def call(self, type: str, headers: Mapping[str, str], body: bytes) -> int | None:
-        """Makes a unary call with a Nacos payload. None: the connection takes no more calls."""
+        """Start a unary call with a Nacos payload. Return its number, or None if no more calls are accepted."""
     def open_stream(self) -> int | None:
-        """Opens the stream for pushes and their acknowledgements. None: the connection takes no more calls."""
+        """Open the stream for pushes and acknowledgements. Return its number, or None if the connection accepts no more
+        calls.
+        """
     def send(self, stream: int, type: str, headers: Mapping[str, str], body: bytes) -> None:
-        """Sends a Nacos payload on the stream. Dropped if the stream is over."""
+        """Send a Nacos payload on the stream. It is dropped if the stream has ended."""
     def cancel(self, call: int) -> None:
-        """Forgets a call, whose answer is not wanted any more."""
+        """Cancel a call and drop its response."""
     def feed(self, data: bytes) -> list[ClientMessage | ClientEnded | ClientGoingAway | ClientClosed]:
-        """Takes received bytes; answers what happened. ValueError: the server sent a message that is no payload."""
+        """Process received bytes and return the events. Raise ValueError if the server sent an invalid message."""
     def closed_by_peer(self) -> list[ClientMessage | ClientEnded | ClientGoingAway | ClientClosed]:
-        """The server will send no more."""
+        """Handle the end of the server's output and return the last events."""
     def take_output(self) -> bytes:
-        """The bytes to send."""
+        """Return the bytes to send."""
+
+# --- TLS -----------------------------------------------------------------------------------------------------------
+
+@final
+class MemberTls:
+    """TLS between members, with a key that each of them derives from the cluster secret."""
+
+    def __new__(cls, seed: bytes) -> MemberTls:
+        """Create the settings. `seed` has 32 bytes."""
+    def open(self, *, dialling: bool) -> TlsSession: ...
+
+@final
+class TlsSession:
+    """One encrypted connection between members: bytes in, bytes out."""
+
+    def receive(self, data: bytes) -> bytes:
+        """Decrypt received bytes. Then call `send` in any case, because there may be an answer to them.
+
+        Raises:
+            ValueError: the other side has another key, or broke the protocol.
+        """
+    def send(self, data: bytes) -> bytes:
+        """Encrypt bytes and return everything that must be sent now. During the handshake `data` waits."""
+    @property
+    def is_handshaking(self) -> bool: ...

@@ -1,6 +1,6 @@
-//! Requests per second through each wire engine in memory, without a socket: `cargo run --release --example
-//! engine_speed`. The gRPC client is prepared bytes, so that nearly all of the time is the server's. On Linux it is
-//! processor time that is counted, so that what else runs on the machine disturbs less.
+//! Measures requests per second of each protocol engine in memory, without sockets: `cargo run --release --example
+//! engine_speed`. The gRPC client sends prepared bytes, so nearly all of the time is spent in the server. On Linux the
+//! result is based on processor time, which other load on the machine affects less.
 
 use bytes::Bytes;
 use nacos_core::grpc::payload::encode;
@@ -19,47 +19,49 @@ fn main() {
     }
 }
 
-/// Seconds that this program has run: on a processor if the system tells, else by the clock since `begun`.
-fn seconds(begun: Instant) -> f64 {
+/// Return the processor time of this program in seconds, or the wall-clock time since `started` if it is unknown.
+fn seconds(started: Instant) -> f64 {
     let on_processor = || {
         let text = std::fs::read_to_string("/proc/thread-self/schedstat").ok()?;
         Some(text.split(' ').next()?.parse::<u64>().ok()? as f64 / 1e9)
     };
-    on_processor().unwrap_or_else(|| begun.elapsed().as_secs_f64())
+    on_processor().unwrap_or_else(|| started.elapsed().as_secs_f64())
 }
 
-/// Runs `step`, which does `per_step` requests, for a while and prints the rate.
+/// Run `step`, which makes `per_step` requests, for a while and print the rate.
 fn measure(name: &str, per_step: u32, mut step: impl FnMut()) {
     for _ in 0..1000 {
         step();
     }
-    let begun = Instant::now();
-    let before = seconds(begun);
+    let started = Instant::now();
+    let before = seconds(started);
     let mut count = 0u64;
-    while begun.elapsed() < RUN {
+    while started.elapsed() < RUN {
         for _ in 0..100 {
             step();
         }
         count += 100 * u64::from(per_step);
     }
-    let seconds = seconds(begun) - before;
+    let seconds = seconds(started) - before;
     println!("{name:32} {:>10.0} /s {:>7.0} ns each", count as f64 / seconds, seconds * 1e9 / count as f64);
 }
 
-/// The whole way of a 1.x client's light beat through a node that stands alone.
+/// Measure a light heartbeat of a 1.x client through the complete hub of a single node.
 fn beats() {
     let abilities = "{}".to_owned();
     let mut hub = Hub::new(HubSettings {
         digest_key: [7; 16],
         abilities,
         require_tokens: false,
+        application_routes: None,
         udp_push: true,
         retired: Vec::new(),
         allowed_origins: Vec::new(),
+        shows_traffic: false,
     });
     hub.set_ready(true);
-    let connection = hub.open(Owner::Streams, ("10.0.0.9", 40_000), false, 0).expect("room");
-    let ask = |method: &str, path: &str| {
+    let connection = hub.open(Owner::Streams, ("10.0.0.9", 40_000), false, 0).expect("below the connection limit");
+    let send = |method: &str, path: &str| {
         let head = format!("{method} {path}?serviceName=g%40%40demo&ip=10.0.0.1&port=80 HTTP/1.1\r\nHost: h\r\n\r\n");
         move |hub: &mut Hub| {
             hub.feed(connection, head.as_bytes(), 1);
@@ -71,8 +73,8 @@ fn beats() {
             length
         }
     };
-    ask("POST", "/nacos/v1/ns/instance")(&mut hub);
-    let beat = ask("PUT", "/nacos/v1/ns/instance/beat");
+    send("POST", "/nacos/v1/ns/instance")(&mut hub);
+    let beat = send("PUT", "/nacos/v1/ns/instance/beat");
     measure("http beat through the hub", 1, || assert!(beat(&mut hub) > 100));
 }
 
@@ -107,8 +109,8 @@ fn frame(kind: u8, flags: u8, stream: u32, payload: &[u8], out: &mut Vec<u8>) {
     out.extend_from_slice(payload);
 }
 
-/// A header block as grpc-go and grpc-java send it from the second call on: everything indexed. The first one puts
-/// the names and values into the dynamic table.
+/// Return the header blocks of the first and of later calls, as grpc-go and grpc-java send them. The first block puts
+/// all names and values into the dynamic table; later blocks contain only indexes.
 fn header_blocks() -> (Vec<u8>, Vec<u8>) {
     let mut first = vec![0x83, 0x86];
     let headers: [(&str, &str); 6] = [

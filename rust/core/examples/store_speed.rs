@@ -1,8 +1,8 @@
-//! Nanoseconds per operation of the stores: `cargo run --release --example store_speed`. On Linux it is processor time
-//! that is counted, so that what else runs on the machine disturbs less.
+//! Measures nanoseconds per operation of the stores: `cargo run --release --example store_speed`. On Linux the result
+//! is based on processor time, which other load on the machine affects less.
 
 use bytes::Bytes;
-use nacos_core::configs::{Asker, Config, Configs};
+use nacos_core::configs::{ClientContext, Config, Configs};
 use nacos_core::registry::{Instance, KeyParts, Metadata, Publisher, Registry, View};
 use std::hint::black_box;
 use std::time::{Duration, Instant};
@@ -12,44 +12,44 @@ const NOW_MS: u64 = 1_795_435_036_797;
 const MANY: usize = 100_000;
 
 fn main() {
-    answers();
+    reads();
     changes();
     beats();
     configs();
 }
 
-/// Seconds that this program has run: on a processor if the system tells, else by the clock since `begun`.
-fn seconds(begun: Instant) -> f64 {
+/// Return the processor time of this program in seconds, or the wall-clock time since `started` if it is unknown.
+fn seconds(started: Instant) -> f64 {
     let on_processor = || {
         let text = std::fs::read_to_string("/proc/thread-self/schedstat").ok()?;
         Some(text.split(' ').next()?.parse::<u64>().ok()? as f64 / 1e9)
     };
-    on_processor().unwrap_or_else(|| begun.elapsed().as_secs_f64())
+    on_processor().unwrap_or_else(|| started.elapsed().as_secs_f64())
 }
 
-/// Runs `step` with a counter for a while and prints the time of one.
+/// Run `step` with a counter for a while and print the average time.
 fn measure(name: &str, mut step: impl FnMut(usize)) {
     for number in 0..200 {
         step(number);
     }
-    let begun = Instant::now();
-    let before = seconds(begun);
+    let started = Instant::now();
+    let before = seconds(started);
     let mut count = 0;
-    while begun.elapsed() < RUN {
+    while started.elapsed() < RUN {
         for _ in 0..50 {
             step(count);
             count += 1;
         }
     }
-    println!("{name:56} {:>10.0} ns", (seconds(begun) - before) * 1e9 / count as f64);
+    println!("{name:56} {:>10.0} ns", (seconds(started) - before) * 1e9 / count as f64);
 }
 
-/// Times `action` once.
+/// Run `action` once and print its time.
 fn once(name: &str, action: impl FnOnce()) {
-    // By the clock: the system counts processor time in steps too coarse for one run.
-    let begun = Instant::now();
+    // Use wall-clock time, because the system updates the processor time too rarely for a single run.
+    let started = Instant::now();
     action();
-    println!("{name:56} {:>10.0} µs", begun.elapsed().as_secs_f64() * 1e6);
+    println!("{name:56} {:>10.0} µs", started.elapsed().as_secs_f64() * 1e6);
 }
 
 fn key(name: &str) -> KeyParts<'_> {
@@ -66,7 +66,7 @@ fn instance(ip: &str, service: &str) -> Instance {
     Instance { metadata, instance_id, ..Instance::new(ip, 8080) }
 }
 
-/// A registry with one service of so many instances, each of its own connection.
+/// Return a registry with one service of `instances` instances, each with its own connection.
 fn registry(instances: usize) -> Registry {
     let mut registry = Registry::new([7; 16]);
     for number in 0..instances {
@@ -76,17 +76,17 @@ fn registry(instances: usize) -> Registry {
     registry
 }
 
-fn answers() {
+fn reads() {
     for count in [1, 100] {
         let mut registry = registry(count);
         let mut out = Vec::new();
-        measure(&format!("write_service_info, {count} instances, kept"), |_| {
+        measure(&format!("write_service_info, {count} instances, cached"), |_| {
             out.clear();
             registry.write_service_info(key("orders"), &View::default(), NOW_MS, &mut out);
             black_box(&out);
         });
         let body = out.clone();
-        measure(&format!("  for comparison: a copy of its {} bytes", body.len()), |_| {
+        measure(&format!("  for comparison: copying its {} bytes", body.len()), |_| {
             out.clear();
             out.extend_from_slice(black_box(&body));
             black_box(&out);
@@ -117,7 +117,7 @@ fn changes() {
             let given = Instance { port: (number & 1) as u16, ..given.clone() };
             registry.publish(&Publisher::Connection(0), key("orders"), vec![given], NOW_MS).expect("one kind");
         });
-        measure(&format!("publish + withdraw beside {count} instances (+ clone)"), |_| {
+        measure(&format!("publish + withdraw among {count} instances (+ clone)"), |_| {
             let publisher = Publisher::Connection(u64::MAX);
             registry.publish(&publisher, key("orders"), vec![given.clone()], NOW_MS).expect("one kind");
             registry.withdraw(&publisher, key("orders"), NOW_MS);
@@ -171,7 +171,7 @@ fn beats() {
     once("clean_empty_services, 10,000 services, none empty", || {
         black_box(registry.clean_empty_services(NOW_MS + 100, 60_000));
     });
-    once("expire, 100,000 addresses, all late, first portion", || {
+    once("expire, 100,000 addresses, all late, first batch", || {
         black_box(registry.expire(NOW_MS + 20_000, true));
     });
 }
@@ -188,7 +188,7 @@ fn configs() {
         black_box(configs.get(key(&names[number * 7919 % names.len()])));
     });
     measure("configs: listen again, unchanged", |number| {
-        black_box(configs.listen(number as u64 % 10, &Asker::default(), key(&names[number % 1000]), "", &md5));
+        black_box(configs.listen(number as u64 % 10, &ClientContext::default(), key(&names[number % 1000]), "", &md5));
     });
     measure("configs: put of 1 KB", |number| {
         configs.put(key(&names[number % names.len()]), Config { content: content.clone(), ..Config::default() });

@@ -1,7 +1,7 @@
-//! The pure core of nacos-core: the replicated log, the stores, the wire engines and the reactor.
+//! The core of nacos-core: the replicated log, the stores, the protocol engines and the reactor.
 //!
-//! Nothing here knows of Python. Only `reactor` owns sockets, only the log's writer owns a thread, and wall time
-//! always comes in as an argument.
+//! This crate does not depend on Python. Only `reactor` owns sockets, and only the writer of the log owns a thread.
+//! Callers always pass the current time as an argument.
 
 pub mod configs;
 pub mod grpc;
@@ -10,4 +10,7 @@ pub mod limits;
 pub mod log;
 pub mod reactor;
 pub mod registry;
+pub mod replication;
 pub mod serve;
+#[cfg(feature = "tls")]
+pub mod tls;

@@ -1,212 +1,237 @@
-//! Every limit of the core, named with its unit last. The Python side reads them from here.
+//! All limits of the core. Each name ends with its unit. The Python code reads them from here.
 
 /// Longest HTTP/1.1 request line plus headers.
 pub const HEAD_BYTES_MAX: usize = 64 * 1024;
-/// Most header lines of one HTTP/1.1 request.
+/// Maximum number of header lines in one HTTP/1.1 request.
 pub const HEADERS_COUNT_MAX: usize = 100;
-/// Longest HTTP/1.1 request body: a 10 MiB config, percent-encoded at worst three to one, plus room for the rest.
+/// Longest HTTP/1.1 request body: a 10 MiB configuration, which percent-encoding can triple, plus the other parameters.
 pub const BODY_BYTES_MAX: usize = 32 * 1024 * 1024;
-/// What clients may have sent, over all connections, that is not answered yet: a request is read before it is known who
-/// asks, so that anybody could fill the memory with many large ones. Above it those who send more of one are let go.
+/// Maximum size of all requests that are not answered yet, over all connections. Requests are read before the client is
+/// authenticated, so without this limit anyone could fill the memory. Above it, connections that send more of a large
+/// request are closed.
 pub const INPUT_BYTES_MAX: usize = 512 * 1024 * 1024;
-/// Whoever has sent no more than this is not let go for it.
+/// Connections with at most this much unanswered input are never closed because of `INPUT_BYTES_MAX`.
 pub const INPUT_SMALL_BYTES: usize = 64 * 1024;
-/// Longest gRPC message, as the existing server's default (protocol/grpc.md section 1).
+/// Longest gRPC message. This is the default of Nacos (protocol/grpc.md section 1).
 pub const GRPC_MESSAGE_BYTES_MAX: usize = 10 * 1024 * 1024;
-/// Most gRPC calls that one connection may have open at once.
+/// Maximum number of open gRPC calls per connection.
 pub const GRPC_STREAMS_COUNT_MAX: u32 = 1024;
-/// Output waiting on one connection above which nothing more is read from it.
+/// If a connection has more unsent output than this, nothing more is read from it.
 pub const OUTPUT_HIGH_WATER_BYTES: usize = 1024 * 1024;
-/// Output waiting on one connection above which a slow reader is disconnected.
+/// If a connection has more unsent output than this, it is closed because its client reads too slowly.
 pub const OUTPUT_BYTES_MAX: usize = 64 * 1024 * 1024;
-/// Milliseconds after which a connection whose peer has taken nothing of its output is dropped with it.
+/// Milliseconds after which a connection is closed if its client reads none of its output.
 pub const STALLED_CONNECTION_MS: u64 = 30_000;
-/// Seconds that a client may go on sending a request that was refused, so that it sees the answer.
+/// Seconds during which the rest of a refused request is still read, so that the client can receive the response.
 pub const LINGER_SECONDS: u64 = 10;
-/// How much of such a request is read and dropped.
+/// Maximum number of bytes of a refused request that are read and dropped.
 pub const LINGER_BYTES_MAX: usize = 128 * 1024 * 1024;
-/// Most connections that wait for the end of such requests.
+/// Maximum number of connections on which the rest of a refused request is read.
 pub const LINGERING_COUNT_MAX: usize = 1024;
-/// Most client connections of one node.
+/// Maximum number of failed TLS handshakes that are kept for the log until the next look.
+pub const TLS_FAILURES_COUNT_MAX: usize = 16;
+/// Maximum number of client connections per node.
 pub const CONNECTIONS_COUNT_MAX: usize = 100_000;
-/// Bytes of a following request that an HTTP/1.1 connection buffers beyond one request of the largest size.
+/// Bytes of the next request that an HTTP/1.1 connection may buffer, in addition to one request of maximum size.
 pub const READ_AHEAD_BYTES_MAX: usize = 256 * 1024;
-/// Input buffer that an idle HTTP/1.1 connection may keep.
+/// Maximum size of the input buffer that an idle HTTP/1.1 connection keeps.
 pub const INPUT_IDLE_BYTES_MAX: usize = 4 * 1024;
-/// Header slots that an idle HTTP/1.1 connection may keep.
+/// Maximum number of header slots that an idle HTTP/1.1 connection keeps.
 pub const HEADERS_IDLE_COUNT_MAX: usize = 16;
-/// Longest size line of one chunk, extension included.
+/// Longest size line of a chunk, including its extension.
 pub const CHUNK_LINE_BYTES_MAX: usize = 1024;
-/// Most query and form parameters of one HTTP/1.1 request.
+/// Maximum number of query and form parameters in one HTTP/1.1 request.
 pub const PARAMS_COUNT_MAX: usize = 1000;
 /// Bytes that a client may send on one gRPC call before it must wait for a window update.
 pub const GRPC_STREAM_WINDOW_BYTES: u32 = 256 * 1024;
 /// Bytes that a client may send on one gRPC connection before it must wait for a window update.
 pub const GRPC_CONNECTION_WINDOW_BYTES: u32 = 1024 * 1024;
-/// Longest header block of one gRPC call, as sent, compressed.
+/// Longest compressed header block of a gRPC call.
 pub const GRPC_HEADERS_BYTES_MAX: usize = 16 * 1024;
-/// Most frames that one header block may be spread over.
+/// Maximum number of frames in one header block.
 pub const GRPC_HEADERS_FRAMES_COUNT_MAX: usize = 16;
-/// Header compression table that a gRPC client may fill; the size that HTTP/2 begins with.
+/// Size of the header compression table that a gRPC client may use. This is the default of HTTP/2.
 pub const GRPC_HEADER_TABLE_BYTES_MAX: usize = 4096;
-/// How many more gRPC calls a client may reset, or have reset by its mistakes, than it lets be answered.
+/// Maximum number of reset gRPC calls per connection, minus the answered ones. Calls count if the client resets them or
+/// breaks the protocol.
 pub const GRPC_RESETS_COUNT_MAX: u32 = 1000;
-/// Bytes of messages that are not whole yet, over all calls of one gRPC connection.
+/// Maximum size of all incomplete messages on one gRPC connection.
 pub const GRPC_PARTIAL_BYTES_MAX: usize = 32 * 1024 * 1024;
 /// Longest text of a gRPC status, percent-encoded.
 pub const GRPC_STATUS_MESSAGE_BYTES_MAX: usize = 1024;
-/// Output buffer that an idle gRPC connection may keep.
+/// Maximum size of the output buffer that an idle gRPC connection keeps.
 pub const GRPC_OUTPUT_IDLE_BYTES_MAX: usize = 4 * 1024;
-/// Milliseconds between the beats of a 1.x client that asks for nothing else (protocol/semantics.md section 1).
+/// Default milliseconds between the heartbeats of a 1.x client (protocol/semantics.md section 1).
 pub const BEAT_INTERVAL_MS_DEFAULT: u64 = 5_000;
-/// Milliseconds without a beat after which an instance is unhealthy, unless its metadata says otherwise.
+/// Default milliseconds without a heartbeat after which an instance is unhealthy. Its metadata can override this.
 pub const BEAT_TIMEOUT_MS_DEFAULT: u64 = 15_000;
-/// Milliseconds without a beat after which an instance is removed, unless its metadata says otherwise.
+/// Default milliseconds without a heartbeat after which an instance is removed. Its metadata can override this.
 pub const DELETE_TIMEOUT_MS_DEFAULT: u64 = 30_000;
-/// Milliseconds after which an ip:port that publishes nothing any more is forgotten.
+/// Milliseconds after which an ip:port without publications is removed.
 pub const IDLE_PUBLISHER_MS: u64 = 180_000;
-/// Most late publications that one call of `expire` handles, so that the death of a whole network does not stall the
-/// loop that calls it: the rest follows in the next call.
+/// Maximum number of late publications that one call of `expire` handles; the next call continues. So the failure of a
+/// whole network does not block the event loop.
 pub const EXPIRED_COUNT_MAX: usize = 4_096;
-/// Milliseconds that a client may use an instance list before it asks again.
+/// Milliseconds for which clients may cache an instance list.
 pub const CACHE_MS: u64 = 10_000;
-/// Most rendered views (cluster filter, healthy only) kept per service; a further one replaces the oldest.
+/// Maximum number of rendered views (combinations of cluster filter and healthy only) per service. A new one replaces
+/// the oldest.
 pub const VIEWS_COUNT_MAX: usize = 4;
-/// Most bytes that all rendered views together keep; past it all are forgotten and rendered anew when asked for.
+/// Maximum size of all rendered views. Above it, all are dropped and rendered again on demand.
 pub const VIEWS_BYTES_MAX: usize = 64 * 1024 * 1024;
-/// Longest names and values of naming, in characters (protocol/semantics.md section 4, "Name rules").
+/// Longest names and values in the naming service, in characters (protocol/semantics.md section 4, "Name rules").
 pub const NAMESPACE_CHARACTERS_MAX: usize = 64;
-/// As above.
+/// Characters, see `NAMESPACE_CHARACTERS_MAX`.
 pub const GROUP_CHARACTERS_MAX: usize = 128;
-/// As above.
+/// Characters, see `NAMESPACE_CHARACTERS_MAX`.
+pub const DATA_ID_CHARACTERS_MAX: usize = 256;
+/// Characters, see `NAMESPACE_CHARACTERS_MAX`.
 pub const SERVICE_NAME_CHARACTERS_MAX: usize = 512;
-/// As above.
+/// Characters, see `NAMESPACE_CHARACTERS_MAX`.
 pub const CLUSTER_CHARACTERS_MAX: usize = 64;
-/// A comma list of clusters in a query.
+/// Longest comma-separated list of clusters in a query.
 pub const CLUSTERS_CHARACTERS_MAX: usize = 1024;
-/// An address or host name.
+/// Longest address or host name.
 pub const IP_CHARACTERS_MAX: usize = 128;
-/// An instance id that a client made.
+/// Longest instance id that a client provides.
 pub const INSTANCE_ID_CHARACTERS_MAX: usize = 1024;
-/// All names and values of one instance's metadata together.
+/// Maximum total length of all keys and values in the metadata of one instance.
 pub const METADATA_CHARACTERS_MAX: usize = 1024;
-/// Most instances in one batch registration.
+/// Maximum number of instances in one batch registration.
 pub const BATCH_INSTANCES_COUNT_MAX: usize = 10_000;
-/// Most instances of one service that have metadata of their own, there or gone.
+/// Maximum number of metadata overrides per service, including those of instances that are not registered.
 pub const OVERLAYS_COUNT_MAX: usize = 100_000;
-/// All names and values of the metadata of one service or cluster together.
+/// Maximum total length of all keys and values in the metadata of one service or cluster.
 pub const SERVICE_METADATA_CHARACTERS_MAX: usize = 65_536;
-/// Longest expression of a label selector, path and headers of a health check.
+/// Longest label selector, health check path and health check headers.
 pub const EXPRESSION_CHARACTERS_MAX: usize = 4_096;
-/// Most keys in one listener request (protocol/semantics.md section 4.2).
+/// Maximum number of keys in one listener request (protocol/semantics.md section 4.2).
 pub const LISTEN_KEYS_COUNT_MAX: usize = 10_000;
-/// Most patterns that one connection watches, of services and of configs each (protocol/grpc.md section 4.1).
+/// Maximum number of fuzzy watch patterns per connection, for services and for configurations each (protocol/grpc.md
+/// section 4.1).
 pub const FUZZY_PATTERNS_PER_CONNECTION_MAX: usize = 20;
-/// Longest pattern: longer than any name that it could be like. Each push to its watchers repeats it.
+/// Longest fuzzy watch pattern. It is longer than any name that can match. Each notification repeats the pattern.
 pub const FUZZY_PATTERN_CHARACTERS_MAX: usize = 1024;
-/// Most different patterns that are watched: each name that comes or goes is compared with all of them.
+/// Maximum number of different fuzzy watch patterns. Each name that is added or removed is compared with all of them.
 pub const FUZZY_PATTERNS_COUNT_MAX: usize = 1_000;
-/// Most names like one pattern that a watcher is told at first (protocol/grpc.md section 4.1).
+/// Maximum number of matching names in the first notification of a fuzzy watch (protocol/grpc.md section 4.1).
 pub const FUZZY_MATCHES_COUNT_MAX: usize = 500;
-/// How many names are looked at for a new pattern before others get their turn.
-pub const FUZZY_LOOKS_COUNT: usize = 2048;
-/// Most names that a watcher may say that it knows.
+/// Number of names that are scanned for a new pattern before other work runs.
+pub const FUZZY_SCAN_COUNT: usize = 2048;
+/// Maximum number of names that a client may send as already known.
 pub const FUZZY_RECEIVED_COUNT_MAX: usize = 10_000;
-/// Most services in one page of a service list.
+/// Maximum number of services on one page of a service list.
 pub const SERVICE_PAGE_COUNT_MAX: usize = 100_000;
-/// How many services and instances one piece of a search for services looks at: well below a millisecond's worth.
-pub const SERVICE_LOOKS_COUNT: usize = 1024;
-/// How many clients are looked at for a list of all of them before others get their turn.
-pub const CLIENT_LOOKS_COUNT: usize = 1024;
-/// Most access tokens remembered; beyond it those that ended go, then all (they are asked for again).
+/// Number of services and instances that one slice of a service search scans. This takes much less than 1 ms.
+pub const SERVICE_SCAN_COUNT: usize = 1024;
+/// Number of clients that are scanned for a list of all clients before other work runs.
+pub const CLIENT_SCAN_COUNT: usize = 1024;
+/// Maximum number of cached access tokens. Above it, expired tokens are removed first, then all tokens; the core
+/// requests them again.
 pub const TOKENS_COUNT_MAX: usize = 100_000;
-/// Most events kept of one config. Part of what the log means: all nodes of a cluster must forget the same ones.
+/// Maximum number of history events per configuration. All nodes of a cluster must use the same value, because it
+/// determines which events they remove.
 pub const HISTORY_EVENTS_PER_KEY_MAX: usize = 100;
-/// What the events of all configs may take; above it the oldest go. Part of what the log means, as are the next two.
+/// Maximum size of the history of all configurations. Above it, the oldest events are removed. All nodes must use the
+/// same value for this and the next two limits.
 pub const HISTORY_BYTES_MAX: usize = 32 * 1024 * 1024;
-/// The last events of each config that exists are kept, whatever they take.
+/// Minimum number of events kept per existing configuration, regardless of their size.
 pub const HISTORY_KEEP_COUNT: usize = 10;
-/// How many old events are looked at for room when a new one is kept.
-pub const HISTORY_LOOKS_PER_EVENT_COUNT: usize = 16;
-/// About what an event takes beside the content that it alone holds.
+/// Number of old events that are checked for removal when a new event is stored.
+pub const HISTORY_SCANS_PER_EVENT_COUNT: usize = 16;
+/// Estimated size of an event without its content.
 pub const HISTORY_EVENT_BYTES: usize = 400;
-/// Longest request of an address that is forwarded to the member that handles it; a longer one, which only a client
-/// that pads its parameters sends, is handled where it arrived.
+/// Longest request about an address that is forwarded to the responsible node. Longer requests come only from clients
+/// that pad their parameters; the node that received them answers them itself.
 pub const FORWARDED_BYTES_MAX: usize = 64 * 1024;
-/// Most runs of nodes whose ephemeral publications are kept: members of a cluster, and earlier runs until they are gone.
-pub const DISTRO_HOLDERS_COUNT_MAX: usize = 1024;
-/// Longest id of a node that publications are replicated from.
+/// Maximum number of owners whose ephemeral instances are kept: the members of the cluster, and earlier incarnations
+/// until they expire.
+pub const DISTRO_OWNERS_COUNT_MAX: usize = 1024;
+/// Longest id of a node that owns replicated instances.
 pub const DISTRO_NODE_ID_BYTES_MAX: usize = 255;
-/// Milliseconds that another node's removal is remembered: longer than a message can be late.
+/// Milliseconds for which a removal by another node is remembered. This is longer than the maximum delay of a message.
 pub const DISTRO_REMOVAL_MS: u64 = 60_000;
-/// Most removals remembered; beyond it the oldest is forgotten, and what comes back is found by comparing digests.
+/// Milliseconds for which the old publication of a client is kept after its new one has arrived from another node. The
+/// other nodes receive the new one in this time.
+pub const DISTRO_MOVED_MS: u64 = 1_000;
+/// Maximum number of removals that are remembered. Above it, the oldest is dropped. If its instance reappears, the
+/// comparison of digests finds the difference.
 pub const DISTRO_REMOVALS_COUNT_MAX: usize = 500_000;
-/// Most publications asked for at once when two nodes differ; the next comparison finds the rest.
+/// Maximum number of publications that a node requests when its digest differs from another node's. The next comparison
+/// finds the rest.
 pub const DISTRO_WANTED_COUNT_MAX: usize = 10_000;
-/// About the most that one answer about differences holds.
+/// Approximate maximum size of one response with differing publications.
 pub const DISTRO_BATCH_BYTES_MAX: usize = 4 * 1024 * 1024;
-/// What one piece of a search may read: well below a millisecond's worth, with the dearest patterns, too.
+/// Bytes that one slice of a configuration search may read. This takes much less than 1 ms, even with the most
+/// expensive patterns.
 pub const SEARCH_PIECE_BYTES: usize = 256 * 1024;
-/// What it counts for to look at one config, beside its content: about as long as to read so much.
+/// Cost of checking one configuration, in addition to its content. It takes about as long as reading this many bytes.
 pub const SEARCH_KEY_BYTES: usize = 512;
-/// How many configs one piece of a search without a filter leaves out: that takes a little for each, too.
+/// Maximum number of configurations that one slice of a search without a filter skips, because skipping takes time as
+/// well.
 pub const SEARCH_SKIP_COUNT: usize = 16 * 1024;
-/// Most gray releases of one config, as the existing server has it.
+/// Maximum number of gray releases per configuration, as in Nacos.
 pub const GRAYS_PER_CONFIG_COUNT_MAX: usize = 10;
-/// Most addresses that one gray release goes to.
+/// Maximum number of addresses in one gray release.
 pub const GRAY_ADDRESSES_COUNT_MAX: usize = 1000;
 /// Longest text of the rule of a gray release.
 pub const GRAY_RULE_BYTES_MAX: usize = 64 * 1024;
 /// Longest tag of a gray release.
 pub const GRAY_TAG_CHARACTERS_MAX: usize = 16;
-/// Most parts of a label expression.
+/// Maximum number of requirements in a label expression.
 pub const GRAY_REQUIREMENTS_COUNT_MAX: usize = 16;
-/// Most values that a label expression compares one label with.
+/// Maximum number of values that a label expression compares with one label.
 pub const GRAY_VALUES_COUNT_MAX: usize = 64;
 /// Longest name or value in a label expression.
 pub const GRAY_LABEL_CHARACTERS_MAX: usize = 128;
-/// Most labels kept of what one client says of itself.
+/// Maximum number of labels that are kept per client.
 pub const CLIENT_LABELS_COUNT_MAX: usize = 64;
-/// Longest such label, name and value; what is longer is not kept.
+/// Longest client label, name and value together. Longer labels are dropped.
 pub const CLIENT_LABEL_BYTES_MAX: usize = 512;
-/// Longest time that a 1.x listener request may hang.
+/// Longest time that a 1.x listener request may wait.
 pub const LONG_POLL_MS_MAX: u64 = 120_000;
-/// What one read takes from a socket at most; a connection with more waits for its next turn.
+/// Maximum number of bytes that one read takes from a socket. The rest is read in the next turn.
 pub const READ_BYTES_PER_CALL: usize = 64 * 1024;
-/// A buffer that has grown beyond this is given back once it is empty.
+/// Buffers that are larger than this are freed when they are empty.
 pub const IDLE_BUFFER_BYTES: usize = 16 * 1024;
-/// A written-out buffer larger than this is not kept for others.
+/// Empty output buffers that are larger than this are not reused.
 pub const SPARE_BUFFER_BYTES_MAX: usize = 256 * 1024;
+/// Number of slow requests that are kept until Python logs them. Further ones are only counted.
+pub const SLOW_REQUESTS_COUNT_MAX: usize = 20;
 
-/// A log segment that has grown to this is followed by a new one.
+/// Size at which the log starts a new segment.
 pub const LOG_SEGMENT_BYTES: u64 = 64 * 1024 * 1024;
-/// Longest payload of one log entry: the largest message, with much room.
+/// Longest payload of a log entry. This is much more than the largest message needs.
 pub const LOG_ENTRY_BYTES_MAX: usize = 64 * 1024 * 1024;
-/// Longest vote (the id of a node): the vote fits into the first sector of a segment with all else that is there.
+/// Longest vote (a node id). The vote must fit into the first sector of a segment together with the other header
+/// fields.
 pub const LOG_VOTE_BYTES_MAX: usize = 255;
-/// Records that a follower keeps in memory while its disk is full, so that it stays up to date for a while.
+/// Maximum size of the records that a follower keeps in memory while its disk is full, so that it stays up to date for
+/// a while.
 pub const LOG_FULL_BYTES_MAX: u64 = 16 * 1024 * 1024;
-/// How often the log tries to go on while its disk is full.
+/// Milliseconds between two attempts to write while the disk is full.
 pub const LOG_FULL_RETRY_MS: u64 = 250;
-/// The most recent part of the log that stays in memory; older entries are read from their segments. Small enough for the
-/// buffers that it is made of to stay in the cache of a processor.
+/// Size of the newest part of the log that stays in memory. Older entries are read from their segments. The value is
+/// small, so that its buffers stay in the processor cache.
 pub const LOG_CACHE_BYTES: usize = 1024 * 1024;
-/// How much is read from a segment at once.
+/// Number of bytes that are read from a segment at once.
 pub const LOG_READ_BLOCK_BYTES: usize = 256 * 1024;
-/// Pieces that the log is kept and written in.
+/// Size of the buffers in which the log is kept and written.
 pub const LOG_CHUNK_BYTES: usize = 256 * 1024;
-/// How much is encoded before its checksums are computed: far enough behind the last store, near enough for the cache.
+/// Number of bytes that are encoded before their checksums are computed. By then the first bytes are stored, but still
+/// in the processor cache.
 pub const LOG_CHECKSUM_LAG_BYTES: usize = 8 * 1024;
-/// Empty buffers for such pieces that one log keeps for use again.
+/// Maximum number of empty buffers that a log keeps for reuse.
 pub const LOG_SPARE_CHUNKS_COUNT_MAX: usize = 16;
-/// How often the log's writer tries to get at the log, with so many pauses of the processor in between (about 1 µs), before
-/// it goes to sleep over it.
+/// Number of attempts of the log writer to lock the log before it sleeps. Between two attempts it makes
+/// `LOG_LOCK_PAUSES_COUNT` pauses of the processor (together about 1 µs).
 pub const LOG_LOCK_TRIES_COUNT: usize = 200;
 /// See `LOG_LOCK_TRIES_COUNT`.
 pub const LOG_LOCK_PAUSES_COUNT: usize = 32;
-/// Zeros written ahead of small groups, so that their syncs change no metadata of the file.
+/// Number of zeros that are written after small groups, so that the next syncs need not change the metadata of the
+/// file.
 pub const LOG_ZERO_AHEAD_BYTES: usize = 256 * 1024;
-/// Room on the disk that is reserved behind a group too large for that.
+/// Disk space that is reserved after a large group, which gets no zeros.
 pub const LOG_RESERVE_BYTES: u64 = 16 * 1024 * 1024;
-/// Groups above this gain nothing from zeros written ahead.
+/// Largest group after which zeros are written. Larger groups do not benefit.
 pub const LOG_ZERO_AHEAD_GROUP_BYTES_MAX: u64 = 64 * 1024;

@@ -1,4 +1,4 @@
-//! What a connection costs when it is idle, and at most, counted by the allocator itself.
+//! Memory of idle connections and peak memory, counted by the allocator.
 
 use nacos_core::grpc::payload::encode;
 use nacos_core::grpc::{Grpc, GrpcEvent, Method};
@@ -14,19 +14,19 @@ thread_local! {
 
 struct Counting;
 
-// SAFETY: every call goes to the system allocator unchanged; the counter touches no memory of the caller.
+// SAFETY: all calls are forwarded to the system allocator unchanged. The counters do not access the caller's memory.
 unsafe impl GlobalAlloc for Counting {
     unsafe fn alloc(&self, layout: Layout) -> *mut u8 {
-        // Signed, for a thread may free what another one has allocated.
+        // Signed, because a thread may free memory that another thread has allocated.
         LIVE_BYTES.set(LIVE_BYTES.get() + layout.size() as isize);
         PEAK_BYTES.set(PEAK_BYTES.get().max(LIVE_BYTES.get()));
-        // SAFETY: the caller's promises are passed on.
+        // SAFETY: the caller guarantees the conditions of `alloc`.
         unsafe { System.alloc(layout) }
     }
 
     unsafe fn dealloc(&self, pointer: *mut u8, layout: Layout) {
         LIVE_BYTES.set(LIVE_BYTES.get() - layout.size() as isize);
-        // SAFETY: the caller's promises are passed on.
+        // SAFETY: the caller guarantees the conditions of `dealloc`.
         unsafe { System.dealloc(pointer, layout) }
     }
 }
@@ -34,9 +34,9 @@ unsafe impl GlobalAlloc for Counting {
 #[global_allocator]
 static ALLOCATOR: Counting = Counting;
 
-/// Bytes that `make` leaves allocated in what it returns, the value itself included.
+/// Return the memory of the value that `make` returns, including the value itself.
 fn cost_bytes<T>(make: impl Fn() -> T) -> isize {
-    // Once in vain, so that what is made once for all is there already.
+    // Run `make` once first, so that one-time allocations are not counted.
     drop(make());
     let before = LIVE_BYTES.get();
     let made = make();
@@ -45,7 +45,7 @@ fn cost_bytes<T>(make: impl Fn() -> T) -> isize {
     cost
 }
 
-/// The most that was allocated at any time during `run`, beyond what was before it.
+/// Return the peak memory during `run`, minus the memory before it.
 fn peak_bytes(run: impl FnOnce()) -> isize {
     let before = LIVE_BYTES.get();
     PEAK_BYTES.set(before);
@@ -79,12 +79,12 @@ fn data(message: &[u8]) -> Vec<u8> {
     data
 }
 
-/// What a client sends to open its stream, and then, `rounds` times, calls that are `in_flight` together.
+/// Return the input of a client: first it opens its stream, then it makes `in_flight` parallel calls, `rounds` times.
 fn conversation(rounds: u32, in_flight: u32) -> Vec<Vec<u8>> {
     let mut input = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n".to_vec();
     frame(4, 0, 0, &[], &mut input);
     frame(4, 1, 0, &[], &mut input);
-    // Window enough for all answers.
+    // A window that is large enough for all responses.
     frame(8, 0, 0, &(1u32 << 30).to_be_bytes(), &mut input);
     frame(1, 4, 1, &header_block("/BiRequestStream/requestBiStream"), &mut input);
     frame(0, 0, 1, &data(&encode("ConnectionSetupRequest", b"{}")), &mut input);
@@ -111,7 +111,7 @@ fn large_call(stream: u32, message_bytes: usize) -> Vec<u8> {
     input
 }
 
-/// Answers all that it is fed, as a driver does that reads at most 64 KiB at once.
+/// Feed the input to a server in pieces of at most 64 KiB, like the reactor, and answer all calls.
 fn serve(inputs: &[Vec<u8>]) -> Grpc {
     let mut server = Grpc::new();
     let mut events = Vec::with_capacity(1000);
@@ -132,7 +132,7 @@ fn serve(inputs: &[Vec<u8>]) -> Grpc {
 }
 
 #[test]
-fn grpc_connection_that_beats_now_and_then_is_small() {
+fn grpc_connection_with_rare_calls_is_below_3_kib() {
     let inputs = conversation(100, 1);
     let cost = cost_bytes(|| serve(&inputs));
     println!("a gRPC connection with one call at a time, idle: {cost} bytes");
@@ -140,7 +140,7 @@ fn grpc_connection_that_beats_now_and_then_is_small() {
 }
 
 #[test]
-fn grpc_connection_after_a_burst_is_below_12_kib() {
+fn grpc_connection_after_burst_is_below_12_kib() {
     let mut inputs = conversation(10, 500);
     inputs.push(large_call(20_001, 1_000_000));
     let cost = cost_bytes(|| serve(&inputs));
@@ -149,17 +149,17 @@ fn grpc_connection_after_a_burst_is_below_12_kib() {
 }
 
 #[test]
-fn grpc_message_that_is_only_claimed_costs_nothing() {
+fn grpc_message_length_alone_allocates_nothing() {
     let mut inputs = conversation(0, 0);
-    let claimed = [&[0][..], &(limits::GRPC_MESSAGE_BYTES_MAX as u32).to_be_bytes(), b"x"].concat();
-    let mut claims = Vec::new();
+    let prefix = [&[0][..], &(limits::GRPC_MESSAGE_BYTES_MAX as u32).to_be_bytes(), b"x"].concat();
+    let mut calls = Vec::new();
     for call in 1..500 {
-        frame(1, 4, call * 2 + 1, &header_block("/Request/request"), &mut claims);
-        frame(0, 0, call * 2 + 1, &claimed, &mut claims);
+        frame(1, 4, call * 2 + 1, &header_block("/Request/request"), &mut calls);
+        frame(0, 0, call * 2 + 1, &prefix, &mut calls);
     }
-    inputs.push(claims);
+    inputs.push(calls);
     let peak = peak_bytes(|| drop(serve(&inputs)));
-    println!("500 calls that claim 10 MiB each: {peak} bytes");
+    println!("500 calls that announce 10 MiB each: {peak} bytes");
     assert!(peak < 256 * 1024, "{peak} bytes");
 }
 
@@ -176,7 +176,7 @@ fn http1(request: &[u8]) -> Http1 {
 }
 
 #[test]
-fn http1_connection_idle_is_small() {
+fn http1_connection_idle_is_below_5_kib() {
     let small = b"GET /nacos/v1/ns/instance/list?serviceName=demo HTTP/1.1\r\nHost: 127.0.0.1:8848\r\n\r\n".repeat(100);
     let head = "POST /nacos/v1/cs/configs HTTP/1.1\r\nHost: h\r\nContent-Length: 1000000\r\n\r\n";
     let large = [head.as_bytes(), &[b'x'; 1_000_000]].concat();
@@ -188,7 +188,7 @@ fn http1_connection_idle_is_small() {
 }
 
 #[test]
-fn http1_body_that_is_only_claimed_costs_nothing() {
+fn http1_content_length_alone_allocates_nothing() {
     let head = format!("POST / HTTP/1.1\r\nHost: h\r\nContent-Length: {}\r\n\r\nx", limits::BODY_BYTES_MAX);
     let peak = peak_bytes(|| drop(http1(head.as_bytes())));
     assert!(peak < 4 * 1024, "{peak} bytes");

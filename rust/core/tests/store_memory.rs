@@ -1,4 +1,5 @@
-//! How much memory the stores take, counted by the allocator. One test, so that nothing else allocates meanwhile.
+//! Memory use of the stores, counted by the allocator. There is only one test, so that no other test allocates at the
+//! same time.
 
 use nacos_core::configs::Configs;
 use nacos_core::registry::{Instance, Metadata, Publisher, Registry, View};
@@ -10,27 +11,27 @@ struct Counting;
 static LIVE_BYTES: AtomicUsize = AtomicUsize::new(0);
 static PEAK_BYTES: AtomicUsize = AtomicUsize::new(0);
 
-/// What a block of this size takes in a common allocator: eight bytes of its own, in steps of sixteen, at least 32.
-fn taken(size: usize) -> usize {
+/// Return the memory that a typical allocator uses for a block: 8 bytes of overhead, rounded up to 16, at least 32.
+fn allocated_bytes(size: usize) -> usize {
     (size + 8).next_multiple_of(16).max(32)
 }
 
 fn add(size: usize) {
-    let live = LIVE_BYTES.fetch_add(taken(size), Relaxed) + taken(size);
+    let live = LIVE_BYTES.fetch_add(allocated_bytes(size), Relaxed) + allocated_bytes(size);
     PEAK_BYTES.fetch_max(live, Relaxed);
 }
 
-// SAFETY: every call goes to the system allocator unchanged.
+// SAFETY: all calls are forwarded to the system allocator unchanged.
 unsafe impl GlobalAlloc for Counting {
     unsafe fn alloc(&self, layout: Layout) -> *mut u8 {
         add(layout.size());
-        // SAFETY: the caller's promises are the system allocator's.
+        // SAFETY: the caller guarantees the conditions of `alloc`.
         unsafe { System.alloc(layout) }
     }
 
     unsafe fn dealloc(&self, pointer: *mut u8, layout: Layout) {
-        LIVE_BYTES.fetch_sub(taken(layout.size()), Relaxed);
-        // SAFETY: as above.
+        LIVE_BYTES.fetch_sub(allocated_bytes(layout.size()), Relaxed);
+        // SAFETY: the caller guarantees the conditions of `dealloc`.
         unsafe { System.dealloc(pointer, layout) }
     }
 }
@@ -40,7 +41,7 @@ static ALLOCATOR: Counting = Counting;
 
 const INSTANCES: usize = 100_000;
 const SERVICES: usize = INSTANCES / 10;
-/// What the test harness may allocate or free meanwhile on its own thread.
+/// Maximum memory that the test harness allocates or frees on its own thread during a measurement.
 const HARNESS_BYTES_MAX: usize = 16 * 1024;
 const NOW_MS: u64 = 1_795_435_036_797;
 
@@ -58,7 +59,7 @@ fn instance(ip: &str, service: &str) -> Instance {
     Instance { metadata, instance_id, ..Instance::new(ip, 8080) }
 }
 
-/// Registers all, and returns the bytes an instance takes: registered, and with every service's list kept rendered.
+/// Register all instances. Return the bytes per instance, without and with the rendered lists of all services.
 fn bytes_per_instance(publisher: impl Fn(usize, &str) -> Publisher) -> (usize, usize) {
     let before = live_bytes();
     let mut registry = Registry::new([7; 16]);
@@ -77,7 +78,7 @@ fn bytes_per_instance(publisher: impl Fn(usize, &str) -> Publisher) -> (usize, u
         registry.write_service_info(("public", "DEFAULT_GROUP", &service(number)), &View::default(), NOW_MS, &mut out);
     }
     drop(out);
-    let answered = (live_bytes() - before) / INSTANCES;
+    let rendered = (live_bytes() - before) / INSTANCES;
     assert_eq!(registry.counts().instances, INSTANCES);
     for number in 0..INSTANCES {
         registry.drop_publisher(&publisher(number, &address(number)), NOW_MS);
@@ -85,17 +86,17 @@ fn bytes_per_instance(publisher: impl Fn(usize, &str) -> Publisher) -> (usize, u
     registry.take_changed();
     assert_eq!(registry.clean_empty_services(NOW_MS, 0), SERVICES);
     let left = (live_bytes() - before) / INSTANCES;
-    assert!(left < 16, "{left} bytes per instance that was there once");
+    assert!(left < 16, "{left} bytes per instance remain after its removal");
     drop(registry);
-    let kept = live_bytes().abs_diff(before);
-    assert!(kept < HARNESS_BYTES_MAX, "{kept} bytes are not given back");
-    (registered, answered)
+    let leaked = live_bytes().abs_diff(before);
+    assert!(leaked < HARNESS_BYTES_MAX, "{leaked} bytes were not freed");
+    (registered, rendered)
 }
 
-/// What an instance takes on a node that replicates: at the node that holds it, and at another one.
+/// Return the bytes per instance on replicating nodes: on the owner, and on another node.
 fn replicated_bytes_per_instance() -> (usize, usize) {
     let before = live_bytes();
-    let [mut holder, mut other] = ["a", "b"].map(|id| {
+    let [mut owner, mut other] = ["a", "b"].map(|id| {
         let mut registry = Registry::new([7; 16]);
         registry.distro_open(id, 1).unwrap();
         registry
@@ -104,22 +105,22 @@ fn replicated_bytes_per_instance() -> (usize, usize) {
         let (ip, service) = (address(number), format!("com.example.service-{:05}", number % SERVICES));
         let given = vec![instance(&ip, &service)];
         let publisher = Publisher::Connection(number as u64);
-        holder.publish(&publisher, ("public", "DEFAULT_GROUP", &service), given, NOW_MS).unwrap();
+        owner.publish(&publisher, ("public", "DEFAULT_GROUP", &service), given, NOW_MS).unwrap();
     }
-    holder.take_changed();
-    let mut told = Vec::new();
-    while let Some(batch) = holder.distro_take_changes(1 << 20) {
-        told.push(batch);
+    owner.take_changed();
+    let mut batches = Vec::new();
+    while let Some(batch) = owner.distro_take_changes(1 << 20) {
+        batches.push(batch);
     }
-    let told_bytes: usize = told.iter().map(|batch| taken(batch.capacity())).sum();
-    let held = (live_bytes() - before - told_bytes) / INSTANCES;
-    told.iter().for_each(|batch| assert!(other.distro_apply(batch, NOW_MS).unwrap().applied > 0));
-    drop(told);
+    let batches_bytes: usize = batches.iter().map(|batch| allocated_bytes(batch.capacity())).sum();
+    let held = (live_bytes() - before - batches_bytes) / INSTANCES;
+    batches.iter().for_each(|batch| assert!(other.distro_apply(batch, NOW_MS).unwrap().applied > 0));
+    drop(batches);
     other.take_changed();
     (held, (live_bytes() - before) / INSTANCES - held)
 }
 
-/// The most memory that `action` takes above what was live before.
+/// Return the peak memory during `action`, minus the memory before it.
 fn peak_bytes(action: impl FnOnce()) -> usize {
     let before = live_bytes();
     PEAK_BYTES.store(before, Relaxed);
@@ -128,28 +129,28 @@ fn peak_bytes(action: impl FnOnce()) -> usize {
 }
 
 #[test]
-fn instances_are_small_and_snapshots_allocate_no_more_than_they_hold() {
+fn instances_are_small_and_false_counts_allocate_little() {
     let by_connection = bytes_per_instance(|number, _| Publisher::Connection(number as u64));
     let by_address = bytes_per_instance(|_, ip| Publisher::address(ip, 8080, true));
-    for (name, (registered, answered)) in [("connections", by_connection), ("addresses", by_address)] {
-        println!("by {name}: {registered} bytes per instance, {answered} with every list kept rendered");
-        assert!(registered < 1_024 && answered < 1_024, "by {name}: {registered}, {answered}");
+    for (name, (registered, rendered)) in [("connections", by_connection), ("addresses", by_address)] {
+        println!("by {name}: {registered} bytes per instance, {rendered} with rendered lists");
+        assert!(registered < 1_024 && rendered < 1_024, "by {name}: {registered}, {rendered}");
     }
-    let (held, known) = replicated_bytes_per_instance();
-    println!("replicated: {held} bytes per instance at its holder, {known} elsewhere");
-    assert!(held < 640 && known < 640, "replicated: {held}, {known}");
+    let (at_owner, elsewhere) = replicated_bytes_per_instance();
+    println!("replicated: {at_owner} bytes per instance at its owner, {elsewhere} elsewhere");
+    assert!(at_owner < 640 && elsewhere < 640, "replicated: {at_owner}, {elsewhere}");
     for claimed in [u32::MAX, 1 << 20] {
-        let lie = [&claimed.to_le_bytes()[..], &[0; 4096]].concat();
+        let false_count = [&claimed.to_le_bytes()[..], &[0; 4096]].concat();
         let peak = peak_bytes(|| {
-            Registry::new([7; 16]).restore_persistent(&[b"NPI\x01", &lie[..]].concat(), NOW_MS).unwrap_err();
+            Registry::new([7; 16]).restore_persistent(&[b"NPI\x01", &false_count[..]].concat(), NOW_MS).unwrap_err();
             let mut node = Registry::new([7; 16]);
             node.distro_open("a", 1).unwrap();
-            node.distro_apply(&[b"NPB\x01", &lie[..]].concat(), NOW_MS).unwrap_err();
-            node.distro_apply(&[b"NPB\x01", &[0; 4], &lie[..]].concat(), NOW_MS).unwrap_err();
-            node.distro_records(("a", 1), &[b"NPW\x01", &lie[..]].concat()).unwrap_err();
-            node.distro_differences(("a", 1), &[0], &[&b"NPV\x01"[..], &[0; 8], &lie].concat()).unwrap_err();
-            Configs::new([7; 16]).restore(&[&b"NCF\x03"[..], &[0; 16], &lie].concat()).unwrap_err();
+            node.distro_apply(&[b"NPB\x01", &false_count[..]].concat(), NOW_MS).unwrap_err();
+            node.distro_apply(&[b"NPB\x01", &[0; 4], &false_count[..]].concat(), NOW_MS).unwrap_err();
+            node.distro_records(("a", 1), &[b"NPW\x01", &false_count[..]].concat()).unwrap_err();
+            node.distro_differences(("a", 1), &[0], &[&b"NPV\x01"[..], &[0; 8], &false_count].concat()).unwrap_err();
+            Configs::new([7; 16]).restore(&[&b"NCF\x03"[..], &[0; 16], &false_count].concat()).unwrap_err();
         });
-        assert!(peak < 64 * lie.len(), "{claimed} claimed in {} bytes: {peak} bytes taken", lie.len());
+        assert!(peak < 64 * false_count.len(), "{claimed} claimed in {} bytes: {peak} bytes taken", false_count.len());
     }
 }

@@ -1,4 +1,4 @@
-//! Who may do what, as Python tells the hub and asks it.
+//! Users, roles and permissions for Python.
 
 use nacos_core::serve::{Action, Grant, Kind, Resource};
 use pyo3::exceptions::PyValueError;
@@ -6,7 +6,7 @@ use pyo3::prelude::*;
 
 use crate::hub::Access;
 
-/// Raises `ValueError` for an action or a resource of a permission that cannot be read.
+/// Raise `ValueError` if the action or the resource of a permission is invalid.
 #[pyfunction]
 pub fn check_grant(action: &str, resource: &str) -> PyResult<()> {
     Grant::read(action, resource).map(|_| ()).map_err(|error| PyValueError::new_err(error.to_string()))
@@ -14,12 +14,12 @@ pub fn check_grant(action: &str, resource: &str) -> PyResult<()> {
 
 fn action_of(letter: &str) -> PyResult<Action> {
     let found = [Action::Read, Action::Write].into_iter().find(|action| action.letter() == letter);
-    found.ok_or_else(|| PyValueError::new_err(format!("{letter:?}: r or w wanted")))
+    found.ok_or_else(|| PyValueError::new_err(format!("action {letter:?} must be r or w")))
 }
 
 fn kind_of(name: &str) -> PyResult<Kind> {
     let found = [Kind::Config, Kind::Naming].into_iter().find(|kind| kind.name() == name);
-    found.ok_or_else(|| PyValueError::new_err(format!("{name:?}: config or naming wanted")))
+    found.ok_or_else(|| PyValueError::new_err(format!("kind {name:?} must be config or naming")))
 }
 
 #[pymethods]
@@ -30,12 +30,14 @@ impl Access {
     }
 
     fn set_role(&self, role: &str, grants: Vec<(String, String)>) {
-        // What another version could read gives no right here.
+        // Ignore grants that only another version can parse: they give no permission here.
         let read = grants.iter().filter_map(|(action, resource)| Grant::read(action, resource).ok()).collect();
         self.lock().set_role(role, read);
     }
 
     fn remove_user(&self, user: &str) {
+        let connections = self.lock().connections_of(user);
+        connections.into_iter().for_each(|connection| self.0.lock_for(connection).close(connection));
         self.lock().remove_user(user);
     }
 
@@ -48,8 +50,10 @@ impl Access {
         self.lock().allow_token(token, user, until_ms);
     }
 
-    fn has_permission_in(&self, user: &str, namespace: &str) -> bool {
-        self.lock().has_rights_in(user, namespace)
+    #[pyo3(signature = (user, namespace, only = None))]
+    fn has_permission_in(&self, user: &str, namespace: &str, only: Option<(String, String)>) -> PyResult<bool> {
+        let only = only.map(|(action, kind)| Ok::<_, PyErr>((action_of(&action)?, kind_of(&kind)?))).transpose()?;
+        Ok(self.lock().has_rights_in(user, namespace, only))
     }
 
     fn denial_reason(

@@ -1,55 +1,55 @@
-//! Batches of bytes borrowed from Python, with as few calls into the interpreter as the stable ABI allows.
+//! Batches of bytes borrowed from Python, with as few interpreter calls as the stable ABI allows.
 //!
-//! There every check is a function call, and the safe wrappers make nine of them for one (term, payload). These make four,
-//! which is what remains of the cost of a batch beside the checksums. The pointers are borrowed from a tuple that is held
-//! meanwhile: tuples and bytes never change.
+//! In the stable ABI each check is a function call, and the safe wrappers make nine calls for one (term, payload)
+//! tuple. These functions make four. Apart from the checksums, they are the remaining cost of a batch. The pointers are
+//! borrowed from a tuple that the caller keeps alive; tuples and bytes are immutable.
 
 use std::ffi::c_char;
-use std::marker::PhantomData;
 use std::mem::MaybeUninit;
 use std::ptr::{null, null_mut};
-use std::{slice, str};
+use std::slice;
 
+use pyo3::buffer::PyBuffer;
 use pyo3::exceptions::PyTypeError;
 use pyo3::ffi;
 use pyo3::prelude::*;
-use pyo3::types::{PyBytes, PyList, PySequence, PyTuple};
+use pyo3::types::{PyBytes, PyList, PyMemoryView, PySequence, PyTuple};
 
-/// The items as a tuple, which nobody can change while something is borrowed from it.
-pub fn hold<'py>(items: &Bound<'py, PyAny>) -> PyResult<Bound<'py, PyTuple>> {
+/// Return the items as a tuple, which cannot change while data is borrowed from it.
+pub fn as_tuple<'py>(items: &Bound<'py, PyAny>) -> PyResult<Bound<'py, PyTuple>> {
     match items.cast::<PyList>() {
         Ok(list) => Ok(list.to_tuple()),
         Err(_) => items.cast::<PySequence>()?.to_tuple(),
     }
 }
 
-/// The bytes of each item.
-pub fn payloads_of<'a>(held: &'a Bound<'_, PyTuple>) -> PyResult<Vec<&'a [u8]>> {
-    let mut payloads = Vec::with_capacity(held.len());
-    for item in held.iter_borrowed() {
-        // SAFETY: the item is a live object, and `held` keeps it alive for 'a.
-        payloads.push(unsafe { bytes_of(held.py(), item.as_ptr()) }?);
+/// Return the bytes of each item.
+pub fn payloads_of<'a>(owner: &'a Bound<'_, PyTuple>) -> PyResult<Vec<&'a [u8]>> {
+    let mut payloads = Vec::with_capacity(owner.len());
+    for item in owner.iter_borrowed() {
+        // SAFETY: the item is a live object, and `owner` keeps it alive for 'a.
+        payloads.push(unsafe { bytes_of(owner.py(), item.as_ptr()) }?);
     }
     Ok(payloads)
 }
 
-/// Term and payload of each item, which is a tuple of the two.
-pub fn entries_of<'a>(held: &'a Bound<'_, PyTuple>) -> PyResult<Vec<(u64, &'a [u8])>> {
-    let py = held.py();
-    let mut entries = Vec::with_capacity(held.len());
+/// Return term and payload of each item, which must be a tuple of both.
+pub fn entries_of<'a>(owner: &'a Bound<'_, PyTuple>) -> PyResult<Vec<(u64, &'a [u8])>> {
+    let py = owner.py();
+    let mut entries = Vec::with_capacity(owner.len());
     let mut last: (*mut ffi::PyObject, u64) = (null_mut(), 0);
-    for item in held.iter_borrowed() {
-        // SAFETY: `PyTuple_GetItem` checks that it is given a tuple, and the index. What it returns is borrowed from the
-        // item, which cannot let go of it, and which `held` keeps alive for 'a.
+    for item in owner.iter_borrowed() {
+        // SAFETY: `PyTuple_GetItem` checks that it is given a tuple, and the index. The result is borrowed from the
+        // item, which is immutable, and which `owner` keeps alive for 'a.
         let (term, payload) = unsafe {
             let term = ffi::PyTuple_GetItem(item.as_ptr(), 0);
             (term, ffi::PyTuple_GetItem(item.as_ptr(), 1))
         };
         if term.is_null() || payload.is_null() {
             PyErr::take(py);
-            return Err(PyTypeError::new_err("an entry is a tuple of term and payload"));
+            return Err(PyTypeError::new_err("an entry must be a tuple of term and payload"));
         }
-        // The entries of a batch mostly share one int, so it is read once.
+        // The entries of a batch usually share one int object, so convert it only once.
         if term != last.0 {
             // SAFETY: as above.
             last = (term, unsafe { Borrowed::from_ptr(py, term) }.extract()?);
@@ -71,80 +71,28 @@ unsafe fn bytes_of<'a>(py: Python<'_>, object: *mut ffi::PyObject) -> PyResult<&
     Ok(unsafe { slice::from_raw_parts(start.cast::<u8>(), length as usize) })
 }
 
-/// A tuple inside one that is held, as its fields.
-#[derive(Clone, Copy)]
-pub struct Fields<'a, 'py> {
-    py: Python<'py>,
-    /// Known to be a tuple, and alive for 'a.
-    tuple: *mut ffi::PyObject,
-    count: usize,
-    held: PhantomData<&'a ()>,
-}
+/// A bytes object, or a memoryview of a part of one.
+pub struct BytesView(PyBuffer<u8>);
 
-impl<'a, 'py> Fields<'a, 'py> {
-    /// Every item of what is held, each a tuple of so many fields.
-    pub fn of_each(held: &'a Bound<'py, PyTuple>, count: usize) -> impl Iterator<Item = PyResult<Self>> {
-        // SAFETY: the item is a live object, and `held` keeps it alive for 'a.
-        held.iter_borrowed().map(move |item| unsafe { Self::of(held.py(), item.as_ptr(), count) })
-    }
-
-    /// SAFETY: `object` is a Python object that lives for 'a.
-    unsafe fn of(py: Python<'py>, object: *mut ffi::PyObject, count: usize) -> PyResult<Self> {
-        // SAFETY: it is an object; the size is asked of a tuple only.
-        let fits = unsafe { ffi::PyTuple_Check(object) != 0 && ffi::PyTuple_Size(object) as usize == count };
-        if fits {
-            Ok(Self { py, tuple: object, count, held: PhantomData })
-        } else {
-            Err(PyTypeError::new_err(format!("a tuple of {count} fields is wanted")))
+impl BytesView {
+    pub fn of(data: &Bound<'_, PyAny>) -> PyResult<Self> {
+        let buffer = PyBuffer::get(data)?;
+        if !buffer.is_c_contiguous() || !PyMemoryView::from(data)?.getattr("obj")?.is_instance_of::<PyBytes>() {
+            return Err(PyTypeError::new_err("the data must be bytes, or a contiguous memoryview of bytes"));
         }
+        Ok(Self(buffer))
     }
 
-    /// A field, which the tuple keeps alive for 'a.
-    fn item(self, at: usize) -> *mut ffi::PyObject {
-        assert!(at < self.count, "a field that was asked for is one of those that were counted");
-        // SAFETY: it is a tuple, and has so many fields.
-        unsafe { ffi::PyTuple_GetItem(self.tuple, at as ffi::Py_ssize_t) }
-    }
-
-    pub fn fields(self, at: usize, count: usize) -> PyResult<Self> {
-        // SAFETY: a field is an object that lives for 'a.
-        unsafe { Self::of(self.py, self.item(at), count) }
-    }
-
-    pub fn bytes(self, at: usize) -> PyResult<&'a [u8]> {
-        // SAFETY: a field is an object that lives for 'a.
-        unsafe { bytes_of(self.py, self.item(at)) }
-    }
-
-    pub fn text(self, at: usize) -> PyResult<&'a str> {
-        let mut length: ffi::Py_ssize_t = 0;
-        // SAFETY: it checks that the object is text; what it points to belongs to the object.
-        let start = unsafe { ffi::PyUnicode_AsUTF8AndSize(self.item(at), &mut length) };
-        if start.is_null() {
-            return Err(PyErr::fetch(self.py));
-        }
-        // SAFETY: the text of a str object as UTF-8, which never changes and lives as long as the object.
-        Ok(unsafe { str::from_utf8_unchecked(slice::from_raw_parts(start.cast::<u8>(), length as usize)) })
-    }
-
-    pub fn optional_text(self, at: usize) -> PyResult<Option<&'a str>> {
-        // SAFETY: None is immortal, and only compared.
-        let is_none = self.item(at) == unsafe { ffi::Py_None() };
-        if is_none { Ok(None) } else { self.text(at).map(Some) }
-    }
-
-    pub fn extract<T>(self, at: usize) -> PyResult<T>
-    where
-        T: for<'b> FromPyObject<'b, 'py, Error = PyErr>,
-    {
-        // SAFETY: a field is an object that lives for 'a.
-        unsafe { Borrowed::from_ptr(self.py, self.item(at)) }.extract()
+    pub fn as_slice(&self) -> &[u8] {
+        // SAFETY: a contiguous part of a bytes object, which never changes and which the buffer keeps alive.
+        unsafe { slice::from_raw_parts(self.0.buf_ptr().cast(), self.0.len_bytes()) }
     }
 }
 
-/// A bytes object, filled without the interpreter's lock: copying many megabytes would hold up everything else.
+/// Create a bytes object and fill it without the GIL, because copying many megabytes would block all other Python
+/// threads.
 pub fn new_bytes<'py>(py: Python<'py>, data: &[u8]) -> PyResult<Bound<'py, PyBytes>> {
-    // SAFETY: with no source it makes an object of uninitialised bytes, which nobody else has seen yet.
+    // SAFETY: without a source it creates an object of uninitialised bytes, which no other code can access yet.
     let made = unsafe { Bound::from_owned_ptr_or_err(py, ffi::PyBytes_FromStringAndSize(null(), isize_of(data)?))? };
     // SAFETY: it is a bytes object, alive as long as `made`, of the length of `data`.
     let contents = unsafe {

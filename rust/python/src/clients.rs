@@ -1,7 +1,9 @@
-//! The part of the hub that shows its clients, and what operators watch over: silent addresses and checked instances.
+//! Clients, missed beats and health-checked instances for operators.
 
-use nacos_core::registry::{CheckedInstance, Pace};
-use nacos_core::serve::{PublishedRow, PublisherRow, SubscribedRow};
+use nacos_core::configs::{ClientContext, Rule};
+use nacos_core::registry::{CheckedInstance, ClientTiming};
+use nacos_core::serve::{ClientRow, PublishedRow, PublisherRow, SubscribedRow};
+use pyo3::exceptions::PyValueError;
 use pyo3::prelude::*;
 use pyo3::types::PyBytes;
 
@@ -9,11 +11,17 @@ use crate::hub::{Configs, Naming, service};
 
 /// Client id, ip, port, agent, application, clusters.
 type SubscriberRow = (String, String, u16, String, String, String);
+/// Namespace, group, data id, number of listeners, number of those without the current version.
+type CountRow = (String, String, String, usize, usize);
 
 #[pymethods]
 impl Naming {
-    fn client_ids(&self, place: usize) -> (Vec<String>, Option<usize>) {
+    fn client_ids(&self, place: u64) -> (Vec<String>, Option<u64>) {
         self.lock().client_ids(place)
+    }
+
+    fn connected_clients(&self, place: u64) -> (Vec<ClientRow>, Option<u64>) {
+        self.lock().connected_clients(place)
     }
 
     fn service_names(&self, py: Python<'_>, namespace: Option<&str>, part: &str) -> Vec<(String, String)> {
@@ -40,6 +48,10 @@ impl Naming {
         self.lock().client_subscribed(client_id)
     }
 
+    fn client_listened(&self, client_id: &str) -> Option<Vec<SubscribedRow>> {
+        self.lock().client_listened(client_id)
+    }
+
     fn publishers(&self, namespace: &str, group: &str, service: &str) -> PyResult<Vec<PublisherRow>> {
         let name = self::service((namespace, group, service))?;
         Ok(self.lock().service_publishers(name.key()))
@@ -60,10 +72,10 @@ impl Naming {
         &self,
         py: Python<'py>,
         place: usize,
-        look_count: usize,
+        scan_count: usize,
     ) -> (Bound<'py, PyBytes>, Option<usize>) {
         let hub = self.lock();
-        let (found, next) = hub.registry().checked_instances(place, look_count);
+        let (found, next) = hub.registry().checked_instances(place, scan_count);
         (PyBytes::new(py, &CheckedInstance::list_to_json(&found)), next)
     }
 
@@ -74,17 +86,17 @@ impl Naming {
         within_ms: u64,
         show_count: usize,
     ) -> Bound<'py, PyBytes> {
-        let silence = self.lock().registry().silence(now_ms, within_ms, show_count);
+        let silence = self.lock().registry().missed_beats(now_ms, within_ms, show_count);
         PyBytes::new(py, &silence.to_json())
     }
 
     fn clock_stepped(&self, by_ms: i64) {
-        self.lock().clock_stepped(by_ms);
+        self.0.clock_stepped(by_ms);
     }
 
     #[pyo3(signature = (*, light_beat, ephemeral_default, beat_interval_ms, cache_ms))]
     fn set_client_timing(&self, light_beat: bool, ephemeral_default: bool, beat_interval_ms: u64, cache_ms: u64) {
-        self.lock().set_pace(light_beat, ephemeral_default, Pace { cache_ms, beat_interval_ms });
+        self.lock().set_client_timing(light_beat, ephemeral_default, ClientTiming { cache_ms, beat_interval_ms });
     }
 }
 
@@ -96,5 +108,33 @@ impl Configs {
 
     fn listened_from(&self, ip: &str) -> Vec<SubscribedRow> {
         self.lock().config_listened(ip)
+    }
+
+    #[pyo3(signature = (namespace, group, data_id, *, rule = None, polls = Vec::new()))]
+    fn deliveries<'py>(
+        &self,
+        py: Python<'py>,
+        namespace: &str,
+        group: &str,
+        data_id: &str,
+        rule: Option<(String, String)>,
+        polls: Vec<(String, Option<String>, String)>,
+    ) -> PyResult<Bound<'py, PyBytes>> {
+        let rule = rule.map(|(kind, text)| Rule::parse(&kind, &text)).transpose();
+        let rule = rule.map_err(|error| PyValueError::new_err(error.to_string()))?;
+        let poll = |(ip, tag, md5)| (ClientContext { ip, tag, labels: None }, md5);
+        let polls: Vec<_> = polls.iter().map(|(ip, tag, md5)| poll((&**ip, tag.as_deref(), &**md5))).collect();
+        let found = py.detach(|| self.lock().config_deliveries((namespace, group, data_id), rule.as_ref(), &polls));
+        Ok(PyBytes::new(py, &found))
+    }
+
+    fn count_listeners(&self, first: u32, scan_count: usize) -> (Vec<CountRow>, Option<u32>) {
+        let hub = self.lock();
+        let (counts, next) = hub.configs().count_listeners(first, scan_count);
+        let row = |count: nacos_core::configs::ListenerCount<'_>| {
+            let (namespace, group, data_id) = count.key.parts();
+            (namespace.to_owned(), group.to_owned(), data_id.to_owned(), count.all, count.outdated)
+        };
+        (counts.into_iter().map(row).collect(), next)
     }
 }

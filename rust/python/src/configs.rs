@@ -1,120 +1,145 @@
-//! Configs and what happened to them as Python sees them.
+//! Configs and their history for Python.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use nacos_core::configs::{Change, Config, Event, Published, Removal, RollbackRefused, RolledBack, StoredConfig};
-use nacos_core::registry::KeyParts;
-use pyo3::exceptions::PyValueError;
+use bytes::Bytes;
+use nacos_core::configs::{
+    ATTRIBUTES, Change, Config, Event, Published, Removal, RollbackRefused, RolledBack, StoredConfig,
+};
+use nacos_core::registry::ResourceKey;
+use nacos_core::replication::read_publication;
+use pyo3::exceptions::{PyTypeError, PyValueError};
 use pyo3::prelude::*;
-use pyo3::types::{PyBytes, PyList, PyString};
+use pyo3::types::{PyBytes, PyDict, PyList, PyString};
 
-use crate::borrow::hold;
-use crate::grays::{Outcome, TermsParts, terms_parts};
+use crate::grays::{Outcome, SpecParts, spec_parts};
 use crate::hub::Configs;
-use crate::{publications, quotas};
+use crate::quotas;
+use crate::runs::EntryRun;
 
-/// A config as it was stored once. It shares what the store holds; a text is copied when it is asked for.
+/// One version of a config. It shares its data with the store; a text is copied when Python reads it.
 #[pyclass(frozen, module = "nacos_core._core")]
 #[derive(Debug)]
-pub struct ConfigView(pub Arc<StoredConfig>);
+pub struct ConfigView {
+    key: ResourceKey,
+    config: Arc<StoredConfig>,
+}
+
+impl ConfigView {
+    pub fn new(key: &ResourceKey, config: &Arc<StoredConfig>) -> Self {
+        Self { key: key.clone(), config: Arc::clone(config) }
+    }
+}
 
 #[pymethods]
 impl ConfigView {
+    fn __repr__(&self) -> String {
+        let (namespace, group, data_id) = self.key.parts();
+        let (kind, md5) = (&self.config.kind, self.config.md5());
+        format!("Config(data_id='{data_id}', group='{group}', namespace='{namespace}', type='{kind}', md5='{md5}')")
+    }
+
+    #[getter]
+    fn namespace(&self) -> &str {
+        self.key.parts().0
+    }
+
+    #[getter]
+    fn group(&self) -> &str {
+        self.key.parts().1
+    }
+
+    #[getter]
+    fn data_id(&self) -> &str {
+        self.key.parts().2
+    }
+
     #[getter]
     fn id(&self) -> u64 {
-        self.0.id()
+        self.config.id()
     }
 
     #[getter]
     fn content<'py>(&self, py: Python<'py>) -> Bound<'py, PyBytes> {
-        PyBytes::new(py, &self.0.content)
+        PyBytes::new(py, &self.config.content)
     }
 
     #[getter]
     fn text(&self) -> PyResult<&str> {
-        std::str::from_utf8(&self.0.content).map_err(|error| PyValueError::new_err(error.to_string()))
+        std::str::from_utf8(&self.config.content).map_err(|error| PyValueError::new_err(error.to_string()))
     }
 
     #[getter]
     fn md5(&self) -> &str {
-        self.0.md5()
+        self.config.md5()
     }
 
     #[getter]
     fn r#type(&self) -> &str {
-        &self.0.kind
+        &self.config.kind
     }
 
     #[getter]
     fn created_ms(&self) -> u64 {
-        self.0.created_ms
+        self.config.created_ms
     }
 
     #[getter]
     fn last_modified_ms(&self) -> u64 {
-        self.0.modified_ms
+        self.config.modified_ms
+    }
+
+    /// Return False: only clients have outdated versions. Their configurations have the same attribute.
+    #[getter]
+    #[expect(clippy::unused_self, reason = "Python reads it from an object")]
+    fn is_stale(&self) -> bool {
+        false
     }
 
     #[getter]
     fn encrypted_data_key(&self) -> &str {
-        &self.0.encrypted_data_key
-    }
-
-    #[getter]
-    fn description(&self) -> Option<&str> {
-        self.0.description.as_deref()
+        &self.config.encrypted_data_key
     }
 
     #[getter]
     fn application(&self) -> &str {
-        &self.0.app_name
+        &self.config.app_name
     }
 
-    #[getter]
-    fn tags(&self) -> Option<&str> {
-        self.0.tags.as_deref()
-    }
-
-    #[getter]
-    fn r#use(&self) -> Option<&str> {
-        self.0.usage.as_deref()
-    }
-
-    #[getter]
-    fn effect(&self) -> Option<&str> {
-        self.0.effect.as_deref()
-    }
-
-    #[getter]
-    fn schema(&self) -> Option<&str> {
-        self.0.schema.as_deref()
-    }
-
-    #[getter]
-    fn source_user(&self) -> Option<&str> {
-        self.0.create_user.as_deref()
-    }
-
-    #[getter]
-    fn source_ip(&self) -> Option<&str> {
-        self.0.create_ip.as_deref()
+    fn attributes(&self) -> BTreeMap<&'static str, Option<&str>> {
+        let texts = ATTRIBUTES.iter().map(|attribute| (attribute.name, (attribute.get)(&self.config)));
+        texts.chain([("application", Some(&*self.config.app_name))]).collect()
     }
 }
 
-/// What happened to a config once.
+/// Define getters of optional texts: name in Python, and field.
+macro_rules! text_getters {
+    ($($name:ident: $field:ident),*) => {
+        #[pymethods]
+        impl ConfigView {
+            $(#[getter]
+            fn $name(&self) -> Option<&str> {
+                self.config.$field.as_deref()
+            })*
+        }
+    };
+}
+
+text_getters!(description: description, tags: tags, r#use: usage, effect: effect, schema: schema);
+text_getters!(source_user: create_user, source_ip: create_ip);
+
+/// One event in the history of a config.
 #[pyclass(frozen, module = "nacos_core._core")]
 #[derive(Debug)]
 pub struct HistoryEvent {
-    namespace: String,
-    group: String,
-    data_id: String,
+    key: ResourceKey,
     event: Event,
 }
 
 impl HistoryEvent {
-    pub fn new((namespace, group, data_id): KeyParts<'_>, event: &Event) -> Self {
-        let (namespace, group, data_id) = (namespace.to_owned(), group.to_owned(), data_id.to_owned());
-        Self { namespace, group, data_id, event: event.clone() }
+    pub fn new(key: &ResourceKey, event: &Event) -> Self {
+        Self { key: key.clone(), event: event.clone() }
     }
 }
 
@@ -127,17 +152,17 @@ impl HistoryEvent {
 
     #[getter]
     fn namespace(&self) -> &str {
-        &self.namespace
+        self.key.namespace()
     }
 
     #[getter]
     fn group(&self) -> &str {
-        &self.group
+        self.key.group()
     }
 
     #[getter]
     fn data_id(&self) -> &str {
-        &self.data_id
+        self.key.name()
     }
 
     #[getter]
@@ -162,63 +187,77 @@ impl HistoryEvent {
 
     #[getter]
     fn config(&self) -> ConfigView {
-        ConfigView(Arc::clone(self.event.config()))
+        ConfigView::new(&self.key, self.event.config())
     }
 
     #[getter]
-    fn gray(&self) -> Option<TermsParts> {
-        self.event.gray.as_deref().map(terms_parts)
+    fn gray(&self) -> Option<SpecParts> {
+        self.event.gray.as_deref().map(spec_parts)
     }
 
     #[getter]
     fn updated(&self) -> Option<ConfigView> {
         match &self.event.change {
-            Change::Inserted(config) | Change::Updated(_, config) => Some(ConfigView(Arc::clone(config))),
+            Change::Inserted(config) | Change::Updated(_, config) => Some(ConfigView::new(&self.key, config)),
             Change::Removed(..) => None,
         }
     }
 }
 
+/// Return the md5 of a publication, or the code and the text of an error.
+fn outcome<'py>(py: Python<'py>, published: &Published) -> PyResult<Bound<'py, PyAny>> {
+    let (code, text) = match published {
+        Published::Stored { md5, .. } => return Ok(PyString::new(py, md5.as_str()).into_any()),
+        Published::Exists => ("exists", String::new()),
+        Published::Md5Mismatch => ("cas", String::new()),
+        Published::OverQuota(over) => (quotas::kind_of(over), over.to_string()),
+    };
+    Ok(PyList::new(py, [code, &text])?.into_any())
+}
+
+fn has_changed(published: &Published) -> bool {
+    matches!(published, Published::Stored { changed: true, .. })
+}
+
 #[pymethods]
 impl Configs {
-    #[pyo3(signature = (namespace, group, data_id, content, *, r#type, now_ms, encrypted_data_key = "", description = None, application = None, tags = None, r#use = None,
-        effect = None, schema = None, source_user = None, source_ip = None))]
-    #[expect(clippy::too_many_arguments, reason = "a config has these attributes")]
+    #[pyo3(signature = (namespace, group, data_id, content, *, r#type, now_ms, **attributes))]
+    #[expect(clippy::too_many_arguments, reason = "the key, and the attributes of a config")]
     fn put(
         &self,
+        py: Python<'_>,
         namespace: &str,
         group: &str,
         data_id: &str,
         content: &[u8],
-        r#type: String,
+        r#type: &str,
         now_ms: u64,
-        encrypted_data_key: &str,
-        description: Option<String>,
-        application: Option<String>,
-        tags: Option<String>,
-        r#use: Option<String>,
-        effect: Option<String>,
-        schema: Option<String>,
-        source_user: Option<String>,
-        source_ip: Option<String>,
-    ) -> String {
-        let config = Config {
-            content: bytes::Bytes::copy_from_slice(content),
+        attributes: Option<Bound<'_, PyDict>>,
+    ) -> PyResult<String> {
+        let attributes = attributes.unwrap_or_else(|| PyDict::new(py));
+        let text = |name: &str| -> PyResult<Option<Box<str>>> {
+            let value: Option<String> = attributes.call_method1("pop", (name, py.None()))?.extract()?;
+            Ok(value.map(Into::into))
+        };
+        let mut config = Config {
+            content: Bytes::copy_from_slice(content),
             kind: r#type.into(),
-            encrypted_data_key: encrypted_data_key.into(),
-            app_name: application.unwrap_or_default().into(),
-            tags: tags.map(Into::into),
-            description: description.map(Into::into),
-            usage: r#use.map(Into::into),
-            effect: effect.map(Into::into),
-            schema: schema.map(Into::into),
-            create_user: source_user.map(Into::into),
-            create_ip: source_ip.map(Into::into),
-            // The store keeps the time of creation of a config that exists.
+            encrypted_data_key: text("encrypted_data_key")?.unwrap_or_default(),
+            app_name: text("application")?.unwrap_or_default(),
+            create_user: text("source_user")?,
+            create_ip: text("source_ip")?,
+            // The store keeps the creation time of an existing config.
             created_ms: now_ms,
             modified_ms: now_ms,
+            ..Config::default()
         };
-        self.lock().configs_mut().put((namespace, group, data_id), config).as_str().to_owned()
+        for attribute in &ATTRIBUTES {
+            (attribute.set)(&mut config, text(attribute.name)?);
+        }
+        if !attributes.is_empty() {
+            return Err(PyTypeError::new_err(format!("unknown attributes: {}", attributes.keys())));
+        }
+        Ok(self.lock().configs_mut().put((namespace, group, data_id), config).as_str().to_owned())
     }
 
     fn kept_schema(&self, namespace: &str, group: &str, data_id: &str, r#type: &str) -> Option<(String, String)> {
@@ -227,36 +266,41 @@ impl Configs {
         Some((kind.to_owned(), schema.to_owned()))
     }
 
-    /// Publications of the log, in order (see `publications`): the outcome of each, and which changed something.
-    fn publish_all<'py>(
+    /// Apply the publication of a command. Return its outcome, and whether it changed the content.
+    fn publish<'py>(&self, py: Python<'py>, now_ms: u64, command: &[u8]) -> PyResult<(Bound<'py, PyAny>, bool)> {
+        let publication =
+            read_publication(command, now_ms).ok_or_else(|| PyValueError::new_err("not a publication"))?;
+        let published = self.lock().configs_mut().publish(publication);
+        Ok((outcome(py, &published)?, has_changed(&published)))
+    }
+
+    /// Apply the publications from a position of a run up to the next other command. Return the outcome of each, and
+    /// the keys of those that changed a content.
+    fn publish_run<'py>(
         &self,
         py: Python<'py>,
-        publications: &Bound<'py, PyAny>,
+        run: &Bound<'py, EntryRun>,
+        first: usize,
     ) -> PyResult<(Bound<'py, PyList>, Bound<'py, PyList>)> {
-        let held = hold(publications)?;
         let (outcomes, changed) = (PyList::empty(py), PyList::empty(py));
+        let run = &run.get().0;
         let mut hub = self.lock();
-        for (at, publication) in publications::read(&held).enumerate() {
-            let refused = match publication.map(|publication| hub.configs_mut().publish(publication)) {
-                Ok(Published::Stored { md5, changed: is_changed }) => {
-                    outcomes.append(PyString::new(py, md5.as_str()))?;
-                    if is_changed {
-                        changed.append(at)?;
-                    }
-                    continue;
-                }
-                Ok(Published::Exists) => ("exists", String::new()),
-                Ok(Published::Differs) => ("cas", String::new()),
-                Ok(Published::OverQuota(over)) => (quotas::kind_of(&over), over.to_string()),
-                Err(error) => ("refused", error.to_string()),
-            };
-            outcomes.append(PyList::new(py, [refused.0, &refused.1])?)?;
+        for (at, write) in run.writes().iter().enumerate().skip(first) {
+            let Some(publication) = read_publication(run.command(at).1, write.stamped_ms) else { break };
+            let key = publication.key;
+            let published = hub.configs_mut().publish(publication);
+            outcomes.append(outcome(py, &published)?)?;
+            if has_changed(&published) {
+                changed.append(key)?;
+            }
         }
         Ok((outcomes, changed))
     }
 
     fn get(&self, namespace: &str, group: &str, data_id: &str) -> Option<ConfigView> {
-        self.lock().configs().get_shared((namespace, group, data_id)).map(ConfigView)
+        let key = (namespace, group, data_id);
+        let config = self.lock().configs().get_shared(key)?;
+        Some(ConfigView { key: ResourceKey::new(key), config })
     }
 
     #[pyo3(signature = (namespace, group, data_id, *, now_ms, source_user = None, source_ip = None))]
@@ -276,6 +320,10 @@ impl Configs {
 
     fn withhold(&self, namespace: &str, group: &str, data_id: &str, index: u64) {
         self.lock().configs_mut().withhold((namespace, group, data_id), index);
+    }
+
+    fn withhold_new_changes(&self) {
+        self.lock().configs_mut().withhold_new_changes();
     }
 
     fn release(&self, index: u64) {
@@ -300,23 +348,27 @@ impl Configs {
         skip_count: usize,
         count: usize,
     ) -> (usize, Vec<HistoryEvent>) {
-        let key = (namespace, group, data_id);
+        let key = ResourceKey::new((namespace, group, data_id));
         let hub = self.lock();
-        let events = hub.configs().history(key);
+        let events = hub.configs().history(key.parts());
         let page = events.iter().rev().skip(skip_count).take(count);
-        (events.len(), page.map(|event| HistoryEvent::new(key, event)).collect())
+        (events.len(), page.map(|event| HistoryEvent::new(&key, event)).collect())
     }
 
     fn history_event(&self, id: u64) -> Option<HistoryEvent> {
         let hub = self.lock();
         let (key, event) = hub.configs().event(id)?;
-        Some(HistoryEvent::new(key.parts(), event))
+        Some(HistoryEvent::new(key, event))
     }
 
     fn history_event_before(&self, namespace: &str, group: &str, data_id: &str, id: u64) -> Option<HistoryEvent> {
-        let key = (namespace, group, data_id);
+        let key = ResourceKey::new((namespace, group, data_id));
         let hub = self.lock();
-        Some(HistoryEvent::new(key, hub.configs().event_before(key, id)?))
+        Some(HistoryEvent::new(&key, hub.configs().event_before(key.parts(), id)?))
+    }
+
+    fn events_before(&self, id: u64, count: usize) -> Vec<HistoryEvent> {
+        self.lock().configs().events_before(id, count).map(|(key, event)| HistoryEvent::new(key, event)).collect()
     }
 
     #[getter]
@@ -328,16 +380,16 @@ impl Configs {
         self.lock().configs().history_size()
     }
 
-    fn old_history(&self, before_ms: u64, keep_count: usize, after_id: u64, look_count: usize) -> (usize, u64) {
-        self.lock().configs().old_history(before_ms, keep_count, after_id, look_count)
+    fn count_old_history(&self, before_ms: u64, keep_count: usize, after_id: u64, scan_count: usize) -> (usize, u64) {
+        self.lock().configs().count_old_history(before_ms, keep_count, after_id, scan_count)
     }
 
-    fn trim_history(&self, before_ms: u64, keep_count: usize, after_id: u64, look_count: usize) -> u64 {
-        self.lock().configs_mut().trim_history(before_ms, keep_count, after_id, look_count)
+    fn trim_history(&self, before_ms: u64, keep_count: usize, after_id: u64, scan_count: usize) -> u64 {
+        self.lock().configs_mut().trim_history(before_ms, keep_count, after_id, scan_count)
     }
 
     #[pyo3(signature = (namespace, group, data_id, *, description, tags, now_ms, source_user = None, source_ip = None))]
-    #[expect(clippy::too_many_arguments, reason = "what is said of a config, and who does it")]
+    #[expect(clippy::too_many_arguments, reason = "the attributes, and user, ip and time of the change")]
     fn describe(
         &self,
         namespace: &str,
@@ -355,7 +407,7 @@ impl Configs {
     }
 
     #[pyo3(signature = (namespace, group, data_id, event_id, *, now_ms, source_user = None, source_ip = None))]
-    #[expect(clippy::too_many_arguments, reason = "what is taken back, and who does it")]
+    #[expect(clippy::too_many_arguments, reason = "the event, and user, ip and time of the change")]
     fn roll_back(
         &self,
         namespace: &str,

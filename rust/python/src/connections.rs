@@ -1,8 +1,8 @@
-//! Client connections as Python sees them: bytes, responses, pushes, and requests that other members forward.
+//! Client connections for Python: bytes, responses, pushes, and requests forwarded by other nodes.
 
-use nacos_core::configs::Asker;
+use nacos_core::configs::ClientContext;
 use nacos_core::limits;
-use nacos_core::serve::{ForwardError, ListenKey, Owner, Watchable};
+use nacos_core::serve::{Damage, ForwardError, ListenKey, Owner, Watchable};
 use pyo3::exceptions::{PyOSError, PyValueError};
 use pyo3::prelude::*;
 use pyo3::types::{PyBytes, PyList};
@@ -23,30 +23,30 @@ pub fn watchable(module: &str) -> PyResult<Watchable> {
 impl Connections {
     #[pyo3(signature = (*, connections_count, input_bytes))]
     fn set_limits(&self, connections_count: usize, input_bytes: usize) {
-        self.lock().set_limits(connections_count, input_bytes);
+        self.0.each().for_each(|mut hub| hub.set_limits(connections_count, input_bytes));
     }
 
     fn reply_http(&self, connection: u64, call: u32, status: u16, headers: Vec<(String, String)>, body: &[u8]) {
         let headers: Vec<(&str, &str)> = headers.iter().map(|(name, value)| (name.as_str(), value.as_str())).collect();
-        self.lock().reply_http(connection, call, status, &headers, body);
+        self.0.lock_for(connection).reply_http(connection, call, status, &headers, body);
     }
 
     fn begin_http(&self, connection: u64, call: u32, status: u16, headers: Vec<(String, String)>) -> bool {
         let headers: Vec<(&str, &str)> = headers.iter().map(|(name, value)| (name.as_str(), value.as_str())).collect();
-        self.lock().begin_http(connection, call, status, &headers)
+        self.0.lock_for(connection).begin_http(connection, call, status, &headers)
     }
 
     #[pyo3(signature = (connection, call, part))]
     fn continue_http(&self, connection: u64, call: u32, part: Option<&[u8]>) -> Option<usize> {
-        self.lock().continue_http(connection, call, part)
+        self.0.lock_for(connection).continue_http(connection, call, part)
     }
 
     fn reply_grpc(&self, connection: u64, call: u32, r#type: &str, body: &[u8]) {
-        self.lock().reply_grpc(connection, call, r#type, body);
+        self.0.lock_for(connection).reply_grpc(connection, call, r#type, body);
     }
 
     #[pyo3(signature = (connection, call, namespace, group, data_id, v3, *, client_ip = "", tag = None, by_tag = false))]
-    #[expect(clippy::too_many_arguments, reason = "what is asked for, and by whom")]
+    #[expect(clippy::too_many_arguments, reason = "the parameters of a config query and its client")]
     fn reply_config(
         &self,
         connection: u64,
@@ -59,23 +59,23 @@ impl Connections {
         tag: Option<&str>,
         by_tag: bool,
     ) -> bool {
-        let who = Asker { ip: client_ip, tag, labels: None };
-        self.lock().reply_config(connection, call, (namespace, group, data_id), (by_tag, who), v3)
+        let client = ClientContext { ip: client_ip, tag, labels: None };
+        self.0.lock_for(connection).reply_config(connection, call, (namespace, group, data_id), (by_tag, client), v3)
     }
 
     fn reply_long_poll(&self, connection: u64, call: u32, changed: Vec<(String, String, Option<String>)>) {
         let keys: Vec<ListenKey> =
             changed.into_iter().map(|(data_id, group, tenant)| ListenKey { data_id, group, tenant }).collect();
-        self.lock().reply_long_poll(connection, call, &keys);
+        self.0.lock_for(connection).reply_long_poll(connection, call, &keys);
     }
 
     fn push(&self, connection: u64, r#type: &str, module: &str, fields: &[u8]) -> Option<u64> {
-        self.lock().push(connection, r#type, module, fields)
+        self.0.lock_for(connection).push(connection, r#type, module, fields)
     }
 
     fn push_service(&self, namespace: &str, group: &str, service: &str, now_ms: u64) -> PyResult<Vec<(u64, u64)>> {
         let name = self::service((namespace, group, service))?;
-        Ok(self.lock().push_service(&name, now_ms))
+        Ok(self.0.push_from_each(|hub| hub.push_service(&name, now_ms)))
     }
 
     fn push_service_to(
@@ -87,39 +87,43 @@ impl Connections {
         now_ms: u64,
     ) -> PyResult<Option<u64>> {
         let name = self::service((namespace, group, service))?;
-        Ok(self.lock().push_service_to(connection, &name, now_ms))
+        Ok(self.0.lock_for(connection).push_service_to(connection, &name, now_ms))
     }
 
     fn push_config_change(&self, namespace: &str, group: &str, data_id: &str) -> Vec<(u64, u64)> {
-        self.lock().push_config_change((namespace, group, data_id))
+        self.0.push_from_each(|hub| hub.push_config_change((namespace, group, data_id)))
     }
 
     fn push_config_change_to(&self, connection: u64, namespace: &str, group: &str, data_id: &str) -> Option<u64> {
-        self.lock().push_config_change_to(connection, (namespace, group, data_id))
+        self.0.lock_for(connection).push_config_change_to(connection, (namespace, group, data_id))
     }
 
     fn idle(&self, now_ms: u64, idle_ms: u64) -> Vec<u64> {
-        self.lock().idle_connections(now_ms, idle_ms)
+        self.0.each().flat_map(|hub| hub.idle_connections(now_ms, idle_ms)).collect()
     }
 
     fn clients(&self) -> Vec<(u64, String)> {
         self.lock().clients().map(|client| (client.connection, client.connection_id.to_string())).collect()
     }
 
-    fn drop_stalled(&self, now_ms: u64) -> usize {
-        self.lock().drop_stalled_connections(now_ms, limits::STALLED_CONNECTION_MS)
+    fn postpone_timeouts(&self, by_ms: i64) {
+        self.0.each().for_each(|mut hub| hub.postpone_timeouts(by_ms));
     }
 
-    fn close_quiet(&self, now_ms: u64, quiet_ms: u64) -> usize {
-        self.lock().close_quiet_connections(now_ms, quiet_ms)
+    fn drop_stalled(&self, now_ms: u64) -> usize {
+        self.0.each().map(|mut hub| hub.drop_stalled_connections(now_ms, limits::STALLED_CONNECTION_MS)).sum()
+    }
+
+    fn close_inactive(&self, now_ms: u64, quiet_ms: u64) -> usize {
+        self.0.each().map(|mut hub| hub.close_quiet_connections(now_ms, quiet_ms)).sum()
     }
 
     fn take_unregistered(&self) -> Option<String> {
-        self.lock().take_unregistered().map(String::from)
+        self.0.each().find_map(|mut hub| hub.take_unregistered()).map(String::from)
     }
 
     fn close(&self, connection: u64) {
-        self.lock().close(connection);
+        self.0.lock_for(connection).close(connection);
     }
 
     #[pyo3(signature = (remote_ip, remote_port, *, grpc, now_ms))]
@@ -147,7 +151,6 @@ impl Connections {
         events::to_list(py, events)
     }
 
-    /// The driver has closed the stream.
     fn closed<'py>(&self, py: Python<'py>, connection: u64, now_ms: u64) -> PyResult<Bound<'py, PyList>> {
         let events = {
             let mut hub = self.lock();
@@ -191,12 +194,12 @@ impl Connections {
         Ok(PyBytes::new(py, &answer))
     }
 
-    fn handle_here(&self, connection: u64, call: u32, now_ms: u64) {
-        self.lock().handle_here(connection, call, now_ms);
+    fn handle_locally(&self, connection: u64, call: u32, now_ms: u64) {
+        self.0.lock_for(connection).handle_locally(connection, call, now_ms);
     }
 
     fn reply_raw(&self, connection: u64, call: u32, response: &[u8]) -> PyResult<()> {
-        self.lock().reply_raw(connection, call, response).map_err(|error| refused(&error))
+        self.0.lock_for(connection).reply_raw(connection, call, response).map_err(|error| refused(&error))
     }
 }
 
@@ -213,12 +216,35 @@ impl Connections {
     fn is_present(&self, module: &str, namespace: &str, group: &str, name: &str) -> PyResult<bool> {
         let (hub, key) = (self.lock(), (namespace, group, name));
         Ok(match watchable(module)? {
-            Watchable::Services => hub.registry().has_present(key),
+            Watchable::Services => hub.registry().is_present(key),
             Watchable::Configs => hub.configs().get(key).is_some(),
         })
     }
 
     fn proceed(&self, connection: u64, call: u32, user: &str, now_ms: u64) {
-        self.lock().proceed(connection, call, user, now_ms);
+        self.0.lock_for(connection).proceed(connection, call, user, now_ms);
+    }
+}
+
+#[pymethods]
+impl Connections {
+    fn route_shown(&self, connection: u64, call: u32, now_ms: u64) {
+        self.0.lock_for(connection).route_shown(connection, call, now_ms);
+    }
+
+    fn send_shown(&self, connection: u64, r#type: &str, body: &[u8]) {
+        self.0.lock_for(connection).send_shown(connection, r#type, body);
+    }
+
+    fn cut_answer(&self, connection: u64, call: u32) {
+        self.0.lock_for(connection).damage_answer(connection, call, Damage::Cut);
+    }
+
+    fn clear_answer_md5(&self, connection: u64, call: u32) {
+        self.0.lock_for(connection).damage_answer(connection, call, Damage::Md5);
+    }
+
+    fn abort(&self, connection: u64) {
+        self.0.lock_for(connection).abort(connection);
     }
 }

@@ -1,6 +1,6 @@
-//! Replicated publications as Python sees them: opaque bytes to send to other nodes, and figures to look at.
+//! Replicated ephemeral publications for Python: opaque bytes for other nodes, and figures for operators.
 
-use nacos_core::registry::distro::{Applied, Differences, DistroError, HolderView, PublisherName, PublisherView};
+use nacos_core::registry::distro::{Applied, Differences, DistroError, OwnerView, PublisherName, PublisherView};
 use pyo3::exceptions::PyValueError;
 use pyo3::prelude::*;
 use pyo3::types::PyBytes;
@@ -8,7 +8,7 @@ use pyo3::types::PyBytes;
 use crate::borrow::new_bytes;
 use crate::hub::{Distro, service};
 
-/// What came of a batch.
+/// Result of applying a batch.
 #[pyclass(frozen, get_all, module = "nacos_core._core")]
 pub struct DistroApplied {
     applied: usize,
@@ -16,11 +16,11 @@ pub struct DistroApplied {
     ours: Py<PyBytes>,
 }
 
-/// One run of a node and what is known of it here.
+/// One incarnation of a node, and its replicated state on this node.
 #[pyclass(frozen, get_all, module = "nacos_core._core")]
-pub struct DistroHolder {
+pub struct DistroOwner {
     node_id: String,
-    boot: u64,
+    incarnation: u64,
     records: usize,
     instances: usize,
     digest: Py<PyBytes>,
@@ -28,7 +28,7 @@ pub struct DistroHolder {
     changed_ms: u64,
 }
 
-/// What another node has and this one has not, and the other way round.
+/// Differences between the records of another node and of this node.
 #[pyclass(frozen, get_all, module = "nacos_core._core")]
 pub struct DistroDifferences {
     wanted: Py<PyBytes>,
@@ -36,17 +36,19 @@ pub struct DistroDifferences {
     surplus: usize,
 }
 
-/// An ephemeral publication of a service: whose it is, and why it is there.
+/// An ephemeral publication in a service, with its owner and its history.
 #[pyclass(frozen, get_all, module = "nacos_core._core")]
 pub struct DistroPublisher {
     node_id: String,
-    boot: u64,
+    incarnation: u64,
     kind: &'static str,
     publisher: String,
     epoch: u32,
     revision: u64,
     published_ms: Option<u64>,
     last_beat_ms: Option<u64>,
+    is_adopted: bool,
+    deadlines_ms: Option<(u64, u64)>,
     instances: usize,
     hidden: usize,
 }
@@ -58,11 +60,11 @@ impl DistroApplied {
     }
 }
 
-impl DistroHolder {
-    fn new(py: Python<'_>, view: &HolderView) -> Self {
+impl DistroOwner {
+    fn new(py: Python<'_>, view: &OwnerView) -> Self {
         Self {
             node_id: view.node_id.to_string(),
-            boot: view.boot,
+            incarnation: view.incarnation,
             records: view.records,
             instances: view.instances,
             digest: PyBytes::new(py, &view.digest.to_be_bytes()).unbind(),
@@ -87,36 +89,51 @@ impl DistroPublisher {
         };
         Self {
             node_id: view.node_id.to_string(),
-            boot: view.boot,
+            incarnation: view.incarnation,
             kind,
             publisher,
             epoch: view.epoch,
             revision: view.revision,
             published_ms: view.published_ms,
             last_beat_ms: view.last_beat_ms,
+            is_adopted: view.is_adopted,
+            deadlines_ms: view.deadlines_ms,
             instances: view.instances,
             hidden: view.hidden,
         }
     }
 }
 
-fn refused(error: DistroError) -> PyErr {
+fn to_py_err(error: DistroError) -> PyErr {
     PyValueError::new_err(error.to_string())
 }
 
 #[pymethods]
 impl Distro {
-    #[pyo3(signature = (node_id, boot, *, alone = false))]
-    fn open(&self, node_id: &str, boot: u64, alone: bool) -> PyResult<()> {
+    #[pyo3(signature = (node_id, incarnation, *, alone = false, move_grace_ms = 0))]
+    fn open(&self, node_id: &str, incarnation: u64, alone: bool, move_grace_ms: u64) -> PyResult<()> {
         let mut hub = self.lock();
         let registry = hub.registry_mut();
-        let opened =
-            if alone { registry.distro_open_alone(node_id, boot) } else { registry.distro_open(node_id, boot) };
-        opened.map_err(refused)
+        let opened = if alone {
+            registry.distro_open_standalone(node_id, incarnation)
+        } else {
+            registry.distro_open(node_id, incarnation)
+        };
+        opened.map_err(to_py_err)?;
+        registry.distro_set_move_grace(move_grace_ms);
+        Ok(())
+    }
+
+    fn expect_move(&self, connection: u64) {
+        self.lock().registry_mut().distro_expect_move(connection);
+    }
+
+    fn end_moves(&self, now_ms: u64) -> usize {
+        self.lock().registry_mut().distro_end_moves(now_ms)
     }
 
     fn leave(&self) {
-        self.lock().registry_mut().distro_leave();
+        self.lock().registry_mut().distro_prepare_stop();
     }
 
     fn take_changes<'py>(&self, py: Python<'py>, bytes_max: usize) -> PyResult<Option<Bound<'py, PyBytes>>> {
@@ -126,7 +143,7 @@ impl Distro {
 
     fn apply(&self, py: Python<'_>, batch: &[u8], now_ms: u64) -> PyResult<DistroApplied> {
         let applied = py.detach(|| self.lock().registry_mut().distro_apply(batch, now_ms));
-        DistroApplied::new(py, &applied.map_err(refused)?)
+        DistroApplied::new(py, &applied.map_err(to_py_err)?)
     }
 
     fn load<'py>(
@@ -136,7 +153,7 @@ impl Distro {
         bytes_max: usize,
     ) -> PyResult<(Bound<'py, PyBytes>, Bound<'py, PyBytes>)> {
         let loaded = py.detach(|| self.lock().registry().distro_load(after, bytes_max));
-        let (batch, next) = loaded.map_err(refused)?;
+        let (batch, next) = loaded.map_err(to_py_err)?;
         Ok((new_bytes(py, &batch)?, PyBytes::new(py, &next)))
     }
 
@@ -144,13 +161,19 @@ impl Distro {
         self.lock().registry_mut().distro_forget_removals(now_ms, up_to_revision)
     }
 
-    fn digests<'py>(&self, py: Python<'py>, node_id: &str, boot: u64, parent: i64) -> PyResult<Bound<'py, PyBytes>> {
+    fn digests<'py>(
+        &self,
+        py: Python<'py>,
+        node_id: &str,
+        incarnation: u64,
+        parent: i64,
+    ) -> PyResult<Bound<'py, PyBytes>> {
         let parent = match parent {
             -1 => None,
-            // Nothing negative is below 64 when read without its sign.
+            // Other negative values become a number above 63, which the registry rejects.
             _ => Some(usize::try_from(parent).unwrap_or(usize::MAX)),
         };
-        let digests = self.lock().registry().distro_digests((node_id, boot), parent).map_err(refused)?;
+        let digests = self.lock().registry().distro_digests((node_id, incarnation), parent).map_err(to_py_err)?;
         Ok(PyBytes::new(py, &digests))
     }
 
@@ -158,60 +181,67 @@ impl Distro {
         &self,
         py: Python<'py>,
         node_id: &str,
-        boot: u64,
+        incarnation: u64,
         leaves: Vec<usize>,
     ) -> PyResult<Bound<'py, PyBytes>> {
-        let versions = py.detach(|| self.lock().registry_mut().distro_versions((node_id, boot), &leaves));
-        new_bytes(py, &versions.map_err(refused)?)
+        let versions = py.detach(|| self.lock().registry_mut().distro_versions((node_id, incarnation), &leaves));
+        new_bytes(py, &versions.map_err(to_py_err)?)
     }
 
     fn differences(
         &self,
         py: Python<'_>,
         node_id: &str,
-        boot: u64,
+        incarnation: u64,
         leaves: Vec<usize>,
         theirs: &[u8],
     ) -> PyResult<DistroDifferences> {
-        let found = py.detach(|| self.lock().registry_mut().distro_differences((node_id, boot), &leaves, theirs));
-        Ok(DistroDifferences::new(py, &found.map_err(refused)?))
+        let found =
+            py.detach(|| self.lock().registry_mut().distro_differences((node_id, incarnation), &leaves, theirs));
+        Ok(DistroDifferences::new(py, &found.map_err(to_py_err)?))
     }
 
-    fn fetch<'py>(&self, py: Python<'py>, node_id: &str, boot: u64, wanted: &[u8]) -> PyResult<Bound<'py, PyBytes>> {
-        let batch = py.detach(|| self.lock().registry_mut().distro_records((node_id, boot), wanted));
-        new_bytes(py, &batch.map_err(refused)?)
+    fn fetch<'py>(
+        &self,
+        py: Python<'py>,
+        node_id: &str,
+        incarnation: u64,
+        wanted: &[u8],
+    ) -> PyResult<Bound<'py, PyBytes>> {
+        let batch = py.detach(|| self.lock().registry_mut().distro_records((node_id, incarnation), wanted));
+        new_bytes(py, &batch.map_err(to_py_err)?)
     }
 
     fn drop_surplus(
         &self,
         py: Python<'_>,
         node_id: &str,
-        boot: u64,
+        incarnation: u64,
         leaves: Vec<usize>,
         theirs: &[u8],
         now_ms: u64,
     ) -> PyResult<usize> {
-        let holder = (node_id, boot);
-        let dropped = py.detach(|| self.lock().registry_mut().distro_drop_surplus(holder, &leaves, theirs, now_ms));
-        dropped.map_err(refused)
+        let owner = (node_id, incarnation);
+        let dropped = py.detach(|| self.lock().registry_mut().distro_drop_surplus(owner, &leaves, theirs, now_ms));
+        dropped.map_err(to_py_err)
     }
 
-    fn owners(&self, py: Python<'_>) -> Vec<DistroHolder> {
-        let holders = self.lock().registry().distro_holders();
-        holders.iter().map(|view| DistroHolder::new(py, view)).collect()
+    fn owners(&self, py: Python<'_>) -> Vec<DistroOwner> {
+        let owners = self.lock().registry().distro_owners();
+        owners.iter().map(|view| DistroOwner::new(py, view)).collect()
     }
 
-    fn adopt(&self, py: Python<'_>, node_id: &str, boot: u64, now_ms: u64) -> usize {
-        py.detach(|| self.lock().registry_mut().distro_adopt((node_id, boot), now_ms))
+    fn adopt(&self, py: Python<'_>, node_id: &str, incarnation: u64, now_ms: u64) -> usize {
+        py.detach(|| self.lock().registry_mut().distro_adopt((node_id, incarnation), now_ms))
     }
 
-    #[pyo3(signature = (node_id, boot, now_ms, *, with_addresses = false))]
-    fn drop_owner(&self, py: Python<'_>, node_id: &str, boot: u64, now_ms: u64, with_addresses: bool) -> usize {
-        py.detach(|| self.lock().registry_mut().distro_drop((node_id, boot), with_addresses, now_ms))
+    #[pyo3(signature = (node_id, incarnation, now_ms, *, with_addresses = false))]
+    fn drop_owner(&self, py: Python<'_>, node_id: &str, incarnation: u64, now_ms: u64, with_addresses: bool) -> usize {
+        py.detach(|| self.lock().registry_mut().distro_drop((node_id, incarnation), with_addresses, now_ms))
     }
 
-    fn drop_replaced(&self, py: Python<'_>, node_id: &str, boot: u64, now_ms: u64) -> usize {
-        py.detach(|| self.lock().registry_mut().distro_drop_replaced((node_id, boot), now_ms))
+    fn drop_replaced(&self, py: Python<'_>, node_id: &str, incarnation: u64, now_ms: u64) -> usize {
+        py.detach(|| self.lock().registry_mut().distro_drop_replaced((node_id, incarnation), now_ms))
     }
 
     fn publishers(&self, namespace: &str, group: &str, service: &str) -> PyResult<Vec<DistroPublisher>> {
@@ -228,7 +258,7 @@ impl Distro {
         let mut hub = self.lock();
         let own_id = own_id.unwrap_or_else(|| hub.registry().own_id().to_owned());
         if own_id.is_empty() && !node_ids.is_empty() {
-            return Err(PyValueError::new_err("own_id: which of the members this node is was never said"));
+            return Err(PyValueError::new_err("own_id must be given in the first call"));
         }
         hub.registry_mut().set_members(&own_id, node_ids.iter().map(String::as_str));
         Ok(())

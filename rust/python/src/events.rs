@@ -1,4 +1,4 @@
-//! Events of the hub as Python objects: frozen classes, so that handlers can `match` on them.
+//! Events of the hub as Python objects. The classes are frozen, and handlers can `match` on them.
 
 use nacos_core::registry::ResourceKey;
 use nacos_core::serve::Event;
@@ -13,7 +13,7 @@ pub struct HttpRequest {
     method: String,
     path: String,
     parameters: Py<PyDict>,
-    behind_content: Vec<String>,
+    names_after_content: Vec<String>,
     headers: Py<PyDict>,
     body: Py<PyBytes>,
     is_foreign: bool,
@@ -40,6 +40,28 @@ pub struct GrpcRequest {
     denied: Option<String>,
 }
 
+/// A new request of a client that the core has not routed yet.
+#[pyclass(frozen, get_all, module = "nacos_core._core")]
+pub struct RequestShown {
+    request: Py<PyAny>,
+}
+
+/// A user has registered or removed an instance through a route for people.
+#[pyclass(frozen, get_all, module = "nacos_core._core")]
+pub struct InstanceChanged {
+    request: Py<PyAny>,
+}
+
+/// A request of the server to a gRPC client that is not sent yet.
+#[pyclass(frozen, get_all, module = "nacos_core._core")]
+pub struct PushShown {
+    connection: u64,
+    request_id: u64,
+    r#type: String,
+    key: Option<(String, String, String)>,
+    body: Py<PyBytes>,
+}
+
 /// A validated registration or removal of a persistent instance.
 #[pyclass(frozen, get_all, module = "nacos_core._core")]
 pub struct PersistentInstance {
@@ -53,9 +75,9 @@ pub struct PersistentInstance {
     instance: Py<PyBytes>,
 }
 
-/// A request over HTTP of an address that another member handles.
+/// An HTTP request for an instance address that another node owns.
 #[pyclass(frozen, get_all, module = "nacos_core._core")]
-pub struct Misplaced {
+pub struct ForwardRequired {
     connection: u64,
     call: u32,
     node_id: String,
@@ -63,7 +85,7 @@ pub struct Misplaced {
     remote_ip: String,
 }
 
-/// A 1.x listener request of which nothing has changed yet.
+/// A 1.x long poll without changes so far.
 #[pyclass(frozen, get_all, module = "nacos_core._core")]
 pub struct LongPoll {
     connection: u64,
@@ -75,7 +97,7 @@ pub struct LongPoll {
     hang_ms: u64,
 }
 
-/// A list request that asked for UDP push; it has been answered already.
+/// A client subscribed to UDP pushes with a list request, which is already answered.
 #[pyclass(frozen, get_all, module = "nacos_core._core")]
 pub struct UdpSubscribed {
     ip: String,
@@ -88,7 +110,7 @@ pub struct UdpSubscribed {
     clusters: String,
 }
 
-/// A connection watches a pattern; it has been answered already.
+/// A connection watches a pattern. The request is already answered.
 #[pyclass(frozen, get_all, module = "nacos_core._core")]
 pub struct FuzzyWatched {
     connection: u64,
@@ -98,7 +120,7 @@ pub struct FuzzyWatched {
     keys: Py<PyList>,
 }
 
-/// A gRPC connection has introduced itself.
+/// A gRPC connection was set up.
 #[pyclass(frozen, get_all, module = "nacos_core._core")]
 pub struct ConnectionReady {
     connection: u64,
@@ -109,13 +131,13 @@ pub struct ConnectionReady {
     labels: Py<PyDict>,
 }
 
-/// A gRPC connection has gone; what it held is dropped already.
+/// A gRPC connection was closed. Its publications, subscriptions and listeners are already dropped.
 #[pyclass(frozen, get_all, module = "nacos_core._core")]
-pub struct ConnectionGone {
+pub struct ConnectionClosed {
     connection: u64,
 }
 
-/// A client has answered a push.
+/// A client acknowledged a push.
 #[pyclass(frozen, get_all, module = "nacos_core._core")]
 pub struct PushAcknowledged {
     connection: u64,
@@ -124,7 +146,7 @@ pub struct PushAcknowledged {
     body: Py<PyBytes>,
 }
 
-/// Builds the list of events that Python gets.
+/// Convert events to a Python list.
 pub fn to_list(py: Python<'_>, events: Vec<Event>) -> PyResult<Bound<'_, PyList>> {
     let list = PyList::empty(py);
     for event in events {
@@ -143,7 +165,7 @@ fn to_object(py: Python<'_>, event: Event) -> PyResult<Bound<'_, PyAny>> {
                 method: request.method,
                 path: request.path,
                 parameters: first_wins(py, &request.parameters)?,
-                behind_content: request.behind_content,
+                names_after_content: request.names_after_content,
                 is_foreign: request.is_foreign,
                 headers: first_wins(py, &request.headers)?,
                 body: PyBytes::new(py, &request.body).unbind(),
@@ -172,6 +194,19 @@ fn to_object(py: Python<'_>, event: Event) -> PyResult<Bound<'_, PyAny>> {
             },
         )?
         .into_any(),
+        Event::RequestShown(request) => {
+            let request = to_object(py, *request)?.unbind();
+            Bound::new(py, RequestShown { request })?.into_any()
+        }
+        Event::InstanceChanged(request) => {
+            let request = to_object(py, *request)?.unbind();
+            Bound::new(py, InstanceChanged { request })?.into_any()
+        }
+        Event::PushShown(push) => {
+            let body = PyBytes::new(py, &push.body).unbind();
+            let (connection, request_id, r#type, key) = (push.connection, push.request_id, push.kind, push.key);
+            Bound::new(py, PushShown { connection, request_id, r#type, key, body })?.into_any()
+        }
         Event::Persistent(event) => Bound::new(
             py,
             PersistentInstance {
@@ -186,10 +221,10 @@ fn to_object(py: Python<'_>, event: Event) -> PyResult<Bound<'_, PyAny>> {
             },
         )?
         .into_any(),
-        Event::Misplaced(event) => {
+        Event::ForwardRequired(event) => {
             let request = PyBytes::new(py, &event.request).unbind();
             let (connection, call, node_id, remote_ip) = (event.connection, event.call, event.node_id, event.remote_ip);
-            Bound::new(py, Misplaced { connection, call, node_id, request, remote_ip })?.into_any()
+            Bound::new(py, ForwardRequired { connection, call, node_id, request, remote_ip })?.into_any()
         }
         Event::LongPoll(event) => {
             let keys = event.keys.into_iter().map(|(key, md5)| (key.data_id, key.group, key.tenant, md5));
@@ -230,7 +265,7 @@ fn to_object(py: Python<'_>, event: Event) -> PyResult<Bound<'_, PyAny>> {
             },
         )?
         .into_any(),
-        Event::ConnectionGone(connection) => Bound::new(py, ConnectionGone { connection })?.into_any(),
+        Event::ConnectionClosed(connection) => Bound::new(py, ConnectionClosed { connection })?.into_any(),
         Event::PushAcknowledged { connection, request_id, succeeded, body } => {
             let body = PyBytes::new(py, &body).unbind();
             Bound::new(py, PushAcknowledged { connection, request_id, succeeded, body })?.into_any()
@@ -238,6 +273,7 @@ fn to_object(py: Python<'_>, event: Event) -> PyResult<Bound<'_, PyAny>> {
     })
 }
 
+/// Build a dict in which the first value of each name wins.
 fn first_wins(py: Python<'_>, pairs: &[(String, String)]) -> PyResult<Py<PyDict>> {
     let dict = PyDict::new(py);
     for (name, value) in pairs.iter().rev() {

@@ -1,9 +1,8 @@
-//! Gray releases as Python sees them.
-
-use std::sync::Arc;
+//! Gray releases for Python.
 
 use bytes::Bytes;
-use nacos_core::configs::{Asker, Config, Gray, GrayPublication, GrayRefused, Md5, Removal, Rule, Terms};
+use nacos_core::configs::{ClientContext, Config, Gray, GrayPublication, GrayRefused, GraySpec, Md5, Removal, Rule};
+use nacos_core::registry::ResourceKey;
 use pyo3::exceptions::PyValueError;
 use pyo3::prelude::*;
 
@@ -11,67 +10,76 @@ use crate::configs::ConfigView;
 use crate::hub::Configs;
 use crate::quotas;
 
-/// A gray release as it was stored once.
+/// One version of a gray release.
 #[pyclass(frozen, module = "nacos_core._core")]
 #[derive(Debug)]
-pub struct GrayView(Gray);
+pub struct GrayView {
+    key: ResourceKey,
+    gray: Gray,
+}
+
+impl GrayView {
+    fn new(key: &ResourceKey, gray: &Gray) -> Self {
+        Self { key: key.clone(), gray: gray.clone() }
+    }
+}
 
 #[pymethods]
 impl GrayView {
     #[getter]
     fn name(&self) -> &str {
-        &self.0.terms.name
+        &self.gray.spec.name
     }
 
     #[getter]
     fn priority(&self) -> u32 {
-        self.0.terms.priority
+        self.gray.spec.priority
     }
 
     #[getter]
     fn kind(&self) -> &'static str {
-        self.0.terms.rule.kind()
+        self.gray.spec.rule.kind()
     }
 
     #[getter]
     fn rule(&self) -> &str {
-        self.0.terms.rule.text()
+        self.gray.spec.rule.text()
     }
 
     #[getter]
     fn config(&self) -> ConfigView {
-        ConfigView(Arc::clone(&self.0.version))
+        ConfigView::new(&self.key, &self.gray.version)
     }
 }
 
-/// Name, priority, kind and rule of a gray release, as history shows it.
-pub type TermsParts = (String, u32, &'static str, String);
+/// Name, priority, kind and rule of a gray release, for the history.
+pub type SpecParts = (String, u32, &'static str, String);
 
-pub fn terms_parts(terms: &Terms) -> TermsParts {
-    (terms.name.to_string(), terms.priority, terms.rule.kind(), terms.rule.text().to_owned())
+pub fn spec_parts(spec: &GraySpec) -> SpecParts {
+    (spec.name.to_string(), spec.priority, spec.rule.kind(), spec.rule.text().to_owned())
 }
 
 fn rule(kind: &str, text: &str) -> PyResult<Rule> {
     Rule::parse(kind, text).map_err(|error| PyValueError::new_err(error.to_string()))
 }
 
-/// Whether a rule of this kind can be read.
+/// Raise `ValueError` if the rule is invalid.
 #[pyfunction]
 pub fn check_gray_rule(kind: &str, rule: &str) -> PyResult<()> {
     self::rule(kind, rule).map(|_| ())
 }
 
-/// What kind of refusal it is, as outcomes of commands say it.
+/// Return the error code for the outcome of a command.
 fn kind_of(refused: &GrayRefused) -> &'static str {
     match refused {
-        GrayRefused::Differs => "cas",
+        GrayRefused::Md5Mismatch => "cas",
         GrayRefused::TooMany => "grays",
         GrayRefused::Absent(_) => "absent",
         GrayRefused::OverQuota(over) => quotas::kind_of(over),
     }
 }
 
-/// The outcome of a command: an md5, or why it is refused, as kind and words.
+/// Outcome of a command: an md5, or error code and message.
 #[derive(IntoPyObject)]
 pub enum Outcome {
     Md5(String),
@@ -89,7 +97,7 @@ fn outcome(result: Result<Md5, GrayRefused>) -> Outcome {
 impl Configs {
     #[pyo3(signature = (namespace, group, data_id, name, priority, kind, rule, content, r#type, *, now_ms, cas_md5 = "",
         encrypted_data_key = "", application = None, source_user = None, source_ip = None))]
-    #[expect(clippy::too_many_arguments, reason = "what is released, to whom, and who does it")]
+    #[expect(clippy::too_many_arguments, reason = "the release, and user, ip and time of the change")]
     fn publish_gray(
         &self,
         namespace: &str,
@@ -119,13 +127,13 @@ impl Configs {
             modified_ms: now_ms,
             ..Config::default()
         };
-        let terms = Terms { name: name.into(), priority, rule: self::rule(kind, rule)? };
-        let publication = GrayPublication { key: (namespace, group, data_id), terms, config, cas_md5 };
+        let spec = GraySpec { name: name.into(), priority, rule: self::rule(kind, rule)? };
+        let publication = GrayPublication { key: (namespace, group, data_id), spec, config, cas_md5 };
         Ok(outcome(self.lock().configs_mut().publish_gray(publication)))
     }
 
     #[pyo3(signature = (namespace, group, data_id, name, *, now_ms, source_user = None, source_ip = None))]
-    #[expect(clippy::too_many_arguments, reason = "what is removed, and who does it")]
+    #[expect(clippy::too_many_arguments, reason = "the release, and user, ip and time of the change")]
     fn remove_gray(
         &self,
         namespace: &str,
@@ -142,7 +150,7 @@ impl Configs {
     }
 
     #[pyo3(signature = (namespace, group, data_id, name, *, now_ms, cas_md5 = "", source_user = None, source_ip = None))]
-    #[expect(clippy::too_many_arguments, reason = "what is promoted, and who does it")]
+    #[expect(clippy::too_many_arguments, reason = "the release, and user, ip and time of the change")]
     fn promote_gray(
         &self,
         namespace: &str,
@@ -160,7 +168,8 @@ impl Configs {
     }
 
     fn grays(&self, namespace: &str, group: &str, data_id: &str) -> Vec<GrayView> {
-        self.lock().configs().grays((namespace, group, data_id)).iter().cloned().map(GrayView).collect()
+        let key = ResourceKey::new((namespace, group, data_id));
+        self.lock().configs().grays(key.parts()).iter().map(|gray| GrayView::new(&key, gray)).collect()
     }
 
     fn gray_count(&self) -> usize {
@@ -177,10 +186,11 @@ impl Configs {
         tag: Option<&str>,
         by_tag: bool,
     ) -> Option<(ConfigView, Option<GrayView>)> {
-        let who = || Asker { ip: client_ip, tag, labels: None };
+        let client = || ClientContext { ip: client_ip, tag, labels: None };
         let hub = self.lock();
-        let answer = hub.configs().config_for((namespace, group, data_id), by_tag, who)?;
-        Some((ConfigView(Arc::clone(answer.config)), answer.gray.cloned().map(GrayView)))
+        let key = ResourceKey::new((namespace, group, data_id));
+        let selected = hub.configs().config_for(key.parts(), by_tag, client)?;
+        Some((ConfigView::new(&key, selected.config), selected.gray.map(|gray| GrayView::new(&key, gray))))
     }
 
     #[pyo3(signature = (namespace, group, data_id, *, client_ip, tag = None))]
@@ -192,7 +202,7 @@ impl Configs {
         client_ip: &str,
         tag: Option<&str>,
     ) -> String {
-        let who = || Asker { ip: client_ip, tag, labels: None };
-        self.lock().configs().md5_for((namespace, group, data_id), who).to_owned()
+        let client = || ClientContext { ip: client_ip, tag, labels: None };
+        self.lock().configs().md5_for((namespace, group, data_id), client).to_owned()
     }
 }

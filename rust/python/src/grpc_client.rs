@@ -1,4 +1,4 @@
-//! The client side of a gRPC connection as Python sees it.
+//! The client side of a gRPC connection for Python.
 
 use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -17,7 +17,7 @@ pub struct ClientMessage {
     body: Py<PyBytes>,
 }
 
-/// A call is over, after its last message.
+/// A call has ended, after its last message.
 #[pyclass(frozen, get_all, module = "nacos_core._core")]
 pub struct ClientEnded {
     call: u32,
@@ -25,13 +25,13 @@ pub struct ClientEnded {
     message: String,
 }
 
-/// The server takes no new calls on this connection.
+/// The server accepts no new calls on this connection.
 #[pyclass(frozen, get_all, module = "nacos_core._core")]
 pub struct ClientGoingAway {
     reason: String,
 }
 
-/// The connection ended, and every call with it.
+/// The connection has ended, with all its calls.
 #[pyclass(frozen, get_all, module = "nacos_core._core")]
 pub struct ClientClosed {
     reason: Option<String>,
@@ -61,9 +61,8 @@ impl GrpcClient {
 fn convert(py: Python<'_>, event: ClientEvent) -> PyResult<Py<PyAny>> {
     Ok(match event {
         ClientEvent::Message { call, message } => {
-            let payload = Payload::decode(&message).map_err(|error| {
-                PyValueError::new_err(format!("the server sent a message that cannot be read: {error}"))
-            })?;
+            let payload = Payload::decode(&message)
+                .map_err(|error| PyValueError::new_err(format!("the server sent an invalid message: {error}")))?;
             let body = PyBytes::new(py, payload.body).unbind();
             Py::new(py, ClientMessage { call, r#type: payload.kind.to_owned(), body })?.into_any()
         }

@@ -1,38 +1,31 @@
-//! The hub as Python sees it. What belongs to a store or a rule of its own stands beside the classes of that.
+//! The hub for Python. Each store has its own class; their methods are in the module of each subject.
 
-use std::sync::{Arc, Mutex, MutexGuard};
+use std::collections::HashMap;
+use std::sync::Arc;
 
-use nacos_core::serve::{self, DecodedSnapshot, HubSettings, ServiceName};
+use nacos_core::reactor::{HubGuard, Hubs};
+use nacos_core::serve::{self, DecodedSnapshot, HUBS_COUNT_MAX, HubSettings, ServiceName};
 use pyo3::exceptions::PyValueError;
 use pyo3::prelude::*;
-use pyo3::types::PyDict;
+use pyo3::types::{PyDict, PyList, PyString};
 
+use crate::borrow::BytesView;
 use crate::errors;
 use crate::frozen::Frozen;
 
 type ServiceParts<'a> = (&'a str, &'a str, &'a str);
 
-/// The state of a hub, shared by the classes of its subjects.
-#[derive(Clone, Debug)]
-pub struct Shared(Arc<Mutex<serve::Hub>>);
-
-impl Shared {
-    pub fn lock(&self) -> MutexGuard<'_, serve::Hub> {
-        // A panic that poisoned the lock has already ended the node, which still has to close.
-        self.0.lock().unwrap_or_else(std::sync::PoisonError::into_inner)
-    }
-}
-
-/// Defines the class of one subject.
+/// Define the Python classes that share the hub, one per subject.
 macro_rules! subject {
     ($(#[$doc:meta] $name:ident,)*) => {$(
         #[$doc]
         #[pyclass(frozen, module = "nacos_core._core")]
         #[derive(Debug)]
-        pub struct $name(Shared);
+        pub struct $name(pub(crate) Arc<Hubs>);
 
         impl $name {
-            pub(crate) fn lock(&self) -> MutexGuard<'_, serve::Hub> {
+            /// Return the first hub. Its methods for stores and settings apply to all hubs.
+            pub(crate) fn lock(&self) -> HubGuard<'_> {
                 self.0.lock()
             }
         }
@@ -46,13 +39,13 @@ subject! {
     Naming,
     /// The store of configurations, with their history, gray releases and quotas.
     Configs,
-    /// Ephemeral publications as members of a cluster replicate them.
+    /// Ephemeral publications that the nodes of a cluster replicate.
     Distro,
-    /// Users, roles and permissions, as the core checks them.
+    /// Users, roles and permissions that the core checks.
     Access,
 }
 
-/// The router and all stores of a node, by subject.
+/// The router and all stores of a node, one attribute per subject.
 #[pyclass(frozen, get_all, module = "nacos_core._core")]
 #[derive(Debug)]
 pub struct Hub {
@@ -63,14 +56,21 @@ pub struct Hub {
     access: Py<Access>,
 }
 
-/// Namespace, group and bare name of a service as a client wrote them, defaults filled in.
+/// Return namespace, group and name of a service, with defaults filled in.
 #[pyfunction]
 pub fn service_key(namespace: &str, group: &str, name: &str) -> PyResult<(String, String, String)> {
     let name = service((namespace, group, name))?;
     Ok((name.namespace.to_owned(), name.group.to_owned(), name.name.to_owned()))
 }
 
-/// The pairs that a client wrote as a JSON object or as `k=v,k2=v2`; null counts as no value.
+/// Return the error text of Nacos for an invalid config key, and a sentence with the wrong value.
+#[pyfunction]
+pub fn find_key_error(namespace: &str, group: &str, data_id: &str) -> Option<(String, String)> {
+    let (error, detail) = serve::check_config_key((namespace, group, data_id)).err()?;
+    Some((error.to_string(), detail))
+}
+
+/// Parse metadata: a JSON object or `k=v,k2=v2`. Names with a null value are omitted.
 #[pyfunction]
 pub fn parse_metadata<'py>(py: Python<'py>, text: &str) -> PyResult<Bound<'py, PyDict>> {
     let parsed = serve::parse_metadata(text).map_err(|error| errors::input(&error))?;
@@ -83,15 +83,19 @@ pub fn parse_metadata<'py>(py: Python<'py>, text: &str) -> PyResult<Bound<'py, P
     Ok(pairs)
 }
 
-/// What a client means by a word such as `true`, `no` or `1`; None if it is neither yes nor no.
+/// Parse a boolean word such as `true`, `no` or `1`. Return None for any other text.
 #[pyfunction]
 pub fn read_flag(text: &str) -> Option<bool> {
     serve::read_flag(text)
 }
 
 impl Hub {
-    pub(crate) fn lock(&self) -> MutexGuard<'_, serve::Hub> {
-        self.connections.get().lock()
+    pub(crate) fn hubs(&self) -> &Arc<Hubs> {
+        &self.connections.get().0
+    }
+
+    pub(crate) fn lock(&self) -> HubGuard<'_> {
+        self.hubs().lock()
     }
 }
 
@@ -102,27 +106,44 @@ pub(crate) fn service<'a>((namespace, group, name): ServiceParts<'a>) -> PyResul
 #[pymethods]
 impl Hub {
     #[new]
-    #[pyo3(signature = (*, digest_key, abilities, require_tokens, udp_push = true, retired = Vec::new(), allowed_origins = Vec::new()))]
+    #[expect(clippy::too_many_arguments, reason = "Python passes them by name")]
+    #[pyo3(signature = (*, digest_key, abilities, require_tokens, application_routes = None, udp_push = true, retired = Vec::new(), allowed_origins = Vec::new(), shows_traffic = false, threads_count = 1))]
     fn new(
         py: Python<'_>,
         digest_key: &[u8],
         abilities: &Bound<'_, PyDict>,
         require_tokens: bool,
+        application_routes: Option<Vec<(String, String)>>,
         udp_push: bool,
         retired: Vec<(String, String)>,
         allowed_origins: Vec<String>,
+        shows_traffic: bool,
+        threads_count: usize,
     ) -> PyResult<Self> {
+        if !(1..HUBS_COUNT_MAX).contains(&threads_count) {
+            let limit = HUBS_COUNT_MAX - 1;
+            return Err(PyValueError::new_err(format!("threads_count must be from 1 to {limit}, got {threads_count}")));
+        }
         let digest_key = digest_key
             .try_into()
-            .map_err(|_| PyValueError::new_err(format!("digest_key: 16 bytes wanted, {} given", digest_key.len())))?;
+            .map_err(|_| PyValueError::new_err(format!("digest_key must have 16 bytes, got {}", digest_key.len())))?;
         let mut table = std::collections::BTreeMap::new();
         for (name, value) in abilities {
             table.insert(name.extract::<String>()?, value.extract::<bool>()?);
         }
         let pairs: Vec<String> = table.iter().map(|(name, value)| format!("{name:?}:{value}")).collect();
         let abilities = format!("{{{}}}", pairs.join(","));
-        let settings = HubSettings { digest_key, abilities, require_tokens, udp_push, retired, allowed_origins };
-        let shared = Shared(Arc::new(Mutex::new(serve::Hub::new(settings))));
+        let settings = HubSettings {
+            digest_key,
+            abilities,
+            require_tokens,
+            application_routes,
+            udp_push,
+            retired,
+            allowed_origins,
+            shows_traffic,
+        };
+        let shared = Arc::new(Hubs::new(settings, threads_count));
         Ok(Self {
             connections: Py::new(py, Connections(shared.clone()))?,
             naming: Py::new(py, Naming(shared.clone()))?,
@@ -133,6 +154,13 @@ impl Hub {
     }
 
     fn counts<'py>(&self, py: Python<'py>) -> PyResult<Bound<'py, PyDict>> {
+        let (mut http_requests, mut grpc_requests, mut connections, mut tls_connections) = (0, 0, 0, 0);
+        for hub in self.hubs().each() {
+            http_requests += hub.requests().http;
+            grpc_requests += hub.requests().grpc;
+            connections += hub.connection_count();
+            tls_connections += hub.tls_connection_count();
+        }
         let hub = self.lock();
         let counts = hub.registry().counts();
         let dict = PyDict::new(py);
@@ -142,13 +170,14 @@ impl Hub {
         dict.set_item("connection_publishers", counts.connection_publishers)?;
         dict.set_item("ephemeral_publishers", counts.address_publishers_ephemeral)?;
         dict.set_item("persistent_publishers", counts.address_publishers_persistent)?;
-        dict.set_item("connections", hub.connection_count())?;
+        dict.set_item("connections", connections)?;
+        dict.set_item("tls_connections", tls_connections)?;
         dict.set_item("configs", hub.configs().len())?;
         dict.set_item("gray_releases", hub.configs().gray_count())?;
         dict.set_item("clients", hub.clients().count())?;
         dict.set_item("config_listeners", hub.configs().listener_count())?;
-        dict.set_item("http_requests", hub.requests().http)?;
-        dict.set_item("grpc_requests", hub.requests().grpc)?;
+        dict.set_item("http_requests", http_requests)?;
+        dict.set_item("grpc_requests", grpc_requests)?;
         Ok(dict)
     }
 
@@ -156,16 +185,21 @@ impl Hub {
         Frozen(py.detach(|| self.lock().freeze()))
     }
 
-    fn restore_snapshot(&self, py: Python<'_>, data: &[u8], now_ms: u64) -> PyResult<Vec<(String, String, String)>> {
+    fn restore_snapshot<'py>(&self, data: &Bound<'py, PyAny>, now_ms: u64) -> PyResult<Bound<'py, PyList>> {
+        let (py, view) = (data.py(), BytesView::of(data)?);
+        let data = view.as_slice();
         let restored = py.detach(|| {
             let decoded = DecodedSnapshot::decode(data)?;
             let replaced = self.lock().restore_snapshot(decoded, now_ms)?;
-            // Now that the hub is free for others.
+            // Free the old configs after the hub is unlocked.
             drop(replaced.before);
             Ok(replaced.changed)
         });
         let changed = restored.map_err(|error| errors::snapshot(&error))?;
-        Ok(changed.iter().map(|key| (key.namespace().into(), key.group().into(), key.name().into())).collect())
+        // Namespaces and groups repeat, so their keys share the strings.
+        let mut strings = HashMap::new();
+        let mut shared = |text| strings.entry(text).or_insert_with(|| PyString::new(py, text)).clone();
+        PyList::new(py, changed.iter().map(|key| (shared(key.namespace()), shared(key.group()), key.name())))
     }
 
     fn set_ready(&self, ready: bool) {

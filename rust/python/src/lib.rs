@@ -1,4 +1,4 @@
-//! The Python bindings: frozen classes, batched calls, borrowed bytes, errors converted in one place.
+//! The Python bindings: frozen classes, batched calls, borrowed bytes, and central error conversion.
 
 mod access;
 mod borrow;
@@ -13,13 +13,17 @@ mod grays;
 mod grpc_client;
 mod hub;
 mod log;
+mod metrics;
 mod naming;
-mod publications;
 mod quotas;
 mod reactor;
+mod runs;
 mod search;
 mod simulated_disk;
+#[cfg(feature = "tls")]
+mod tls;
 
+use nacos_core::limits;
 use pyo3::prelude::*;
 
 #[pymodule(gil_used = false)]
@@ -29,13 +33,13 @@ mod _core {
     #[pymodule_export]
     use super::configs::{ConfigView, HistoryEvent};
     #[pymodule_export]
-    use super::distro::{DistroApplied, DistroDifferences, DistroHolder, DistroPublisher};
+    use super::distro::{DistroApplied, DistroDifferences, DistroOwner, DistroPublisher};
     #[pymodule_export]
-    use super::errors::{InvalidInstance, KindConflict};
+    use super::errors::{FilteredParameter, InvalidInstance, KindConflict};
     #[pymodule_export]
     use super::events::{
-        ConnectionGone, ConnectionReady, FuzzyWatched, GrpcRequest, HttpRequest, LongPoll, Misplaced,
-        PersistentInstance, PushAcknowledged, UdpSubscribed,
+        ConnectionClosed, ConnectionReady, ForwardRequired, FuzzyWatched, GrpcRequest, HttpRequest, InstanceChanged,
+        LongPoll, PersistentInstance, PushAcknowledged, PushShown, RequestShown, UdpSubscribed,
     };
     #[pymodule_export]
     use super::frozen::Frozen;
@@ -44,22 +48,33 @@ mod _core {
     #[pymodule_export]
     use super::grpc_client::{ClientClosed, ClientEnded, ClientGoingAway, ClientMessage, GrpcClient};
     #[pymodule_export]
-    use super::hub::{Access, Configs, Connections, Distro, Hub, Naming, parse_metadata, read_flag, service_key};
+    use super::hub::{
+        Access, Configs, Connections, Distro, Hub, Naming, find_key_error, parse_metadata, read_flag, service_key,
+    };
     #[pymodule_export]
     use super::log::{Appended, Conflict, Log, LogCorrupt, LogError, LogFailed, LogFull, LogLocked, Synced, unpack};
 
     #[pymodule_export]
     use super::access::check_grant;
     #[pymodule_export]
+    use super::metrics::duration_bounds;
+    #[pymodule_export]
     use super::reactor::Reactor;
+    #[pymodule_export]
+    use super::runs::EntryRun;
     #[pymodule_export]
     use super::search::{ConfigSearch, ServiceSearch};
     #[pymodule_export]
     use super::simulated_disk::SimulatedDisk;
+    #[cfg(feature = "tls")]
+    #[pymodule_export]
+    use super::tls::{MemberTls, TlsSession};
 
-    /// The version of the core, which is the version of the package.
+    /// Set the version of the core, which is also the version of the package.
     #[pymodule_init]
     fn init(module: &Bound<'_, PyModule>) -> PyResult<()> {
-        module.add("__version__", env!("CARGO_PKG_VERSION"))
+        module.add("__version__", env!("CARGO_PKG_VERSION"))?;
+        module.add("NAMESPACE_CHARACTERS_MAX", limits::NAMESPACE_CHARACTERS_MAX)?;
+        module.add("HISTORY_KEEP_COUNT", limits::HISTORY_KEEP_COUNT)
     }
 }

@@ -1,28 +1,40 @@
-//! The replicated log for Python: one call a batch, payloads borrowed, blocking work without the interpreter's lock.
+//! The replicated log for Python: one call per batch, borrowed payloads, and blocking work without the GIL.
 
 use std::hash::{BuildHasher, Hasher, RandomState};
 use std::path::PathBuf;
 use std::time::Duration;
 
-use crate::borrow::{entries_of, hold, payloads_of};
+use crate::borrow::{as_tuple, entries_of, new_bytes, payloads_of};
+use crate::runs::EntryRun;
 use crate::simulated_disk::SimulatedDisk;
 use nacos_core::limits::{LOG_CACHE_BYTES, LOG_SEGMENT_BYTES};
-use nacos_core::log::{self, Appending, Options, Packed, SharedLog, Slice, SnapshotId};
+use nacos_core::log::{self, AppendResult, ArchivedConfig, Options, SharedLog, Slice, SnapshotId};
+use nacos_core::replication;
 use pyo3::create_exception;
 use pyo3::exceptions::{PyException, PyValueError};
 use pyo3::prelude::*;
 use pyo3::types::{PyBytes, PyList};
 
-create_exception!(nacos_core._core, LogError, PyException, "The log refuses an operation, or the disk does.");
-create_exception!(nacos_core._core, LogCorrupt, LogError, "Bytes that had been synced are not what was written.");
-create_exception!(nacos_core._core, LogLocked, LogError, "Another process has the data folder.");
-create_exception!(nacos_core._core, LogFailed, LogError, "A write or a sync failed: the log is failed for good.");
-create_exception!(nacos_core._core, LogFull, LogError, "The disk is full; the log goes on once there is room.");
+create_exception!(nacos_core._core, LogError, PyException, "An operation of the log failed.");
+create_exception!(nacos_core._core, LogCorrupt, LogError, "The log is damaged: synced bytes have changed.");
+create_exception!(nacos_core._core, LogLocked, LogError, "Another process uses the data folder.");
+create_exception!(
+    nacos_core._core,
+    LogFailed,
+    LogError,
+    "A write or a sync failed. The log accepts no more operations."
+);
+create_exception!(
+    nacos_core._core,
+    LogFull,
+    LogError,
+    "The disk is full. The log continues when there is space again."
+);
 
-/// Little, since it is memory that each node of a simulation takes.
+/// Small, because every simulated node needs this memory.
 const SIMULATED_ZERO_AHEAD_BYTES: usize = 4096;
 
-fn raised(error: log::LogError) -> PyErr {
+fn to_py_err(error: log::LogError) -> PyErr {
     let text = error.to_string();
     match error {
         log::LogError::Damaged { .. } => LogCorrupt::new_err(text),
@@ -34,7 +46,7 @@ fn raised(error: log::LogError) -> PyErr {
     }
 }
 
-/// `try_append`: the log agrees with the leader's up to `last_index`.
+/// Result of `try_append`: the log matches the leader's log up to `last_index`.
 #[pyclass(frozen, eq, get_all, module = "nacos_core._core")]
 #[derive(Debug, PartialEq, Eq)]
 pub struct Appended {
@@ -58,8 +70,8 @@ impl Appended {
     }
 }
 
-/// `try_append`: the entry at `prev_index` has another term, which starts at `first_index`; or, with both None, there is
-/// no entry there, since the log ends at `last_index`.
+/// Result of `try_append`: the entry at `prev_index` has another term, which starts at `first_index`. Both are None if
+/// there is no such entry because the log ends at `last_index`.
 #[pyclass(frozen, eq, get_all, module = "nacos_core._core")]
 #[derive(Debug, PartialEq, Eq)]
 pub struct Conflict {
@@ -87,7 +99,7 @@ impl Conflict {
     }
 }
 
-/// What is durable: the entries up to `index`, and every operation up to `ticket`.
+/// Durable state: the entries up to `index`, and all operations up to `ticket`.
 #[pyclass(frozen, eq, get_all, module = "nacos_core._core")]
 #[derive(Debug, PartialEq, Eq)]
 pub struct Synced {
@@ -118,21 +130,21 @@ impl From<log::Synced> for Synced {
     }
 }
 
-fn answer(py: Python<'_>, appending: Appending) -> PyResult<Bound<'_, PyAny>> {
+fn answer(py: Python<'_>, appending: AppendResult) -> PyResult<Bound<'_, PyAny>> {
     let conflict = match appending {
-        Appending::Appended { last_index } => return Ok(Appended { last_index }.into_pyobject(py)?.into_any()),
-        Appending::Conflict { term, first_index, last_index } => {
+        AppendResult::Appended { last_index } => return Ok(Appended { last_index }.into_pyobject(py)?.into_any()),
+        AppendResult::Conflict { term, first_index, last_index } => {
             Conflict { term: Some(term), first_index: Some(first_index), last_index }
         }
-        Appending::TooShort { last_index } => Conflict { term: None, first_index: None, last_index },
+        AppendResult::TooShort { last_index } => Conflict { term: None, first_index: None, last_index },
     };
     Ok(conflict.into_pyobject(py)?.into_any())
 }
 
-/// Term and payload of each entry of a blob.
+/// Return term and payload of each entry in a blob of `Log.pack`.
 #[pyfunction]
 pub fn unpack<'py>(py: Python<'py>, packed: &Bound<'py, PyBytes>) -> PyResult<Vec<(u64, Bound<'py, PyBytes>)>> {
-    let entries = log::unpack(packed.as_bytes()).map_err(raised)?;
+    let entries = log::unpack(packed.as_bytes()).map_err(to_py_err)?;
     Ok(entries.into_iter().map(|(term, payload)| (term, PyBytes::new(py, payload))).collect())
 }
 
@@ -145,28 +157,28 @@ pub struct Log {
 
 impl Log {
     fn with<T>(&self, operation: impl FnOnce(&mut log::Log) -> T) -> PyResult<T> {
-        self.log.with(operation).map_err(raised)
+        self.log.with(operation).map_err(to_py_err)
     }
 
     fn attempt<T>(&self, operation: impl FnOnce(&mut log::Log) -> Result<T, log::LogError>) -> PyResult<T> {
-        self.with(operation)?.map_err(raised)
+        self.with(operation)?.map_err(to_py_err)
     }
 }
 
 #[pymethods]
 impl Log {
-    /// Opens the log in a folder, or creates it: takes the lock, and recovers what is there.
+    /// Open or create the log in a folder: lock the folder and recover the existing data.
     #[staticmethod]
     #[pyo3(signature = (directory, *, segment_bytes = None, unsafe_no_sync = false))]
     fn open(py: Python<'_>, directory: PathBuf, segment_bytes: Option<u64>, unsafe_no_sync: bool) -> PyResult<Self> {
-        // Only to make the checksums of this log unlike those of any other, and unknown to clients.
+        // The salt makes the checksums of this log differ from those of any other log. Clients do not know it.
         let salt = RandomState::new().build_hasher().finish();
         let options = Options { segment_bytes: segment_bytes.unwrap_or(LOG_SEGMENT_BYTES), salt, ..Options::default() };
-        let log = py.detach(|| SharedLog::open(&directory, options, !unsafe_no_sync)).map_err(raised)?;
+        let log = py.detach(|| SharedLog::open(&directory, options, !unsafe_no_sync)).map_err(to_py_err)?;
         Ok(Self { log })
     }
 
-    /// Opens the log on a simulated disk, or creates it; nothing is written but by `begin_sync` and `complete_sync`.
+    /// Open or create a log on a simulated disk. Only `begin_sync` and `complete_sync` write data.
     #[staticmethod]
     #[pyo3(signature = (disk, *, segment_bytes = None, cache_bytes = None, salt))]
     fn open_simulated(
@@ -181,33 +193,33 @@ impl Log {
             salt,
             zero_ahead_bytes: SIMULATED_ZERO_AHEAD_BYTES,
         };
-        let log = SharedLog::by_hand(disk.get().attach(), options).map_err(raised)?;
+        let log = SharedLog::by_hand(disk.get().attach(), options).map_err(to_py_err)?;
         Ok(Self { log })
     }
 
-    /// Takes what has gathered as the group that is under way; false when there is nothing, or one is under way.
+    /// Start a sync of all waiting operations. Return False if there are none, or if a sync is in progress.
     fn begin_sync(&self) -> PyResult<bool> {
-        self.log.begin_sync().map_err(raised)
+        self.log.begin_sync().map_err(to_py_err)
     }
 
-    /// Writes and syncs the group that is under way. Raises LogFailed when that fails.
+    /// Write and sync the operations taken by `begin_sync`. Raise LogFailed if that fails.
     fn complete_sync(&self) -> PyResult<()> {
-        self.log.complete_sync().map_err(raised)
+        self.log.complete_sync().map_err(to_py_err)
     }
 
-    /// Why nothing can be written at the moment, while the disk is full; else None.
+    /// Return the reason why writing is not possible while the disk is full, else None.
     #[getter]
     fn full(&self) -> PyResult<Option<String>> {
         self.with(|log| log.full().map(str::to_owned))
     }
 
-    /// Whether something waits to be written and nothing is under way.
+    /// Return whether operations wait to be written and no sync is in progress.
     #[getter]
     fn has_work(&self) -> PyResult<bool> {
-        self.log.has_work().map_err(raised)
+        self.log.has_work().map_err(to_py_err)
     }
 
-    /// A log that is kept nowhere; everything is durable at once.
+    /// Create a log without storage. All operations count as durable at once.
     #[staticmethod]
     fn in_memory() -> Self {
         Self { log: SharedLog::in_memory() }
@@ -268,19 +280,19 @@ impl Log {
         self.with(|log| log.snapshot().term)
     }
 
-    /// Sets term and vote; durable once `poll()` has answered a ticket that is not below the one returned here.
+    /// Set term and vote, and return a ticket. They are durable when `poll()` returns this ticket or a later one.
     fn set_hard_state(&self, term: u64, vote: &str) -> PyResult<u64> {
         self.attempt(|log| log.set_hard_state(term, vote))
     }
 
-    /// Appends entries of one term, as a leader does; answers the new last index.
+    /// Append entries of one term as the leader. Return the new last index.
     fn append(&self, term: u64, payloads: &Bound<'_, PyAny>) -> PyResult<u64> {
-        let held = hold(payloads)?;
-        let payloads = payloads_of(&held)?;
+        let owner = as_tuple(payloads)?;
+        let payloads = payloads_of(&owner)?;
         self.attempt(|log| log.append(term, &payloads))
     }
 
-    /// Appends what a leader sent, (term, payload) each, if the log agrees with the leader's at `prev_index`.
+    /// Append (term, payload) entries from the leader if the log matches the leader's log at `prev_index`.
     fn try_append<'py>(
         &self,
         py: Python<'py>,
@@ -288,12 +300,12 @@ impl Log {
         prev_term: u64,
         entries: &Bound<'py, PyAny>,
     ) -> PyResult<Bound<'py, PyAny>> {
-        let held = hold(entries)?;
-        let entries = entries_of(&held)?;
+        let owner = as_tuple(entries)?;
+        let entries = entries_of(&owner)?;
         answer(py, self.attempt(|log| log.try_append(prev_index, prev_term, &entries))?)
     }
 
-    /// Like `try_append`, with entries that `pack` of another log has made.
+    /// Like `try_append`, with entries packed by `pack` of another log.
     fn try_append_packed<'py>(
         &self,
         py: Python<'py>,
@@ -303,26 +315,34 @@ impl Log {
     ) -> PyResult<Bound<'py, PyAny>> {
         let bytes = packed.as_bytes();
         let appending = py.detach(|| self.log.with(|log| log.try_append_packed(prev_index, prev_term, bytes)));
-        answer(py, appending.map_err(raised)?.map_err(raised)?)
+        answer(py, appending.map_err(to_py_err)?.map_err(to_py_err)?)
     }
 
-    /// Declares the entries up to `index` committed: an attempt to replace them is refused from then on.
+    /// Mark the entries up to `index` as committed. They can never be replaced from then on.
     fn commit(&self, index: u64) -> PyResult<()> {
         self.attempt(|log| log.commit(index))
     }
 
-    /// Has the commit index written down though nothing else may be to write; answers the ticket of that.
+    /// Write the commit index even if there is nothing else to write. Return the ticket of this operation.
     fn mark_commit(&self) -> PyResult<u64> {
         self.attempt(|log| log.mark_commit())
     }
 
-    /// The entries from `first` to `last`, (index, term, payload) each: as many as fit into `max_bytes`, at least one.
+    /// Return the entries from `first` to `last` as (index, term, payload): as many as fit into `max_bytes`, but at
+    /// least one.
     fn slice<'py>(&self, py: Python<'py>, first: u64, last: u64, max_bytes: usize) -> PyResult<Bound<'py, PyList>> {
-        let slice: Slice = py.detach(|| self.log.gather(first, last, max_bytes)).map_err(raised)?;
+        let slice: Slice = py.detach(|| self.log.gather(first, last, max_bytes)).map_err(to_py_err)?;
         PyList::new(py, slice.iter().map(|(index, term, payload)| (index, term, PyBytes::new(py, payload))))
     }
 
-    /// The last index packed, and entries from `first` on in one blob: as many as fit into `max_bytes`, at least one.
+    /// Return the same entries as `slice`, divided into runs.
+    fn runs(&self, py: Python<'_>, first: u64, last: u64, max_bytes: usize) -> PyResult<Vec<EntryRun>> {
+        let runs = py.detach(|| self.log.gather(first, last, max_bytes).map(replication::split)).map_err(to_py_err)?;
+        Ok(runs.into_iter().map(EntryRun).collect())
+    }
+
+    /// Pack entries from `first` on into one blob: as many as fit into `max_bytes`, but at least one. Return the last
+    /// packed index and the blob.
     fn pack<'py>(
         &self,
         py: Python<'py>,
@@ -330,60 +350,61 @@ impl Log {
         last: u64,
         max_bytes: usize,
     ) -> PyResult<(u64, Bound<'py, PyBytes>)> {
-        let packed: Packed = py.detach(|| self.log.gather(first, last, max_bytes)).map_err(raised)?;
+        let packed: ArchivedConfig = py.detach(|| self.log.gather(first, last, max_bytes)).map_err(to_py_err)?;
         Ok((packed.last_index().unwrap_or(first.saturating_sub(1)), PyBytes::new(py, packed.bytes())))
     }
 
-    /// The entries from `first` to `last` whose payload starts with the byte.
+    /// Return the indexes from `first` to `last` of entries whose payload starts with `byte`.
     fn indexes_starting_with(&self, byte: u8, first: u64, last: u64) -> PyResult<Vec<u64>> {
         self.with(|log| log.indexes_starting_with(byte, first, last))
     }
 
-    /// The last entry of exactly this term that the log holds, or has compacted away last.
+    /// Return the last index of exactly this term, including the last compacted entry.
     fn last_index_of_term(&self, term: u64) -> PyResult<Option<u64>> {
         self.with(|log| log.last_index_of_term(term))
     }
 
-    /// The term of an entry, of the last one compacted away, or of the snapshot's last; None for any other index.
+    /// Return the term of an entry, including the last compacted entry and the last entry of the snapshot. Return None
+    /// for any other index.
     fn term_at(&self, index: u64) -> PyResult<Option<u64>> {
         self.with(|log| log.term_at(index))
     }
 
-    /// A descriptor that is readable when a sync completed or failed, until `poll()`.
+    /// Return a file descriptor that becomes readable when a sync completes or fails, until `poll()` is called.
     fn fileno(&self) -> PyResult<i32> {
-        self.log.fileno().map_err(raised)
+        self.log.fileno().map_err(to_py_err)
     }
 
-    /// What is durable now; makes the descriptor unreadable. Raises LogFailed after a failed sync.
+    /// Return the durable state, and make the descriptor unreadable again. Raise LogFailed after a failed sync.
     fn poll(&self) -> PyResult<Synced> {
-        self.log.poll().map(Synced::from).map_err(raised)
+        self.log.poll().map(Synced::from).map_err(to_py_err)
     }
 
-    /// Waits until everything that was appended so far is durable.
+    /// Wait until all earlier operations are durable.
     #[pyo3(signature = (timeout_ms = 60_000))]
     fn sync(&self, py: Python<'_>, timeout_ms: u64) -> PyResult<()> {
-        py.detach(|| self.log.sync(Duration::from_millis(timeout_ms))).map_err(raised)
+        py.detach(|| self.log.sync(Duration::from_millis(timeout_ms))).map_err(to_py_err)
     }
 
-    /// Makes a snapshot durable, in place of the one before. It blocks: call it from a worker thread.
+    /// Save a snapshot durably, replacing the previous one. This blocks, so call it from a worker thread.
     fn save_snapshot(&self, py: Python<'_>, index: u64, term: u64, data: &Bound<'_, PyBytes>) -> PyResult<()> {
         let bytes = data.as_bytes();
-        py.detach(|| self.log.save_snapshot(SnapshotId { index, term }, bytes)).map_err(raised)
+        py.detach(|| self.log.save_snapshot(SnapshotId { index, term }, bytes)).map_err(to_py_err)
     }
 
-    /// Index, term and data of the last snapshot, every byte checked; None when there is none.
+    /// Return index, term and data of the last snapshot after checking all bytes, or None if there is none.
     fn load_snapshot<'py>(&self, py: Python<'py>) -> PyResult<Option<(u64, u64, Bound<'py, PyBytes>)>> {
-        let found = py.detach(|| self.log.load_snapshot()).map_err(raised)?;
-        Ok(found.map(|found| (found.id.index, found.id.term, PyBytes::new(py, &found.data))))
+        let found = py.detach(|| self.log.load_snapshot()).map_err(to_py_err)?;
+        found.map(|found| Ok((found.id.index, found.id.term, new_bytes(py, &found.data)?))).transpose()
     }
 
-    /// Forgets the entries up to `index`, which the last snapshot must cover.
+    /// Remove the entries up to `index`, which the last snapshot must cover.
     fn compact(&self, index: u64) -> PyResult<()> {
         self.attempt(|log| log.compact(index))
     }
 
-    /// Syncs what is left, ends the writer and gives the folder free. Closing twice is fine.
+    /// Sync the remaining operations, stop the writer and unlock the folder. Closing twice is allowed.
     fn close(&self, py: Python<'_>) -> PyResult<()> {
-        py.detach(|| self.log.close()).map_err(raised)
+        py.detach(|| self.log.close()).map_err(to_py_err)
     }
 }

@@ -1,4 +1,4 @@
-//! The registry of services and instances as Python sees it.
+//! The registry of services and instances for Python.
 
 use std::net::IpAddr;
 
@@ -10,7 +10,8 @@ use pyo3::types::PyBytes;
 use crate::errors;
 use crate::hub::{Naming, service};
 
-/// A service, the revision of its own metadata if that is over, and of those of its instances that are.
+/// A service, the revision of its expired service metadata if any, and ids with revisions of its expired instance
+/// metadata.
 type ExpiredMetadata = ((String, String, String), Option<u64>, Vec<(String, u64)>);
 
 type Key = (String, String, String);
@@ -80,7 +81,7 @@ impl Naming {
     }
 
     #[pyo3(signature = (namespace, group, service, clusters, healthy_only, now_ms, *, grouped_name = false))]
-    #[expect(clippy::too_many_arguments, reason = "a query with its view, as the protocol has it")]
+    #[expect(clippy::too_many_arguments, reason = "the parameters of a query in the protocol")]
     fn service_info<'py>(
         &self,
         py: Python<'py>,
@@ -112,18 +113,18 @@ impl Naming {
         Ok((count, names.into_iter().map(str::to_owned).collect()))
     }
 
-    /// Services by a name of DNS, and whether there are names below it.
+    /// Return the services with a DNS name, and whether there are names below it.
     fn find_dotted(&self, namespace: &str, name: &str) -> (Vec<(String, String, String)>, bool) {
-        let found = self.lock().registry().dotted(namespace, name);
+        let found = self.lock().registry().find_by_dns_name(namespace, name);
         let keys = found.services.iter().map(|key| {
             let (namespace, group, name) = key.parts();
             (namespace.to_owned(), group.to_owned(), name.to_owned())
         });
-        (keys.collect(), found.is_above)
+        (keys.collect(), found.is_parent_domain)
     }
 
-    /// Instances to call, drawn by weight: address, port and weight.
-    fn draw_instances(
+    /// Choose random instances by weight. Return address, port and weight of each.
+    fn sample_instances(
         &self,
         namespace: &str,
         group: &str,
@@ -132,7 +133,7 @@ impl Naming {
         count: usize,
         seed: u64,
     ) -> Vec<(String, u16, f64)> {
-        let drawn = self.lock().registry_mut().draw_instances((namespace, group, service), version, count, seed);
+        let drawn = self.lock().registry_mut().sample_instances((namespace, group, service), version, count, seed);
         drawn.into_iter().map(|each| (each.ip, each.port, each.weight)).collect()
     }
 
@@ -140,9 +141,9 @@ impl Naming {
         self.lock().registry_mut().has_address((namespace, group, service), address)
     }
 
-    fn service_keys(&self, place: usize, look_count: usize) -> (Vec<(String, String, String)>, Option<usize>) {
+    fn service_keys(&self, place: usize, scan_count: usize) -> (Vec<(String, String, String)>, Option<usize>) {
         let hub = self.lock();
-        let (keys, next) = hub.registry().service_keys(place, look_count);
+        let (keys, next) = hub.registry().service_keys(place, scan_count);
         let owned = keys.into_iter().map(|key| {
             let (namespace, group, name) = key.parts();
             (namespace.to_owned(), group.to_owned(), name.to_owned())
@@ -232,7 +233,7 @@ impl Naming {
 #[pymethods]
 impl Naming {
     fn take_presence_changes(&self) -> Vec<Key> {
-        let keys = self.lock().registry_mut().take_come_and_gone();
+        let keys = self.lock().registry_mut().take_presence_changes();
         keys.iter().map(|key| (key.namespace().to_owned(), key.group().to_owned(), key.name().to_owned())).collect()
     }
 }

@@ -1,4 +1,4 @@
-//! Quotas of configs as Python sees them.
+//! Config quotas for Python.
 
 use nacos_core::configs::{OverQuota, Quota, QuotaDefaults};
 use pyo3::prelude::*;
@@ -6,7 +6,7 @@ use pyo3::types::PyBytes;
 
 use crate::hub::Configs;
 
-/// What kind of refusal it is, as outcomes of commands say it.
+/// Return the error code for the outcome of a command.
 pub fn kind_of(over: &OverQuota) -> &'static str {
     match over {
         OverQuota::Cluster { .. } => "quota.cluster",
@@ -16,7 +16,7 @@ pub fn kind_of(over: &OverQuota) -> &'static str {
     }
 }
 
-/// Namespace, group (empty: none), count and bytes.
+/// Namespace, group (empty for a quota of the whole namespace), count and bytes.
 type QuotaParts = (String, String, usize, usize);
 
 /// Namespace, group, data id and content.
@@ -49,13 +49,13 @@ impl Configs {
         (hub.configs().usage(namespace, group), count, content_bytes)
     }
 
-    /// Why these cannot all be published together: kind and words, as outcomes of commands have them.
+    /// Check whether all these configs may be published together. Return error code and message if not.
     fn check_quotas(&self, wanted: Vec<Wanted<'_>>) -> Option<[String; 2]> {
         let wanted: Vec<_> = wanted
             .iter()
             .map(|(namespace, group, data_id, content)| ((&**namespace, &**group, &**data_id), content.as_bytes()))
             .collect();
-        let over = self.lock().configs().check_together(&wanted).err()?;
+        let over = self.lock().configs().check_batch_quota(&wanted).err()?;
         Some([kind_of(&over).to_owned(), over.to_string()])
     }
 }

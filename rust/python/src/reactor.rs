@@ -1,5 +1,6 @@
-//! The reactor as Python sees it.
+//! The reactor for Python.
 
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Mutex, MutexGuard};
 use std::time::Duration;
 
@@ -10,13 +11,14 @@ use pyo3::types::PyList;
 use crate::hub::Hub;
 use crate::{errors, events};
 
-/// The pump: owns the sockets of one hub.
+/// The event loop that owns the sockets of one hub.
 #[pyclass(frozen, module = "nacos_core._core")]
 #[derive(Debug)]
 pub struct Reactor {
     hub: Py<Hub>,
     inner: Mutex<reactor::Reactor>,
-    more: std::sync::atomic::AtomicBool,
+    more: AtomicBool,
+    has_changed: AtomicBool,
 }
 
 impl Reactor {
@@ -25,15 +27,22 @@ impl Reactor {
     }
 }
 
+impl Drop for Reactor {
+    fn drop(&mut self) {
+        self.hub.get().hubs().stop();
+    }
+}
+
 #[pymethods]
 impl Reactor {
     #[new]
     fn new(hub: Py<Hub>) -> PyResult<Self> {
-        let inner = reactor::Reactor::new().map_err(|error| errors::io(&error))?;
-        Ok(Self { hub, inner: Mutex::new(inner), more: false.into() })
+        let mut inner = reactor::Reactor::new().map_err(|error| errors::io(&error))?;
+        hub.get().hubs().start(&mut inner).map_err(|error| errors::io(&error))?;
+        Ok(Self { hub, inner: Mutex::new(inner), more: false.into(), has_changed: false.into() })
     }
 
-    /// The descriptor is duplicated: the caller keeps its socket, and closes it when it likes.
+    /// Accept connections from a listening socket. The descriptor is duplicated, so the caller still owns its socket.
     #[pyo3(signature = (fd, *, grpc))]
     fn listen(&self, fd: i32, grpc: bool) -> PyResult<()> {
         reactor::duplicate_listener(fd)
@@ -49,32 +58,44 @@ impl Reactor {
         let hub = self.hub.get();
         let (more, events) = py
             .detach(|| {
-                let mut hub = hub.lock();
-                let more = self.lock().turn(&mut hub, now_ms, Duration::from_micros(budget_us))?;
-                Ok((more, hub.take_events()))
+                let hubs = hub.hubs();
+                hubs.set_time(now_ms);
+                if let Some(failure) = hubs.take_failure() {
+                    return Err(std::io::Error::other(failure));
+                }
+                let (mut reactor, mut first) = (self.lock(), hubs.lock());
+                let more = reactor.turn(&mut first, now_ms, Duration::from_micros(budget_us))?;
+                self.has_changed.store(first.end() || hubs.has_threads(), Ordering::Relaxed);
+                drop((first, reactor));
+                Ok((more, hubs.take_events()))
             })
             .map_err(|error: std::io::Error| errors::io(&error))?;
-        self.more.store(more, std::sync::atomic::Ordering::Relaxed);
+        self.more.store(more, Ordering::Relaxed);
         events::to_list(py, events)
     }
 
     fn flush(&self, py: Python<'_>, now_ms: u64) -> PyResult<()> {
-        let hub = self.hub.get();
+        let hubs = self.hub.get().hubs();
         let flushed = py.detach(|| {
-            let mut hub = hub.lock();
-            self.lock().flush(&mut hub, now_ms)
+            hubs.flush();
+            self.lock().flush(&mut hubs.lock(), now_ms)
         });
         flushed.map_err(|error| errors::io(&error))
     }
 
     #[getter]
     fn more(&self) -> bool {
-        self.more.load(std::sync::atomic::Ordering::Relaxed)
+        self.more.load(Ordering::Relaxed)
+    }
+
+    #[getter]
+    fn has_changed(&self) -> bool {
+        self.has_changed.load(Ordering::Relaxed)
     }
 
     #[getter]
     fn connection_count(&self) -> usize {
-        self.lock().connection_count()
+        self.lock().connection_count() + self.hub.get().hubs().connection_count()
     }
 
     fn stop_listening(&self) {
@@ -82,7 +103,9 @@ impl Reactor {
     }
 
     fn close(&self, now_ms: u64) {
-        let mut hub = self.hub.get().lock();
-        self.lock().close(&mut hub, now_ms);
+        let hubs = self.hub.get().hubs();
+        self.lock().stop_listening();
+        hubs.stop();
+        self.lock().close(&mut hubs.lock(), now_ms);
     }
 }

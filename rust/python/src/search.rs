@@ -1,11 +1,11 @@
-//! Searches for configs and services as Python sees them.
+//! Searches for configs and services from Python.
 
 use std::collections::HashSet;
-use std::sync::{Arc, Mutex, MutexGuard};
+use std::sync::{Mutex, MutexGuard};
 
-use nacos_core::configs::{Filter, Found, Pattern, Search};
+use nacos_core::configs::{Filter, Found, Order, Pattern, Search};
 use nacos_core::registry;
-use nacos_core::serve::{Shown, found_list};
+use nacos_core::serve::{ListFormat, to_json_list};
 use pyo3::exceptions::PyValueError;
 use pyo3::prelude::*;
 use pyo3::types::PyBytes;
@@ -14,7 +14,7 @@ use crate::borrow::new_bytes;
 use crate::configs::ConfigView;
 use crate::hub::{Configs, Naming};
 
-/// One search, to be carried on by `Configs.search` until that says that it is done.
+/// A config search. Call `Configs.search` until it returns True.
 #[pyclass(frozen, module = "nacos_core._core")]
 #[derive(Debug)]
 pub struct ConfigSearch(Mutex<Search>);
@@ -29,7 +29,7 @@ type FoundConfig = (String, String, String, ConfigView);
 
 fn owned((key, config): &Found) -> FoundConfig {
     let (namespace, group, data_id) = key.parts();
-    (namespace.to_owned(), group.to_owned(), data_id.to_owned(), ConfigView(Arc::clone(config)))
+    (namespace.to_owned(), group.to_owned(), data_id.to_owned(), ConfigView::new(key, config))
 }
 
 #[pymethods]
@@ -37,7 +37,7 @@ impl ConfigSearch {
     #[new]
     #[pyo3(signature = (namespace, *, exact = false, data_id = "", group = "", application = "", content = "",
         tags = vec![], types = vec![], ids = None, skip_count = 0, count = usize::MAX))]
-    #[expect(clippy::too_many_arguments, reason = "a search has these questions")]
+    #[expect(clippy::too_many_arguments, reason = "the criteria of a search")]
     fn new(
         namespace: Option<&str>,
         exact: bool,
@@ -64,10 +64,24 @@ impl ConfigSearch {
         self.lock().total_count()
     }
 
-    /// Lets go of what was found: with very much of it, that takes a while.
+    /// Free the results without the GIL, because that can take long.
     fn release(&self, py: Python<'_>) {
         let found = self.lock().take_found();
         py.detach(|| drop(found));
+    }
+
+    /// Sort the results without the GIL, because that can take long.
+    fn sort(&self, py: Python<'_>, order: &str, is_descending: bool) -> PyResult<()> {
+        let order = match order {
+            "name" => Order::Name,
+            "group" => Order::Group,
+            "type" => Order::Type,
+            "time" => Order::Modified,
+            "user" => Order::User,
+            _ => return Err(PyValueError::new_err(format!("order {order:?} must be name, group, type, time or user"))),
+        };
+        py.detach(|| self.lock().sort(order, is_descending));
+        Ok(())
     }
 
     #[getter]
@@ -82,13 +96,13 @@ impl ConfigSearch {
 
     #[pyo3(signature = (shown, first = 0, count = usize::MAX))]
     fn to_json<'py>(&self, py: Python<'py>, shown: &str, first: usize, count: usize) -> PyResult<Bound<'py, PyBytes>> {
-        let shown = match shown {
-            "whole" => Shown::Whole,
-            "without content" => Shown::WithoutContent,
-            "basic" => Shown::Basic,
-            _ => return Err(PyValueError::new_err(format!("{shown:?}: whole, without content or basic wanted"))),
+        let format = match shown {
+            "whole" => ListFormat::Full,
+            "without content" => ListFormat::WithoutContent,
+            "basic" => ListFormat::Basic,
+            _ => return Err(PyValueError::new_err(format!("shown {shown:?} must be whole, without content or basic"))),
         };
-        let list = py.detach(|| found_list(part(self.lock().found(), first, count), shown));
+        let list = py.detach(|| to_json_list(part(self.lock().found(), first, count), format));
         new_bytes(py, &list)
     }
 
@@ -103,7 +117,7 @@ fn part(found: &[Found], first: usize, count: usize) -> &[Found] {
     &found[first..first.saturating_add(count).min(found.len())]
 }
 
-/// One search for services, to be carried on by `Naming.search` until that says that it is done.
+/// A service search. Call `Naming.search` until it returns True.
 #[pyclass(frozen, module = "nacos_core._core")]
 #[derive(Debug)]
 pub struct ServiceSearch(Mutex<registry::ServiceSearch>);
@@ -117,7 +131,7 @@ impl ServiceSearch {
 #[pymethods]
 impl ServiceSearch {
     #[new]
-    #[pyo3(signature = (namespace, group_part, name_part, *, with_empty, page_no, page_size))]
+    #[pyo3(signature = (namespace, group_part, name_part, *, with_empty, page_no, page_size, only_unhealthy = false))]
     fn new(
         namespace: &str,
         group_part: &str,
@@ -125,9 +139,11 @@ impl ServiceSearch {
         with_empty: bool,
         page_no: usize,
         page_size: usize,
+        only_unhealthy: bool,
     ) -> Self {
         let parts = (group_part, name_part);
-        Self(Mutex::new(registry::ServiceSearch::new(namespace, parts, with_empty, page_no, page_size)))
+        let search = registry::ServiceSearch::new(namespace, parts, with_empty, page_no, page_size);
+        Self(Mutex::new(if only_unhealthy { search.only_unhealthy() } else { search }))
     }
 
     fn to_json<'py>(&self, py: Python<'py>) -> Bound<'py, PyBytes> {

@@ -1,21 +1,21 @@
-//! What is said about a config changes, and its content does not.
+//! Changes of description and tags without a change of the content.
 
 use super::{Config, Configs, KeyParts, Removal, StoredConfig};
 
 impl Configs {
-    /// Sets description and tags of a config, as a change `by` somebody: its content and md5 stay. None leaves one as it
-    /// is, an empty text takes it away. Whether there is such a config.
+    /// Set description and tags of a config. Content and md5 stay the same. `None` keeps a value, an empty text removes
+    /// it. `by` holds user, ip and time of the change. Return whether the config exists.
     pub fn describe(&mut self, key: KeyParts<'_>, description: Option<&str>, tags: Option<&str>, by: Removal) -> bool {
         let Some((id, config)) = self.find(key).and_then(|id| Some((id, self.entries[id].config.clone()?))) else {
             return false;
         };
-        let told = |given: Option<&str>, before: &Option<Box<str>>| match given {
+        let merge = |given: Option<&str>, before: &Option<Box<str>>| match given {
             None => before.clone(),
             Some(given) => (!given.is_empty()).then(|| given.into()),
         };
         let described = Config {
-            description: told(description, &config.description),
-            tags: told(tags, &config.tags),
+            description: merge(description, &config.description),
+            tags: merge(tags, &config.tags),
             create_user: by.source_user,
             create_ip: by.source_ip,
             modified_ms: by.stamped_ms,
@@ -37,32 +37,32 @@ mod tests {
         Removal { source_user: Some("bob".into()), source_ip: Some("10.0.0.1".into()), stamped_ms }
     }
 
-    fn said(configs: &Configs) -> (Option<&str>, Option<&str>) {
+    fn description_and_tags(configs: &Configs) -> (Option<&str>, Option<&str>) {
         let config = configs.get(KEY).unwrap();
         (config.description.as_deref(), config.tags.as_deref())
     }
 
     #[test]
-    fn description_and_tags_change_and_nothing_else() {
+    fn describe_changes_only_description_and_tags() {
         let mut configs = Configs::new([7; 16]);
         let app_name = "shop".into();
         configs.put(KEY, Config { content: Bytes::from_static(b"1"), app_name, created_ms: 1, ..Config::default() });
         let md5 = configs.md5_of(KEY).to_owned();
         assert!(configs.describe(KEY, Some("what for"), None, by(2)));
-        assert_eq!(said(&configs), (Some("what for"), None));
+        assert_eq!(description_and_tags(&configs), (Some("what for"), None));
         assert!(configs.describe(KEY, None, Some("a,b"), by(3)));
-        assert_eq!(said(&configs), (Some("what for"), Some("a,b")), "what is not named stays");
+        assert_eq!(description_and_tags(&configs), (Some("what for"), Some("a,b")), "omitted values stay");
         assert!(configs.describe(KEY, Some(""), None, by(4)));
-        assert_eq!(said(&configs), (None, Some("a,b")));
+        assert_eq!(description_and_tags(&configs), (None, Some("a,b")));
         let config = configs.get(KEY).unwrap();
         assert_eq!((&config.content[..], config.md5(), &*config.app_name), (&b"1"[..], &*md5, "shop"));
         assert_eq!((config.created_ms, config.modified_ms, config.create_user.as_deref()), (1, 4, Some("bob")));
         let operations: Vec<_> = configs.history(KEY).iter().map(|event| event.operation()).collect();
-        assert_eq!(operations, ["I", "U", "U", "U"], "each of them can be taken back");
+        assert_eq!(operations, ["I", "U", "U", "U"], "each change can be rolled back");
     }
 
     #[test]
-    fn what_is_not_there_is_not_described() {
+    fn describe_missing_config_returns_false() {
         let mut configs = Configs::new([7; 16]);
         assert!(!configs.describe(KEY, Some("what for"), None, by(1)));
         configs.put(KEY, Config::default());

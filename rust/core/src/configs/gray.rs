@@ -1,17 +1,18 @@
-//! Gray releases: versions of a config for some of its clients, beside the formal one for all others (docs/gray.md,
+//! Gray releases: versions of a config for some clients, beside the formal version for all others (docs/gray.md,
 //! protocol/semantics.md section 4.1).
 
-use super::{Asker, Change, Config, Configs, Entry, KeyParts, Md5, OverQuota, Removal, Rule, StoredConfig};
+use super::{Change, ClientContext, Config, Configs, Entry, KeyParts, Md5, OverQuota, Removal, Rule, StoredConfig};
 use crate::limits::GRAYS_PER_CONFIG_COUNT_MAX;
 use std::cmp::Reverse;
 use std::sync::Arc;
 
-/// What a gray release is called and who gets it.
+/// Name, priority and rule of a gray release.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Terms {
-    /// Unique among those of a config.
+pub struct GraySpec {
+    /// Unique within a config.
     pub name: Box<str>,
-    /// Of several releases that a client could get, it gets the one with the highest; of equal ones the first by name.
+    /// If several releases match a client, it gets the one with the highest priority, and among equal priorities the
+    /// first by name.
     pub priority: u32,
     pub rule: Rule,
 }
@@ -19,31 +20,31 @@ pub struct Terms {
 /// A gray release.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Gray {
-    /// Shared with what happened to it.
-    pub terms: Arc<Terms>,
+    /// Shared with the history.
+    pub spec: Arc<GraySpec>,
     pub version: Arc<StoredConfig>,
 }
 
-/// The gray releases of one config in the order in which they are tried; shared with what was frozen for a snapshot.
+/// Gray releases of one config in the order of evaluation; shared with frozen copies for snapshots.
 pub(super) type Grays = Arc<Vec<Gray>>;
 
 /// One publication of a gray release.
 #[derive(Debug)]
 pub struct GrayPublication<'a> {
     pub key: KeyParts<'a>,
-    pub terms: Terms,
-    /// An empty type is that of the formal version.
+    pub spec: GraySpec,
+    /// An empty type means the type of the formal version.
     pub config: Config,
-    /// Not empty: only over a release of this name and md5. Where there is none, it does not count.
+    /// If not empty, the existing release must have this md5. Ignored if there is no such release.
     pub cas_md5: &'a str,
 }
 
-/// Why a gray release is not published, or not promoted.
+/// Reason for rejecting a change of a gray release.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum GrayRefused {
-    #[error("the gray release has another md5 than the one named")]
-    Differs,
-    #[error("the configuration has {GRAYS_PER_CONFIG_COUNT_MAX} gray releases, and may not have more")]
+    #[error("the gray release does not have the expected md5")]
+    Md5Mismatch,
+    #[error("the configuration has {GRAYS_PER_CONFIG_COUNT_MAX} gray releases, which is the maximum")]
     TooMany,
     #[error("there is no gray release '{0}' of this configuration")]
     Absent(String),
@@ -51,45 +52,47 @@ pub enum GrayRefused {
     OverQuota(#[from] OverQuota),
 }
 
-/// What a client gets.
+/// The version of a config for one client.
 #[derive(Debug, Clone, Copy)]
-pub struct Answer<'a> {
+pub struct SelectedConfig<'a> {
     pub config: &'a Arc<StoredConfig>,
-    /// None: the formal version.
+    /// The gray release of this version; `None` for the formal version.
     pub gray: Option<&'a Gray>,
 }
 
 impl Gray {
-    /// Whether it goes to addresses.
+    /// Return whether the release selects clients by address.
     pub fn is_beta(&self) -> bool {
-        self.terms.rule.kind() == "beta"
+        self.spec.rule.kind() == "beta"
     }
 
-    /// The tag that it goes to.
+    /// Return the tag, if the release selects clients by tag.
     pub fn tag(&self) -> Option<&str> {
-        (self.terms.rule.kind() == "tag").then(|| self.terms.rule.text())
+        (self.spec.rule.kind() == "tag").then(|| self.spec.rule.text())
     }
 
-    /// Releases are tried in this order.
-    pub(super) fn place(&self) -> (Reverse<u32>, &str) {
-        (Reverse(self.terms.priority), &self.terms.name)
+    /// Return the sort key for the order of evaluation.
+    pub(super) fn sort_key(&self) -> (Reverse<u32>, &str) {
+        (Reverse(self.spec.priority), &self.spec.name)
     }
 }
 
 impl Configs {
-    /// Stores a gray release, over the one of the same name if there is one. Returns its md5.
+    /// Store a gray release, or replace the release with the same name. Return its md5.
     ///
     /// # Errors
-    /// If what is there speaks against it; nothing has changed then.
+    /// The md5 does not match, or a limit is exceeded. Nothing has changed then.
     pub fn publish_gray(&mut self, publication: GrayPublication<'_>) -> Result<Md5, GrayRefused> {
-        let GrayPublication { key, terms, mut config, cas_md5 } = publication;
+        let GrayPublication { key, spec, mut config, cas_md5 } = publication;
         let found = self.find(key);
         let grays = found.map_or(&[][..], |id| self.entries[id].grays());
-        let before = grays.iter().find(|gray| gray.terms.name == terms.name).cloned();
+        let before = grays.iter().find(|gray| gray.spec.name == spec.name).cloned();
         match &before {
-            Some(before) if !cas_md5.is_empty() && before.version.md5() != cas_md5 => return Err(GrayRefused::Differs),
+            Some(before) if !cas_md5.is_empty() && before.version.md5() != cas_md5 => {
+                return Err(GrayRefused::Md5Mismatch);
+            }
             None if grays.len() >= GRAYS_PER_CONFIG_COUNT_MAX => return Err(GrayRefused::TooMany),
-            _ => self.check_size(key, &config.content)?,
+            _ => self.check_size_quota(key, &config.content)?,
         }
         let id = found.unwrap_or_else(|| self.insert(key));
         if config.kind.is_empty() {
@@ -100,8 +103,8 @@ impl Configs {
         let md5 = config.digest();
         let (version, change) = match before {
             Some(before) => {
-                let version = Arc::new(config.succeeding(&before.version));
-                let is_same = version.says_the_same(&before.version) && *before.terms == terms;
+                let version = Arc::new(config.into_next_version_of(&before.version));
+                let is_same = version.is_equivalent_to(&before.version) && *before.spec == spec;
                 (Arc::clone(&version), (!is_same).then(|| Change::Updated(before.version, version)))
             }
             None => {
@@ -110,29 +113,29 @@ impl Configs {
                 (Arc::clone(&version), Some(Change::Inserted(version)))
             }
         };
-        let terms = Arc::new(terms);
-        self.entries[id].set_gray(Gray { terms: Arc::clone(&terms), version });
+        let spec = Arc::new(spec);
+        self.entries[id].set_gray(Gray { spec: Arc::clone(&spec), version });
         if let Some(change) = change {
-            self.record_of(id, change, Some(terms));
+            self.record_of(id, change, Some(spec));
         }
         Ok(md5)
     }
 
-    /// Removes a gray release; whether there was one. Its clients get what they would get without it.
+    /// Remove a gray release and return whether it existed. Its clients then get the next matching version.
     pub fn remove_gray(&mut self, key: KeyParts<'_>, name: &str, removal: Removal) -> bool {
         let Some(id) = self.find(key) else { return false };
         let Some(removed) = self.entries[id].take_gray(name) else { return false };
         self.gray_count -= 1;
-        self.record_of(id, Change::Removed(removed.version, Box::new(removal)), Some(removed.terms));
+        self.record_of(id, Change::Removed(removed.version, Box::new(removal)), Some(removed.spec));
         true
     }
 
-    /// Makes what a gray release holds the formal version, for all clients, and removes the release. The other
-    /// attributes of the formal version stay. Returns the md5.
+    /// Make the content of a gray release the formal version for all clients, and remove the release. The other
+    /// attributes of the formal version stay. Return the md5.
     ///
     /// # Errors
-    /// If there is no such release, or `cas_md5` is not empty and not its md5, or there is no room for one more config;
-    /// nothing has changed then.
+    /// The release does not exist, `cas_md5` is not empty and not its md5, or a new config would exceed a quota.
+    /// Nothing has changed then.
     pub fn promote_gray(
         &mut self,
         key: KeyParts<'_>,
@@ -140,14 +143,14 @@ impl Configs {
         cas_md5: &str,
         by: Removal,
     ) -> Result<Md5, GrayRefused> {
-        let found = self.grays(key).iter().find(|gray| *gray.terms.name == *name);
+        let found = self.grays(key).iter().find(|gray| *gray.spec.name == *name);
         let gray = found.cloned().ok_or_else(|| GrayRefused::Absent(name.to_owned()))?;
         if !cas_md5.is_empty() && gray.version.md5() != cas_md5 {
-            return Err(GrayRefused::Differs);
+            return Err(GrayRefused::Md5Mismatch);
         }
         let before = self.get(key);
         if before.is_none() {
-            self.check_room(key)?;
+            self.check_count_quota(key)?;
         }
         let formal: &Config = before.map_or(&gray.version, |before| before);
         let config = Config {
@@ -165,30 +168,30 @@ impl Configs {
         Ok(md5)
     }
 
-    /// The gray releases of a config in the order in which they are tried.
+    /// Return the gray releases of a config in the order of evaluation.
     pub fn grays(&self, key: KeyParts<'_>) -> &[Gray] {
         self.find(key).map_or(&[], |id| self.entries[id].grays())
     }
 
-    /// How many gray releases all configs have.
+    /// Return the number of gray releases of all configs.
     pub fn gray_count(&self) -> usize {
         self.gray_count
     }
 
-    /// What a client gets of a config. `by_tag`: it asks for its tag, and for nothing if that has no release. Who it is is
-    /// asked only where it matters, since nearly all configs have no gray release.
+    /// Return the version of a config for a client. With `by_tag` the client requests its tag, so it gets nothing if no
+    /// release matches. `client` is called only if there are gray releases, which nearly no config has.
     pub fn config_for<'a>(
         &self,
         key: KeyParts<'_>,
         by_tag: bool,
-        who: impl FnOnce() -> Asker<'a>,
-    ) -> Option<Answer<'_>> {
-        self.entries[self.find(key)?].answer_for(by_tag, who)
+        client: impl FnOnce() -> ClientContext<'a>,
+    ) -> Option<SelectedConfig<'_>> {
+        self.entries[self.find(key)?].select_for(by_tag, client)
     }
 
-    /// The md5 of what a client gets, empty if that is nothing.
-    pub fn md5_for<'a>(&self, key: KeyParts<'_>, who: impl FnOnce() -> Asker<'a>) -> &str {
-        self.config_for(key, false, who).map_or("", |answer| answer.config.md5())
+    /// Return the md5 of the version for a client, or an empty text if there is none.
+    pub fn md5_for<'a>(&self, key: KeyParts<'_>, client: impl FnOnce() -> ClientContext<'a>) -> &str {
+        self.config_for(key, false, client).map_or("", |selected| selected.config.md5())
     }
 }
 
@@ -197,28 +200,32 @@ impl Entry {
         self.grays.as_ref().map_or(&[], |grays| grays)
     }
 
-    pub(super) fn answer_for<'a>(&self, by_tag: bool, who: impl FnOnce() -> Asker<'a>) -> Option<Answer<'_>> {
+    pub(super) fn select_for<'a>(
+        &self,
+        by_tag: bool,
+        client: impl FnOnce() -> ClientContext<'a>,
+    ) -> Option<SelectedConfig<'_>> {
         let gray = self.grays.as_ref().and_then(|grays| {
-            let who = who();
-            grays.iter().find(|gray| gray.terms.rule.takes(self.key.parts(), &who))
+            let client = client();
+            grays.iter().find(|gray| gray.spec.rule.matches(self.key.parts(), &client))
         });
         match gray {
-            Some(gray) => Some(Answer { config: &gray.version, gray: Some(gray) }),
+            Some(gray) => Some(SelectedConfig { config: &gray.version, gray: Some(gray) }),
             None if by_tag => None,
-            None => self.config.as_ref().map(|config| Answer { config, gray: None }),
+            None => self.config.as_ref().map(|config| SelectedConfig { config, gray: None }),
         }
     }
 
     fn set_gray(&mut self, gray: Gray) {
         let grays = Arc::make_mut(self.grays.get_or_insert_default());
-        grays.retain(|other| other.terms.name != gray.terms.name);
-        let at = grays.partition_point(|other| other.place() < gray.place());
+        grays.retain(|other| other.spec.name != gray.spec.name);
+        let at = grays.partition_point(|other| other.sort_key() < gray.sort_key());
         grays.insert(at, gray);
     }
 
     fn take_gray(&mut self, name: &str) -> Option<Gray> {
         let grays = Arc::make_mut(self.grays.as_mut()?);
-        let at = grays.iter().position(|gray| *gray.terms.name == *name)?;
+        let at = grays.iter().position(|gray| *gray.spec.name == *name)?;
         let taken = grays.remove(at);
         if grays.is_empty() {
             self.grays = None;

@@ -1,71 +1,80 @@
-//! What happened to each config, oldest first. An event holds whole versions, shared with the store and with its
-//! neighbours: what one update brought is what the next one replaced.
+//! History of each config, oldest event first. An event holds complete versions. They are shared with the store and
+//! with adjacent events: the new version of one update is the old version of the next.
 
-use super::{ConfigKey, Configs, Entry, KeyParts, StoredConfig, Terms};
+use super::{ConfigKey, Configs, Entry, GraySpec, KeyParts, StoredConfig};
 use crate::limits::{
     HISTORY_BYTES_MAX, HISTORY_EVENT_BYTES, HISTORY_EVENTS_PER_KEY_MAX, HISTORY_KEEP_COUNT,
-    HISTORY_LOOKS_PER_EVENT_COUNT,
+    HISTORY_SCANS_PER_EVENT_COUNT,
 };
 use std::collections::{BTreeMap, VecDeque};
 use std::ops::Bound::{Excluded, Unbounded};
 use std::sync::Arc;
 
-/// One publication that changed something, or one removal.
+/// A publication that changed something, or a removal.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Event {
-    /// Rises with every event of all configs.
+    /// Increases with every event of all configs.
     pub id: u64,
-    /// What it did.
+    /// The change.
     pub change: Change,
-    /// To which gray release, as it was then; None: to the formal version.
-    pub gray: Option<Arc<Terms>>,
+    /// The gray release that changed, as it was then. `None` for the formal version.
+    pub gray: Option<Arc<GraySpec>>,
 }
 
-/// What an event did.
+/// The change of an event.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Change {
-    /// This came where nothing was.
+    /// A new version was created.
     Inserted(Arc<StoredConfig>),
-    /// The first was replaced by the second.
+    /// The first version was replaced by the second.
     Updated(Arc<StoredConfig>, Arc<StoredConfig>),
-    /// This went.
+    /// This version was removed.
     Removed(Arc<StoredConfig>, Box<Removal>),
 }
 
-/// Who removed a config, and when.
+/// User, ip and time of a removal or another change.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Removal {
-    /// The user, as far as known.
+    /// The user, if known.
     pub source_user: Option<Box<str>>,
-    /// The client's address.
+    /// The client ip.
     pub source_ip: Option<Box<str>>,
-    /// Wall time.
+    /// Wall-clock time of the change.
     pub stamped_ms: u64,
 }
 
-/// The events of one key, oldest first; shared with what was frozen for a snapshot.
+/// Events of one key, oldest first; shared with frozen copies for snapshots.
 pub(super) type Events = Arc<VecDeque<Event>>;
 
-/// What is known of the events of all keys.
+/// Index and size of the events of all keys.
 #[derive(Debug)]
 pub(super) struct History {
     pub last_id: u64,
-    /// How far the search for room has come.
-    pub looked_to_id: u64,
-    /// The entry of each event.
+    /// Last event that the size limit has scanned.
+    pub scanned_to_id: u64,
+    /// Number of the entry of each event, by event id.
     pub index: BTreeMap<u64, u32>,
     pub bytes: usize,
     pub bytes_max: usize,
+    /// Number of entries with `has_old_events`. Usually there are none, and then no event has to be checked.
+    pub old_entries_count: usize,
 }
 
 impl Default for History {
     fn default() -> Self {
-        Self { last_id: 0, looked_to_id: 0, index: BTreeMap::new(), bytes: 0, bytes_max: HISTORY_BYTES_MAX }
+        Self {
+            last_id: 0,
+            scanned_to_id: 0,
+            index: BTreeMap::new(),
+            bytes: 0,
+            bytes_max: HISTORY_BYTES_MAX,
+            old_entries_count: 0,
+        }
     }
 }
 
 impl Event {
-    /// As the protocol writes it: `I`, `U` or `D`.
+    /// Return the operation in the form of the protocol: `I`, `U` or `D`.
     pub fn operation(&self) -> &'static str {
         match self.change {
             Change::Inserted(_) => "I",
@@ -74,14 +83,15 @@ impl Event {
         }
     }
 
-    /// What history shows: what came, or what was there before an update or a removal (protocol/semantics.md 4.3).
+    /// Return the version that the history shows: the new one of an insertion, the old one of an update or removal
+    /// (protocol/semantics.md section 4.3).
     pub fn config(&self) -> &Arc<StoredConfig> {
         match &self.change {
             Change::Inserted(config) | Change::Updated(config, _) | Change::Removed(config, _) => config,
         }
     }
 
-    /// Who did it.
+    /// Return the user who made the change.
     pub fn source_user(&self) -> Option<&str> {
         match &self.change {
             Change::Inserted(by) | Change::Updated(_, by) => by.create_user.as_deref(),
@@ -89,7 +99,7 @@ impl Event {
         }
     }
 
-    /// From which address.
+    /// Return the client ip of the change.
     pub fn source_ip(&self) -> Option<&str> {
         match &self.change {
             Change::Inserted(by) | Change::Updated(_, by) => by.create_ip.as_deref(),
@@ -97,7 +107,7 @@ impl Event {
         }
     }
 
-    /// Wall time.
+    /// Wall-clock time of the change.
     pub fn stamped_ms(&self) -> u64 {
         match &self.change {
             Change::Inserted(by) | Change::Updated(_, by) => by.modified_ms,
@@ -105,9 +115,10 @@ impl Event {
         }
     }
 
-    /// About what it takes. What an insertion brought is counted where it is replaced or removed.
-    pub(super) fn bytes_about(&self) -> usize {
-        let rule_bytes = self.gray.as_ref().map_or(0, |terms| terms.rule.text().len());
+    /// Estimate the memory of the event. The content of an insertion is counted by the event that replaces or removes
+    /// it.
+    pub(super) fn estimated_bytes(&self) -> usize {
+        let rule_bytes = self.gray.as_ref().map_or(0, |spec| spec.rule.text().len());
         match &self.change {
             Change::Inserted(_) => HISTORY_EVENT_BYTES + rule_bytes,
             Change::Updated(config, _) | Change::Removed(config, _) => {
@@ -118,112 +129,140 @@ impl Event {
 }
 
 impl History {
-    /// The id of the next event.
+    /// Return the id of the next event.
     pub fn next_id(&self) -> u64 {
         self.last_id + 1
     }
 
     fn forget(&mut self, event: &Event) {
         self.index.remove(&event.id);
-        self.bytes -= event.bytes_about();
+        self.bytes -= event.estimated_bytes();
     }
 }
 
 impl Configs {
-    /// Notes what happened to the formal version of an entry.
+    /// Record a change of the formal version.
     pub(super) fn record(&mut self, at: u32, change: Change) {
         self.record_of(at, change, None);
     }
 
-    /// The id of what will happen next.
+    /// Return the id of the next event.
     pub(super) fn next_event_id(&self) -> u64 {
         self.history.next_id()
     }
 
-    /// Notes what happened to a version of an entry. Beyond the most that is kept of one key, its oldest event goes.
-    pub(super) fn record_of(&mut self, at: u32, change: Change, gray: Option<Arc<Terms>>) {
+    /// Record a change of the formal version or of a gray release. If the key has too many events, remove the oldest.
+    pub(super) fn record_of(&mut self, at: u32, change: Change, gray: Option<Arc<GraySpec>>) {
+        self.note_new_change(at, &change, gray.is_some());
         let event = Event { id: self.history.next_id(), change, gray };
         self.history.last_id = event.id;
         self.history.index.insert(event.id, at);
-        self.history.bytes += event.bytes_about();
+        self.history.bytes += event.estimated_bytes();
         let events = Arc::make_mut(self.entries[at].history.get_or_insert_default());
         events.push_back(event);
         if events.len() > HISTORY_EVENTS_PER_KEY_MAX {
             let oldest = events.pop_front().expect("one was just added");
             self.history.forget(&oldest);
         }
-        self.make_room();
+        self.update_old_entries(at);
+        self.enforce_size_limit();
     }
 
-    /// Once all events together take too much, the oldest go, except the last ones of a config that exists: a config that
-    /// is published all the time must not fill the memory. The search goes round and round, a few events each time, so
-    /// that it does not begin with the same ones that stay.
-    fn make_room(&mut self) {
-        for _ in 0..HISTORY_LOOKS_PER_EVENT_COUNT {
-            if self.history.bytes <= self.history.bytes_max {
-                return;
-            }
-            let behind = (Excluded(self.history.looked_to_id), Excluded(self.history.last_id));
-            let next = (behind.0 != behind.1).then(|| self.history.index.range(behind).next()).flatten();
-            let Some((&id, &at)) = next else {
-                self.history.looked_to_id = 0;
-                return;
-            };
-            self.history.looked_to_id = id;
-            if self.entries[at].may_forget(id, HISTORY_KEEP_COUNT) {
-                self.remove_event(id, at);
+    /// Update `has_old_events` after a change of the config or of its history.
+    fn update_old_entries(&mut self, at: u32) {
+        let has_old_events = self.entries[at].may_have_old_events();
+        if self.entries[at].has_old_events != has_old_events {
+            self.entries[at].has_old_events = has_old_events;
+            let count = &mut self.history.old_entries_count;
+            *count = if has_old_events { *count + 1 } else { *count - 1 };
+        }
+    }
+
+    /// If all events together exceed the memory limit, remove the oldest, but keep the last events of existing configs.
+    /// Each call scans only a few events and continues where the last call stopped, so that it does not always check
+    /// the same protected events.
+    fn enforce_size_limit(&mut self) {
+        let mut scans_left = HISTORY_SCANS_PER_EVENT_COUNT;
+        while scans_left > 0 && self.history.bytes > self.history.bytes_max {
+            let (entries, last_id) = (&self.entries, self.history.last_id);
+            let has_old_events = self.history.old_entries_count > 0;
+            let unscanned = self.history.index.range((Excluded(self.history.scanned_to_id), Unbounded));
+            let mut scanned = unscanned.take(scans_left).take_while(|(id, _)| **id != last_id).inspect(|(id, _)| {
+                self.history.scanned_to_id = **id;
+                scans_left -= 1;
+            });
+            let found = scanned.find(|(id, at)| has_old_events && entries[**at].may_forget(**id, HISTORY_KEEP_COUNT));
+            match found.map(|(id, at)| (*id, *at)) {
+                Some((id, at)) => self.remove_event(id, at),
+                None if scans_left > 0 => {
+                    self.history.scanned_to_id = 0;
+                    return;
+                }
+                None => {}
             }
         }
     }
 
-    /// The events of a key, oldest first.
+    /// Return the events of a key, oldest first.
     pub fn history(&self, key: KeyParts<'_>) -> &VecDeque<Event> {
         const NONE: &VecDeque<Event> = &VecDeque::new();
         self.find(key).and_then(|id| self.entries[id].history.as_deref()).unwrap_or(NONE)
     }
 
-    /// An event with its key.
+    /// Return an event with its key.
     pub fn event(&self, id: u64) -> Option<(&ConfigKey, &Event)> {
         let entry = &self.entries[*self.history.index.get(&id)?];
         let events = entry.history.as_deref()?;
-        Some((&entry.key, &events[place(events, id)?]))
+        Some((&entry.key, &events[position(events, id)?]))
     }
 
-    /// The newest event of a key that is older than this one. The id of the config itself stands for what comes next, as
-    /// clients name either (protocol/semantics.md 4.3).
+    /// Return up to `count` events of all keys before the event `id`, the newest first.
+    pub fn events_before(&self, id: u64, count: usize) -> impl Iterator<Item = (&ConfigKey, &Event)> {
+        self.history.index.range(..id).rev().take(count).filter_map(|(&id, _)| self.event(id))
+    }
+
+    /// Return the newest event of a key before the event `id`. If `id` is the id of the config itself, return the
+    /// latest event, because clients send either id (protocol/semantics.md section 4.3).
     pub fn event_before(&self, key: KeyParts<'_>, id: u64) -> Option<&Event> {
         let entry = &self.entries[self.find(key)?];
         let events = entry.history.as_deref()?;
         if entry.config.as_ref().is_some_and(|config| config.id() == id) {
             return events.back();
         }
-        events.get(place(events, id)?.checked_sub(1)?)
+        events.get(position(events, id)?.checked_sub(1)?)
     }
 
-    /// The id of the newest event there ever was; 0: none. Ids of configurations are those of the events that made them.
+    /// Return the id of the newest event ever recorded; 0 if there was none. The id of a config is the id of the event
+    /// that created it.
     pub fn last_event_id(&self) -> u64 {
         self.history.last_id
     }
 
-    /// How many events there are, and about how many bytes they take beside what the store holds anyway.
+    /// Return the number of events, and their estimated memory in addition to the stored configs.
     pub fn history_size(&self) -> (usize, usize) {
         (self.history.index.len(), self.history.bytes)
     }
 
-    /// Forgets what is older than `before_ms`, but not the last `keep_count` events of a config that exists. It looks at
-    /// no more than `look_count` events, those after the one named, and returns the last one it looked at, or 0 if there
-    /// is nothing more to look at. Times must never have gone back from one event to the next.
-    pub fn trim_history(&mut self, before_ms: u64, keep_count: usize, after_id: u64, look_count: usize) -> u64 {
-        let (old, last_id) = self.old_events(before_ms, keep_count, after_id, look_count);
+    /// Remove events older than `before_ms`, but keep the last `keep_count` events of each existing config. Scan at
+    /// most `scan_count` events after the event `after_id`. Return the last scanned event, or 0 if the scan is
+    /// complete. Event times must never decrease.
+    pub fn trim_history(&mut self, before_ms: u64, keep_count: usize, after_id: u64, scan_count: usize) -> u64 {
+        let (old, last_id) = self.old_events(before_ms, keep_count, after_id, scan_count);
         for (id, at) in old {
             self.remove_event(id, at);
         }
         last_id
     }
 
-    /// What `trim_history` would do: how many events it would forget, and what it would return.
-    pub fn old_history(&self, before_ms: u64, keep_count: usize, after_id: u64, look_count: usize) -> (usize, u64) {
-        let (old, last_id) = self.old_events(before_ms, keep_count, after_id, look_count);
+    /// Return how many events `trim_history` would remove, and its return value.
+    pub fn count_old_history(
+        &self,
+        before_ms: u64,
+        keep_count: usize,
+        after_id: u64,
+        scan_count: usize,
+    ) -> (usize, u64) {
+        let (old, last_id) = self.old_events(before_ms, keep_count, after_id, scan_count);
         (old.len(), last_id)
     }
 
@@ -232,46 +271,54 @@ impl Configs {
         before_ms: u64,
         keep_count: usize,
         after_id: u64,
-        look_count: usize,
+        scan_count: usize,
     ) -> (Vec<(u64, u32)>, u64) {
-        let (mut old, mut last_id, mut looked_at_count) = (Vec::new(), 0, 0);
-        for (&id, &at) in self.history.index.range((Excluded(after_id), Unbounded)).take(look_count) {
+        let (mut old, mut last_id, mut scanned_count) = (Vec::new(), 0, 0);
+        for (&id, &at) in self.history.index.range((Excluded(after_id), Unbounded)).take(scan_count) {
             let entry = &self.entries[at];
-            let events = entry.history.as_deref().expect("what is in the index is there");
-            let place = place(events, id).expect("what is in the index is there");
-            if events[place].stamped_ms() >= before_ms {
+            let events = entry.history.as_deref().expect("the index refers to existing events");
+            let position = position(events, id).expect("the index refers to existing events");
+            if events[position].stamped_ms() >= before_ms {
                 return (old, 0);
             }
             if entry.may_forget(id, keep_count) {
                 old.push((id, at));
             }
-            (last_id, looked_at_count) = (id, looked_at_count + 1);
+            (last_id, scanned_count) = (id, scanned_count + 1);
         }
-        (old, if looked_at_count < look_count { 0 } else { last_id })
+        (old, if scanned_count < scan_count { 0 } else { last_id })
     }
 
     fn remove_event(&mut self, id: u64, at: u32) {
         let entry = &mut self.entries[at];
         let Some(events) = &mut entry.history else { return };
         let events = Arc::make_mut(events);
-        let Some(event) = place(events, id).and_then(|place| events.remove(place)) else { return };
+        let Some(event) = position(events, id).and_then(|position| events.remove(position)) else { return };
         self.history.forget(&event);
         if events.is_empty() {
             entry.history = None;
-            self.remove_if_unused(at);
         }
+        self.update_old_entries(at);
+        self.remove_if_unused(at);
     }
 }
 
 impl Entry {
-    /// Whether an event of its history is not among the last ones of a config that exists.
+    /// Return whether `may_forget` may be true for an event.
+    pub(super) fn may_have_old_events(&self) -> bool {
+        self.history.as_deref().is_some_and(|events| self.config.is_none() || events.len() > HISTORY_KEEP_COUNT)
+    }
+
+    /// Return whether the event may be removed: the config does not exist, or at least `keep_count` events are newer.
     fn may_forget(&self, id: u64, keep_count: usize) -> bool {
-        let newer_count = |events: &VecDeque<Event>| Some(events.len() - 1 - place(events, id)?);
-        self.config.is_none() || self.history.as_deref().and_then(newer_count).is_some_and(|count| count >= keep_count)
+        let has_newer = |events: &VecDeque<Event>| {
+            events.len() > keep_count && position(events, id).is_some_and(|at| events.len() - 1 - at >= keep_count)
+        };
+        self.config.is_none() || self.history.as_deref().is_some_and(has_newer)
     }
 }
 
-fn place(events: &VecDeque<Event>, id: u64) -> Option<usize> {
+fn position(events: &VecDeque<Event>, id: u64) -> Option<usize> {
     events.binary_search_by_key(&id, |event| event.id).ok()
 }
 
@@ -299,11 +346,11 @@ mod tests {
         configs.remove(key, Removal { source_user, source_ip: None, stamped_ms: at_ms });
     }
 
-    /// Id, operation, content and time, the oldest first.
-    fn told(configs: &Configs, key: KeyParts<'_>) -> Vec<(u64, &'static str, String, u64)> {
+    /// Return id, operation, content and time of the events, the oldest first.
+    fn events_of(configs: &Configs, key: KeyParts<'_>) -> Vec<(u64, &'static str, String, u64)> {
         let text = |event: &Event| String::from_utf8_lossy(&event.config().content).into_owned();
-        let tell = |event: &Event| (event.id, event.operation(), text(event), event.stamped_ms());
-        configs.history(key).iter().map(tell).collect()
+        let row = |event: &Event| (event.id, event.operation(), text(event), event.stamped_ms());
+        configs.history(key).iter().map(row).collect()
     }
 
     fn ids(configs: &Configs, key: KeyParts<'_>) -> Vec<u64> {
@@ -332,19 +379,22 @@ mod tests {
     }
 
     #[test]
-    fn what_came_is_told_of_an_insertion_and_what_went_of_the_rest() {
+    fn history_shows_new_version_for_insert_else_old() {
         let configs = filled();
         let at = |id, operation, text: &str, at_ms| (id, operation, text.to_owned(), at_ms);
-        assert_eq!(told(&configs, KEY), [at(1, "I", "1", 1), at(3, "U", "1", 3), at(4, "U", "2", 5)]);
-        assert_eq!(told(&configs, OTHER), [at(2, "I", "x", 2), at(5, "D", "x", 6)]);
+        assert_eq!(events_of(&configs, KEY), [at(1, "I", "1", 1), at(3, "U", "1", 3), at(4, "U", "2", 5)]);
+        assert_eq!(events_of(&configs, OTHER), [at(2, "I", "x", 2), at(5, "D", "x", 6)]);
         let sources: Vec<_> = configs.history(KEY).iter().map(Event::source_ip).collect();
         assert_eq!(sources, [Some("10.0.0.1"), Some("10.0.0.3"), Some("10.0.0.5")]);
         assert_eq!(configs.history(OTHER)[1].source_user(), Some("nacos"));
         assert!(configs.history(("public", "G", "none")).is_empty());
+        let latest =
+            |before, count| configs.events_before(before, count).map(|(_, event)| event.id).collect::<Vec<_>>();
+        assert_eq!((latest(u64::MAX, 2), latest(4, 9)), (vec![5, 4], vec![3, 2, 1]));
     }
 
     #[test]
-    fn another_attribute_is_a_change_and_another_time_is_none() {
+    fn changed_attribute_is_recorded_but_changed_time_is_not() {
         let mut configs = Configs::new([7; 16]);
         put(&mut configs, KEY, "1", 1);
         let first = configs.get(KEY).unwrap().content.clone();
@@ -366,11 +416,11 @@ mod tests {
             configs.put(KEY, changed.clone());
             assert_eq!(ids(&configs, KEY).len(), number + 2);
         }
-        assert_eq!(configs.get(KEY).unwrap().content.as_ptr(), first.as_ptr(), "one content for all");
+        assert_eq!(configs.get(KEY).unwrap().content.as_ptr(), first.as_ptr(), "all versions share the content");
     }
 
     #[test]
-    fn a_config_has_the_id_of_its_creation() {
+    fn config_id_is_the_id_of_its_creation() {
         let mut configs = filled();
         assert_eq!(configs.get(KEY).unwrap().id(), 1);
         put(&mut configs, OTHER, "y", 7);
@@ -379,35 +429,39 @@ mod tests {
     }
 
     #[test]
-    fn events_are_found_by_id_and_by_what_came_after_them() {
+    fn event_is_found_by_its_id_or_the_next_id() {
         let configs = filled();
         let (key, event) = configs.event(5).unwrap();
         assert_eq!((key.parts(), event.operation()), (OTHER, "D"));
         assert!(configs.event(6).is_none());
         let before = |key, id| configs.event_before(key, id).map(|event| event.id);
-        assert_eq!(before(KEY, 1), Some(4), "1 is the id of the config, too: the last event");
+        assert_eq!(before(KEY, 1), Some(4), "1 is also the id of the config: the latest event");
         assert_eq!((before(KEY, 4), before(KEY, 3)), (Some(3), Some(1)));
         assert_eq!((before(OTHER, 5), before(OTHER, 2), before(OTHER, 4)), (Some(2), None, None));
     }
 
     #[test]
-    fn old_events_go_except_the_last_ones_of_what_exists() {
+    fn trim_keeps_the_last_events_of_existing_configs() {
         let mut configs = filled();
         assert_eq!(configs.trim_history(1, 0, 0, 100), 0);
-        assert_eq!(configs.history_size().0, 5, "nothing is older than that");
+        assert_eq!(configs.history_size().0, 5, "no event is older");
         configs.trim_history(u64::MAX, 2, 0, 100);
         assert_eq!((ids(&configs, KEY), ids(&configs, OTHER)), (vec![3, 4], vec![]));
-        assert_eq!((configs.entries.len(), configs.history.index.len()), (1, 2), "nothing is left of the other one");
+        assert_eq!(
+            (configs.entries.len(), configs.history.index.len()),
+            (1, 2),
+            "the entry of the removed config is gone"
+        );
         configs.trim_history(5, 0, 0, 100);
-        assert_eq!(ids(&configs, KEY), [4], "the other one is not older than 5");
+        assert_eq!(ids(&configs, KEY), [4], "one event is not older than 5");
         configs.trim_history(u64::MAX, 0, 0, 100);
         assert_eq!((configs.history_size(), configs.entries.len()), ((0, 0), 1));
         put(&mut configs, OTHER, "y", 7);
-        assert_eq!(ids(&through_a_snapshot(&configs), OTHER), [6], "an id is never used twice");
+        assert_eq!(ids(&through_a_snapshot(&configs), OTHER), [6], "ids are never reused");
     }
 
     #[test]
-    fn trimming_goes_on_where_it_stopped() {
+    fn trim_continues_after_the_last_scanned_event() {
         let mut configs = Configs::new([7; 16]);
         (0..10).for_each(|at_ms| put(&mut configs, KEY, &at_ms.to_string(), at_ms));
         assert_eq!(configs.trim_history(u64::MAX, 3, 0, 4), 4);
@@ -418,7 +472,7 @@ mod tests {
     }
 
     #[test]
-    fn a_config_that_changes_all_the_time_keeps_the_last_of_its_events() {
+    fn event_count_per_config_is_limited() {
         let mut configs = Configs::new([7; 16]);
         let count = HISTORY_EVENTS_PER_KEY_MAX as u64 + 5;
         (0..count).for_each(|at_ms| put(&mut configs, KEY, &at_ms.to_string(), at_ms));
@@ -427,23 +481,23 @@ mod tests {
     }
 
     #[test]
-    fn when_all_take_too_much_the_oldest_go_except_the_last_ones_of_what_exists() {
+    fn size_limit_removes_the_oldest_events() {
         let mut configs = Configs::new([7; 16]);
         configs.history.bytes_max = 30 * (HISTORY_EVENT_BYTES + 1);
         put(&mut configs, OTHER, "x", 0);
         put(&mut configs, OTHER, "y", 0);
         (0..60).for_each(|at_ms| put(&mut configs, KEY, &(at_ms % 10).to_string(), at_ms));
-        assert_eq!(ids(&configs, OTHER), [1, 2], "its last ones");
+        assert_eq!(ids(&configs, OTHER), [1, 2], "the last events are kept");
         assert_eq!(ids(&configs, KEY), (35..=62).collect::<Vec<_>>());
         configs.history.bytes_max = 0;
         remove(&mut configs, OTHER, 61);
         (0..5).for_each(|at_ms| put(&mut configs, KEY, &at_ms.to_string(), 61 + at_ms));
-        assert_eq!(ids(&configs, OTHER), [] as [u64; 0], "it does not exist any more");
+        assert_eq!(ids(&configs, OTHER), [] as [u64; 0], "the config no longer exists");
         assert_eq!(ids(&configs, KEY), [58, 59, 60, 61, 62, 64, 65, 66, 67, 68]);
     }
 
     #[test]
-    fn a_node_that_begins_with_a_snapshot_forgets_what_the_others_forget() {
+    fn node_restored_from_snapshot_trims_the_same_events() {
         let mut configs = Configs::new([7; 16]);
         configs.history.bytes_max = 50 * (HISTORY_EVENT_BYTES + 1);
         let keys: Vec<String> = (0..7).map(|number| format!("{number}.yaml")).collect();
@@ -451,7 +505,7 @@ mod tests {
             put(configs, ("public", "G", &keys[(number * number % 7) as usize]), &(number % 10).to_string(), number);
         };
         (0..80).for_each(|number| publish(&mut configs, number));
-        assert_ne!(configs.history.looked_to_id, 0, "it stopped on its way");
+        assert_ne!(configs.history.scanned_to_id, 0, "the scan stopped before the end");
         let mut restored = through_a_snapshot(&configs);
         restored.history.bytes_max = configs.history.bytes_max;
         for number in 80..200 {
@@ -462,7 +516,7 @@ mod tests {
     }
 
     #[test]
-    fn a_snapshot_brings_events_back_that_share_their_versions() {
+    fn snapshot_restores_events_with_shared_versions() {
         let mut configs = filled();
         put(&mut configs, ("other", "G", "c"), "z", 7);
         let restored = through_a_snapshot(&configs);
@@ -480,11 +534,11 @@ mod tests {
         assert!(Arc::ptr_eq(events[0].config(), events[1].config()));
         assert!(matches!(&events[2].change, Change::Updated(_, after) if Arc::ptr_eq(after, current)));
         let Change::Updated(_, second) = &events[1].change else { panic!("an update") };
-        assert_eq!(second.content.as_ptr(), events[2].config().content.as_ptr(), "published twice, held once");
+        assert_eq!(second.content.as_ptr(), events[2].config().content.as_ptr(), "published twice, stored once");
     }
 
     #[test]
-    fn a_snapshot_whose_events_cannot_be_is_refused() {
+    fn snapshot_with_invalid_events_is_rejected() {
         // One key each: `a.yaml` with event 1, and `b.yaml` with event 1 or with event 2.
         let only = |key, contents: &[&str]| {
             let (mut configs, mut bytes) = (Configs::new([7; 16]), Vec::new());
@@ -500,13 +554,13 @@ mod tests {
             Configs::new([7; 16]).restore(&[&head[..], keys[0], keys[1]].concat())
         };
         assert_eq!(restore(2, [&a1, &b2]), Ok(2));
-        restore(2, [&a1, &b1]).expect_err("one id twice");
-        restore(2, [&b2, &a1]).expect_err("keys in another order");
-        restore(1, [&a1, &b2]).expect_err("an id that was not given yet");
+        restore(2, [&a1, &b1]).expect_err("duplicate id");
+        restore(2, [&b2, &a1]).expect_err("unsorted keys");
+        restore(1, [&a1, &b2]).expect_err("id above the last id");
     }
 
     #[test]
-    fn what_was_frozen_keeps_its_events() {
+    fn frozen_copy_keeps_its_events() {
         let (mut configs, mut before, mut after) = (filled(), Vec::new(), Vec::new());
         configs.encode(&mut before);
         let frozen = configs.freeze();

@@ -1,4 +1,4 @@
-//! Configs: their content with its md5, what happened to them, and who listens to which of them.
+//! The config store: contents with md5, history, gray releases, quotas and listeners.
 
 mod describe;
 mod gray;
@@ -18,15 +18,16 @@ mod watchers;
 mod withheld;
 
 pub use crate::registry::{KeyParts, SnapshotError};
-pub use gray::{Answer, Gray, GrayPublication, GrayRefused, Terms};
+pub use gray::{Gray, GrayPublication, GrayRefused, GraySpec, SelectedConfig};
 pub use history::{Change, Event, Removal};
-pub use model::{Config, Md5, StoredConfig};
+pub use listeners::{Delivery, ListenerCount};
+pub use model::{ATTRIBUTES, Attribute, Config, Md5, StoredConfig};
 pub use pattern::Pattern;
-pub use publish::{Omitted, Publication, Published};
+pub use publish::{Publication, Published};
 pub use quota::{OverQuota, Quota, QuotaDefaults};
 pub use rollback::{RollbackRefused, RolledBack};
-pub use rule::{Asker, Labels, Rule, RuleError};
-pub use search::{Filter, Found, Search};
+pub use rule::{ClientContext, Labels, Rule, RuleError};
+pub use search::{Filter, Found, Order, Search};
 pub use snapshot::{DecodedConfigs, FrozenConfigs, Replaced};
 
 use crate::registry::links::Links;
@@ -35,54 +36,59 @@ use foldhash::fast::FixedState;
 use gray::Grays;
 use hashbrown::{HashMap, HashTable};
 use history::{Events, History};
-use listeners::{Listener, Listening};
+use listeners::{Listener, ListeningConnection};
 use pages::Pages;
 use quota::{Counts, Quotas};
 use slab::Slab;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-/// What names a config: namespace, group, data id.
+/// Key of a config: namespace, group, data id.
 pub type ConfigKey = ResourceKey;
 
-/// What is known of one key: a config, its gray releases, what happened to it, or only that somebody listens for it to appear.
+/// Data of one key: the config, its gray releases and its history. All are empty if the key only has listeners.
 #[derive(Debug, Clone)]
 struct Entry {
     key: ConfigKey,
     config: Option<Arc<StoredConfig>>,
-    /// None for nearly all: there need not be a config.
+    /// `None` for nearly all keys. Gray releases can exist without a formal config.
     grays: Option<Grays>,
     history: Option<Events>,
+    /// Whether the size limit may remove events of this key.
+    has_old_events: bool,
 }
 
 /// All configs of one node with their listeners.
 #[derive(Debug)]
 pub struct Configs {
-    /// Shared with what was frozen for a snapshot.
+    /// Shared with frozen copies for snapshots.
     entries: Pages<Entry>,
-    /// Each entry with the hash of its key: a table that grows needs it again, and to read all keys would take long.
+    /// Entries by the hash of their key. The hash is stored because a growing table needs it again, and hashing all
+    /// keys would take long.
     index: HashTable<(u64, u32)>,
     hash: NameHash,
-    /// The configs that exist, in key order.
+    /// Existing configs in key order.
     order: BTreeMap<ConfigKey, u32>,
-    /// How many of them there are in each namespace and group.
+    /// Number of existing configs in each namespace and group.
     counts: Counts,
     quotas: Quotas,
     history: History,
-    /// Gray releases of all configs.
+    /// Number of gray releases of all configs.
     gray_count: usize,
-    connections: Slab<Listening>,
+    connections: Slab<ListeningConnection>,
     connection_index: HashMap<u64, u32, FixedState>,
-    /// Holder: connection; subject: entry.
+    /// Links from connections (owners) to entries (subjects).
     listeners: Links<Listener>,
-    /// By the last key that was looked at.
+    /// Fuzzy watches. Their scans continue after the last scanned key.
     watches: Watches<ConfigKey>,
-    /// Each with the index of its last change in the log.
+    /// Keys with changes that are hidden from listeners, with the log index of the last change.
     withheld: BTreeMap<ConfigKey, u64>,
+    /// Keys that have changed since the last call of `withhold_new_changes`. `None` before the first call.
+    new_changes: Option<BTreeSet<ConfigKey>>,
 }
 
 impl Configs {
-    /// `hash_key` is secret: it keeps clients from choosing keys that collide in the table.
+    /// Create an empty store. `hash_key` is secret, so that clients cannot choose keys that collide in the table.
     pub fn new(hash_key: [u8; 16]) -> Self {
         Self {
             entries: Pages::default(),
@@ -98,6 +104,7 @@ impl Configs {
             listeners: Links::default(),
             watches: Watches::default(),
             withheld: BTreeMap::new(),
+            new_changes: None,
         }
     }
 }

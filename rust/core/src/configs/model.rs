@@ -3,44 +3,78 @@
 use bytes::Bytes;
 use std::fmt;
 use std::ops::Deref;
+use std::sync::OnceLock;
 
-/// A config as published. The content is opaque here: text by protocol, checked by the caller.
+/// Largest restored content whose md5 is computed at its first use. That delays a request by some microseconds.
+const LAZY_MD5_BYTES_MAX: usize = 4096;
+
+/// A published config. The content is opaque here; the caller checks that it is text.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Config {
-    /// What clients get. Shared, so that answers need no copy.
+    /// Shared, so that responses need no copy.
     pub content: Bytes,
-    /// The format by name (`text`, `yaml`, ...), not a MIME type.
+    /// Name of the format (`text`, `yaml`, ...), not a MIME type.
     pub kind: Box<str>,
-    /// Stored and returned as given.
+    /// Opaque; stored and returned unchanged.
     pub encrypted_data_key: Box<str>,
-    /// The application that it belongs to.
+    /// Name of the application that uses the config.
     pub app_name: Box<str>,
-    /// Comma list.
+    /// Comma-separated list.
     pub tags: Option<Box<str>>,
-    /// What it is for.
     pub description: Option<Box<str>>,
-    /// How it is used.
+    /// Notes on the use of the config.
     pub usage: Option<Box<str>>,
-    /// What it affects.
+    /// Notes on the effect of a change.
     pub effect: Option<Box<str>>,
-    /// The schema of its content.
+    /// Schema of the content.
     pub schema: Option<Box<str>>,
-    /// Who created it.
+    /// User of the last publication.
     pub create_user: Option<Box<str>>,
-    /// The address that created it.
+    /// Client ip of the last publication.
     pub create_ip: Option<Box<str>>,
-    /// Wall time of its creation; a publication over an existing config does not change it.
+    /// Wall-clock time of the creation. Later publications do not change it.
     pub created_ms: u64,
-    /// Wall time of its last publication.
+    /// Wall-clock time of the last publication.
     pub modified_ms: u64,
 }
+
+/// An optional text of a config.
+#[derive(Debug)]
+pub struct Attribute {
+    /// Name in Python and in the commands of the log.
+    pub name: &'static str,
+    /// Bit in [`Publication::omitted`](super::Publication). 0: a publication omits the attribute if it has no value.
+    pub(super) omitted_bit: u32,
+    pub get: fn(&Config) -> Option<&str>,
+    pub set: fn(&mut Config, Option<Box<str>>),
+}
+
+macro_rules! attribute {
+    ($field:ident, $name:literal, $omitted_bit:literal) => {
+        Attribute {
+            name: $name,
+            omitted_bit: $omitted_bit,
+            get: |config| config.$field.as_deref(),
+            set: |config, text| config.$field = text,
+        }
+    };
+}
+
+/// All optional texts, in the order of snapshots. Comparisons, publications, snapshots and Python use this list.
+pub static ATTRIBUTES: [Attribute; 5] = [
+    attribute!(tags, "tags", 0),
+    attribute!(description, "description", 2),
+    attribute!(usage, "use", 4),
+    attribute!(effect, "effect", 8),
+    attribute!(schema, "schema", 0),
+];
 
 /// An md5 in lower-case hexadecimal.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub struct Md5([u8; 32]);
 
 impl Md5 {
-    /// The md5 of `content`.
+    /// Compute the md5 of `content`.
     pub fn of(content: &[u8]) -> Self {
         const DIGITS: &[u8; 16] = b"0123456789abcdef";
         let mut hex = [0; 32];
@@ -50,7 +84,7 @@ impl Md5 {
         Self(hex)
     }
 
-    /// As clients compare it.
+    /// Return the text that clients compare.
     pub fn as_str(&self) -> &str {
         std::str::from_utf8(&self.0).expect("hexadecimal digits are ASCII")
     }
@@ -63,26 +97,40 @@ impl fmt::Debug for Md5 {
 }
 
 /// A config in the store, with the md5 of its content.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, Eq)]
 pub struct StoredConfig {
     config: Config,
-    md5: Md5,
+    md5: OnceLock<Md5>,
     id: u64,
+}
+
+impl PartialEq for StoredConfig {
+    fn eq(&self, other: &Self) -> bool {
+        self.id == other.id && self.config == other.config
+    }
 }
 
 impl StoredConfig {
     pub(super) fn new(config: Config) -> Self {
-        let md5 = Md5::of(&config.content);
+        let md5 = Md5::of(&config.content).into();
         Self { config, md5, id: 0 }
     }
 
-    /// The same with this id.
+    /// Create a version from a snapshot. Hashing all contents would delay the start, and few old versions are read.
+    pub(super) fn restored(config: Config) -> Self {
+        if config.content.len() > LAZY_MD5_BYTES_MAX {
+            return Self::new(config);
+        }
+        Self { config, md5: OnceLock::new(), id: 0 }
+    }
+
+    /// Set the id.
     pub(super) fn with_id(self, id: u64) -> Self {
         Self { id, ..self }
     }
 
-    /// The same as the next version of another one: its id and time of creation stay, and equal contents become one.
-    pub(super) fn succeeding(mut self, before: &Self) -> Self {
+    /// Make this the next version of `before`: keep its id and creation time, and share its content if it is equal.
+    pub(super) fn into_next_version_of(mut self, before: &Self) -> Self {
         self.id = before.id;
         self.config.created_ms = before.config.created_ms;
         if self.has_content_of(before) {
@@ -92,33 +140,35 @@ impl StoredConfig {
     }
 
     pub(super) fn has_content_of(&self, other: &Self) -> bool {
-        self.md5 == other.md5 && self.config.content == other.config.content
+        let may_be_equal = self.md5.get().zip(other.md5.get()).is_none_or(|(own, other)| own == other);
+        may_be_equal && self.config.content == other.config.content
     }
 
-    /// Whether only who published it, and when, may be different.
-    pub(super) fn says_the_same(&self, other: &Self) -> bool {
-        let Config { content: _, kind, encrypted_data_key, app_name, tags, description, usage, effect, schema, .. } =
-            &self.config;
+    /// Return whether both versions differ at most in user, ip and time of the publication.
+    pub(super) fn is_equivalent_to(&self, other: &Self) -> bool {
         self.has_content_of(other)
-            && *kind == other.config.kind
-            && *encrypted_data_key == other.config.encrypted_data_key
-            && *app_name == other.config.app_name
-            && (tags, description, usage) == (&other.config.tags, &other.config.description, &other.config.usage)
-            && (effect, schema) == (&other.config.effect, &other.config.schema)
+            && self.kind == other.kind
+            && self.encrypted_data_key == other.encrypted_data_key
+            && self.app_name == other.app_name
+            && ATTRIBUTES.iter().all(|attribute| (attribute.get)(self) == (attribute.get)(other))
     }
 
-    /// Given when it was created: the id of that event. It stays until the config is removed.
+    /// Return the id of the config: the id of the event that created it. It stays the same until the config is removed.
     pub fn id(&self) -> u64 {
         self.id
     }
 
     pub(super) fn digest(&self) -> Md5 {
-        self.md5
+        *self.computed_md5()
     }
 
-    /// The md5 of the content as stored, computed once.
+    fn computed_md5(&self) -> &Md5 {
+        self.md5.get_or_init(|| Md5::of(&self.config.content))
+    }
+
+    /// Return the md5 of the content, which is computed once.
     pub fn md5(&self) -> &str {
-        self.md5.as_str()
+        self.computed_md5().as_str()
     }
 }
 
@@ -134,7 +184,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn md5_is_what_the_recorded_answers_show() {
+    fn md5_equals_the_recorded_responses() {
         assert_eq!(Md5::of(b"a: 1").as_str(), "270f9e65a80226eccd82c99cdd0dd2fb");
         assert_eq!(Md5::of(b"a: 2").as_str(), "9de2a49d06deb9c0194660123ef188d8");
     }

@@ -1,36 +1,38 @@
-//! What a text has to be like. It is compared in steps: one content may be as long as ten thousand others, and a pattern
-//! may make each byte of it dear.
+//! Text patterns with wildcards. A match runs in slices, because one content can be as long as ten thousand others, and
+//! a pattern can make each byte expensive.
 
 use memchr::memmem::Finder;
 
-/// What it counts for to look for one part of a pattern, beside the bytes that are read: about as long as to read so much.
+/// Cost of searching for one part of a pattern, in addition to the bytes that are read. It takes about as long as
+/// reading this many bytes.
 pub(super) const FIND_BYTES: usize = 64;
 
-/// Texts with wildcards between them.
+/// A pattern: texts with wildcards between them.
 #[derive(Debug)]
 pub struct Pattern {
-    /// Between the wildcards; the first one is what the text begins with, the last one what it ends with.
+    /// Texts between the wildcards. The first is the prefix of a matching text, the last is its suffix.
     parts: Vec<Finder<'static>>,
-    /// No shorter text can be like it.
+    /// Length of the shortest matching text.
     bytes_min: usize,
 }
 
-/// How far one text has been compared with a pattern.
+/// Progress of matching one text.
 #[derive(Debug, Clone, Copy, Default)]
-pub struct Compared {
-    /// How many parts between the first and the last one have been found.
-    parts_count: usize,
-    /// Where to go on, behind the first part.
+pub struct MatchProgress {
+    /// Number of parts found between prefix and suffix.
+    found_count: usize,
+    /// Position after the prefix where the search continues.
     at: usize,
 }
 
 impl Pattern {
-    /// The text itself; empty: any text.
+    /// Match exactly this text. Return `None`, which matches any text, if it is empty.
     pub fn exact(text: &str) -> Option<Self> {
         (!text.is_empty()).then(|| Self::new([text]))
     }
 
-    /// `*` stands for anything, also nothing; empty: any text.
+    /// Match with `*` as a wildcard for any text, including none. Return `None`, which matches any text, if the pattern
+    /// is empty or has only wildcards.
     pub fn wildcard(text: &str) -> Option<Self> {
         let says_something = text.bytes().any(|byte| byte != b'*');
         let last = text.split('*').count() - 1;
@@ -38,7 +40,7 @@ impl Pattern {
         says_something.then(|| Self::new(parts.map(|(_, part)| part)))
     }
 
-    /// As `wildcard`, but a text without `*` may stand anywhere.
+    /// Like `wildcard`, but a pattern without `*` may match anywhere in the text.
     pub fn contained(text: &str) -> Option<Self> {
         if text.contains('*') { Self::wildcard(text) } else { Self::wildcard(&format!("*{text}*")) }
     }
@@ -49,37 +51,43 @@ impl Pattern {
         Self { parts, bytes_min }
     }
 
-    /// Whether a text is like it.
-    pub fn is_met_by(&self, text: &[u8]) -> bool {
-        let mut compared = Compared::default();
+    /// Return whether the whole text matches.
+    pub fn is_match(&self, text: &[u8]) -> bool {
+        let mut progress = MatchProgress::default();
         loop {
             let mut rest_bytes = usize::MAX;
-            if let Some(is_met) = self.compare(text, &mut compared, &mut rest_bytes) {
+            if let Some(is_met) = self.resume_match(text, &mut progress, &mut rest_bytes) {
                 return is_met;
             }
         }
     }
 
-    /// Carries on with a comparison of the same text and takes off `rest_bytes` what that costs. Whether the text is like
-    /// it; `None` if nothing is left before that is known.
-    pub(super) fn compare(&self, text: &[u8], compared: &mut Compared, rest_bytes: &mut usize) -> Option<bool> {
+    /// Continue matching the same text, and subtract the cost from `rest_bytes`. Return whether the text matches, or
+    /// `None` if `rest_bytes` is used up before that is known.
+    pub(super) fn resume_match(
+        &self,
+        text: &[u8],
+        progress: &mut MatchProgress,
+        rest_bytes: &mut usize,
+    ) -> Option<bool> {
         if text.len() < self.bytes_min {
             return Some(false);
         }
         let (first, rest) = self.parts.split_first().expect("a pattern has a part");
-        let Some(text) = behind(text, first.needle()) else { return Some(false) };
+        let Some(text) = after_prefix(text, first.needle()) else { return Some(false) };
         let Some((last, middle)) = rest.split_last() else { return Some(text.is_empty()) };
-        let Some(text) = before(text, last.needle()) else { return Some(false) };
-        while let Some(part) = middle.get(compared.parts_count) {
+        let Some(text) = before_suffix(text, last.needle()) else { return Some(false) };
+        while let Some(part) = middle.get(progress.found_count) {
             if *rest_bytes == 0 {
                 return None;
             }
-            let (unread, part_bytes) = (&text[compared.at..], part.needle().len());
-            // So many places where it may begin are looked at, and what one at the last of them would take.
+            let (unread, part_bytes) = (&text[progress.at..], part.needle().len());
+            // Search only a piece in which the part can start at `rest_bytes` positions, including the bytes that a
+            // match at the last position needs.
             let piece_bytes = (*rest_bytes).max(part_bytes).saturating_add(part_bytes - 1).min(unread.len());
             let read_bytes = match part.find(&unread[..piece_bytes]) {
                 Some(at) => {
-                    compared.parts_count += 1;
+                    progress.found_count += 1;
                     at + part_bytes
                 }
                 None if piece_bytes == unread.len() => {
@@ -88,25 +96,25 @@ impl Pattern {
                 }
                 None => piece_bytes - (part_bytes - 1),
             };
-            compared.at += read_bytes;
+            progress.at += read_bytes;
             *rest_bytes = rest_bytes.saturating_sub(FIND_BYTES + read_bytes);
         }
         Some(true)
     }
 }
 
-/// What is behind the beginning of a text. To compare with nothing is dear, see `same_text`.
-fn behind<'a>(text: &'a [u8], begins: &[u8]) -> Option<&'a [u8]> {
+/// Strip a prefix. Comparing with an empty text is slow, see `same_text`.
+fn after_prefix<'a>(text: &'a [u8], begins: &[u8]) -> Option<&'a [u8]> {
     if begins.is_empty() { Some(text) } else { text.strip_prefix(begins) }
 }
 
-/// What is before the end of a text.
-fn before<'a>(text: &'a [u8], ends: &[u8]) -> Option<&'a [u8]> {
+/// Strip a suffix.
+fn before_suffix<'a>(text: &'a [u8], ends: &[u8]) -> Option<&'a [u8]> {
     if ends.is_empty() { Some(text) } else { text.strip_suffix(ends) }
 }
 
 #[cfg(test)]
-impl Compared {
+impl MatchProgress {
     pub(super) fn at_bytes(&self) -> usize {
         self.at
     }
@@ -117,38 +125,40 @@ mod tests {
     use super::*;
     use proptest::prelude::*;
 
-    /// The dumb twin of `Pattern::wildcard`.
-    fn is_like(pattern: &[u8], text: &[u8]) -> bool {
+    /// Simple reference implementation of `Pattern::wildcard`.
+    fn matches_pattern(pattern: &[u8], text: &[u8]) -> bool {
         match pattern.split_first() {
             None => text.is_empty(),
-            Some((b'*', rest)) => (0..=text.len()).any(|at| is_like(rest, &text[at..])),
-            Some((byte, rest)) => text.split_first().is_some_and(|(first, text)| first == byte && is_like(rest, text)),
+            Some((b'*', rest)) => (0..=text.len()).any(|at| matches_pattern(rest, &text[at..])),
+            Some((byte, rest)) => {
+                text.split_first().is_some_and(|(first, text)| first == byte && matches_pattern(rest, text))
+            }
         }
     }
 
     proptest! {
         #[test]
-        fn wildcards_stand_for_anything(pattern in "[ab*]{0,6}", text in "[ab]{0,8}") {
-            let expected = pattern.is_empty() || is_like(pattern.as_bytes(), text.as_bytes());
-            let is_met = |pattern: Option<Pattern>| pattern.is_none_or(|pattern| pattern.is_met_by(text.as_bytes()));
+        fn wildcard_matches_any_text(pattern in "[ab*]{0,6}", text in "[ab]{0,8}") {
+            let expected = pattern.is_empty() || matches_pattern(pattern.as_bytes(), text.as_bytes());
+            let is_met = |pattern: Option<Pattern>| pattern.is_none_or(|pattern| pattern.is_match(text.as_bytes()));
             prop_assert_eq!(is_met(Pattern::wildcard(&pattern)), expected);
-            let within = if pattern.contains('*') { expected } else { text.contains(&pattern) };
-            prop_assert_eq!(is_met(Pattern::contained(&pattern)), within);
+            let contains_expected = if pattern.contains('*') { expected } else { text.contains(&pattern) };
+            prop_assert_eq!(is_met(Pattern::contained(&pattern)), contains_expected);
             prop_assert_eq!(is_met(Pattern::exact(&pattern)), pattern.is_empty() || pattern == text);
         }
 
         #[test]
-        fn it_does_not_matter_how_often_a_comparison_is_interrupted(
+        fn interrupted_match_gives_the_same_result(
             pattern in "[ab*]{1,8}", text in "[ab]{0,40}", step_bytes in 1usize..80,
         ) {
             let Some(pattern) = Pattern::wildcard(&pattern) else { return Ok(()) };
-            let mut compared = Compared::default();
-            let mut carry_on = || {
+            let mut progress = MatchProgress::default();
+            let mut next_step = || {
                 let mut rest_bytes = step_bytes;
-                pattern.compare(text.as_bytes(), &mut compared, &mut rest_bytes)
+                pattern.resume_match(text.as_bytes(), &mut progress, &mut rest_bytes)
             };
-            let is_met = (0..100).find_map(|_| carry_on());
-            prop_assert_eq!(is_met, Some(pattern.is_met_by(text.as_bytes())));
+            let is_met = (0..100).find_map(|_| next_step());
+            prop_assert_eq!(is_met, Some(pattern.is_match(text.as_bytes())));
         }
     }
 }

@@ -1,85 +1,58 @@
-//! Publications as the log holds them: some only if nothing is there, or only over what they name.
+//! Publications from the log. Some are conditional: only if the config does not exist, or only if it has a given md5.
 //!
-//! Attributes that a publication omits keep their value, because clients publish contents and operators describe them. An
-//! empty value removes an attribute. Only the encrypted data key is part of the content: it never outlives it.
+//! Attributes that a publication omits keep their value, because clients publish contents and operators describe them.
+//! An empty value removes an attribute. Only the encrypted data key belongs to the content and is replaced with it.
 //!
-//! Application, tags and schema are omitted if the command of the log has none. For the others the command says so in
-//! `Omitted`, since commands of earlier releases removed what they did not name.
+//! Most attributes are omitted if the command of the log does not contain them. For type, description, use and effect,
+//! the command says so in `omitted`, because commands of earlier releases removed attributes that they did not contain.
 
-use super::{Config, Configs, KeyParts, Md5, OverQuota, StoredConfig};
+use super::{ATTRIBUTES, Config, Configs, KeyParts, Md5, OverQuota, StoredConfig};
 
-/// What clients send that name no type.
+/// The type that clients send if they specify none.
 const DEFAULT_KIND: &str = "text";
 
-/// Attributes that a publication omits, beside those for which an absent value says so.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub struct Omitted {
-    pub kind: bool,
-    pub description: bool,
-    pub usage: bool,
-    pub effect: bool,
-}
+/// Bit of the type in [`Publication::omitted`].
+const OMITTED_KIND: u32 = 1;
 
 /// One publication.
 #[derive(Debug)]
 pub struct Publication<'a> {
     pub key: KeyParts<'a>,
     pub config: Config,
-    /// Whether it says to which application the config belongs, be it to none.
+    /// Whether the publication sets the application, possibly to none.
     pub names_app: bool,
-    /// These keep the value of the existing config. Where there is none, the values of `config` count.
-    pub omitted: Omitted,
-    /// Not empty: only over a config of this md5. Where there is none, it does not count.
+    /// Bits of attributes that keep the value of the existing config (`Omitted` in `commands.py`). For a new config the
+    /// values of `config` are used.
+    pub omitted: u32,
+    /// If not empty, the existing config must have this md5. Ignored for a new config.
     pub cas_md5: &'a str,
-    /// Only if there is none.
+    /// Publish only if the config does not exist.
     pub create_only: bool,
 }
 
-/// What became of it.
+/// Outcome of a publication.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Published {
-    /// It is stored; whether its md5 is another than that of what was there.
+    /// Stored. `changed` tells whether the md5 differs from the previous version.
     Stored { md5: Md5, changed: bool },
-    /// There is one already.
+    /// Rejected: the config exists.
     Exists,
-    /// What is there has another md5 than the one named.
-    Differs,
-    /// There would be too much.
+    /// Rejected: the existing config does not have the expected md5.
+    Md5Mismatch,
+    /// Rejected: a quota would be exceeded.
     OverQuota(OverQuota),
 }
 
-impl Omitted {
-    /// Read the sum of bits that a command of the log holds (`Omitted` in `commands.py`).
-    pub fn from_bits(bits: u32) -> Self {
-        let has = |bit: u32| bits & bit != 0;
-        Self { kind: has(1), description: has(2), usage: has(4), effect: has(8) }
-    }
-
-    fn keep(self, config: &mut Config, stored: &Config) {
-        if self.kind {
-            config.kind.clone_from(&stored.kind);
-        }
-        if self.description {
-            config.description.clone_from(&stored.description);
-        }
-        if self.usage {
-            config.usage.clone_from(&stored.usage);
-        }
-        if self.effect {
-            config.effect.clone_from(&stored.effect);
-        }
-    }
-}
-
 impl Configs {
-    /// The type and the schema that a publication of this type keeps if it says nothing of a schema; `None`: there is none.
+    /// Return type and schema that a publication of type `kind` keeps if it omits the schema. Return `None` if there is
+    /// no schema.
     pub fn kept_schema<'a>(&'a self, key: KeyParts<'_>, kind: &'a str) -> Option<(&'a str, &'a str)> {
         let before = self.get(key)?;
         let schema = before.schema.as_deref()?;
         Some((if kind == DEFAULT_KIND { &before.kind } else { kind }, schema))
     }
 
-    /// Stores the config, unless what is there speaks against it (protocol/semantics.md section 4).
+    /// Store a config if its conditions and the quotas allow it (protocol/semantics.md section 4).
     pub fn publish(&mut self, publication: Publication<'_>) -> Published {
         let Publication { key, mut config, names_app, omitted, cas_md5, create_only } = publication;
         let found = self.find(key);
@@ -88,32 +61,36 @@ impl Configs {
             return Published::Exists;
         }
         if before.is_some_and(|before| !cas_md5.is_empty() && before.as_str() != cas_md5) {
-            return Published::Differs;
+            return Published::Md5Mismatch;
         }
-        let room = if before.is_none() { self.check_room(key) } else { Ok(()) };
-        if let Err(over) = room.and_then(|()| self.check_size(key, &config.content)) {
+        let room = if before.is_none() { self.check_count_quota(key) } else { Ok(()) };
+        if let Err(over) = room.and_then(|()| self.check_size_quota(key, &config.content)) {
             return Published::OverQuota(over);
         }
-        if let Some(stored) = self.get(key) {
-            omitted.keep(&mut config, stored);
-        }
-        match config.schema.as_deref() {
-            None => {
-                if let Some((kind, schema)) = self.kept_schema(key, &config.kind) {
-                    (config.kind, config.schema) = (kind.into(), Some(schema.into()));
-                }
+        let stored = found.and_then(|id| self.entries[id].config.as_deref());
+        if let Some(stored) = stored {
+            if omitted & OMITTED_KIND != 0 {
+                config.kind.clone_from(&stored.kind);
             }
-            Some("") => config.schema = None,
-            Some(_) => (),
+            if !names_app {
+                config.app_name.clone_from(&stored.app_name);
+            }
         }
-        let stored = self.get(key);
-        if let Some(stored) = stored.filter(|_| !names_app) {
-            config.app_name = stored.app_name.clone();
+        if stored.is_some()
+            && config.schema.is_none()
+            && let Some((kind, _)) = self.kept_schema(key, &config.kind)
+        {
+            config.kind = kind.into();
         }
-        config.tags = match config.tags {
-            None => stored.and_then(|stored| stored.tags.clone()),
-            given => given.filter(|tags| !tags.is_empty()),
-        };
+        for attribute in &ATTRIBUTES {
+            let (given, bit) = ((attribute.get)(&config), attribute.omitted_bit);
+            let is_omitted = if bit == 0 { given.is_none() } else { omitted & bit != 0 };
+            if let Some(stored) = stored.filter(|_| is_omitted) {
+                (attribute.set)(&mut config, (attribute.get)(stored).map(Box::from));
+            } else if bit == 0 && given == Some("") {
+                (attribute.set)(&mut config, None);
+            }
+        }
         let id = found.unwrap_or_else(|| self.insert(key));
         let md5 = self.store(id, StoredConfig::new(config)).digest();
         Published::Stored { md5, changed: before != Some(md5) }

@@ -1,23 +1,23 @@
-//! How many configs there are and may be, and how large one may be (docs/quotas.md, protocol/semantics.md section 4,
-//! "Size"). Quotas are counts of formal versions: gray releases do not count, and whoever changes what exists adds none.
+//! Quotas for the number and the size of configs (docs/quotas.md, protocol/semantics.md section 4, "Size"). Only formal
+//! versions count, not gray releases. A count quota never rejects an update of an existing config.
 
 use super::{ConfigKey, Configs, KeyParts};
 use std::collections::BTreeMap;
 
-/// What holds where nothing else is said; nothing is enforced until it is set.
+/// Defaults for namespaces and groups without their own quota. Nothing is enforced until they are set.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct QuotaDefaults {
-    /// Whether anything is refused.
+    /// Whether quotas are enforced.
     pub enforced: bool,
-    /// How many configs all namespaces may have together.
+    /// Maximum number of configs in all namespaces together.
     pub cluster_count: usize,
-    /// How many one namespace may have.
+    /// Maximum number of configs in one namespace.
     pub namespace_count: usize,
-    /// How many bytes a content may have.
+    /// Maximum size of a content in bytes.
     pub content_bytes: usize,
 }
 
-/// The quota of a namespace, or of a group of one. Where it was set, 0 says nothing, so that what is around it holds.
+/// Quota of a namespace or of a group. In an explicit quota, 0 means that the value of the next wider scope applies.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct Quota {
     pub count: usize,
@@ -25,14 +25,14 @@ pub struct Quota {
 }
 
 impl Quota {
-    /// What this one says, and for the rest what is around it.
-    fn within(self, outer: Self) -> Self {
+    /// Replace unset values (0) by those of the next wider scope.
+    fn or_inherit(self, outer: Self) -> Self {
         let or = |own: usize, outer| if own == 0 { outer } else { own };
         Self { count: or(self.count, outer.count), content_bytes: or(self.content_bytes, outer.content_bytes) }
     }
 }
 
-/// Why a config is refused; nothing has changed then.
+/// The quota that a rejected config exceeds. Nothing has changed then.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum OverQuota {
     #[error("the cluster has {count} configurations, and its quota is {limit}")]
@@ -47,7 +47,7 @@ pub enum OverQuota {
     Size { namespace: String, group: String, bytes: usize, limit: usize },
 }
 
-/// How many configs there are in each namespace that has any, and in its groups.
+/// Number of configs per namespace and group. Empty ones are omitted.
 #[derive(Debug, Default)]
 pub(super) struct Counts(BTreeMap<Box<str>, Count>);
 
@@ -82,7 +82,7 @@ impl Counts {
         self.0.clear();
     }
 
-    /// Of a namespace, or of one of its groups.
+    /// Return the number of configs in a namespace, or in one of its groups.
     pub fn of(&self, namespace: &str, group: Option<&str>) -> usize {
         let Some(count) = self.0.get(namespace) else { return 0 };
         group.map_or(count.all, |group| count.groups.get(group).copied().unwrap_or_default())
@@ -94,19 +94,19 @@ impl Counts {
     }
 }
 
-/// As `BTreeMap::entry`, which would allocate the key each time.
+/// Like `BTreeMap::entry`, but without allocating the key each time.
 fn entry<'a, Value: Default>(map: &'a mut BTreeMap<Box<str>, Value>, key: &str) -> &'a mut Value {
     if !map.contains_key(key) {
         map.insert(key.into(), Value::default());
     }
-    map.get_mut(key).expect("it is there by now")
+    map.get_mut(key).expect("inserted above")
 }
 
-/// What was set.
+/// The configured quotas.
 #[derive(Debug, Default)]
 pub(super) struct Quotas {
     defaults: QuotaDefaults,
-    /// Of namespaces, and of groups of them.
+    /// Explicit quotas of namespaces and their groups.
     own: BTreeMap<Box<str>, OwnQuota>,
 }
 
@@ -121,18 +121,18 @@ impl Quotas {
         let QuotaDefaults { namespace_count, content_bytes, .. } = self.defaults;
         let outer = Quota { count: namespace_count, content_bytes };
         let Some(own) = self.own.get(namespace) else { return outer };
-        let whole = own.whole.within(outer);
-        group.and_then(|group| own.groups.get(group)).map_or(whole, |own| own.within(whole))
+        let whole = own.whole.or_inherit(outer);
+        group.and_then(|group| own.groups.get(group)).map_or(whole, |own| own.or_inherit(whole))
     }
 }
 
 impl Configs {
-    /// What holds from now on where nothing else is said. What exists stays, however much that is.
+    /// Set the default quotas. Existing configs stay, even above a quota.
     pub fn set_quota_defaults(&mut self, defaults: QuotaDefaults) {
         self.quotas.defaults = defaults;
     }
 
-    /// What was set for namespaces (no group) and groups of them, all of it: what is not named has no quota of its own.
+    /// Replace all explicit quotas of namespaces (no group) and groups.
     pub fn set_quotas<'a>(&mut self, quotas: impl IntoIterator<Item = (&'a str, Option<&'a str>, Quota)>) {
         self.quotas.own.clear();
         for (namespace, group, quota) in quotas {
@@ -141,42 +141,46 @@ impl Configs {
         }
     }
 
-    /// What holds for a namespace, or for a group of it, whether it is enforced or not.
+    /// Return the effective quota of a namespace or group, whether quotas are enforced or not.
     pub fn quota(&self, namespace: &str, group: Option<&str>) -> Quota {
         self.quotas.of(namespace, group)
     }
 
-    /// How many configs a namespace has, or a group of it.
+    /// Return the number of configs in a namespace or group.
     pub fn usage(&self, namespace: &str, group: Option<&str>) -> usize {
         self.counts.of(namespace, group)
     }
 
-    /// Whether there may be one more config, of a key that has none.
+    /// Check whether one more config may be created with this key.
     ///
     /// # Errors
     /// The widest quota that is used up.
-    pub(super) fn check_room(&self, key: KeyParts<'_>) -> Result<(), OverQuota> {
-        self.check_room_beside(key, &[])
+    pub(super) fn check_count_quota(&self, key: KeyParts<'_>) -> Result<(), OverQuota> {
+        self.check_count_quota_with(key, &[])
     }
 
-    /// Whether all of these may be published together: what each is to hold, by its key.
+    /// Check whether all these configs (keys with contents) may be published together.
     ///
     /// # Errors
-    /// Why the first of them that may not be may not.
-    pub fn check_together(&self, wanted: &[(KeyParts<'_>, &[u8])]) -> Result<(), OverQuota> {
+    /// The quota that the first rejected config exceeds.
+    pub fn check_batch_quota(&self, wanted: &[(KeyParts<'_>, &[u8])]) -> Result<(), OverQuota> {
         let mut coming = Vec::new();
         for &(key, content) in wanted {
             if self.get(key).is_none() {
-                self.check_room_beside(key, &coming)?;
+                self.check_count_quota_with(key, &coming)?;
                 coming.push(key);
             }
-            self.check_size(key, content)?;
+            self.check_size_quota(key, content)?;
         }
         Ok(())
     }
 
-    /// As `check_room`, with others that have none yet and come before it.
-    fn check_room_beside(&self, (namespace, group, _): KeyParts<'_>, coming: &[KeyParts<'_>]) -> Result<(), OverQuota> {
+    /// Like `check_count_quota`, but also count the new configs `coming` that will be created first.
+    fn check_count_quota_with(
+        &self,
+        (namespace, group, _): KeyParts<'_>,
+        coming: &[KeyParts<'_>],
+    ) -> Result<(), OverQuota> {
         let QuotaDefaults { enforced, cluster_count: limit, .. } = self.quotas.defaults;
         if !enforced {
             return Ok(());
@@ -199,11 +203,15 @@ impl Configs {
         Ok(())
     }
 
-    /// Whether a content is small enough.
+    /// Check the size of a content.
     ///
     /// # Errors
-    /// If it is not.
-    pub(super) fn check_size(&self, (namespace, group, _): KeyParts<'_>, content: &[u8]) -> Result<(), OverQuota> {
+    /// The content exceeds the quota.
+    pub(super) fn check_size_quota(
+        &self,
+        (namespace, group, _): KeyParts<'_>,
+        content: &[u8],
+    ) -> Result<(), OverQuota> {
         let limit = self.quota(namespace, Some(group)).content_bytes;
         if !self.quotas.defaults.enforced || content.len() <= limit {
             return Ok(());

@@ -1,4 +1,4 @@
-//! What quotas refuse and what they do not, and that counts are true whatever happens.
+//! Enforcement of quotas, and correctness of the counts after any operations.
 
 use super::*;
 use bytes::Bytes;
@@ -23,13 +23,13 @@ fn publish(configs: &mut Configs, key: KeyParts<'_>, content: &str) -> Published
         key,
         config: config(content),
         names_app: true,
-        omitted: Omitted::default(),
+        omitted: 0,
         cas_md5: "",
         create_only: false,
     })
 }
 
-/// Why it is refused; empty: it is not.
+/// Publish a config and return the error text, or an empty text on success.
 fn refusal(configs: &mut Configs, key: KeyParts<'_>, content: &str) -> String {
     match publish(configs, key, content) {
         Published::OverQuota(over) => over.to_string(),
@@ -39,12 +39,12 @@ fn refusal(configs: &mut Configs, key: KeyParts<'_>, content: &str) -> String {
 }
 
 fn publish_gray(configs: &mut Configs, key: KeyParts<'_>, content: &str) -> Result<Md5, GrayRefused> {
-    let terms = Terms { name: "beta".into(), priority: 1, rule: Rule::parse("beta", "10.0.0.1").unwrap() };
-    configs.publish_gray(GrayPublication { key, terms, config: config(content), cas_md5: "" })
+    let spec = GraySpec { name: "beta".into(), priority: 1, rule: Rule::parse("beta", "10.0.0.1").unwrap() };
+    configs.publish_gray(GrayPublication { key, spec, config: config(content), cas_md5: "" })
 }
 
 #[test]
-fn each_quota_refuses_what_is_over_it_and_names_limit_and_value() {
+fn exceeded_quota_error_names_limit_and_value() {
     let mut configs = configs();
     configs.set_quotas([("a", Some("small"), Quota { count: 1, content_bytes: 0 })]);
     assert_eq!(refusal(&mut configs, ("a", "small", "1"), "x"), "");
@@ -59,33 +59,33 @@ fn each_quota_refuses_what_is_over_it_and_names_limit_and_value() {
     }
     assert_eq!(refusal(&mut configs, ("c", "G", "1"), "x"), "the cluster has 6 configurations, and its quota is 6");
     let over = "the content has 11 bytes, and a configuration of group 'G' of namespace 'a' may have 10";
-    assert_eq!(refusal(&mut configs, ("a", "G", "1"), "12345678901"), over, "that there is one already is no excuse");
-    assert_eq!(refusal(&mut configs, ("a", "G", "1"), "1234567890"), "", "an update adds none");
+    assert_eq!(refusal(&mut configs, ("a", "G", "1"), "12345678901"), over, "the size quota also applies to updates");
+    assert_eq!(refusal(&mut configs, ("a", "G", "1"), "1234567890"), "", "an update does not count as a new config");
     assert_eq!((configs.len(), configs.history(("c", "G", "1")).len()), (6, 0));
 }
 
 #[test]
-fn the_first_of_a_batch_are_taken_until_there_is_no_room() {
+fn batch_is_accepted_until_the_quota_is_used_up() {
     let mut configs = configs();
     let names = ["1", "2", "1", "3", "4", "2", "5"];
     let is_taken = names.map(|name| refusal(&mut configs, ("a", "G", name), "x").is_empty());
     assert_eq!(is_taken, [true, true, true, true, false, true, false]);
     configs.remove(("a", "G", "1"), Removal::default());
-    assert_eq!(refusal(&mut configs, ("a", "G", "4"), "x"), "", "what is removed leaves room");
+    assert_eq!(refusal(&mut configs, ("a", "G", "4"), "x"), "", "a removal frees quota");
 }
 
 #[test]
-fn several_are_taken_together_or_not_at_all() {
+fn batch_check_counts_all_new_configs() {
     let mut configs = configs();
     let why_not = |configs: &Configs, wanted: &[(KeyParts<'_>, &[u8])]| {
-        configs.check_together(wanted).map_or_else(|over| over.to_string(), |()| String::new())
+        configs.check_batch_quota(wanted).map_or_else(|over| over.to_string(), |()| String::new())
     };
     let three: [(KeyParts<'_>, &[u8]); 3] = [(("a", "G", "1"), b"x"), (("a", "H", "1"), b"x"), (("a", "G", "2"), b"x")];
     assert_eq!(why_not(&configs, &three), "");
     publish(&mut configs, ("a", "G", "0"), "x");
     assert_eq!(why_not(&configs, &three), "namespace 'a' has 3 configurations, and its quota is 3");
     publish(&mut configs, ("a", "G", "1"), "x");
-    assert_eq!(why_not(&configs, &three[..2]), "", "what is there already takes no room");
+    assert_eq!(why_not(&configs, &three[..2]), "", "existing configs do not count as new");
     let quota = |count| Quota { count, content_bytes: 0 };
     configs.set_quotas([("a", None, quota(9)), ("a", Some("G"), quota(3))]);
     let two: [(KeyParts<'_>, &[u8]); 2] = [(("a", "G", "2"), b"x"), (("a", "G", "3"), b"x")];
@@ -96,11 +96,11 @@ fn several_are_taken_together_or_not_at_all() {
         publish(&mut configs, ("c", "G", name), "x");
     }
     assert_eq!(why_not(&configs, &long), "the cluster has 6 configurations, and its quota is 6");
-    assert_eq!(configs.len(), 5, "nothing was stored");
+    assert_eq!(configs.len(), 5, "the check stores nothing");
 }
 
 #[test]
-fn what_a_namespace_or_group_has_of_its_own_beats_what_is_around_it() {
+fn explicit_quota_overrides_the_wider_scope() {
     let mut configs = configs();
     let quota = |configs: &Configs, namespace, group| {
         let Quota { count, content_bytes } = configs.quota(namespace, group);
@@ -117,7 +117,7 @@ fn what_a_namespace_or_group_has_of_its_own_beats_what_is_around_it() {
 }
 
 #[test]
-fn nothing_is_refused_unless_quotas_are_enforced() {
+fn quotas_reject_nothing_unless_enforced() {
     let mut configs = configs();
     configs.set_quota_defaults(QuotaDefaults { enforced: false, ..DEFAULTS });
     for name in 0..9 {
@@ -125,13 +125,13 @@ fn nothing_is_refused_unless_quotas_are_enforced() {
     }
     assert_eq!((configs.usage("a", None), configs.quota("a", None).count), (9, 3));
     configs.set_quota_defaults(DEFAULTS);
-    assert_eq!(configs.len(), 9, "what is there stays");
+    assert_eq!(configs.len(), 9, "existing configs stay");
     assert_eq!(refusal(&mut configs, ("a", "G", "0"), "y"), "");
     assert_ne!(refusal(&mut configs, ("a", "G", "new"), "y"), "");
 }
 
 #[test]
-fn gray_releases_do_not_count_until_they_are_promoted_to_a_config_of_their_own() {
+fn gray_release_counts_only_after_promotion() {
     let mut configs = configs();
     for name in ["1", "2", "3"] {
         publish(&mut configs, ("a", "G", name), "x");
@@ -149,7 +149,7 @@ fn gray_releases_do_not_count_until_they_are_promoted_to_a_config_of_their_own()
 }
 
 #[test]
-fn what_was_removed_comes_back_only_where_there_is_room() {
+fn rollback_of_a_removal_needs_free_quota() {
     let mut configs = configs();
     let key = ("a", "G", "1");
     publish(&mut configs, key, "1234567890");
@@ -160,7 +160,7 @@ fn what_was_removed_comes_back_only_where_there_is_room() {
     let refused = configs.roll_back(key, 2, Removal::default());
     assert!(matches!(refused, Err(RollbackRefused::OverQuota(OverQuota::Namespace { count: 3, limit: 3, .. }))));
     configs.set_quota_defaults(QuotaDefaults { namespace_count: 4, content_bytes: 1, ..DEFAULTS });
-    assert!(configs.roll_back(key, 2, Removal::default()).is_ok(), "how large it may be by now does not count");
+    assert!(configs.roll_back(key, 2, Removal::default()).is_ok(), "the size quota does not apply");
 }
 
 #[derive(Debug, Clone)]
@@ -198,7 +198,7 @@ const KEYS: [KeyParts<'static>; 10] = [
     ("c", "H", "1"),
 ];
 
-fn carry_out(configs: &mut Configs, step: &Step, number: usize) {
+fn apply_step(configs: &mut Configs, step: &Step, number: usize) {
     let content = number.to_string();
     match *step {
         Step::Publish(at, create_only) => {
@@ -206,7 +206,7 @@ fn carry_out(configs: &mut Configs, step: &Step, number: usize) {
                 key: KEYS[at],
                 config: config(&content),
                 names_app: true,
-                omitted: Omitted::default(),
+                omitted: 0,
                 cas_md5: "",
                 create_only,
             });
@@ -228,11 +228,11 @@ fn carry_out(configs: &mut Configs, step: &Step, number: usize) {
 
 proptest! {
     #[test]
-    fn counts_are_true_and_never_over_a_quota(steps in proptest::collection::vec(step(), 0..60)) {
+    fn counts_are_exact_and_within_quotas(steps in proptest::collection::vec(step(), 0..60)) {
         let mut configs = configs();
         configs.set_quotas([("a", Some("H"), Quota { count: 1, content_bytes: 0 })]);
         for (number, step) in steps.iter().enumerate() {
-            carry_out(&mut configs, step, number);
+            apply_step(&mut configs, step, number);
             let there: Vec<_> = KEYS.into_iter().filter(|key| configs.get(*key).is_some()).collect();
             prop_assert_eq!(configs.len(), there.len());
             prop_assert!(there.len() <= 6);

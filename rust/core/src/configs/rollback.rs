@@ -1,37 +1,37 @@
-//! A config is taken back to what it was before one of its events.
+//! Rollback of a config to its version before an event.
 
 use super::{Change, Config, Configs, KeyParts, Md5, OverQuota, Removal, StoredConfig};
 use std::sync::Arc;
 
-/// What a rollback led to.
+/// Outcome of a rollback.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum RolledBack {
-    /// What was there before is there again; whether its md5 is another than that of what was there last.
+    /// The earlier version is stored again. `changed` tells whether the md5 differs from the last version.
     Stored { md5: Md5, changed: bool },
-    /// Nothing was there before, so it is removed; whether there was anything to remove.
+    /// The config did not exist before the event, so it is removed. `changed` tells whether it existed.
     Removed { changed: bool },
 }
 
-/// Why a config cannot be taken back.
+/// Reason for rejecting a rollback.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum RollbackRefused {
     #[error("certain config history for nid = {0} not exist")]
     Unknown(u64),
-    #[error("the event {0} happened to another config")]
+    #[error("event {0} belongs to another config")]
     OtherKey(u64),
-    #[error("the event {0} happened to a gray release, which is published or removed instead")]
+    #[error("event {0} belongs to a gray release; publish or remove the release instead")]
     Gray(u64),
     #[error(transparent)]
     OverQuota(#[from] OverQuota),
 }
 
 impl Configs {
-    /// Makes the config what it was before the event: with all its attributes, or removed if it was not there. It is
-    /// done `by` somebody, as a publication or removal of now.
+    /// Restore the config with all attributes as it was before the event, or remove it if it did not exist. `by` holds
+    /// user, ip and time of the change.
     ///
     /// # Errors
-    /// If that is not one of the events of this key that are remembered, or there is no room for one more config. How
-    /// large it may be does not count: it was there before.
+    /// The event is not in the history of this key, or a new config would exceed a count quota. The size quota does not
+    /// apply, because the content was accepted before.
     pub fn roll_back(&mut self, key: KeyParts<'_>, id: u64, by: Removal) -> Result<RolledBack, RollbackRefused> {
         let (of, event) = self.event(id).ok_or(RollbackRefused::Unknown(id))?;
         if !of.is(key) {
@@ -56,7 +56,7 @@ impl Configs {
         };
         let last = self.get(key).map(StoredConfig::digest);
         if last.is_none() {
-            self.check_room(key)?;
+            self.check_count_quota(key)?;
         }
         let md5 = self.put(key, config);
         Ok(RolledBack::Stored { md5, changed: last != Some(md5) })
@@ -91,10 +91,10 @@ mod tests {
     }
 
     #[test]
-    fn a_config_is_again_what_it_was_before_an_event() {
+    fn rollback_restores_the_version_before_an_event() {
         let mut configs = filled();
         assert_eq!(configs.roll_back(KEY, 3, by(4)), stored("2", true), "it was removed");
-        assert_eq!(configs.roll_back(KEY, 3, by(4)), stored("2", false), "it is there already");
+        assert_eq!(configs.roll_back(KEY, 3, by(4)), stored("2", false), "already restored");
         assert_eq!(configs.roll_back(KEY, 2, by(5)), stored("1", true));
         let config = configs.get(KEY).unwrap();
         assert_eq!((&config.content[..], config.tags.as_deref()), (&b"1"[..], Some("t1")));
@@ -103,12 +103,12 @@ mod tests {
         assert_eq!(configs.roll_back(KEY, 1, by(6)), Ok(RolledBack::Removed { changed: true }));
         assert_eq!(configs.roll_back(KEY, 1, by(7)), Ok(RolledBack::Removed { changed: false }));
         let operations: Vec<_> = configs.history(KEY).iter().map(|event| event.operation()).collect();
-        assert_eq!(operations, ["I", "U", "D", "I", "U", "D"], "a rollback is an event, too");
-        assert_eq!(configs.roll_back(KEY, 5, by(8)), stored("2", true), "and can be taken back");
+        assert_eq!(operations, ["I", "U", "D", "I", "U", "D"], "a rollback is also an event");
+        assert_eq!(configs.roll_back(KEY, 5, by(8)), stored("2", true), "and can be rolled back");
     }
 
     #[test]
-    fn what_did_not_happen_to_it_is_refused() {
+    fn rollback_of_a_foreign_event_is_rejected() {
         let mut configs = filled();
         let before = configs.history(KEY).len();
         assert_eq!(configs.roll_back(KEY, 9, by(4)), Err(RollbackRefused::Unknown(9)));

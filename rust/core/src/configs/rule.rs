@@ -1,4 +1,4 @@
-//! Who gets a gray release: rules over what is known of a client (docs/gray.md has their grammar).
+//! Rules that select the clients of a gray release (docs/gray.md describes the grammar).
 
 use super::KeyParts;
 use crate::limits::{
@@ -9,30 +9,30 @@ use std::borrow::Cow;
 use std::net::IpAddr;
 use std::sync::Arc;
 
-/// All clients, in the unit of percentages: hundredths of a percent.
+/// 100 percent, in hundredths of a percent.
 const WHOLE: u16 = 10_000;
 
-/// Before the names of labels that an application gives itself (protocol/grpc.md section 2).
+/// Prefix of labels that an application sets itself (protocol/grpc.md section 2).
 const APPLICATION_PREFIX: &str = "app_";
 
-/// What a rule may look at.
+/// Client attributes that a rule can use.
 #[derive(Debug, Clone, Copy, Default)]
-pub struct Asker<'a> {
-    /// As the client names it.
+pub struct ClientContext<'a> {
+    /// Ip as reported by the client.
     pub ip: &'a str,
-    /// The tag that it asks for, or has.
+    /// The requested tag, or the client's own tag.
     pub tag: Option<&'a str>,
-    /// What it said of itself when it connected; HTTP has no such thing.
+    /// Labels from the setup request of a gRPC connection; HTTP clients have none.
     pub labels: Option<&'a Arc<Labels>>,
 }
 
-/// What a client said of itself, by name.
+/// Labels of a client by name.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Labels(Box<[(Box<str>, Box<str>)]>);
 
 impl Labels {
-    /// `app_<name>` is the label `<name>` and beats one that is called so. What is too long or too much is left out, so
-    /// that no client fills the memory with what it says of itself.
+    /// Collect labels. `app_<name>` sets the label `<name>` and takes precedence over a label of that name. Labels that
+    /// are too long or too many are dropped, to limit the memory per client.
     pub fn new<'a>(pairs: impl Iterator<Item = (&'a str, &'a str)>) -> Self {
         let kept = pairs.filter(|(name, value)| name.len() + value.len() <= CLIENT_LABEL_BYTES_MAX);
         let mut pairs: Vec<(&str, bool, &str)> = kept
@@ -47,111 +47,113 @@ impl Labels {
         Self(pairs.into_iter().map(|(name, _, value)| (name.into(), value.into())).collect())
     }
 
-    /// The value of a label.
+    /// Return the value of a label.
     pub fn get(&self, name: &str) -> Option<&str> {
         let at = self.0.binary_search_by(|(other, _)| (**other).cmp(name)).ok()?;
         Some(&self.0[at].1)
     }
 }
 
-/// A rule and the text that it was read from.
+/// A rule with its source text.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Rule {
     text: Box<str>,
-    takes: Takes,
+    condition: Condition,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
-enum Takes {
+enum Condition {
     /// Sorted.
     Addresses(Box<[IpAddr]>),
     Tag,
-    /// All of them have to hold.
+    /// All requirements must be met.
     Labels(Box<[Requirement]>),
     /// Hundredths of a percent.
-    Share(u16),
+    Percent(u16),
 }
 
-/// What one label has to be like. A client without the label is one that has another value.
+/// Requirement for one label. A missing label counts as a different value.
 #[derive(Debug, Clone, PartialEq, Eq)]
 struct Requirement {
     name: Box<str>,
-    /// None: any value.
+    /// `None` means any value.
     values: Option<Box<[Box<str>]>>,
     is_negated: bool,
 }
 
-/// Why a text is no rule.
+/// Reason for rejecting a rule.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum RuleError {
-    #[error("a gray rule is of the type beta, tag, label or percent, not '{0}'")]
+    #[error("the type of a gray rule must be beta, tag, label or percent, not '{0}'")]
     Kind(String),
-    #[error("the rule of a gray release takes {0} bytes, over {GRAY_RULE_BYTES_MAX}")]
+    #[error("the rule of a gray release has {0} bytes, over {GRAY_RULE_BYTES_MAX}")]
     Long(usize),
     #[error("'{0}' in the addresses of a gray release is no IP address")]
     Address(String),
-    #[error("a gray release goes to 1 to {GRAY_ADDRESSES_COUNT_MAX} addresses, not to {0}")]
+    #[error("a gray release needs 1 to {GRAY_ADDRESSES_COUNT_MAX} addresses, got {0}")]
     Addresses(usize),
-    #[error("the tag '{0}' is not made of 1 to {GRAY_TAG_CHARACTERS_MAX} letters, digits and - _ . :")]
+    #[error("the tag '{0}' must have 1 to {GRAY_TAG_CHARACTERS_MAX} letters, digits or - _ . :")]
     Tag(String),
-    #[error("the percentage '{0}' is no number from 0 to 100 with at most two decimals")]
+    #[error("the percentage '{0}' must be a number from 0 to 100 with at most two decimals")]
     Percentage(String),
     #[error("in the label expression, {expected} is expected where '{found}' stands")]
     Syntax { expected: &'static str, found: String },
-    #[error("a label expression has at most {GRAY_REQUIREMENTS_COUNT_MAX} parts")]
+    #[error("a label expression can have at most {GRAY_REQUIREMENTS_COUNT_MAX} parts")]
     Requirements,
-    #[error("a label is compared with at most {GRAY_VALUES_COUNT_MAX} values")]
+    #[error("a label can be compared with at most {GRAY_VALUES_COUNT_MAX} values")]
     Values,
 }
 
 impl Rule {
-    /// Reads the text of a rule of this kind: `beta` (addresses by commas), `tag`, `label` (an expression) or `percent`.
+    /// Parse a rule of this kind: `beta` (comma-separated addresses), `tag`, `label` (an expression) or `percent`.
     ///
     /// # Errors
-    /// If it is no such text; the message is for the person who wrote it.
+    /// The text is invalid. The message is written for the author of the rule.
     pub fn parse(kind: &str, text: &str) -> Result<Self, RuleError> {
         let text = text.trim();
         if text.len() > GRAY_RULE_BYTES_MAX {
             return Err(RuleError::Long(text.len()));
         }
-        let takes = match kind {
-            "beta" => Takes::Addresses(addresses(text)?),
-            "tag" if is_word(text, GRAY_TAG_CHARACTERS_MAX) => Takes::Tag,
+        let condition = match kind {
+            "beta" => Condition::Addresses(addresses(text)?),
+            "tag" if is_word(text, GRAY_TAG_CHARACTERS_MAX) => Condition::Tag,
             "tag" => return Err(RuleError::Tag(text.to_owned())),
-            "label" => Takes::Labels(Expression { rest: text }.read()?),
-            "percent" => Takes::Share(hundredths(text).ok_or_else(|| RuleError::Percentage(text.to_owned()))?),
+            "label" => Condition::Labels(Expression { rest: text }.read()?),
+            "percent" => {
+                Condition::Percent(parse_percentage(text).ok_or_else(|| RuleError::Percentage(text.to_owned()))?)
+            }
             _ => return Err(RuleError::Kind(kind.to_owned())),
         };
-        Ok(Self { text: text.into(), takes })
+        Ok(Self { text: text.into(), condition })
     }
 
-    /// As `parse` knows it.
+    /// Return the kind, as accepted by `parse`.
     pub fn kind(&self) -> &'static str {
-        match self.takes {
-            Takes::Addresses(_) => "beta",
-            Takes::Tag => "tag",
-            Takes::Labels(_) => "label",
-            Takes::Share(_) => "percent",
+        match self.condition {
+            Condition::Addresses(_) => "beta",
+            Condition::Tag => "tag",
+            Condition::Labels(_) => "label",
+            Condition::Percent(_) => "percent",
         }
     }
 
-    /// As it was given to `parse`.
+    /// Return the source text.
     pub fn text(&self) -> &str {
         &self.text
     }
 
-    /// Whether a client gets the release of this config that has this rule.
-    pub(super) fn takes(&self, key: KeyParts<'_>, asker: &Asker<'_>) -> bool {
-        match &self.takes {
-            Takes::Addresses(addresses) => {
-                asker.ip.parse::<IpAddr>().is_ok_and(|ip| addresses.binary_search(&ip).is_ok())
+    /// Return whether the rule selects a client for the release of this config.
+    pub(super) fn matches(&self, key: KeyParts<'_>, client: &ClientContext<'_>) -> bool {
+        match &self.condition {
+            Condition::Addresses(addresses) => {
+                client.ip.parse::<IpAddr>().is_ok_and(|ip| addresses.binary_search(&ip).is_ok())
             }
-            Takes::Tag => asker.tag == Some(&*self.text),
-            Takes::Labels(requirements) => requirements.iter().all(|requirement| {
-                let value = asker.labels.and_then(|labels| labels.get(&requirement.name));
+            Condition::Tag => client.tag == Some(&*self.text),
+            Condition::Labels(requirements) => requirements.iter().all(|requirement| {
+                let value = client.labels.and_then(|labels| labels.get(&requirement.name));
                 requirement.holds_for(value)
             }),
-            Takes::Share(share) => place_of(key, asker.ip) < *share,
+            Condition::Percent(share) => percent_position(key, client.ip) < *share,
         }
     }
 }
@@ -167,9 +169,9 @@ impl Requirement {
     }
 }
 
-/// Where a client stands among all clients of a config, from 0 to just below `WHOLE`. It does not depend on the
-/// percentage, so that raising it never takes a client out.
-fn place_of((_, group, data_id): KeyParts<'_>, ip: &str) -> u16 {
+/// Return the position of a client among all clients of a config, from 0 to `WHOLE` - 1. It does not depend on the
+/// percentage, so a higher percentage keeps all clients that already match.
+fn percent_position((_, group, data_id): KeyParts<'_>, ip: &str) -> u16 {
     let mut hasher = md5::Context::new();
     for part in [data_id, "\u{2}", group, "\u{2}", ip] {
         hasher.consume(part);
@@ -190,8 +192,8 @@ fn addresses(text: &str) -> Result<Box<[IpAddr]>, RuleError> {
     Ok(addresses.into())
 }
 
-/// `12`, `12.5` or `0.25`.
-fn hundredths(text: &str) -> Option<u16> {
+/// Parse a percentage such as `12`, `12.5` or `0.25`.
+fn parse_percentage(text: &str) -> Option<u16> {
     let is_number =
         |digits: &str, most| (1..=most).contains(&digits.len()) && digits.bytes().all(|b| b.is_ascii_digit());
     let (whole, part) = match text.split_once('.') {
@@ -214,7 +216,7 @@ fn is_word(text: &str, characters_max: usize) -> bool {
     (1..=characters_max).contains(&text.chars().count()) && text.chars().all(is_word_character)
 }
 
-/// A label expression, as far as it has not been read.
+/// The rest of a label expression that is not parsed yet.
 #[derive(Clone, Copy)]
 struct Expression<'a> {
     rest: &'a str,
@@ -296,10 +298,10 @@ mod tests {
 
     const KEY: KeyParts<'static> = ("public", "G", "a.yaml");
 
-    fn takes(expression: &str, pairs: &[(&str, &str)]) -> bool {
+    fn matches(expression: &str, pairs: &[(&str, &str)]) -> bool {
         let labels = Arc::new(Labels::new(pairs.iter().copied()));
         let rule = Rule::parse("label", expression).expect("an expression");
-        rule.takes(KEY, &Asker { labels: Some(&labels), ..Asker::default() })
+        rule.matches(KEY, &ClientContext { labels: Some(&labels), ..ClientContext::default() })
     }
 
     fn refusal(kind: &str, text: &str) -> String {
@@ -307,7 +309,7 @@ mod tests {
     }
 
     #[test]
-    fn all_parts_of_an_expression_have_to_hold() {
+    fn label_expression_needs_all_its_parts() {
         let labels = [("env", "test"), ("zone", "b"), ("nacos.version", "3:1")];
         for yes in [
             "env=test",
@@ -321,22 +323,22 @@ mod tests {
             "nacos.version=3:1",
             "in notin (in)",
         ] {
-            assert!(takes(yes, &labels), "{yes}");
+            assert!(matches(yes, &labels), "{yes}");
         }
         for no in ["env=test,zone=a", "env!=test", "!env", "other", "other=x", "zone notin (a,b)", "other in (x)"] {
-            assert!(!takes(no, &labels), "{no}");
+            assert!(!matches(no, &labels), "{no}");
         }
     }
 
     #[test]
-    fn a_client_without_labels_is_one_with_other_values() {
-        let who = Asker { ip: "10.0.0.1", ..Asker::default() };
-        assert!(Rule::parse("label", "env!=test").unwrap().takes(KEY, &who));
-        assert!(!Rule::parse("label", "env=test").unwrap().takes(KEY, &who));
+    fn missing_label_counts_as_a_different_value() {
+        let client = ClientContext { ip: "10.0.0.1", ..ClientContext::default() };
+        assert!(Rule::parse("label", "env!=test").unwrap().matches(KEY, &client));
+        assert!(!Rule::parse("label", "env=test").unwrap().matches(KEY, &client));
     }
 
     #[test]
-    fn what_is_no_rule_is_refused_with_what_is_wrong() {
+    fn invalid_rule_is_rejected_with_the_reason() {
         for (text, words) in [
             ("", "the name of a label is expected where 'the end'"),
             ("env=", "a value is expected where 'the end'"),
@@ -352,7 +354,7 @@ mod tests {
             assert!(refusal("label", text).contains(words), "{text}: {}", refusal("label", text));
         }
         assert!(refusal("beta", "10.0.0.1,x").contains("'x' in the addresses"));
-        assert!(refusal("beta", " , ").contains("not to 0"));
+        assert!(refusal("beta", " , ").contains("got 0"));
         assert!(refusal("tag", "12345678901234567").contains("1 to 16 letters"));
         assert!(refusal("tag", "a b").contains("'a b'"));
         assert!(refusal("other", "x").contains("beta, tag, label or percent"));
@@ -362,7 +364,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_too_much_is_refused() {
+    fn rule_over_a_limit_is_rejected() {
         let many = |count: usize| vec!["10.0.0.1"; count].join(",");
         assert!(Rule::parse("beta", &many(GRAY_ADDRESSES_COUNT_MAX)).is_ok());
         assert!(refusal("beta", &many(GRAY_ADDRESSES_COUNT_MAX + 1)).contains("1 to 1000"));
@@ -382,7 +384,7 @@ mod tests {
     }
 
     #[test]
-    fn labels_of_an_application_come_before_others_and_too_many_are_left_out() {
+    fn application_labels_take_precedence() {
         let labels = Labels::new([("zone", "a"), ("app_zone", "b"), ("AppName", "shop")].into_iter());
         assert_eq!(
             (labels.get("zone"), labels.get("AppName"), labels.get("app_zone")),
@@ -394,12 +396,13 @@ mod tests {
         assert_eq!((many.0.len(), many.get("long")), (CLIENT_LABELS_COUNT_MAX, None));
     }
 
-    /// Fixed for good: nodes of a cluster, also of different versions, must agree, and clients must stay where they are.
+    /// This hash must never change: all nodes of a cluster, even with different versions, must agree, and clients must
+    /// keep their position.
     #[test]
-    fn the_place_of_a_client_is_the_documented_hash() {
-        assert_eq!(place_of(KEY, "10.0.0.1"), 2203);
+    fn percent_position_is_the_documented_hash() {
+        assert_eq!(percent_position(KEY, "10.0.0.1"), 2203);
         let spread =
-            (0..2000).filter(|number| place_of(KEY, &format!("10.0.{}.{}", number / 250, number % 250)) < 2500);
+            (0..2000).filter(|number| percent_position(KEY, &format!("10.0.{}.{}", number / 250, number % 250)) < 2500);
         assert!((400..600).contains(&spread.count()), "a quarter of the clients is about a quarter");
     }
 }

@@ -1,8 +1,8 @@
-//! Looking for configs: by name, content, tags, application, type or id, a page at a time, with the count of all.
+//! Config search by name, content, tags, application, type or id, with paging and a total count.
 //!
-//! A search is cut into pieces, because a hundred thousand contents take longer to read than a heartbeat may wait.
+//! A search runs in slices, because reading a hundred thousand contents takes longer than a heartbeat may wait.
 
-use super::pattern::{Compared, Pattern};
+use super::pattern::{MatchProgress, Pattern};
 use super::{ConfigKey, Configs, StoredConfig};
 use crate::limits::{SEARCH_KEY_BYTES, SEARCH_PIECE_BYTES, SEARCH_SKIP_COUNT};
 use std::collections::{BTreeSet, HashSet};
@@ -10,99 +10,115 @@ use std::hint::black_box;
 use std::ops::Bound::{Excluded, Included, Unbounded};
 use std::sync::Arc;
 
-/// How many configs are asked the same question before the next one.
-const LOOKED_AT_COUNT: usize = 32;
-/// Of the caches of most processors.
+/// Number of configs that are filtered together.
+const BATCH_COUNT: usize = 32;
+/// Cache line size of most processors.
 const LINE_BYTES: usize = 64;
-/// How much of a content is waited for together with that of others: a small one as a whole.
+/// Cache lines to prefetch from the start of each content; enough for a whole small content.
 const FETCHED_LINES_COUNT: usize = 16;
 
-/// Which configs are wanted. What is `None` or empty leaves nothing out.
+/// Criteria of a search. `None` or an empty set matches everything.
 #[derive(Debug, Default)]
 pub struct Filter {
-    /// Of the data id.
+    /// Pattern of the data id.
     pub data_id: Option<Pattern>,
-    /// Of the group.
+    /// Pattern of the group.
     pub group: Option<Pattern>,
-    /// Of the application.
+    /// Pattern of the application.
     pub application: Option<Pattern>,
-    /// Of the content.
+    /// Pattern of the content.
     pub content: Option<Pattern>,
-    /// A tag like any of these. They are compared one after the other, so that there should be few.
+    /// Matches configs with a tag that matches any of these patterns. Each is compared separately, so there should be
+    /// few.
     pub tags: Vec<Pattern>,
-    /// One of these types.
+    /// Accepted types.
     pub types: BTreeSet<String>,
-    /// One of these ids.
+    /// Accepted ids.
     pub ids: Option<HashSet<u64>>,
 }
 
 impl Filter {
-    fn leaves_nothing_out(&self) -> bool {
+    fn is_empty(&self) -> bool {
         let Self { data_id, group, application, content, tags, types, ids } = self;
         let patterns = [data_id, group, application, content];
         patterns.iter().all(|pattern| pattern.is_none()) && tags.is_empty() && types.is_empty() && ids.is_none()
     }
 
-    /// Leaves those that are wanted as far as can be said without their contents. Each question is asked of all before the
-    /// next one, so that the memory is waited for once and not for each.
-    fn keep_all_but_content(&self, few: &mut Vec<(&ConfigKey, &Arc<StoredConfig>)>) {
-        few.retain(|(key, config)| self.is_met_by_all_but_content_of(key, config));
+    /// Keep the configs that match all criteria except the content, and prefetch their contents. The batch waits for
+    /// memory once, not once per config.
+    fn retain_by_attributes(&self, batch: &mut Vec<(&ConfigKey, &Arc<StoredConfig>)>) {
+        batch.retain(|(key, config)| self.matches_attributes(key, config));
         if self.content.is_some() {
-            // Each line of a cache that begins a content; what is behind these the processor fetches by itself.
+            // Read one byte of each cache line at the start of a content. The processor prefetches the following lines
+            // itself.
             let fetched = |content: &[u8]| {
                 content.iter().step_by(LINE_BYTES).take(FETCHED_LINES_COUNT).fold(0, |sum, byte| sum ^ byte)
             };
-            black_box(few.iter().fold(0, |sum, (_, config)| sum ^ config.content.len()));
-            black_box(few.iter().fold(0, |sum, (_, config)| sum ^ fetched(&config.content)));
+            black_box(batch.iter().fold(0, |sum, (_, config)| sum ^ config.content.len()));
+            black_box(batch.iter().fold(0, |sum, (_, config)| sum ^ fetched(&config.content)));
         }
     }
 
-    fn content_is_met(&self, config: &StoredConfig, compared: &mut Compared, rest_bytes: &mut usize) -> Option<bool> {
-        self.content.as_ref().map_or(Some(true), |pattern| pattern.compare(&config.content, compared, rest_bytes))
+    fn matches_content(
+        &self,
+        config: &StoredConfig,
+        progress: &mut MatchProgress,
+        rest_bytes: &mut usize,
+    ) -> Option<bool> {
+        self.content.as_ref().map_or(Some(true), |pattern| pattern.resume_match(&config.content, progress, rest_bytes))
     }
 
-    fn is_met_by_all_but_content_of(&self, key: &ConfigKey, config: &StoredConfig) -> bool {
+    fn matches_attributes(&self, key: &ConfigKey, config: &StoredConfig) -> bool {
         let meets = |pattern: &Option<Pattern>, text: &str| {
-            pattern.as_ref().is_none_or(|pattern| pattern.is_met_by(text.as_bytes()))
+            pattern.as_ref().is_none_or(|pattern| pattern.is_match(text.as_bytes()))
         };
         meets(&self.group, key.group())
             && meets(&self.data_id, key.name())
-            && self.application.as_ref().is_none_or(|pattern| pattern.is_met_by(config.app_name.as_bytes()))
+            && self.application.as_ref().is_none_or(|pattern| pattern.is_match(config.app_name.as_bytes()))
             && self.ids.as_ref().is_none_or(|ids| ids.contains(&config.id()))
             && (self.types.is_empty() || self.types.contains(&*config.kind))
-            && self.has_a_tag_of(config)
+            && self.matches_tags(config)
     }
 
-    fn has_a_tag_of(&self, config: &StoredConfig) -> bool {
+    fn matches_tags(&self, config: &StoredConfig) -> bool {
         let of_config = || config.tags.iter().flat_map(|tags| tags.split(','));
-        self.tags.is_empty()
-            || of_config().any(|tag| self.tags.iter().any(|like| like.is_met_by(tag.trim().as_bytes())))
+        self.tags.is_empty() || of_config().any(|tag| self.tags.iter().any(|like| like.is_match(tag.trim().as_bytes())))
     }
 }
 
-/// One search, as far as it has come.
+/// Attribute that matches are sorted by.
+#[derive(Debug, Clone, Copy)]
+pub enum Order {
+    Name,
+    Group,
+    Type,
+    Modified,
+    User,
+}
+
+/// The state of one search.
 #[derive(Debug)]
 pub struct Search {
-    /// None: in all of them.
+    /// `None` searches all namespaces.
     namespace: Option<String>,
     filter: Filter,
-    /// What is still to be left out in front.
+    /// Number of matches to skip before the page.
     skip_count: usize,
     count: usize,
-    /// The last key that was looked at.
+    /// Last scanned key.
     after: Option<ConfigKey>,
-    /// The config behind that, if its content has been compared in part.
-    inside: Option<(Arc<StoredConfig>, Compared)>,
+    /// The next config, if its content is partly matched.
+    partial: Option<(Arc<StoredConfig>, MatchProgress)>,
     total_count: usize,
     found: Vec<Found>,
     content_bytes: usize,
 }
 
-/// A config as it was when it was found.
+/// A config in the version that matched.
 pub type Found = (ConfigKey, Arc<StoredConfig>);
 
 impl Search {
-    /// Looks in one namespace, or in all, for what meets the filter, and keeps `count` of it behind the first `skip_count`.
+    /// Create a search in one namespace, or in all. It keeps the `count` matches after the first `skip_count`.
     pub fn new(namespace: Option<&str>, filter: Filter, skip_count: usize, count: usize) -> Self {
         let namespace = namespace.map(str::to_owned);
         Self {
@@ -111,48 +127,60 @@ impl Search {
             skip_count,
             count,
             after: None,
-            inside: None,
+            partial: None,
             total_count: 0,
             found: Vec::new(),
             content_bytes: 0,
         }
     }
 
-    /// How many configs meet the filter, on all pages, as far as it has looked.
+    /// Return the number of matches found so far, on all pages.
     pub fn total_count(&self) -> usize {
         self.total_count
     }
 
-    /// What the contents of the page take.
+    /// Return the total size of the contents in the page.
     pub fn content_bytes(&self) -> usize {
         self.content_bytes
     }
 
-    /// The same, taken out of it.
+    /// Remove the page from the search and return it.
     pub fn take_found(&mut self) -> Vec<Found> {
         std::mem::take(&mut self.found)
     }
 
-    fn keep(&mut self, mut found: Vec<Found>) {
+    fn add_found(&mut self, mut found: Vec<Found>) {
         self.content_bytes += found.iter().map(|(_, config)| config.content.len()).sum::<usize>();
         self.found.append(&mut found);
     }
 
-    /// What belongs to the page, in the order of namespace, group and data id.
+    /// Return the page, in the order of namespace, group and data id unless it was sorted.
     pub fn found(&self) -> &[Found] {
         &self.found
+    }
+
+    /// Sort the page. Equal configs keep their order. This may take long.
+    pub fn sort(&mut self, order: Order, is_descending: bool) {
+        let compare = |(a_key, a): &Found, (b_key, b): &Found| match order {
+            Order::Name => a_key.name().cmp(b_key.name()),
+            Order::Group => a_key.group().cmp(b_key.group()),
+            Order::Type => a.kind.cmp(&b.kind),
+            Order::Modified => a.modified_ms.cmp(&b.modified_ms),
+            Order::User => a.create_user.cmp(&b.create_user),
+        };
+        self.found.sort_by(|a, b| if is_descending { compare(b, a) } else { compare(a, b) });
     }
 }
 
 impl Configs {
-    /// Carries on with a search, until it is done or has taken long enough for this time; returns whether it is done.
+    /// Run the next slice of a search. Return true when the search is complete.
     ///
-    /// What changes meanwhile may be found or not; nothing is found twice.
+    /// Configs that change during the search may or may not be found. None is found twice.
     pub fn search(&self, search: &mut Search) -> bool {
-        if search.filter.leaves_nothing_out() { self.take_page(search) } else { self.look_through(search) }
+        if search.filter.is_empty() { self.take_page(search) } else { self.scan(search) }
     }
 
-    /// Without a filter it is known how many there are, and what is skipped need not be looked at.
+    /// Build the page of a search without criteria. The total count is known, and skipped configs need not be filtered.
     fn take_page(&self, search: &mut Search) -> bool {
         if search.after.is_none() {
             search.total_count = search.namespace.as_ref().map_or(self.len(), |namespace| self.count_in(namespace));
@@ -161,7 +189,7 @@ impl Configs {
             return true;
         }
         if search.skip_count > SEARCH_SKIP_COUNT {
-            let last = self.behind(search, SEARCH_SKIP_COUNT - 1).next().map(|(key, _)| key.clone());
+            let last = self.remaining(search, SEARCH_SKIP_COUNT - 1).next().map(|(key, _)| key.clone());
             search.skip_count -= SEARCH_SKIP_COUNT;
             let is_over = last.is_none();
             search.after = last.or(search.after.take());
@@ -169,31 +197,31 @@ impl Configs {
         }
         let rest_count = search.count - search.found.len();
         let piece_count = rest_count.min(SEARCH_PIECE_BYTES / SEARCH_KEY_BYTES);
-        let piece = self.behind(search, search.skip_count).take(piece_count);
+        let piece = self.remaining(search, search.skip_count).take(piece_count);
         let found: Vec<Found> = piece.map(|(key, config)| (key.clone(), Arc::clone(config))).collect();
         let is_last = found.len() < piece_count || piece_count == rest_count;
         search.skip_count = 0;
         search.after = found.last().map(|(key, _)| key.clone()).or(search.after.take());
-        search.keep(found);
+        search.add_found(found);
         is_last
     }
 
-    fn look_through(&self, search: &mut Search) -> bool {
-        let (mut found, mut after, mut inside) = (Vec::new(), None, search.inside.take());
+    fn scan(&self, search: &mut Search) -> bool {
+        let (mut found, mut after, mut partial) = (Vec::new(), None, search.partial.take());
         let (mut rest_bytes, mut total_count) = (SEARCH_PIECE_BYTES, search.total_count);
-        let mut rest = self.behind(search, 0);
-        let mut few = Vec::with_capacity(LOOKED_AT_COUNT);
+        let mut rest = self.remaining(search, 0);
+        let mut batch = Vec::with_capacity(BATCH_COUNT);
         let is_done = 'piece: loop {
-            few.extend(rest.by_ref().take(LOOKED_AT_COUNT));
-            let Some(&(last, _)) = few.last() else { break true };
-            rest_bytes = rest_bytes.saturating_sub(few.len() * SEARCH_KEY_BYTES);
-            search.filter.keep_all_but_content(&mut few);
-            for (key, config) in few.drain(..) {
-                let begun = inside.take().filter(|(of, _)| Arc::ptr_eq(of, config));
-                let mut compared = begun.map_or_else(Compared::default, |(_, compared)| compared);
-                match search.filter.content_is_met(config, &mut compared, &mut rest_bytes) {
+            batch.extend(rest.by_ref().take(BATCH_COUNT));
+            let Some(&(last, _)) = batch.last() else { break true };
+            rest_bytes = rest_bytes.saturating_sub(batch.len() * SEARCH_KEY_BYTES);
+            search.filter.retain_by_attributes(&mut batch);
+            for (key, config) in batch.drain(..) {
+                let begun = partial.take().filter(|(of, _)| Arc::ptr_eq(of, config));
+                let mut progress = begun.map_or_else(MatchProgress::default, |(_, progress)| progress);
+                match search.filter.matches_content(config, &mut progress, &mut rest_bytes) {
                     None => {
-                        inside = Some((Arc::clone(config), compared));
+                        partial = Some((Arc::clone(config), progress));
                         break 'piece false;
                     }
                     Some(true) => {
@@ -212,15 +240,15 @@ impl Configs {
             }
         };
         let after = after.cloned();
-        drop((rest, few));
-        (search.total_count, search.inside) = (total_count, inside);
-        search.keep(found);
+        drop((rest, batch));
+        (search.total_count, search.partial) = (total_count, partial);
+        search.add_found(found);
         search.after = after.or(search.after.take());
         is_done
     }
 
-    /// What a search has not looked at yet, but for the next few of it.
-    fn behind<'a>(
+    /// Return the configs that a search has not scanned yet, without the first `skip_count`.
+    fn remaining<'a>(
         &'a self,
         search: &'a Search,
         skip_count: usize,
@@ -231,7 +259,8 @@ impl Configs {
             (None, Some(namespace)) => Included(ConfigKey::new((namespace, "", ""))),
             (None, None) => Unbounded,
         };
-        // The next namespace that there could be: to compare that of each key would mean to wait for each from memory.
+        // The smallest key after the namespace. Comparing the namespace of each key instead would wait for memory each
+        // time.
         let to = namespace.map_or(Unbounded, |name| Excluded(ConfigKey::new((&format!("{name}\0"), "", ""))));
         let rest = self.order.range((from, to)).skip(skip_count);
         rest.filter_map(|(key, id)| Some((key, self.entries[*id].config.as_ref()?)))
@@ -277,7 +306,7 @@ mod tests {
     }
 
     #[test]
-    fn every_question_leaves_out_what_does_not_meet_it() {
+    fn search_returns_only_matches_of_all_criteria() {
         let configs = filled();
         let in_a = |filter| all(&configs, Some("a"), filter);
         let (one, two, other) = ("a@@G@@one.yaml", "a@@G@@two.json", "a@@H@@one.yaml");
@@ -291,7 +320,11 @@ mod tests {
         assert_eq!(in_a(Filter { content: Pattern::contained("{*81}"), ..Filter::default() }), [two]);
         let tags = |like: &[&str]| like.iter().filter_map(|like| Pattern::wildcard(like)).collect();
         assert_eq!(in_a(Filter { tags: tags(&["blue", "green"]), ..Filter::default() }), [one]);
-        assert_eq!(in_a(Filter { tags: tags(&["b*"]), ..Filter::default() }), [one], "of one tag, not of all in a row");
+        assert_eq!(
+            in_a(Filter { tags: tags(&["b*"]), ..Filter::default() }),
+            [one],
+            "patterns match single tags, not the list"
+        );
         assert_eq!(in_a(Filter { tags: tags(&["*e*"]), ..Filter::default() }), [one, two]);
         assert_eq!(in_a(Filter { types: ["json".into(), "xml".into()].into(), ..Filter::default() }), [two]);
         let id = configs.get(("a", "H", "one.yaml")).unwrap().id();
@@ -303,22 +336,46 @@ mod tests {
     }
 
     #[test]
-    fn pages_are_cut_and_all_are_counted() {
+    fn page_is_sorted_and_equal_configs_keep_their_order() {
+        let mut configs = filled();
+        configs.describe(
+            ("a", "G", "two.json"),
+            None,
+            None,
+            super::super::Removal { stamped_ms: 9, ..Default::default() },
+        );
+        let sorted = |order, is_descending| {
+            let mut search = Search::new(Some("a"), Filter::default(), 0, 100);
+            assert!(configs.search(&mut search));
+            search.sort(order, is_descending);
+            names(&search)
+        };
+        let (one, two, other) = ("a@@G@@one.yaml", "a@@G@@two.json", "a@@H@@one.yaml");
+        assert_eq!(sorted(Order::Name, false), [one, other, two]);
+        assert_eq!(sorted(Order::Name, true), [two, one, other]);
+        assert_eq!(sorted(Order::Group, true), [other, one, two]);
+        assert_eq!(sorted(Order::Type, false), [two, one, other]);
+        assert_eq!(sorted(Order::Modified, true), [two, one, other]);
+        assert_eq!(sorted(Order::User, false), [one, two, other]);
+    }
+
+    #[test]
+    fn search_counts_all_matches_on_each_page() {
         let configs = filled();
         for filter in [Filter::default, || Filter { data_id: Pattern::wildcard("*o*"), ..Filter::default() }] {
             let mut page = Search::new(Some("a"), filter(), 1, 1);
             assert!(configs.search(&mut page));
             assert_eq!((page.total_count(), names(&page)), (3, vec!["a@@G@@two.json".to_owned()]));
             for (skip_count, count) in [(3, 1), (usize::MAX, usize::MAX), (0, 0)] {
-                let mut behind = Search::new(Some("a"), filter(), skip_count, count);
-                assert!(configs.search(&mut behind));
-                assert_eq!((behind.total_count(), behind.found().len()), (3, 0));
+                let mut remaining = Search::new(Some("a"), filter(), skip_count, count);
+                assert!(configs.search(&mut remaining));
+                assert_eq!((remaining.total_count(), remaining.found().len()), (3, 0));
             }
         }
     }
 
     #[test]
-    fn a_search_in_pieces_finds_what_one_piece_would() {
+    fn search_in_slices_finds_each_config_once() {
         let mut configs = Configs::new([7; 16]);
         let count = 2 * SEARCH_PIECE_BYTES / SEARCH_KEY_BYTES + 7;
         for number in 0..count {
@@ -329,7 +386,7 @@ mod tests {
             let mut search = Search::new(Some("a"), filter, 3, usize::MAX);
             let mut pieces_count = 1;
             while !configs.search(&mut search) {
-                // Those that come behind it are found, those before it are not.
+                // Configs before the current position are not found.
                 configs.put(("a", "G", "/"), config("x", "", "", "text"));
                 pieces_count += 1;
             }
@@ -342,7 +399,7 @@ mod tests {
     }
 
     #[test]
-    fn no_piece_reads_more_than_its_share_even_of_one_content() {
+    fn search_slice_is_limited_within_one_content() {
         let mut configs = Configs::new([7; 16]);
         configs.put(("a", "G", "0"), config("ab", "", "", "text"));
         configs.put(("a", "G", "1"), config(&"a".repeat(10 * SEARCH_PIECE_BYTES), "", "", "text"));
@@ -355,7 +412,7 @@ mod tests {
             let mut search = Search::new(Some("a"), filter, 0, 100);
             let mut pieces_count = 1;
             while !configs.search(&mut search) {
-                let seen_bytes = search.inside.as_ref().map(|(_, compared)| compared.at_bytes());
+                let seen_bytes = search.partial.as_ref().map(|(_, progress)| progress.at_bytes());
                 assert!(
                     seen_bytes.is_none_or(|bytes| bytes <= pieces_count * SEARCH_PIECE_BYTES + 2),
                     "{seen_bytes:?}"
@@ -369,7 +426,7 @@ mod tests {
     }
 
     #[test]
-    fn a_content_that_is_replaced_while_it_is_read_is_read_anew() {
+    fn search_restarts_a_content_that_was_replaced() {
         let mut configs = Configs::new([7; 16]);
         let long = |end: &str| config(&format!("a{}{end}", "x".repeat(3 * SEARCH_PIECE_BYTES)), "", "", "text");
         for (before, now, found_count) in [("b", "c", 0), ("c", "b", 1)] {

@@ -1,21 +1,21 @@
-//! Putting, getting and removing configs.
+//! Storing, reading and removing configs.
 
 use super::{Change, Config, ConfigKey, Configs, Entry, KeyParts, Md5, Removal, StoredConfig};
 use std::sync::Arc;
 
 impl Configs {
-    /// Stores a config, over an existing one if there is one, which lends it its creation time. Returns its md5.
+    /// Store a config. If it exists, replace it and keep its creation time. Return the md5.
     pub fn put(&mut self, key: KeyParts<'_>, config: Config) -> Md5 {
         let id = self.find_or_insert(key);
         self.store(id, StoredConfig::new(config)).digest()
     }
 
-    /// Stores a config under a key that is known, and notes it if that changes anything.
+    /// Store a config in an existing entry, and record an event if it changed.
     pub(super) fn store(&mut self, id: u32, config: StoredConfig) -> Arc<StoredConfig> {
         let (config, change) = match self.entries[id].config.take() {
             Some(before) => {
-                let config = Arc::new(config.succeeding(&before));
-                let changes = !config.says_the_same(&before);
+                let config = Arc::new(config.into_next_version_of(&before));
+                let changes = !config.is_equivalent_to(&before);
                 (Arc::clone(&config), changes.then(|| Change::Updated(before, config)))
             }
             None => {
@@ -33,7 +33,7 @@ impl Configs {
         config
     }
 
-    /// Removes a config and returns it. Its listeners and its history stay.
+    /// Remove a config and return it. Its listeners and its history stay.
     pub fn remove(&mut self, key: KeyParts<'_>, removal: Removal) -> Option<Arc<StoredConfig>> {
         let id = self.find(key)?;
         let entry = &mut self.entries[id];
@@ -45,40 +45,40 @@ impl Configs {
         Some(removed)
     }
 
-    /// The config of this key.
+    /// Return the config of this key.
     pub fn get(&self, key: KeyParts<'_>) -> Option<&StoredConfig> {
         self.entries[self.find(key)?].config.as_deref()
     }
 
-    /// The config of this key, to be kept as it is now.
+    /// Return a shared reference to the current version of a config.
     pub fn get_shared(&self, key: KeyParts<'_>) -> Option<Arc<StoredConfig>> {
         self.entries[self.find(key)?].config.clone()
     }
 
-    /// The md5 of a config's content, empty if there is none (protocol/semantics.md section 4).
+    /// Return the md5 of a config's content; empty if there is no config (protocol/semantics.md section 4).
     pub fn md5_of(&self, key: KeyParts<'_>) -> &str {
         self.get(key).map_or("", StoredConfig::md5)
     }
 
-    /// How many configs exist.
+    /// Return the number of configs.
     pub fn len(&self) -> usize {
         self.order.len()
     }
 
-    /// Whether none exists.
+    /// Return whether there are no configs.
     pub fn is_empty(&self) -> bool {
         self.order.is_empty()
     }
 
-    /// All configs in order of namespace, group and data id.
+    /// Return all configs in the order of namespace, group and data id.
     pub fn iter(&self) -> impl ExactSizeIterator<Item = (&ConfigKey, &StoredConfig)> {
         self.order.iter().map(|(key, id)| {
             let config = &self.entries[*id].config;
-            (key, config.as_deref().expect("what is in the order exists"))
+            (key, config.as_deref().expect("the order contains only existing configs"))
         })
     }
 
-    /// How many configs a namespace has.
+    /// Return the number of configs in a namespace.
     pub fn count_in(&self, namespace: &str) -> usize {
         self.usage(namespace, None)
     }
@@ -93,18 +93,18 @@ impl Configs {
         self.find(key).unwrap_or_else(|| self.insert(key))
     }
 
-    /// Makes an entry for a key that has none.
+    /// Insert an entry for a new key.
     pub(super) fn insert(&mut self, key: KeyParts<'_>) -> u32 {
-        let inserted =
-            self.entries.insert(Entry { key: ConfigKey::new(key), config: None, grays: None, history: None });
-        let hash = self.hash.of(key);
+        let (key, hash) = (ConfigKey::new(key), self.hash.of(key));
+        let entry = Entry { key, config: None, grays: None, history: None, has_old_events: false };
+        let inserted = self.entries.insert(entry);
         self.index.insert_unique(hash, (hash, inserted), |(hash, _)| *hash);
         inserted
     }
 
-    /// Forgets a key that has neither a config nor gray releases nor a history nor a listener.
+    /// Remove the entry of a key without config, gray releases, history and listeners.
     pub(super) fn remove_if_unused(&mut self, id: u32) {
-        if self.entries[id].is_kept() || self.listeners.any_holds(id) {
+        if self.entries[id].has_data() || self.listeners.subject_has_links(id) {
             return;
         }
         let entry = self.entries.remove(id);
@@ -115,8 +115,8 @@ impl Configs {
 }
 
 impl Entry {
-    /// Whether a snapshot holds it.
-    pub(super) fn is_kept(&self) -> bool {
+    /// Return whether a snapshot must contain the entry.
+    pub(super) fn has_data(&self) -> bool {
         self.config.is_some() || self.grays.is_some() || self.history.is_some()
     }
 }

@@ -1,7 +1,7 @@
-//! What the config store promises, shown from outside.
+//! Behavior of the config store through its public API.
 
 use super::*;
-use crate::limits::{FUZZY_LOOKS_COUNT, FUZZY_MATCHES_COUNT_MAX};
+use crate::limits::{FUZZY_MATCHES_COUNT_MAX, FUZZY_SCAN_COUNT};
 use crate::registry::FuzzyPattern;
 use bytes::Bytes;
 use proptest::prelude::*;
@@ -18,7 +18,7 @@ fn config(content: &str) -> Config {
 }
 
 #[test]
-fn a_config_is_put_read_and_removed() {
+fn config_is_stored_read_and_removed() {
     let mut configs = configs();
     assert_eq!((configs.md5_of(KEY), configs.get(KEY)), ("", None));
     assert_eq!(configs.put(KEY, config("a: 1")).as_str(), "270f9e65a80226eccd82c99cdd0dd2fb");
@@ -28,11 +28,11 @@ fn a_config_is_put_read_and_removed() {
     assert_eq!(configs.remove(KEY, Removal::default()).unwrap().md5(), "270f9e65a80226eccd82c99cdd0dd2fb");
     assert_eq!((configs.remove(KEY, Removal::default()), configs.md5_of(KEY), configs.is_empty()), (None, "", true));
     configs.trim_history(1, 10, 0, 10);
-    assert_eq!((configs.entries.len(), configs.counts.is_empty()), (0, true), "nothing is left behind");
+    assert_eq!((configs.entries.len(), configs.counts.is_empty()), (0, true), "all entries are removed");
 }
 
 #[test]
-fn a_config_keeps_its_creation_time_while_it_exists() {
+fn creation_time_stays_until_removal() {
     let mut configs = configs();
     let at = |created_ms, modified_ms| Config { created_ms, modified_ms, ..config("x") };
     let times = |configs: &Configs| configs.get(KEY).map(|c| (c.created_ms, c.modified_ms));
@@ -45,37 +45,59 @@ fn a_config_keeps_its_creation_time_while_it_exists() {
 }
 
 #[test]
-fn listening_compares_what_the_client_holds() {
+fn listen_compares_the_md5_of_the_client() {
     let mut configs = configs();
-    assert!(!configs.listen(1, &Asker::default(), KEY, "", ""), "absent on both sides");
-    assert!(configs.listen(1, &Asker::default(), KEY, "", "270f9e65a80226eccd82c99cdd0dd2fb"), "removed meanwhile");
+    assert!(!configs.listen(1, &ClientContext::default(), KEY, "", ""), "absent on both sides");
+    assert!(
+        configs.listen(1, &ClientContext::default(), KEY, "", "270f9e65a80226eccd82c99cdd0dd2fb"),
+        "the config was removed"
+    );
     configs.put(KEY, config("a: 1"));
-    assert!(!configs.listen(1, &Asker::default(), KEY, "", "270f9e65a80226eccd82c99cdd0dd2fb"));
-    assert!(configs.listen(1, &Asker::default(), KEY, "", ""));
+    assert!(!configs.listen(1, &ClientContext::default(), KEY, "", "270f9e65a80226eccd82c99cdd0dd2fb"));
+    assert!(configs.listen(1, &ClientContext::default(), KEY, "", ""));
 }
 
 #[test]
-fn listeners_keep_their_tenant_as_they_wrote_it_and_survive_removal() {
+fn listener_keeps_its_tenant_after_config_removal() {
     let mut configs = configs();
-    configs.listen(1, &Asker::default(), KEY, "", "");
+    configs.listen(1, &ClientContext::default(), KEY, "", "");
     configs.put(KEY, config("a: 1"));
-    configs.listen(2, &Asker::default(), KEY, "public", "270f9e65a80226eccd82c99cdd0dd2fb");
+    configs.listen(2, &ClientContext::default(), KEY, "public", "270f9e65a80226eccd82c99cdd0dd2fb");
     configs.remove(KEY, Removal::default());
     assert_eq!(configs.listeners(KEY).collect::<Vec<_>>(), [(2, "public"), (1, "")]);
     assert_eq!(configs.outdated_listeners(KEY).collect::<Vec<_>>(), [(2, "public")]);
     configs.put(KEY, config("a: 1"));
     assert_eq!(configs.outdated_listeners(KEY).collect::<Vec<_>>(), [(1, "")]);
-    configs.listen(1, &Asker::default(), KEY, "public", "");
+    configs.listen(1, &ClientContext::default(), KEY, "public", "");
     assert_eq!(configs.listeners(KEY).collect::<Vec<_>>(), [(2, "public"), (1, "public")]);
 }
 
 #[test]
-fn listeners_leave_one_by_one_or_with_their_connection() {
+fn listeners_are_counted_in_parts() {
+    let mut configs = configs();
+    for name in ["a", "b", "c"] {
+        configs.put(("n", "G", name), config("1"));
+    }
+    let md5 = configs.md5_of(("n", "G", "b")).to_owned();
+    configs.listen(1, &ClientContext::default(), ("n", "G", "b"), "n", &md5);
+    configs.listen(2, &ClientContext::default(), ("n", "G", "b"), "n", "old");
+    configs.listen(2, &ClientContext::default(), ("n", "G", "absent"), "n", "");
+    let (mut found, mut next) = (Vec::new(), Some(0));
+    while let Some(first) = next {
+        let (counts, rest) = configs.count_listeners(first, 2);
+        found.extend(counts.iter().map(|count| (count.key.to_string(), count.all, count.outdated)));
+        next = rest;
+    }
+    assert_eq!(found, [("n@@G@@b".to_owned(), 2, 1), ("n@@G@@absent".to_owned(), 1, 0)]);
+}
+
+#[test]
+fn listeners_are_removed_singly_or_by_connection() {
     let mut configs = configs();
     let other = ("public", "DEFAULT_GROUP", "other");
     for connection in [1, 2] {
         for key in [KEY, other] {
-            configs.listen(connection, &Asker::default(), key, "", "");
+            configs.listen(connection, &ClientContext::default(), key, "", "");
         }
     }
     assert!(configs.unlisten(1, KEY));
@@ -85,11 +107,11 @@ fn listeners_leave_one_by_one_or_with_their_connection() {
     assert_eq!(configs.drop_listener(2), 0);
     assert_eq!(configs.listener_count(), 1);
     assert!(configs.unlisten(1, other));
-    assert_eq!((configs.entries.len(), configs.connections.len()), (0, 0), "nothing is left behind");
+    assert_eq!((configs.entries.len(), configs.connections.len()), (0, 0), "all entries are removed");
 }
 
 #[test]
-fn configs_come_in_key_order() {
+fn iteration_is_in_key_order() {
     let mut configs = configs();
     for key in [("b", "a", "a"), ("a", "b", "a"), ("a", "a", "b"), ("a", "a", "a")] {
         configs.put(key, config("x"));
@@ -127,25 +149,25 @@ fn filled() -> Configs {
 }
 
 #[test]
-fn a_snapshot_brings_everything_back_and_replaces_what_was_there() {
+fn snapshot_replaces_all_configs() {
     let bytes = encoded(&filled());
     let mut to = configs();
     to.put(("public", "g", "stale"), config("x"));
     to.put(KEY, Config { created_ms: 9, ..config("other") });
-    to.listen(1, &Asker::default(), KEY, "", "");
+    to.listen(1, &ClientContext::default(), KEY, "", "");
     assert_eq!(to.restore(&bytes), Ok(2));
     assert!(to.iter().eq(filled().iter()));
     assert_eq!(encoded(&to), bytes);
-    assert_eq!(to.entries.len(), 2, "nothing is kept of the one that is gone");
+    assert_eq!(to.entries.len(), 2, "the stale entry is removed");
     assert_eq!(to.listeners(KEY).count(), 1);
 }
 
 #[test]
-fn stores_that_were_told_the_same_write_the_same() {
+fn same_operations_give_the_same_snapshot() {
     let mut stores = [configs(), configs()];
-    // Whoever listens first has its place in the store first; that is not to be seen.
+    // A listener creates the entry of its key. The order of entries must not affect the snapshot.
     ["c", "b", "a"].into_iter().for_each(|name| {
-        stores[1].listen(1, &Asker::default(), ("public", "g", name), "", "");
+        stores[1].listen(1, &ClientContext::default(), ("public", "g", name), "", "");
     });
     for store in &mut stores {
         ["b", "c", "a", "b"].into_iter().enumerate().for_each(|(number, name)| {
@@ -158,7 +180,7 @@ fn stores_that_were_told_the_same_write_the_same() {
 }
 
 #[test]
-fn what_was_frozen_stays_as_it_was() {
+fn frozen_copy_is_not_affected_by_changes() {
     let mut configs = filled();
     let frozen = configs.freeze();
     configs.put(KEY, config("new"));
@@ -167,71 +189,57 @@ fn what_was_frozen_stays_as_it_was() {
     let mut out = Vec::new();
     frozen.encode(&mut out);
     assert_eq!(out, encoded(&filled()));
-    assert!(out.len() <= frozen.bytes_about(), "so that it is written without moving it");
+    assert!(out.len() <= frozen.estimated_bytes(), "so that the buffer does not grow");
 }
 
 #[test]
-fn publications_are_stored_unless_what_is_there_speaks_against_it() {
+fn conditional_publication_checks_the_existing_config() {
     let mut configs = configs();
     let mut publish = |content: &str, cas_md5: &str, create_only: bool| {
         configs.publish(Publication {
             key: KEY,
             config: config(content),
             names_app: true,
-            omitted: Omitted::default(),
+            omitted: 0,
             cas_md5,
             create_only,
         })
     };
     let stored = |content: &str, changed: bool| Published::Stored { md5: Md5::of(content.as_bytes()), changed };
-    assert_eq!(publish("a: 1", "of nothing", true), stored("a: 1", true));
+    assert_eq!(publish("a: 1", "ignored", true), stored("a: 1", true));
     assert_eq!(publish("a: 2", "", true), Published::Exists);
-    assert_eq!(publish("a: 2", "9de2a49d06deb9c0194660123ef188d8", false), Published::Differs);
+    assert_eq!(publish("a: 2", "9de2a49d06deb9c0194660123ef188d8", false), Published::Md5Mismatch);
     assert_eq!(publish("a: 1", "", false), stored("a: 1", false));
     assert_eq!(publish("a: 2", "270f9e65a80226eccd82c99cdd0dd2fb", false), stored("a: 2", true));
     assert_eq!(configs.md5_of(KEY), "9de2a49d06deb9c0194660123ef188d8");
 }
 
 #[test]
-fn a_schema_stays_with_its_type_until_another_or_an_empty_one_comes() {
+fn omitted_schema_keeps_schema_and_type() {
     let mut configs = configs();
     let mut publish = |kind: &str, schema: Option<&str>| {
         let config = Config { kind: kind.into(), schema: schema.map(Into::into), ..config("a: 1") };
-        configs.publish(Publication {
-            key: KEY,
-            config,
-            names_app: true,
-            omitted: Omitted::default(),
-            cas_md5: "",
-            create_only: false,
-        });
+        configs.publish(Publication { key: KEY, config, names_app: true, omitted: 0, cas_md5: "", create_only: false });
         let stored = configs.get(KEY).unwrap();
         (stored.kind.to_string(), stored.schema.as_deref().map(str::to_owned))
     };
     let left = |kind: &str, schema: Option<&str>| (kind.to_owned(), schema.map(str::to_owned));
     assert_eq!(publish("yaml", None), left("yaml", None));
-    assert_eq!(publish("text", None), left("text", None), "without a schema a type stays for itself");
+    assert_eq!(publish("text", None), left("text", None), "without a schema the type is replaced");
     assert_eq!(publish("yaml", Some("{}")), left("yaml", Some("{}")));
-    assert_eq!(publish("text", None), left("yaml", Some("{}")), "nothing was said of either");
+    assert_eq!(publish("text", None), left("yaml", Some("{}")), "both were omitted");
     assert_eq!(publish("json", None), left("json", Some("{}")));
     assert_eq!(publish("text", Some("true")), left("text", Some("true")));
     assert_eq!(publish("json", Some("")), left("json", None));
 }
 
 #[test]
-fn application_and_tags_stay_until_others_or_empty_ones_come() {
+fn omitted_application_and_tags_are_kept() {
     let mut configs = configs();
     let mut publish = |app_name: Option<&str>, tags: Option<&str>| {
         let (names_app, app_name) = (app_name.is_some(), app_name.unwrap_or_default().into());
         let config = Config { app_name, tags: tags.map(Into::into), description: None, ..config("a: 1") };
-        configs.publish(Publication {
-            key: KEY,
-            config,
-            names_app,
-            omitted: Omitted::default(),
-            cas_md5: "",
-            create_only: false,
-        });
+        configs.publish(Publication { key: KEY, config, names_app, omitted: 0, cas_md5: "", create_only: false });
         let stored = configs.get(KEY).unwrap();
         (stored.app_name.to_string(), stored.tags.as_deref().map(str::to_owned))
     };
@@ -254,22 +262,29 @@ fn omitted_attributes_keep_their_value() {
         ..config("a: 1")
     };
     let mut configs = configs();
-    let mut publish = |config: Config, bits: u32| {
-        let omitted = Omitted::from_bits(bits);
+    let mut publish = |config: Config, omitted: u32| {
         configs.publish(Publication { key: KEY, config, names_app: true, omitted, cas_md5: "", create_only: false });
         let Config { kind, description, usage, effect, .. } = Config::clone(configs.get(KEY).unwrap());
         (kind.into_string(), [description, usage, effect].map(|text| text.map(String::from)))
     };
     let left = |kind: &str, texts: [Option<&str>; 3]| (kind.to_owned(), texts.map(|text| text.map(str::to_owned)));
-    assert_eq!(publish(described("json", Some("d")), 15), left("json", [Some("d"); 3]), "a new config has those given");
+    assert_eq!(
+        publish(described("json", Some("d")), 15),
+        left("json", [Some("d"); 3]),
+        "a new config uses the given values"
+    );
     assert_eq!(publish(described("text", None), 15), left("json", [Some("d"); 3]));
     assert_eq!(publish(described("yaml", None), 2 + 4 + 8), left("yaml", [Some("d"); 3]));
     assert_eq!(publish(described("text", None), 1 + 2), left("yaml", [Some("d"), None, None]));
-    assert_eq!(publish(described("text", None), 0), left("text", [None; 3]), "as commands of earlier releases mean it");
+    assert_eq!(
+        publish(described("text", None), 0),
+        left("text", [None; 3]),
+        "commands of earlier releases remove them"
+    );
 }
 
 #[test]
-fn a_damaged_snapshot_is_refused_and_changes_nothing() {
+fn damaged_snapshot_changes_nothing() {
     let bytes = encoded(&filled());
     let mut to = filled();
     let mut damaged: Vec<Vec<u8>> = (0..bytes.len()).map(|length| bytes[..length].to_vec()).collect();
@@ -301,13 +316,13 @@ proptest! {
     }
 
     #[test]
-    fn the_store_agrees_with_maps(
+    fn store_agrees_with_a_reference_model(
         steps in prop::collection::vec((0u8..5, 0u64..3, "[ab]{1,2}", "[xy]{0,1}"), 0..100)
     ) {
         let mut configs = configs();
         let mut contents: BTreeMap<String, String> = BTreeMap::new();
         let mut listeners: BTreeMap<(u64, String), String> = BTreeMap::new();
-        let mut told_of_more: BTreeSet<(u64, String)> = BTreeSet::new();
+        let mut notified: BTreeSet<(u64, String)> = BTreeSet::new();
         let md5 = |text: &String| Md5::of(text.as_bytes()).as_str().to_owned();
         for (step, connection, name, text) in steps {
             let key = ("public", "g", name.as_str());
@@ -320,12 +335,12 @@ proptest! {
                 2 => {
                     let held = md5(&text);
                     let changed = contents.get(&name).map(md5).unwrap_or_default() != held;
-                    prop_assert_eq!(configs.listen(connection, &Asker::default(), key, &text, &held), changed);
+                    prop_assert_eq!(configs.listen(connection, &ClientContext::default(), key, &text, &held), changed);
                     listeners.insert((connection, name.clone()), text);
                     if changed {
-                        told_of_more.insert((connection, name.clone()));
+                        notified.insert((connection, name.clone()));
                     } else {
-                        told_of_more.remove(&(connection, name.clone()));
+                        notified.remove(&(connection, name.clone()));
                     }
                 }
                 3 => {
@@ -348,7 +363,7 @@ proptest! {
             outdated.sort_unstable();
             let expected = listeners
                 .iter()
-                .filter(|(of, text)| of.1 == name && (md5(text) != stored || told_of_more.contains(of)));
+                .filter(|(of, text)| of.1 == name && (md5(text) != stored || notified.contains(of)));
             prop_assert_eq!(outdated, expected.map(|((of, _), _)| *of).collect::<Vec<_>>());
             for connection in 0..3 {
                 let expected = listeners.get(&(connection, name.clone())).map(String::as_str);
@@ -364,25 +379,25 @@ proptest! {
 }
 
 #[test]
-fn a_watcher_is_told_what_is_like_its_pattern() {
+fn watch_returns_matching_keys() {
     let mut configs = configs();
     let keys =
         [("public", "F", "a1"), ("public", "G", "a1"), ("public", "G", "a2"), ("public", "G", "b"), ("q", "G", "a1")];
     for key in keys {
         configs.put(key, config("x"));
     }
-    configs.listen(8, &Asker::default(), ("public", "G", "a3"), "", "");
-    let mut told = |text: &str, received: &[KeyParts<'_>]| {
+    configs.listen(8, &ClientContext::default(), ("public", "G", "a3"), "", "");
+    let mut watch = |text: &str, received: &[KeyParts<'_>]| {
         let pattern = FuzzyPattern::read(text, "public").unwrap();
         let received = received.iter().map(|key| ConfigKey::new(*key)).collect();
         let keys = configs.watch(1, &pattern, &received).unwrap().unwrap().keys;
         keys.iter().map(ToString::to_string).collect::<Vec<_>>()
     };
-    assert_eq!(told("public>>G>>a*", &[]), ["public@@G@@a1", "public@@G@@a2"]);
-    assert_eq!(told("public>>*>>a1", &[]), ["public@@F@@a1", "public@@G@@a1"]);
-    assert_eq!(told("q>>*>>*", &[]), ["q@@G@@a1"]);
+    assert_eq!(watch("public>>G>>a*", &[]), ["public@@G@@a1", "public@@G@@a2"]);
+    assert_eq!(watch("public>>*>>a1", &[]), ["public@@F@@a1", "public@@G@@a1"]);
+    assert_eq!(watch("q>>*>>*", &[]), ["q@@G@@a1"]);
     let gone = [("public", "G", "a1"), ("public", "G", "a3")];
-    assert_eq!(told("public>>G>>a*", &gone), ["public@@G@@a2", "public@@G@@a3"]);
+    assert_eq!(watch("public>>G>>a*", &gone), ["public@@G@@a2", "public@@G@@a3"]);
     assert_eq!((configs.watchers(("public", "G", "a9")), configs.watchers(("public", "H", "b"))), (vec![1], vec![]));
     assert!(configs.unwatch(1, "public>>G>>a*") && !configs.is_watching(1, "public>>G>>a*"));
     assert_eq!(configs.watchers(("public", "G", "a9")), [] as [u64; 0]);
@@ -391,38 +406,38 @@ fn a_watcher_is_told_what_is_like_its_pattern() {
 }
 
 #[test]
-fn a_watcher_that_asks_again_is_told_what_has_come_and_gone_since() {
+fn renewed_watch_returns_current_keys() {
     let mut configs = configs();
     let pattern = FuzzyPattern::read("public>>*>>demo*", "public").unwrap();
-    let told = |configs: &mut Configs| configs.watch(1, &pattern, &BTreeSet::new()).unwrap().unwrap().keys;
+    let watch = |configs: &mut Configs| configs.watch(1, &pattern, &BTreeSet::new()).unwrap().unwrap().keys;
     let other = ("public", "DEFAULT_GROUP", "demo-2");
     configs.put(KEY, config("1"));
-    assert_eq!(told(&mut configs), [ConfigKey::new(KEY)]);
+    assert_eq!(watch(&mut configs), [ConfigKey::new(KEY)]);
     configs.put(other, config("1"));
-    assert_eq!(told(&mut configs), [ConfigKey::new(other), ConfigKey::new(KEY)]);
+    assert_eq!(watch(&mut configs), [ConfigKey::new(other), ConfigKey::new(KEY)]);
     let mut snapshot = Vec::new();
     configs.encode(&mut snapshot);
     configs.remove(KEY, Removal::default());
-    assert_eq!(told(&mut configs), [ConfigKey::new(other)]);
+    assert_eq!(watch(&mut configs), [ConfigKey::new(other)]);
     configs.restore(&snapshot).unwrap();
-    assert_eq!(told(&mut configs), [ConfigKey::new(other), ConfigKey::new(KEY)]);
+    assert_eq!(watch(&mut configs), [ConfigKey::new(other), ConfigKey::new(KEY)]);
 }
 
 #[test]
-fn no_call_looks_at_more_configs_for_a_pattern_than_others_may_wait_for() {
+fn watch_scans_a_limited_number_of_configs() {
     let mut configs = Configs::new([7; 16]);
-    for number in 0..2 * FUZZY_LOOKS_COUNT {
+    for number in 0..2 * FUZZY_SCAN_COUNT {
         configs.put(("public", "G", &format!("{number:05}")), Config::default());
     }
     configs.put(("public", "H", "00007"), Config::default());
-    let look = |configs: &mut Configs, text: &str| {
+    let scan = |configs: &mut Configs, text: &str| {
         let pattern = FuzzyPattern::read(text, "public").unwrap();
-        let told = (1..20).find_map(|calls| Some((calls, configs.watch(9, &pattern, &BTreeSet::new()).unwrap()?)));
-        let (calls_count, difference) = told.expect("it comes to an end");
+        let found = (1..20).find_map(|calls| Some((calls, configs.watch(9, &pattern, &BTreeSet::new()).unwrap()?)));
+        let (calls_count, difference) = found.expect("the scan completes");
         (calls_count, difference.keys.len())
     };
-    assert_eq!(look(&mut configs, "public>>*>>0000*"), (3, 11));
-    assert_eq!(look(&mut configs, "public>>*>>0000*"), (1, 11), "it is known");
-    assert_eq!(look(&mut configs, "public>>H>>0000*"), (1, 1), "others are not near it");
-    assert_eq!(look(&mut configs, "public>>*>>*"), (1, FUZZY_MATCHES_COUNT_MAX), "more is not told");
+    assert_eq!(scan(&mut configs, "public>>*>>0000*"), (3, 11));
+    assert_eq!(scan(&mut configs, "public>>*>>0000*"), (1, 11), "the matches are cached");
+    assert_eq!(scan(&mut configs, "public>>H>>0000*"), (1, 1), "other groups are not scanned");
+    assert_eq!(scan(&mut configs, "public>>*>>*"), (1, FUZZY_MATCHES_COUNT_MAX), "the number of matches is limited");
 }

@@ -1,32 +1,34 @@
-//! One call as the connection sees it.
+//! The state of one call on the server.
 
 use super::flow::CallWindow;
+use super::hpack::TraceParent;
 use super::message::{Message, MessageReader};
 use super::{Method, Status};
 use bytes::Bytes;
 use std::collections::VecDeque;
 
-/// An open call. Small, because a connection keeps room for many.
+/// An open call. It is small, because a connection can have many.
 #[derive(Debug)]
 pub(super) struct Call {
     pub(super) method: Method,
-    /// The client has ended its side.
+    /// The client has closed its side of the call.
     pub(super) is_half_closed: bool,
-    /// The caller knows of it.
+    /// The caller has received an event for this call.
     pub(super) is_announced: bool,
-    /// The response headers are sent.
+    /// The response headers were sent.
     pub(super) is_started: bool,
-    /// Received and not yet granted to the client again.
+    /// Received bytes for which no window update was sent yet.
     pub(super) unacknowledged_bytes: u32,
     pub(super) window: CallWindow,
     pub(super) reader: MessageReader,
-    /// The message of a unary call whose end has not arrived.
+    /// The message of a unary call that the client has not closed yet.
     pub(super) message: Option<Message>,
-    /// What waits for send window.
+    pub(super) trace_parent: Option<Box<TraceParent>>,
+    /// Output that waits for the send window.
     pub(super) outbox: Option<Box<Outbox>>,
 }
 
-/// Messages with their prefix that wait for the client's flow control, and how the call ends after them.
+/// Messages (with prefix) that wait for the flow control of the client, and the status that follows them.
 #[derive(Debug, Default)]
 pub(super) struct Outbox {
     pub(super) messages: VecDeque<Bytes>,
@@ -44,16 +46,17 @@ impl Call {
             window: CallWindow::default(),
             reader: MessageReader::default(),
             message: None,
+            trace_parent: None,
             outbox: None,
         }
     }
 
-    /// Whether the caller has ended it and only flow control keeps it.
+    /// Return whether the caller has finished the call, and only flow control delays its end.
     pub(super) fn is_finished(&self) -> bool {
         self.outbox.as_ref().is_some_and(|outbox| outbox.status.is_some())
     }
 
-    /// Bytes waiting for send window.
+    /// Return the number of bytes that wait for the send window.
     pub(super) fn queued_bytes(&self) -> usize {
         self.outbox.as_ref().map_or(0, |outbox| outbox.messages.iter().map(Bytes::len).sum())
     }

@@ -1,4 +1,4 @@
-//! One server-side connection: its state, and what a caller does with it. Receiving and sending have their own files.
+//! The state of one server-side connection and its public methods. `receive` and `send` have the rest.
 
 use super::call::Call;
 use super::flow::SendWindows;
@@ -15,24 +15,24 @@ use crate::limits::{
 };
 use hashbrown::HashMap;
 
-/// How far the connection is.
+/// The phase of the connection.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Stage {
-    /// The client's preface has not arrived.
+    /// Waiting for the preface of the client.
     Preface,
-    /// The client's first frame must be SETTINGS.
+    /// Waiting for SETTINGS, which must be the first frame of the client.
     Settings,
     Open,
-    /// We said GOAWAY: no new calls, and the end with the last open one.
+    /// GOAWAY was sent: new calls are ignored, and the connection ends with the last open call.
     GoingAway,
     Closed,
 }
 
-/// One gRPC connection, seen from the server.
+/// The server side of one gRPC connection.
 #[derive(Debug)]
 pub struct Grpc {
     pub(super) stage: Stage,
-    /// The beginning of a frame whose end has not arrived.
+    /// The start of an incomplete frame.
     pub(super) input: Vec<u8>,
     pub(super) output: Vec<u8>,
     pub(super) events: Vec<GrpcEvent>,
@@ -41,13 +41,13 @@ pub struct Grpc {
     pub(super) encoder: Encoder,
     pub(super) header_blocks: HeaderBlocks,
     pub(super) last_stream: CallId,
-    /// Received and not yet granted to the client again.
+    /// Received bytes for which no window update was sent yet.
     pub(super) unacknowledged_bytes: u32,
     pub(super) windows: SendWindows,
     pub(super) queued_bytes: usize,
-    /// Bytes of messages that are not whole yet.
+    /// Total size of incomplete messages.
     pub(super) partial_bytes: usize,
-    /// Calls reset, less those answered since.
+    /// Number of reset calls minus the number of calls answered since.
     pub(super) resets_count: u32,
 }
 
@@ -58,7 +58,7 @@ impl Default for Grpc {
 }
 
 impl Grpc {
-    /// A connection that has received nothing yet, not even the client's preface. Its own settings are in the output.
+    /// Create a connection that has received nothing yet. Its output already contains the server's settings.
     pub fn new() -> Self {
         let mut output = Vec::with_capacity(64);
         let settings = [
@@ -86,7 +86,8 @@ impl Grpc {
         }
     }
 
-    /// Appends what happened since the last call. To be called after each [`feed`](Self::feed) and after answering.
+    /// Append all events since the last call to `events`. Call this after each [`feed`](Self::feed) and after
+    /// responses.
     pub fn poll(&mut self, events: &mut Vec<GrpcEvent>) {
         if self.stage == Stage::GoingAway && self.calls.is_empty() {
             self.close(None);
@@ -95,15 +96,16 @@ impl Grpc {
         self.shrink();
     }
 
-    /// The peer will send no more. Call [`poll`](Self::poll) afterwards.
+    /// Handle the end of the client's input. Call [`poll`](Self::poll) afterwards.
     pub fn closed_by_peer(&mut self) {
         if self.stage != Stage::Closed {
-            let is_cut = !self.input.is_empty() || self.header_blocks.is_inside();
-            self.close(is_cut.then(|| "the connection ended inside a frame".to_owned()));
+            let is_truncated = !self.input.is_empty() || self.header_blocks.is_inside();
+            self.close(is_truncated.then(|| "the connection ended inside a frame".to_owned()));
         }
     }
 
-    /// Tells the client to open no more calls here; those that are open go on. `Closed` follows when the last ended.
+    /// Ask the client to open no more calls on this connection. Open calls continue. `Closed` follows after the last
+    /// one.
     pub fn go_away(&mut self) {
         if !matches!(self.stage, Stage::GoingAway | Stage::Closed) {
             write_go_away(&mut self.output, self.last_stream, ConnectionError::new(Code::No, ""));
@@ -114,38 +116,43 @@ impl Grpc {
         }
     }
 
-    /// Bytes to write to the peer; the caller takes off the front what it has written.
+    /// Return the bytes to write to the client. The caller removes the bytes that it has written from the front.
     pub fn output(&mut self) -> &mut Vec<u8> {
         &mut self.output
     }
 
-    /// Takes `written_bytes` off the front of the output, and gives memory back when it is empty.
+    /// Remove `written_bytes` bytes from the front of the output. Free the buffer if it is empty.
     pub fn wrote(&mut self, written_bytes: usize) {
         self.output.drain(..written_bytes.min(self.output.len()));
         self.shrink();
     }
 
-    /// Whether the connection has ended: nothing more will come of it but what is in the output.
+    /// Return whether the connection has ended. Only the remaining output has to be written.
     pub fn is_closed(&self) -> bool {
         self.stage == Stage::Closed
     }
 
-    /// Bytes accepted from the caller that wait for the peer's flow control and are not in the output yet.
+    /// Return the number of bytes that wait for the flow control of the client and are not in the output yet.
     pub fn queued_bytes(&self) -> usize {
         self.queued_bytes
     }
 
-    /// Bytes received of messages that are not whole yet.
+    /// Return the header `traceparent` of an open call.
+    pub fn trace_parent(&self, call: CallId) -> Option<&str> {
+        self.calls.get(&call)?.trace_parent.as_deref().and_then(|text| std::str::from_utf8(text).ok())
+    }
+
+    /// Return the total size of incomplete messages.
     pub fn partial_bytes(&self) -> usize {
         self.partial_bytes
     }
 
-    /// How many calls are open.
+    /// Return the number of open calls.
     pub fn calls_count(&self) -> usize {
         self.calls.len()
     }
 
-    /// A rule is broken that the connection does not survive.
+    /// End the connection because of a protocol error.
     pub(super) fn fail(&mut self, error: ConnectionError) {
         write_go_away(&mut self.output, self.last_stream, error);
         self.close(Some(error.reason.to_owned()));
@@ -162,7 +169,7 @@ impl Grpc {
         self.events.push(GrpcEvent::Closed { reason });
     }
 
-    /// Takes a call off the books.
+    /// Remove a call and subtract its bytes from the totals.
     pub(super) fn remove(&mut self, id: CallId) -> Option<Call> {
         let call = self.calls.remove(&id)?;
         self.queued_bytes -= call.queued_bytes();
@@ -171,8 +178,8 @@ impl Grpc {
         Some(call)
     }
 
-    /// A call was reset, by the client or because of it. Resetting is cheaper than opening, so a client that does
-    /// little else is disconnected (CVE-2023-44487, CVE-2025-8671).
+    /// Count a call that was reset by the client or because of a client error. Resetting calls is cheaper for the
+    /// client than for the server, so a client that does little else is disconnected (CVE-2023-44487, CVE-2025-8671).
     pub(super) fn count_reset(&mut self) -> Result<(), ConnectionError> {
         self.resets_count += 1;
         if self.resets_count > GRPC_RESETS_COUNT_MAX {
@@ -181,7 +188,7 @@ impl Grpc {
         Ok(())
     }
 
-    /// Gives back what a burst has left, so that an idle connection is small.
+    /// Free memory after a burst, so that idle connections stay small.
     fn shrink(&mut self) {
         const CALLS_IDLE_MAX: usize = 64;
         const EVENTS_IDLE_MAX: usize = 32;

@@ -1,26 +1,27 @@
-//! Flow control of what we send (RFC 9113 section 5.2), the same at either end of a connection.
+//! Flow control for sent data (RFC 9113 section 5.2). Server and client share it.
 
 use super::CallId;
 use super::frame::{Code, ConnectionError, PAYLOAD_BYTES_MAX, WINDOW_INITIAL, WINDOW_MAX};
 use std::collections::VecDeque;
 
-/// What the peer lets us send.
+/// The send windows that the peer grants.
 #[derive(Debug)]
 pub(super) struct SendWindows {
-    /// On the whole connection.
+    /// The window of the whole connection.
     connection_bytes: i64,
-    /// On each call to begin with. Negative after all that was sent on it: the peer may take back what it granted.
+    /// The initial window of each call. A call's window can become negative, because the peer may reduce this value
+    /// later.
     call_bytes: i64,
-    /// Calls that wait for the connection's window, first come first served.
+    /// Calls that wait for the connection's window, in order of arrival.
     waiting: VecDeque<CallId>,
 }
 
-/// What one call may send.
+/// The send window of one call.
 #[derive(Debug, Default)]
 pub(super) struct CallWindow {
-    /// Relative to the peer's initial window, so that a change of that setting costs nothing here.
+    /// Relative to the peer's initial window, so that a change of that setting needs no update here.
     credit_bytes: i64,
-    /// It stands in the connection's line.
+    /// Whether the call is in the `waiting` queue.
     is_waiting: bool,
 }
 
@@ -32,7 +33,7 @@ impl Default for SendWindows {
 }
 
 impl SendWindows {
-    /// Takes `len` from the windows if all of it may be sent now.
+    /// Take `len` bytes from both windows if all of them can be sent now. Return whether that was possible.
     #[inline]
     pub(super) fn take_whole(&mut self, call: &mut CallWindow, len: usize) -> bool {
         let window = self.connection_bytes.min(self.call_bytes + call.credit_bytes);
@@ -43,8 +44,8 @@ impl SendWindows {
         is_open
     }
 
-    /// Takes from the windows what may be sent now in one frame; how much that is of `len`, which is not 0. At 0 the call
-    /// waits for its own window, or stands in line for that of the connection.
+    /// Take up to `len` bytes for one frame from both windows, and return how many can be sent now. `len` must not be
+    /// 0. If the result is 0, the call waits for its own window or is queued for the connection's window.
     pub(super) fn take(&mut self, id: CallId, call: &mut CallWindow, len: usize) -> usize {
         let call_window = self.call_bytes + call.credit_bytes;
         if call_window <= 0 {
@@ -67,7 +68,7 @@ impl SendWindows {
         self.connection_bytes -= len as i64;
     }
 
-    /// The peer lets us send more on the connection.
+    /// Handle a window update for the connection.
     pub(super) fn open(&mut self, increment: i64) -> Result<(), ConnectionError> {
         self.connection_bytes += increment;
         if self.connection_bytes > WINDOW_MAX {
@@ -76,13 +77,13 @@ impl SendWindows {
         Ok(())
     }
 
-    /// The peer lets us send more on a call; whether its window is no larger than it may be.
+    /// Handle a window update for a call. Return false if its window exceeds the limit.
     pub(super) fn open_call(&self, call: &mut CallWindow, increment: i64) -> bool {
         call.credit_bytes += increment;
         call.credit_bytes + self.call_bytes <= WINDOW_MAX
     }
 
-    /// What the peer lets us send on each call has changed, also on those that are open; whether it has grown.
+    /// Set the initial window, which also changes the windows of open calls. Return whether it has grown.
     pub(super) fn set_initial(&mut self, bytes: u32) -> Result<bool, ConnectionError> {
         if i64::from(bytes) > WINDOW_MAX {
             return Err(ConnectionError::new(Code::FlowControl, "the initial window is too large"));
@@ -90,24 +91,25 @@ impl SendWindows {
         Ok(std::mem::replace(&mut self.call_bytes, bytes.into()) < bytes.into())
     }
 
-    /// The first call in line, as long as the connection's window is open. It has to be told with [`CallWindow::go_on`].
+    /// Return the first waiting call while the connection's window is open. The caller must call
+    /// [`CallWindow::leave_queue`] for it.
     pub(super) fn next_waiting(&mut self) -> Option<CallId> {
         if self.connection_bytes > 0 { self.waiting.pop_front() } else { None }
     }
 
-    /// A call is over.
+    /// Remove a call that has ended.
     pub(super) fn forget(&mut self, id: CallId, call: &CallWindow) {
         if call.is_waiting {
             self.waiting.retain(|waiting| *waiting != id);
         }
     }
 
-    /// The connection is over.
+    /// Remove all calls when the connection ends.
     pub(super) fn clear(&mut self) {
         self.waiting = VecDeque::new();
     }
 
-    /// How many calls are in line.
+    /// Return the number of waiting calls.
     #[cfg(test)]
     pub(super) fn waiting_count(&self) -> usize {
         self.waiting.len()
@@ -115,8 +117,8 @@ impl SendWindows {
 }
 
 impl CallWindow {
-    /// The call stands in line no more.
-    pub(super) fn go_on(&mut self) {
+    /// Record that the call was taken from the waiting queue.
+    pub(super) fn leave_queue(&mut self) {
         self.is_waiting = false;
     }
 }

@@ -1,13 +1,14 @@
-//! HTTP/2 frames (RFC 9113 sections 4 and 6): their heads, their numbers, and the few that are written here.
+//! HTTP/2 frames (RFC 9113 sections 4 and 6): frame headers, constants, and functions that write the few frame types
+//! used here.
 
-/// What a client sends before its first frame (RFC 9113 section 3.4).
+/// The bytes that a client sends before its first frame (RFC 9113 section 3.4).
 pub(super) const PREFACE: &[u8] = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
 pub(super) const HEAD_BYTES: usize = 9;
-/// The largest payload both sides may send unasked; nobody is asked for more.
+/// Default maximum payload of a frame. Neither side requests more.
 pub(super) const PAYLOAD_BYTES_MAX: usize = 16 * 1024;
-/// No window may grow beyond this (RFC 9113 section 6.9.1).
+/// Maximum window size (RFC 9113 section 6.9.1).
 pub(super) const WINDOW_MAX: i64 = 0x7fff_ffff;
-/// Windows begin with this size (RFC 9113 section 6.9.2).
+/// Initial window size (RFC 9113 section 6.9.2).
 pub(super) const WINDOW_INITIAL: u32 = 65_535;
 
 /// Frame types.
@@ -24,7 +25,7 @@ pub(super) mod kind {
     pub(crate) const CONTINUATION: u8 = 9;
 }
 
-/// Frame flags; ACK and END_STREAM share a bit.
+/// Frame flags. ACK and END_STREAM have the same value.
 pub(super) mod flag {
     pub(crate) const ACK: u8 = 1;
     pub(crate) const END_STREAM: u8 = 1;
@@ -33,7 +34,7 @@ pub(super) mod flag {
     pub(crate) const PRIORITY: u8 = 0x20;
 }
 
-/// Numbers of settings.
+/// Identifiers of settings.
 pub(super) mod setting {
     pub(crate) const HEADER_TABLE_SIZE: u16 = 1;
     pub(crate) const ENABLE_PUSH: u16 = 2;
@@ -58,7 +59,7 @@ pub(super) enum Code {
     EnhanceYourCalm = 11,
 }
 
-/// What ends the connection.
+/// An error that ends the connection.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct ConnectionError {
     pub(super) code: Code,
@@ -75,7 +76,7 @@ impl ConnectionError {
     }
 }
 
-/// The nine bytes before each payload.
+/// The nine-byte header before each payload.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct FrameHead {
     pub(super) len: usize,
@@ -97,17 +98,17 @@ impl FrameHead {
     }
 }
 
-/// The payload of DATA or HEADERS without its padding.
+/// Return the payload of a DATA or HEADERS frame without its padding.
 pub(super) fn unpadded<'a>(head: &FrameHead, payload: &'a [u8]) -> Result<&'a [u8], ConnectionError> {
     if !head.has(flag::PADDED) {
         return Ok(payload);
     }
     let (&padding, rest) = payload.split_first().ok_or(ConnectionError::protocol("a padded frame is empty"))?;
     let len = rest.len().checked_sub(padding.into());
-    Ok(&rest[..len.ok_or(ConnectionError::protocol("more padding than payload"))?])
+    Ok(&rest[..len.ok_or(ConnectionError::protocol("the padding is longer than the payload"))?])
 }
 
-/// The one 32-bit number of RST_STREAM and WINDOW_UPDATE.
+/// Parse the 32-bit number in a RST_STREAM or WINDOW_UPDATE frame.
 pub(super) fn number(payload: &[u8]) -> Result<u32, ConnectionError> {
     let bytes = payload.try_into().map_err(|_| ConnectionError::new(Code::FrameSize, "a frame is not 4 bytes long"))?;
     Ok(u32::from_be_bytes(bytes))
@@ -144,7 +145,7 @@ pub(super) fn write_go_away(out: &mut Vec<u8>, last_stream: u32, error: Connecti
     out.extend_from_slice(error.reason.as_bytes());
 }
 
-/// Answers a PING of the peer.
+/// Answer a PING frame.
 pub(super) fn answer_ping(out: &mut Vec<u8>, head: &FrameHead, payload: &[u8]) -> Result<(), ConnectionError> {
     if head.stream != 0 || payload.len() != 8 {
         return Err(ConnectionError::new(Code::FrameSize, "malformed PING"));
@@ -156,13 +157,13 @@ pub(super) fn answer_ping(out: &mut Vec<u8>, head: &FrameHead, payload: &[u8]) -
     Ok(())
 }
 
-/// The numbers and values of a SETTINGS frame; none if it only confirms ours.
+/// Return the identifiers and values in a SETTINGS frame, or None if the frame is an acknowledgement.
 pub(super) fn settings(
     head: &FrameHead,
     payload: &[u8],
 ) -> Result<Option<impl Iterator<Item = (u16, u32)>>, ConnectionError> {
     let is_acknowledged = head.has(flag::ACK);
-    if head.stream != 0 || payload.len() % 6 != 0 || (is_acknowledged && !payload.is_empty()) {
+    if head.stream != 0 || !payload.len().is_multiple_of(6) || (is_acknowledged && !payload.is_empty()) {
         return Err(ConnectionError::new(Code::FrameSize, "malformed SETTINGS"));
     }
     let pairs = payload.chunks_exact(6).map(|pair| {
@@ -172,10 +173,10 @@ pub(super) fn settings(
     Ok((!is_acknowledged).then_some(pairs))
 }
 
-/// By how much a WINDOW_UPDATE opens a window.
+/// Return the increment in a WINDOW_UPDATE frame.
 pub(super) fn increment(payload: &[u8]) -> Result<i64, ConnectionError> {
     match number(payload)? & 0x7fff_ffff {
-        0 => Err(ConnectionError::protocol("a window update of nothing")),
+        0 => Err(ConnectionError::protocol("the increment of a window update is 0")),
         increment => Ok(increment.into()),
     }
 }

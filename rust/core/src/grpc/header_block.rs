@@ -1,11 +1,11 @@
-//! HEADERS and CONTINUATION frames into header blocks, the same on both sides of a connection.
+//! Joins HEADERS and CONTINUATION frames to header blocks. Server and client share it.
 
 use super::CallId;
 use super::frame::{Code, ConnectionError, FrameHead, flag, kind, unpadded};
 use crate::limits::{GRPC_HEADERS_BYTES_MAX, GRPC_HEADERS_FRAMES_COUNT_MAX};
 use std::borrow::Cow;
 
-/// A header block, whole or as much of it as has come.
+/// A header block. It may be incomplete.
 #[derive(Debug)]
 pub(super) struct HeaderBlock<'frame> {
     pub(super) stream: CallId,
@@ -13,20 +13,20 @@ pub(super) struct HeaderBlock<'frame> {
     pub(super) bytes: Cow<'frame, [u8]>,
 }
 
-/// Puts the blocks of one connection together.
+/// Joins the header blocks of one connection.
 #[derive(Debug, Default)]
 pub(super) struct HeaderBlocks {
-    /// One that goes on in CONTINUATION frames, and how many frames of it have come; rare, so it costs a pointer.
-    begun: Option<Box<(HeaderBlock<'static>, usize)>>,
+    /// An incomplete block and its number of frames so far. Boxed, because it is rare.
+    partial: Option<Box<(HeaderBlock<'static>, usize)>>,
 }
 
 impl HeaderBlocks {
-    /// Whether a block has begun and not ended.
+    /// Return whether a block is incomplete.
     pub(super) fn is_inside(&self) -> bool {
-        self.begun.is_some()
+        self.partial.is_some()
     }
 
-    /// Nothing but its next part may come inside a block (RFC 9113 section 6.10).
+    /// Check that only CONTINUATION frames follow an incomplete block (RFC 9113 section 6.10).
     pub(super) fn check_next(&self, head: &FrameHead) -> Result<(), ConnectionError> {
         if self.is_inside() && head.kind != kind::CONTINUATION {
             return Err(ConnectionError::protocol("a header block is interrupted"));
@@ -34,7 +34,7 @@ impl HeaderBlocks {
         Ok(())
     }
 
-    /// Takes a HEADERS frame; the block, if that is all of it.
+    /// Handle a HEADERS frame. Return the block if it is complete.
     pub(super) fn headers<'frame>(
         &mut self,
         head: &FrameHead,
@@ -48,31 +48,32 @@ impl HeaderBlocks {
         if head.has(flag::END_HEADERS) {
             return Ok(Some(HeaderBlock { stream, ends_stream, bytes: bytes.into() }));
         }
-        let begun = HeaderBlock { stream, ends_stream, bytes: bytes.to_vec().into() };
-        self.begun = Some(Box::new((begun, 1)));
+        let partial = HeaderBlock { stream, ends_stream, bytes: bytes.to_vec().into() };
+        self.partial = Some(Box::new((partial, 1)));
         Ok(None)
     }
 
-    /// Takes a CONTINUATION frame; the block, if it ends with that.
+    /// Handle a CONTINUATION frame. Return the block if it is complete.
     pub(super) fn continuation(
         &mut self,
         head: &FrameHead,
         payload: &[u8],
     ) -> Result<Option<HeaderBlock<'static>>, ConnectionError> {
-        let Some(mut begun) = self.begun.take().filter(|begun| begun.0.stream == head.stream) else {
-            return Err(ConnectionError::protocol("CONTINUATION of nothing"));
+        let Some(mut partial) = self.partial.take().filter(|partial| partial.0.stream == head.stream) else {
+            return Err(ConnectionError::protocol("received CONTINUATION without HEADERS"));
         };
-        let (block, frames_count) = &mut *begun;
+        let (block, frames_count) = &mut *partial;
         *frames_count += 1;
         block.bytes.to_mut().extend_from_slice(payload);
-        // A peer that never ends the block would fill memory, or with empty frames waste time (CVE-2024-27316).
+        // Without these limits, an endless block would fill the memory, and endless empty frames would waste processor
+        // time (CVE-2024-27316).
         if block.bytes.len() > GRPC_HEADERS_BYTES_MAX || *frames_count > GRPC_HEADERS_FRAMES_COUNT_MAX {
             return Err(ConnectionError::new(Code::EnhanceYourCalm, "the headers are larger than the limit"));
         }
         if head.has(flag::END_HEADERS) {
-            return Ok(Some(begun.0));
+            return Ok(Some(partial.0));
         }
-        self.begun = Some(begun);
+        self.partial = Some(partial);
         Ok(None)
     }
 }

@@ -1,7 +1,8 @@
-//! The gRPC server side of one HTTP/2 connection as a value: received bytes in, messages out, replies in, bytes out.
+//! The server side of one gRPC connection, without I/O. Received bytes go in and messages come out; responses go in and
+//! bytes to send come out.
 //!
-//! It knows the two methods of the Nacos proto file and nothing of what the messages say; [`payload`] is the codec of
-//! the envelope that every message is.
+//! It knows the two methods in the Nacos proto file, but not the contents of messages. [`payload`] encodes and decodes
+//! the `Payload` message that wraps all of them.
 
 mod call;
 pub mod client;
@@ -24,15 +25,15 @@ pub use status::Status;
 
 use bytes::Bytes;
 
-/// The HTTP/2 stream that carries a call; never reused within a connection.
+/// The id of the HTTP/2 stream of a call. Ids are never reused within a connection.
 pub type CallId = u32;
 
 /// The two methods of the Nacos gRPC service; the proto file has no package (protocol/grpc.md section 1).
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum Method {
-    /// `/Request/request`: one message, one reply.
+    /// `/Request/request`: one message, one response.
     Request,
-    /// `/BiRequestStream/requestBiStream`: messages both ways until either side ends it.
+    /// `/BiRequestStream/requestBiStream`: messages in both directions until either side ends the stream.
     BiRequestStream,
 }
 
@@ -53,33 +54,24 @@ impl Method {
     }
 }
 
-/// What [`Grpc::poll`] saw, in the order in which it happened.
+/// An event that [`Grpc::poll`] returns, in the order in which the events happened.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum GrpcEvent {
-    /// A whole message. A [`Method::Request`] call brings exactly one and waits for [`Grpc::reply`] or
-    /// [`Grpc::finish`].
+    /// A complete message. A [`Method::Request`] call has exactly one, and expects [`Grpc::reply`] or [`Grpc::finish`].
     Message {
-        /// The call it belongs to.
         call: CallId,
-        /// The call's method.
         method: Method,
         /// The message without its gRPC prefix.
         message: Bytes,
     },
-    /// The client will send no more on this stream of [`Method::BiRequestStream`]; it may still be sent to.
-    HalfClosed {
-        /// The stream.
-        call: CallId,
-    },
-    /// The client reset the call, or broke it: whatever is sent to it is dropped. Not reported for a call that the
-    /// caller has answered or finished, nor beside `Closed`.
-    Gone {
-        /// The call.
-        call: CallId,
-    },
-    /// The connection ended, and every call with it. The last event; flush the output and close.
+    /// The client has closed its side of a [`Method::BiRequestStream`] call. The server can still send messages.
+    HalfClosed { call: CallId },
+    /// The client has reset the call or broken the protocol. Later messages to this call are dropped. This event is not
+    /// sent for calls that the caller has answered or finished, nor together with `Closed`.
+    Gone { call: CallId },
+    /// The connection and all its calls have ended. This is the last event. Write the remaining output, then close.
     Closed {
-        /// What went wrong; none for an orderly end.
+        /// The error, or none after a normal end.
         reason: Option<String>,
     },
 }

@@ -1,4 +1,4 @@
-//! The Nacos `Payload` message, read without copying and written in one allocation.
+//! The Nacos `Payload` message. Decoding copies nothing, encoding needs one allocation.
 //!
 //! `Payload { Metadata metadata = 2; Any body = 3 }`, `Metadata { string type = 3; map<string,string> headers = 7;
 //! string clientIp = 8 }`, `Any { string type_url = 1; bytes value = 2 }` (protocol/grpc.md section 1.1). The body is
@@ -6,13 +6,13 @@
 
 use bytes::{BufMut, Bytes, BytesMut};
 
-/// Why bytes are no `Payload`.
+/// The reason why bytes are not a valid `Payload`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum PayloadError {
-    /// A length or number runs over the end of what holds it.
-    #[error("the payload is cut short")]
+    /// A length or number exceeds the bytes that contain it.
+    #[error("the payload is truncated")]
     Truncated,
-    /// A field number or wire type that protobuf does not have, or a number of more than 64 bits.
+    /// A field number or wire type that does not exist in protobuf, or a number with more than 64 bits.
     #[error("the payload is not valid protobuf")]
     Malformed,
     /// A text field that is not UTF-8.
@@ -20,12 +20,12 @@ pub enum PayloadError {
     Utf8,
 }
 
-/// One decoded message; everything borrows from its bytes.
+/// A decoded message that borrows from the encoded bytes.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Payload<'a> {
-    /// `metadata.type`: the simple class name that says what the body is.
+    /// `metadata.type`: the simple class name that determines the type of the body.
     pub kind: &'a str,
-    /// `metadata.clientIp` as the client states it.
+    /// `metadata.clientIp` as the client sent it.
     pub client_ip: &'a str,
     /// `metadata.headers` in the order sent.
     pub headers: Vec<(&'a str, &'a str)>,
@@ -34,7 +34,8 @@ pub struct Payload<'a> {
 }
 
 impl<'a> Payload<'a> {
-    /// Reads a message. Unknown fields are skipped; of a repeated field the last one counts, as protobuf wants it.
+    /// Decode a message. Unknown fields are skipped. If a field is repeated, the last one counts, as protobuf
+    /// specifies.
     pub fn decode(bytes: &'a [u8]) -> Result<Self, PayloadError> {
         let mut payload = Self::default();
         let mut fields = Fields(bytes);
@@ -71,7 +72,7 @@ impl<'a> Payload<'a> {
         Ok(())
     }
 
-    /// The header of that name, compared without case; the last one if it was sent twice, as in a map.
+    /// Return a header by name, ignoring case. If it was sent twice, the last value counts, as in a map.
     pub fn header(&self, name: &str) -> Option<&'a str> {
         self.headers.iter().rev().find(|(key, _)| key.eq_ignore_ascii_case(name)).map(|(_, value)| *value)
     }
@@ -96,7 +97,7 @@ fn text(bytes: &[u8]) -> Result<&str, PayloadError> {
 
 enum Value<'a> {
     Bytes(&'a [u8]),
-    /// A number; no field of ours is one.
+    /// A number. The fields used here are never numbers.
     Other,
 }
 
@@ -128,7 +129,7 @@ impl<'a> Fields<'a> {
                 self.take(4)?;
                 Value::Other
             }
-            // Groups (3, 4) went out of use before this protocol existed.
+            // Groups (3 and 4) were deprecated long before this protocol existed.
             _ => return Err(PayloadError::Malformed),
         };
         Ok(Some((number, value)))
@@ -157,12 +158,12 @@ impl<'a> Fields<'a> {
     }
 }
 
-/// Encodes a message with only a type and a body, as the existing server answers.
+/// Encode a message that has only a type and a body, like the responses of Nacos.
 pub fn encode(kind: &str, body: &[u8]) -> Bytes {
     encode_parts(kind, &[body])
 }
 
-/// [`encode`] with the body in pieces: one allocation for the whole message.
+/// Encode a message whose body is given in parts. This needs one allocation.
 pub fn encode_parts(kind: &str, body: &[&[u8]]) -> Bytes {
     let shape = Shape::of(kind, body);
     let mut out = BytesMut::with_capacity(shape.len());
@@ -170,7 +171,7 @@ pub fn encode_parts(kind: &str, body: &[&[u8]]) -> Bytes {
     out.freeze()
 }
 
-/// Encodes a request: a message with headers, which a client may send.
+/// Encode a request with headers.
 pub fn encode_request<'a>(kind: &str, headers: impl IntoIterator<Item = (&'a str, &'a str)>, body: &[u8]) -> Bytes {
     let mut metadata = Vec::with_capacity(field_len(kind.len()));
     put_field(&mut metadata, 3, kind.as_bytes());
@@ -188,7 +189,7 @@ pub fn encode_request<'a>(kind: &str, headers: impl IntoIterator<Item = (&'a str
     out.freeze()
 }
 
-/// The nested lengths of a message, worked out before it is written.
+/// The lengths of the nested fields, computed before a message is written.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Shape {
     body_len: usize,
@@ -202,7 +203,6 @@ impl Shape {
         Self { body_len, any_len: field_len(body_len), metadata_len: field_len(kind.len()) }
     }
 
-    /// Length of the encoded message.
     pub(super) fn len(&self) -> usize {
         field_len(self.metadata_len) + field_len(self.any_len)
     }
@@ -217,7 +217,7 @@ impl Shape {
     }
 }
 
-/// Length of a length-delimited field: key of one byte, length, content.
+/// Return the length of a length-delimited field: a one-byte key, the length and the content.
 fn field_len(len: usize) -> usize {
     1 + varint_len(len) + len
 }

@@ -1,4 +1,4 @@
-//! What the client sends: bytes into frames, frames into calls and events.
+//! Receiving side of the server: splits bytes into frames, and turns frames into calls and events.
 
 use super::call::Call;
 use super::engine::{Grpc, Stage};
@@ -15,8 +15,8 @@ use crate::limits::{
 };
 
 impl Grpc {
-    /// Takes received bytes. Call [`poll`](Self::poll) afterwards. A caller that has much output waiting stops reading
-    /// from the peer, for every request adds to it.
+    /// Process received bytes. Call [`poll`](Self::poll) afterwards. If a lot of output is waiting, the caller should
+    /// stop reading from the client, because each request adds more output.
     pub fn feed(&mut self, mut bytes: &[u8]) {
         while !self.input.is_empty() && !bytes.is_empty() {
             let mut kept = std::mem::take(&mut self.input);
@@ -33,7 +33,7 @@ impl Grpc {
         }
     }
 
-    /// How many bytes the beginning of a frame lacks before it can be looked at again.
+    /// Return how many bytes are missing until the next frame, or its header, can be processed.
     fn missing_bytes(&self, kept: &[u8]) -> usize {
         let wanted = match FrameHead::read(kept) {
             _ if self.stage == Stage::Preface => PREFACE.len(),
@@ -43,7 +43,8 @@ impl Grpc {
         wanted - kept.len()
     }
 
-    /// Handles every whole frame; how many bytes that took, all of them if the connection is over.
+    /// Process all complete frames. Return the number of used bytes, or the length of `bytes` if the connection has
+    /// ended.
     fn consume(&mut self, bytes: &[u8]) -> usize {
         match self.consume_frames(bytes) {
             Ok(used) => used,
@@ -102,9 +103,9 @@ impl Grpc {
             kind::PRIORITY if payload.len() != 5 => {
                 Err(ConnectionError::new(Code::FrameSize, "a PRIORITY frame is not 5 bytes long"))
             }
-            kind::PUSH_PROMISE => Err(ConnectionError::protocol("a client may not push")),
-            // PRIORITY says nothing any more; after its GOAWAY the client ends the connection itself; unknown types
-            // are to be ignored (RFC 9113 section 4.1).
+            kind::PUSH_PROMISE => Err(ConnectionError::protocol("clients must not send PUSH_PROMISE")),
+            // PRIORITY is deprecated. After its GOAWAY, the client closes the connection itself. Unknown types must be
+            // ignored (RFC 9113 section 4.1).
             _ => Ok(()),
         }
     }
@@ -117,7 +118,7 @@ impl Grpc {
                 setting::HEADER_TABLE_SIZE => self.encoder.limit_table(value),
                 setting::INITIAL_WINDOW_SIZE => has_grown |= self.windows.set_initial(value)?,
                 setting::MAX_FRAME_SIZE if !(PAYLOAD_BYTES_MAX as u32..1 << 24).contains(&value) => {
-                    return Err(ConnectionError::protocol("the largest frame size is out of range"));
+                    return Err(ConnectionError::protocol("MAX_FRAME_SIZE is out of range"));
                 }
                 setting::ENABLE_PUSH if value > 1 => {
                     return Err(ConnectionError::protocol("ENABLE_PUSH is neither 0 nor 1"));
@@ -138,7 +139,7 @@ impl Grpc {
             self.pump_waiting();
             return Ok(());
         }
-        self.check_begun(stream)?;
+        self.check_opened(stream)?;
         let Some(call) = self.calls.get_mut(&stream) else { return Ok(()) };
         if !self.windows.open_call(&mut call.window, increment) {
             return self.reset(stream, Code::FlowControl);
@@ -147,27 +148,28 @@ impl Grpc {
         Ok(())
     }
 
-    /// A frame that needs an open call may come late, after the call has ended, but not before it began.
-    fn check_begun(&self, stream: CallId) -> Result<(), ConnectionError> {
-        if stream % 2 == 0 || stream > self.last_stream {
-            return Err(ConnectionError::protocol("a frame for a call that was never opened"));
+    /// Check that the call was opened at some time. Frames may arrive after the call has ended, but not before it was
+    /// opened.
+    fn check_opened(&self, stream: CallId) -> Result<(), ConnectionError> {
+        if stream.is_multiple_of(2) || stream > self.last_stream {
+            return Err(ConnectionError::protocol("received a frame for a call that was never opened"));
         }
         Ok(())
     }
 
     fn reset_by_client(&mut self, stream: CallId) -> Result<(), ConnectionError> {
-        self.check_begun(stream)?;
+        self.check_opened(stream)?;
         if self.drop_call(stream) { self.count_reset() } else { Ok(()) }
     }
 
-    /// Ends a call that broke the protocol of HTTP/2 itself.
+    /// Reset a call that violated HTTP/2 itself.
     fn reset(&mut self, stream: CallId, code: Code) -> Result<(), ConnectionError> {
         self.drop_call(stream);
         write_reset(&mut self.output, stream, code);
         self.count_reset()
     }
 
-    /// Forgets a call and tells the caller, unless it had done with it; whether there was one.
+    /// Remove a call and notify the caller, unless the caller has finished it. Return whether the call existed.
     fn drop_call(&mut self, stream: CallId) -> bool {
         let Some(call) = self.remove(stream) else { return false };
         if call.is_announced && !call.is_finished() {
@@ -177,8 +179,8 @@ impl Grpc {
     }
 
     fn headers(&mut self, head: &FrameHead, payload: &[u8]) -> Result<(), ConnectionError> {
-        if head.stream % 2 == 0 {
-            return Err(ConnectionError::protocol("a client's calls have odd numbers"));
+        if head.stream.is_multiple_of(2) {
+            return Err(ConnectionError::protocol("stream ids of clients must be odd"));
         }
         match self.header_blocks.headers(head, payload)? {
             Some(block) => self.header_block(&block),
@@ -204,19 +206,19 @@ impl Grpc {
             return self.begin(stream, ends_stream, &head);
         }
         if !self.calls.contains_key(&stream) {
-            // It crossed with our end of the call.
+            // The server ended the call while this frame was on its way.
             return Ok(());
         }
         if !ends_stream || !head.is_trailers() {
             return self.reset(stream, Code::Protocol);
         }
-        self.end_of_call(stream);
+        self.handle_half_close(stream);
         Ok(())
     }
 
     fn begin(&mut self, stream: CallId, ends_stream: bool, head: &RequestHead) -> Result<(), ConnectionError> {
         if self.stage == Stage::GoingAway {
-            // The client knows from our GOAWAY that this call was not looked at, and tries elsewhere.
+            // After our GOAWAY, the client knows that this call is not processed, and retries on another connection.
             return Ok(());
         }
         if !head.is_request() {
@@ -234,15 +236,17 @@ impl Grpc {
             self.encoder.write_http_status(&mut self.output, stream, http_status);
         } else if let Some(method) = head.method {
             let mut call = Call::new(method);
+            call.trace_parent = head.trace_parent.map(Box::new);
             if method == Method::BiRequestStream {
-                // At once, not with the first message: a client may wait for them before it takes its stream for open.
-                // The Rust client (nacos-sdk 0.8.3) otherwise misses the end of a connection that was never pushed to.
+                // Send the headers now and not with the first message: some clients treat the stream as open only after
+                // the headers. Without them, the Rust client (nacos-sdk 0.8.3) does not notice the end of a connection
+                // that never received a push.
                 self.encoder.write_headers(&mut self.output, stream);
                 call.is_started = true;
             }
             self.calls.insert(stream, call);
             if ends_stream {
-                self.end_of_call(stream);
+                self.handle_half_close(stream);
             }
             return Ok(());
         } else {
@@ -256,8 +260,8 @@ impl Grpc {
     }
 
     fn data(&mut self, head: &FrameHead, payload: &[u8]) -> Result<(), ConnectionError> {
-        self.check_begun(head.stream)?;
-        // Padding counts, and so does data for a call that has ended (RFC 9113 section 6.9).
+        self.check_opened(head.stream)?;
+        // Padding counts as well, and so does data for a call that has ended (RFC 9113 section 6.9).
         let len = payload.len() as u32;
         self.unacknowledged_bytes += len;
         if self.unacknowledged_bytes > GRPC_CONNECTION_WINDOW_BYTES / 2 {
@@ -277,32 +281,32 @@ impl Grpc {
         let result = take_messages(call, head.stream, data, &mut self.events);
         self.partial_bytes = self.partial_bytes + call.reader.partial_bytes() - partial_before;
         if let Err(status) = result {
-            self.break_call(head.stream, &status);
+            self.fail_call(head.stream, &status);
             return Ok(());
         }
         if self.partial_bytes > GRPC_PARTIAL_BYTES_MAX {
-            let status = Status::new(Status::RESOURCE_EXHAUSTED, "too many bytes in unfinished messages");
-            self.break_call(head.stream, &status);
+            let status = Status::new(Status::RESOURCE_EXHAUSTED, "too many bytes in incomplete messages");
+            self.fail_call(head.stream, &status);
             return Ok(());
         }
         if ends_stream {
-            self.end_of_call(head.stream);
+            self.handle_half_close(head.stream);
         }
         Ok(())
     }
 
-    /// The client has ended its side of a call.
-    fn end_of_call(&mut self, stream: CallId) {
+    /// Handle the end of the client's side of a call.
+    fn handle_half_close(&mut self, stream: CallId) {
         let Some(call) = self.calls.get_mut(&stream) else { return };
         call.is_half_closed = true;
         let message = call.message.take();
         if call.reader.partial_bytes() > 0 || (call.method == Method::Request && message.is_none()) {
-            let status = Status::new(Status::INTERNAL, "the call ended before its message");
-            return self.break_call(stream, &status);
+            let status = Status::new(Status::INTERNAL, "the call ended without a complete message");
+            return self.fail_call(stream, &status);
         }
         let message = match message.map(Message::open).transpose() {
             Ok(message) => message,
-            Err(status) => return self.break_call(stream, &status),
+            Err(status) => return self.fail_call(stream, &status),
         };
         call.is_announced = true;
         self.events.push(match message {
@@ -311,8 +315,8 @@ impl Grpc {
         });
     }
 
-    /// Ends a call that broke the rules of gRPC, with a status that says how.
-    fn break_call(&mut self, stream: CallId, status: &Status) {
+    /// End a call that violated the gRPC protocol. The status describes the error.
+    fn fail_call(&mut self, stream: CallId, status: &Status) {
         let Some(call) = self.calls.get(&stream) else { return };
         if call.is_announced && !call.is_finished() {
             self.events.push(GrpcEvent::Gone { call: stream });
@@ -321,8 +325,8 @@ impl Grpc {
     }
 }
 
-/// Hands up the messages that have become whole. That of a unary call waits for the end of the client's side, so that
-/// the answer never overtakes it.
+/// Return all complete messages as events. The message of a unary call is kept until the client closes its side, so
+/// that the response is never sent before the end of the request.
 fn take_messages(call: &mut Call, id: CallId, mut data: &[u8], events: &mut Vec<GrpcEvent>) -> Result<(), Status> {
     while let Some(message) = call.reader.next(&mut data)? {
         if call.method == Method::BiRequestStream {

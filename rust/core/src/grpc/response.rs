@@ -1,39 +1,39 @@
-//! Response headers and trailers, compressed (RFC 7541, sending side).
+//! Encodes response headers and trailers (sending side of HPACK, RFC 7541).
 //!
-//! A server of this kind sends the same two headers for ever. Each goes into the client's table the first time it is
-//! sent and is one byte from then on; nothing else is ever put there, so their places never change.
+//! All responses have the same two headers. Each one is added to the client's dynamic table when it is first sent, and
+//! takes one byte afterwards. No other header is ever added, so their positions never change.
 
 use super::Status;
 use super::frame::{HEAD_BYTES, flag, kind, write_head};
 use crate::limits::GRPC_STATUS_MESSAGE_BYTES_MAX;
 
-/// ":status: 200" of the static table.
+/// `:status: 200` in the static table.
 const STATUS_200: u8 = 0x88;
-/// A literal with incremental indexing: name 31 of the static table, then the text.
+/// A literal with incremental indexing: name 31 in the static table, then the value.
 const CONTENT_TYPE_FIRST: &[u8] = b"\x5f\x10application/grpc";
 const CONTENT_TYPE_PLAIN: &[u8] = b"\x0f\x10\x10application/grpc";
 const GRPC_STATUS_OK_FIRST: &[u8] = b"\x40\x0bgrpc-status\x010";
-/// The newest and the second newest entry of the dynamic table.
+/// The newest and the second newest entry in the dynamic table.
 const NEWEST: u8 = 0x80 | 62;
 const SECOND_NEWEST: u8 = 0x80 | 63;
-/// "Dynamic table size is 0 from here on" (RFC 7541 section 6.3).
+/// Sets the size of the dynamic table to 0 (RFC 7541 section 6.3).
 const NO_TABLE: u8 = 0x20;
-/// The table size that a client grants before it says otherwise (RFC 9113 section 6.5.2).
+/// Default table size of a client (RFC 9113 section 6.5.2).
 const TABLE_BYTES_DEFAULT: u32 = 4096;
 
-/// What the client's table holds.
+/// The contents of the client's dynamic table.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Table {
     Empty,
     ContentType,
     ContentTypeAndStatus,
-    /// The client wants a smaller table than the default: none is used at all.
+    /// The client wants a smaller table than the default, so the table is not used at all.
     Unused {
         announced: bool,
     },
 }
 
-/// The encoding side of one connection.
+/// The header encoder of one connection.
 #[derive(Debug)]
 pub(super) struct Encoder {
     table: Table,
@@ -44,7 +44,7 @@ impl Encoder {
         Self { table: Table::Empty }
     }
 
-    /// The client's SETTINGS_HEADER_TABLE_SIZE.
+    /// Handle the client's SETTINGS_HEADER_TABLE_SIZE.
     pub(super) fn limit_table(&mut self, bytes_max: u32) {
         if bytes_max < TABLE_BYTES_DEFAULT && !matches!(self.table, Table::Unused { .. }) {
             self.table = Table::Unused { announced: false };
@@ -58,7 +58,7 @@ impl Encoder {
         }
     }
 
-    /// The headers of a response that messages follow.
+    /// Write the headers of a response with messages.
     pub(super) fn write_headers(&mut self, out: &mut Vec<u8>, stream: u32) {
         if self.table == Table::ContentTypeAndStatus {
             write_head(out, 2, kind::HEADERS, flag::END_HEADERS, stream);
@@ -71,7 +71,7 @@ impl Encoder {
         }
     }
 
-    /// The trailers that end a response.
+    /// Write the trailers that end a response.
     pub(super) fn write_trailers(&mut self, out: &mut Vec<u8>, stream: u32, status: &Status) {
         let flags = flag::END_HEADERS | flag::END_STREAM;
         if self.table == Table::ContentTypeAndStatus && *status == Status::OK {
@@ -82,7 +82,7 @@ impl Encoder {
         }
     }
 
-    /// Headers and trailers in one: a call that ends without a message.
+    /// Write headers and trailers in one block, for a call that ends without a message.
     pub(super) fn write_only_trailers(&mut self, out: &mut Vec<u8>, stream: u32, status: &Status) {
         self.write_block(out, stream, flag::END_HEADERS | flag::END_STREAM, |encoder, out| {
             out.push(STATUS_200);
@@ -94,7 +94,7 @@ impl Encoder {
         });
     }
 
-    /// An answer to what is no gRPC call at all.
+    /// Respond to a request that is not a gRPC call.
     pub(super) fn write_http_status(&mut self, out: &mut Vec<u8>, stream: u32, http_status: u16) {
         self.write_block(out, stream, flag::END_HEADERS | flag::END_STREAM, |_, out| {
             // A literal without indexing, name 8 of the static table: ":status".
@@ -139,7 +139,7 @@ impl Encoder {
     }
 }
 
-/// A literal without indexing, its name spelled out; uncompressed, for these are rare.
+/// Write a literal without indexing and without compression. These headers are rare.
 fn literal(out: &mut Vec<u8>, name: &str, value: &str) {
     out.push(0);
     for text in [name, value] {
@@ -148,7 +148,7 @@ fn literal(out: &mut Vec<u8>, name: &str, value: &str) {
     }
 }
 
-/// The length of an uncompressed text: an integer with a 7-bit prefix (RFC 7541 section 5.1).
+/// Write the length of an uncompressed string as an integer with a 7-bit prefix (RFC 7541 section 5.1).
 fn string_len(out: &mut Vec<u8>, len: usize) {
     let Some(mut rest) = len.checked_sub(0x7f) else { return out.push(len as u8) };
     out.push(0x7f);

@@ -1,4 +1,4 @@
-//! What the server sends: answers and stream messages, at once where the client's windows allow, else when they open.
+//! Sending side of the server: responses and stream messages are written as soon as the client's windows allow it.
 
 use super::engine::Grpc;
 use super::frame::{Code, PAYLOAD_BYTES_MAX, kind, write_head, write_reset};
@@ -7,33 +7,35 @@ use super::payload::Shape;
 use super::{CallId, Status};
 use bytes::{Buf, Bytes};
 
-/// Room for the frames around a message: three frame heads, and headers and trailers in their short form.
-const AROUND_BYTES: usize = 64;
+/// Space for the frames around a message: three frame headers, and response headers and trailers in their short form.
+const FRAME_OVERHEAD_BYTES: usize = 64;
 
 impl Grpc {
-    /// Answers a call: headers, one message, status OK. Dropped when the call is gone.
+    /// Answer a call with headers, one message and status OK. Does nothing if the call has ended.
     pub fn reply(&mut self, call: CallId, message: Bytes) {
         self.write_message(call, message.len(), true, |out| out.extend_from_slice(&message));
     }
 
-    /// [`reply`](Self::reply) with a Nacos payload built in the output itself, its body given in pieces.
+    /// Answer a call like [`reply`](Self::reply) with a Nacos payload. It is encoded directly into the output, and its
+    /// body is given in parts.
     pub fn reply_payload(&mut self, call: CallId, kind: &str, body: &[&[u8]]) {
         let shape = Shape::of(kind, body);
         self.write_message(call, shape.len(), true, |out| shape.write(kind, body, out));
     }
 
-    /// Sends one more message on a stream. Dropped when the call is gone.
+    /// Send one more message on a stream. Does nothing if the call has ended.
     pub fn send(&mut self, call: CallId, message: Bytes) {
         self.write_message(call, message.len(), false, |out| out.extend_from_slice(&message));
     }
 
-    /// [`send`](Self::send) with a Nacos payload built in the output itself, its body given in pieces.
+    /// Send a message like [`send`](Self::send) with a Nacos payload. It is encoded directly into the output, and its
+    /// body is given in parts.
     pub fn send_payload(&mut self, call: CallId, kind: &str, body: &[&[u8]]) {
         let shape = Shape::of(kind, body);
         self.write_message(call, shape.len(), false, |out| shape.write(kind, body, out));
     }
 
-    /// Ends a call with a status, after everything sent to it before.
+    /// End a call with a status, after all messages that were sent before.
     pub fn finish(&mut self, call: CallId, status: Status) {
         let Some(found) = self.calls.get_mut(&call) else { return };
         match &mut found.outbox {
@@ -53,7 +55,7 @@ impl Grpc {
         let fits_frame = call.outbox.is_none() && framed_len <= PAYLOAD_BYTES_MAX;
         if fits_frame && self.windows.take_whole(&mut call.window, framed_len) {
             let out = &mut self.output;
-            out.reserve(framed_len + AROUND_BYTES);
+            out.reserve(framed_len + FRAME_OVERHEAD_BYTES);
             if !std::mem::replace(&mut call.is_started, true) {
                 self.encoder.write_headers(out, id);
             }
@@ -75,7 +77,7 @@ impl Grpc {
         self.pump(id);
     }
 
-    /// Writes what a call has waiting, as far as the windows allow.
+    /// Write the waiting messages of a call as far as the windows allow.
     pub(super) fn pump(&mut self, id: CallId) {
         let Some(call) = self.calls.get_mut(&id) else { return };
         let Some(outbox) = &mut call.outbox else { return };
@@ -102,17 +104,17 @@ impl Grpc {
         }
     }
 
-    /// The connection's window has opened: whoever waits for it goes on, in the order of waiting.
+    /// Continue the calls that wait for the connection's window, in order of arrival.
     pub(super) fn pump_waiting(&mut self) {
         while let Some(id) = self.windows.next_waiting() {
             if let Some(call) = self.calls.get_mut(&id) {
-                call.window.go_on();
+                call.window.leave_queue();
             }
             self.pump(id);
         }
     }
 
-    /// Every call's window has grown.
+    /// Continue all waiting calls after the initial window has grown.
     pub(super) fn pump_all(&mut self) {
         let mut blocked: Vec<CallId> =
             self.calls.iter().filter(|(_, call)| call.outbox.is_some()).map(|(id, _)| *id).collect();
@@ -120,13 +122,13 @@ impl Grpc {
         blocked.into_iter().for_each(|id| self.pump(id));
     }
 
-    /// The caller's end of a call.
+    /// End a call on behalf of the caller.
     fn complete(&mut self, id: CallId, status: &Status) {
         self.resets_count = self.resets_count.saturating_sub(1);
         self.end(id, status);
     }
 
-    /// Writes the end of a call and forgets it, with whatever still waits.
+    /// Write the end of a call and remove it, including all messages that still wait.
     pub(super) fn end(&mut self, id: CallId, status: &Status) {
         let Some(call) = self.remove(id) else { return };
         if call.is_started {
@@ -135,7 +137,7 @@ impl Grpc {
             self.encoder.write_only_trailers(&mut self.output, id, status);
         }
         if !call.is_half_closed {
-            // The answer is whole; the client need not go on (RFC 9113 section 8.1).
+            // The response is complete, so the client can stop sending (RFC 9113 section 8.1).
             write_reset(&mut self.output, id, Code::No);
         }
     }

@@ -1,21 +1,21 @@
-//! The outcome of a call, as its trailers carry it.
+//! The status of a call, which is sent in its trailers.
 
 use percent_encoding::{AsciiSet, CONTROLS, utf8_percent_encode};
 use std::borrow::Cow;
 
-/// A gRPC status: a code of the gRPC specification and, unless it is OK, what went wrong.
+/// A gRPC status: a code from the gRPC specification and, unless it is OK, a description of the error.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Status {
     /// The value of `grpc-status`.
     pub code: u8,
-    /// The text of `grpc-message`; the header is left out when empty.
+    /// The text of `grpc-message`. If it is empty, the header is omitted.
     pub message: Cow<'static, str>,
 }
 
 impl Status {
     /// 0: success.
     pub const OK: Status = Status::new(0, "");
-    /// 2: nothing is known of it.
+    /// 2: no details are known.
     pub const UNKNOWN: u8 = 2;
     /// 8: a message is larger than the limit, or too many calls.
     pub const RESOURCE_EXHAUSTED: u8 = 8;
@@ -26,13 +26,13 @@ impl Status {
     /// 14: the server is going away; try another one.
     pub const UNAVAILABLE: u8 = 14;
 
-    /// A status with a fixed text.
+    /// Create a status with a fixed text.
     pub const fn new(code: u8, message: &'static str) -> Self {
         Self { code, message: Cow::Borrowed(message) }
     }
 
-    /// The text as `grpc-message` wants it: printable ASCII, everything else and `%` as %XX (gRPC over HTTP/2). Cut
-    /// between two characters where it would be longer than `bytes_max`.
+    /// Encode the text for `grpc-message`: printable ASCII, all other characters and `%` as %XX (gRPC over HTTP/2). If
+    /// the result is longer than `bytes_max`, cut it between two characters.
     pub(super) fn encoded_message(&self, bytes_max: usize) -> String {
         const ESCAPED: &AsciiSet = &CONTROLS.add(b'%');
         let mut encoded = String::new();

@@ -1,4 +1,4 @@
-//! The engine against the `h2` crate's client, in memory: what one side writes the other reads, whole or in pieces.
+//! Tests the server with the client of the `h2` crate, in memory. Input arrives complete or in pieces.
 
 mod client;
 mod flow;
@@ -16,7 +16,7 @@ use std::io::Write as _;
 const UNARY: &str = "/Request/request";
 const STREAM: &str = "/BiRequestStream/requestBiStream";
 
-/// Answers every message with itself.
+/// Answer each message with the same message.
 fn echo(server: &mut Grpc, event: &GrpcEvent) {
     match event {
         GrpcEvent::Message { call, method: Method::Request, message } => server.reply(*call, message.clone()),
@@ -31,7 +31,7 @@ fn ok(messages: &[&[u8]]) -> Outcome {
 }
 
 #[test]
-fn unary_calls_are_answered_again_and_again() {
+fn unary_calls_in_sequence_are_answered() {
     let mut client = Client::new();
     for round in 0..5 {
         let message = format!("message {round}");
@@ -43,12 +43,12 @@ fn unary_calls_are_answered_again_and_again() {
 }
 
 #[test]
-fn unary_calls_in_flight_together_are_answered_in_any_order() {
+fn unary_calls_in_parallel_are_answered_in_any_order() {
     let mut client = Client::new();
     let calls: Vec<_> = (0..50).map(|n| client.call(UNARY, format!("call {n}").as_bytes())).collect();
-    let mut held = Vec::new();
-    client.run(|_, event| held.push(event.clone()));
-    for event in held.iter().rev() {
+    let mut events = Vec::new();
+    client.run(|_, event| events.push(event.clone()));
+    for event in events.iter().rev() {
         echo(&mut client.server, event);
     }
     client.run(echo);
@@ -58,7 +58,7 @@ fn unary_calls_in_flight_together_are_answered_in_any_order() {
 }
 
 #[test]
-fn message_larger_than_every_window_passes_both_ways() {
+fn message_larger_than_all_windows_is_echoed() {
     let large: Vec<u8> = (0..5_000_000u32).map(|n| n as u8).collect();
     let mut client = Client::new();
     let call = client.call(UNARY, &large);
@@ -68,7 +68,7 @@ fn message_larger_than_every_window_passes_both_ways() {
 }
 
 #[test]
-fn stream_is_answered_before_there_is_a_message_to_send() {
+fn stream_headers_are_sent_before_first_message() {
     let mut client = Client::new();
     let stream = client.open(STREAM);
     let unary = client.open(UNARY);
@@ -77,23 +77,23 @@ fn stream_is_answered_before_there_is_a_message_to_send() {
 }
 
 #[test]
-fn stream_carries_messages_both_ways_until_the_client_ends_it() {
+fn stream_echoes_messages_until_client_ends_it() {
     let mut client = Client::new();
     let call = client.open(STREAM);
     client.send(call, b"one", false);
     client.run(echo);
     assert_eq!(client.received(call), b"one");
     client.send(call, b"two", false);
-    let unary = client.call(UNARY, b"beside it");
+    let unary = client.call(UNARY, b"in parallel");
     client.run(echo);
-    assert_eq!(client.outcome(unary), ok(&[b"beside it"]));
+    assert_eq!(client.outcome(unary), ok(&[b"in parallel"]));
     client.send(call, b"three", true);
     client.run(echo);
     assert_eq!(client.outcome(call), ok(&[b"one", b"two", b"three"]));
 }
 
 #[test]
-fn stream_ended_by_the_server_ends_for_the_client() {
+fn stream_ended_by_server_sends_status_to_client() {
     let mut client = Client::new();
     let call = client.open(STREAM);
     client.send(call, b"set-up", false);
@@ -110,7 +110,7 @@ fn stream_ended_by_the_server_ends_for_the_client() {
 }
 
 #[test]
-fn status_alone_ends_a_call_without_a_message() {
+fn call_finished_without_message_gets_status() {
     let mut client = Client::new();
     let call = client.call(UNARY, b"x");
     let long = "long ".repeat(1000);
@@ -134,7 +134,7 @@ fn unknown_method_is_unimplemented() {
 }
 
 #[test]
-fn what_is_no_grpc_is_answered_with_an_http_status() {
+fn request_without_grpc_gets_http_status() {
     let mut client = Client::new();
     let get = client.request("GET", UNARY, "application/grpc");
     let json = client.request("POST", UNARY, "application/json");
@@ -150,7 +150,7 @@ fn gzipped(message: &[u8]) -> Vec<u8> {
 }
 
 #[test]
-fn gzipped_message_is_unpacked() {
+fn gzip_message_is_decompressed() {
     let text = b"some text ".repeat(1000);
     let mut client = Client::new();
     let call = client.open(UNARY);
@@ -160,7 +160,7 @@ fn gzipped_message_is_unpacked() {
 }
 
 #[test]
-fn compressed_message_that_cannot_be_unpacked_is_refused() {
+fn message_with_invalid_compression_is_refused() {
     let bomb = gzipped(&vec![0; GRPC_MESSAGE_BYTES_MAX + 1]);
     assert!(bomb.len() < 100_000);
     for (sent, status) in [(&b"\x01\0\0\0\x01x"[..], 12), (b"\x01\0\0\0\x03\x1f\x8bx", 13), (&bomb, 8)] {
@@ -173,7 +173,7 @@ fn compressed_message_that_cannot_be_unpacked_is_refused() {
 }
 
 #[test]
-fn call_without_a_whole_message_is_an_internal_error() {
+fn call_without_complete_message_gets_internal_error() {
     for sent in [&b""[..], b"\0\0\0", b"\0\0\0\0\x05half"] {
         let mut client = Client::new();
         let call = client.open(UNARY);
@@ -184,7 +184,7 @@ fn call_without_a_whole_message_is_an_internal_error() {
 }
 
 #[test]
-fn second_message_on_a_unary_call_is_an_internal_error() {
+fn unary_call_with_second_message_gets_internal_error() {
     let mut client = Client::new();
     let call = client.open(UNARY);
     client.send(call, b"one", false);
@@ -194,7 +194,7 @@ fn second_message_on_a_unary_call_is_an_internal_error() {
 }
 
 #[test]
-fn call_reset_by_the_client_is_gone_once() {
+fn call_reset_by_client_is_reported_once() {
     let mut client = Client::new();
     let stream = client.open(STREAM);
     client.send(stream, b"set-up", false);
@@ -212,7 +212,7 @@ fn call_reset_by_the_client_is_gone_once() {
 }
 
 #[test]
-fn connection_ended_by_the_peer_is_closed_with_its_calls() {
+fn connection_closed_by_client_ends_all_calls() {
     let mut client = Client::new();
     let call = client.open(STREAM);
     client.send(call, b"set-up", false);
@@ -227,15 +227,15 @@ fn connection_ended_by_the_peer_is_closed_with_its_calls() {
 }
 
 #[test]
-fn go_away_lets_open_calls_end_and_takes_no_new_ones() {
+fn go_away_finishes_open_calls_and_refuses_new_ones() {
     let mut client = Client::new();
     let open = client.call(UNARY, b"open");
-    let mut held = Vec::new();
-    client.run(|_, event| held.push(event.clone()));
+    let mut events_before = Vec::new();
+    client.run(|_, event| events_before.push(event.clone()));
     client.server.go_away();
     client.run(|_, event| panic!("{event:?}"));
     assert!(!client.server.is_closed());
-    echo(&mut client.server, &held[0]);
+    echo(&mut client.server, &events_before[0]);
     let mut events = Vec::new();
     client.run(|_, event| events.push(event.clone()));
     assert_eq!(client.outcome(open), ok(&[b"open"]));

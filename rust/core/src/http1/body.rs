@@ -1,4 +1,4 @@
-//! Chunked bodies (RFC 9112 section 7.1), decoded in place.
+//! Decodes chunked bodies in place (RFC 9112 section 7.1).
 
 use super::Refusal;
 use super::head::{has_control, is_token};
@@ -12,12 +12,12 @@ enum Expect {
     Data {
         remaining: usize,
     },
-    /// CR LF after a chunk's data.
+    /// The line end after the data of a chunk.
     DataEnd,
     Trailer,
 }
 
-/// How far a chunked body has been decoded.
+/// The state of a chunked body that is being decoded.
 #[derive(Debug, Default)]
 pub(super) struct Chunks {
     expect: Expect,
@@ -25,8 +25,8 @@ pub(super) struct Chunks {
 }
 
 impl Chunks {
-    /// Decodes what lies at `cursor` and behind it; the data is moved to `body_end`. Both advance. True at the end of
-    /// the body, with `cursor` behind it.
+    /// Decode the bytes from `cursor` on and move the data to `body_end`. Both positions advance. Return true at the
+    /// end of the body; `cursor` is then after it.
     pub(super) fn decode(
         &mut self,
         input: &mut [u8],
@@ -58,7 +58,7 @@ impl Chunks {
                 Expect::DataEnd => {
                     let rest = &input[*cursor..];
                     if !b"\r\n".starts_with(&rest[..rest.len().min(2)]) {
-                        return Err(Refusal::bad("a chunk is longer than its size says"));
+                        return Err(Refusal::bad("a chunk is longer than its size"));
                     }
                     if rest.len() < 2 {
                         return Ok(false);
@@ -80,7 +80,7 @@ impl Chunks {
     }
 }
 
-/// The next line without its CR LF, or none while it is incomplete.
+/// Return the next line without its CR LF, or None if it is incomplete.
 fn take_line<'a>(input: &'a [u8], cursor: &mut usize, limit: usize) -> Result<Option<&'a [u8]>, Refusal> {
     let rest = &input[*cursor..];
     let searched = &rest[..rest.len().min(limit + 2)];
@@ -98,7 +98,7 @@ fn take_line<'a>(input: &'a [u8], cursor: &mut usize, limit: usize) -> Result<Op
     }
 }
 
-/// The size before an optional extension, which is ignored.
+/// Parse the chunk size. An extension after it is ignored.
 fn chunk_size(line: &[u8]) -> Result<usize, Refusal> {
     const MALFORMED: Refusal = Refusal::bad("malformed chunk size");
     let digits = line.iter().take_while(|byte| byte.is_ascii_hexdigit()).count();
@@ -107,11 +107,11 @@ fn chunk_size(line: &[u8]) -> Result<usize, Refusal> {
         return Err(MALFORMED);
     }
     let text = std::str::from_utf8(&line[..digits]).map_err(|_| MALFORMED)?;
-    // Only a number beyond 64 bits is left to fail here: larger than any limit.
+    // Only a number of more than 64 bits can fail here. It exceeds every limit.
     Ok(usize::from_str_radix(text, 16).unwrap_or(usize::MAX))
 }
 
-/// Trailers are dropped, but must be well-formed header lines.
+/// Check that a trailer is a valid header line. Trailers are then dropped.
 fn check_trailer(line: &[u8]) -> Result<(), Refusal> {
     match memchr(b':', line) {
         Some(name_len) if is_token(&line[..name_len]) && !has_control(&line[name_len..]) => Ok(()),

@@ -1,13 +1,14 @@
-//! The request line and the header lines, each read once, as soon as its line is complete.
+//! Parses the request line and the header lines. Each line is parsed once, when it is complete.
 //!
-//! Stricter than many parsers on purpose: every ambiguity that lets two servers disagree about where a request ends
-//! (bare CR or LF, folded lines, spaces before the colon, two lengths) is refused (RFC 9112 sections 2.2, 5, 6.3).
+//! This parser is deliberately stricter than many others. It refuses everything that could make two servers disagree
+//! about the end of a request: bare CR or LF, folded lines, spaces before the colon, and two lengths (RFC 9112 sections
+//! 2.2, 5, 6.3).
 
 use super::Refusal;
 use crate::limits::{HEAD_BYTES_MAX, HEADERS_COUNT_MAX, HEADERS_IDLE_COUNT_MAX};
 use memchr::memchr;
 
-/// A range of the request's bytes, relative to its first byte. `HEAD_BYTES_MAX` keeps it within 32 bits.
+/// A range of the request's bytes, relative to the first one. `HEAD_BYTES_MAX` ensures that 32 bits are enough.
 #[derive(Debug, Clone, Copy, Default)]
 pub(super) struct Span {
     start: u32,
@@ -30,14 +31,14 @@ pub(super) struct Header {
     pub(super) value: Span,
 }
 
-/// The head of one request as far as it has been read.
+/// The head of a request, as far as it was parsed.
 #[derive(Debug, Default)]
 pub(super) struct Head {
     pub(super) method: Span,
     pub(super) path: Span,
     pub(super) query: Span,
     pub(super) headers: Vec<Header>,
-    /// Everything before this has been searched for a line end.
+    /// Everything before this position was searched for line ends.
     scanned: usize,
     line_start: usize,
     has_request_line: bool,
@@ -53,7 +54,7 @@ pub(super) struct Head {
 }
 
 impl Head {
-    /// Back to the state before any byte of a request, with the header list's memory kept.
+    /// Reset all state for the next request, but keep the memory of the header list.
     pub(super) fn reset(&mut self) {
         let mut headers = std::mem::take(&mut self.headers);
         headers.clear();
@@ -61,7 +62,7 @@ impl Head {
         *self = Self { headers, ..Self::default() };
     }
 
-    /// Reads the lines that have become complete; true when the blank line was among them.
+    /// Parse all lines that are complete. Return true if the empty line after the headers was found.
     pub(super) fn scan(&mut self, bytes: &[u8]) -> Result<bool, Refusal> {
         while let Some(offset) = memchr(b'\n', &bytes[self.scanned..]) {
             let (start, end) = (self.line_start, self.scanned + offset);
@@ -112,7 +113,7 @@ impl Head {
             b"HTTP/1.0" => self.is_http10 = true,
             [b'H', b'T', b'T', b'P', b'/', major, b'.', minor] if major.is_ascii_digit() && minor.is_ascii_digit() => {
                 if *major != b'1' {
-                    return Err(Refusal::new(505, "only HTTP/1.0 and HTTP/1.1 are spoken here"));
+                    return Err(Refusal::new(505, "only HTTP/1.0 and HTTP/1.1 are supported"));
                 }
             }
             _ => return Err(MALFORMED),
@@ -120,20 +121,20 @@ impl Head {
         if target.iter().fold(false, |bad, &byte| bad | (byte <= b' ') | (byte == 0x7f))
             || (!target.is_ascii() && std::str::from_utf8(target).is_err())
         {
-            return Err(Refusal::bad("the request target holds a forbidden byte"));
+            return Err(Refusal::bad("the request target contains a forbidden byte"));
         }
         self.is_head = method == b"HEAD";
         self.method = Span::new(start, start + method_len);
         self.target(target, start + method_len + 1)
     }
 
-    /// Splits the target at the question mark; scheme and authority of the absolute form are dropped (RFC 9112
-    /// section 3.2.2 asks every server to take it).
+    /// Split the target at the question mark. Scheme and authority of an absolute target are dropped; every server must
+    /// accept this form (RFC 9112 section 3.2.2).
     fn target(&mut self, target: &[u8], start: usize) -> Result<(), Refusal> {
         let end = start + target.len();
         let mut path_start = start;
         if target[0] != b'/' && target != b"*" {
-            let authority = scheme_len(target).ok_or(Refusal::bad("the request target is no path"))?;
+            let authority = scheme_len(target).ok_or(Refusal::bad("the request target is not a path"))?;
             let path = target[authority..].iter().position(|&byte| matches!(byte, b'/' | b'?'));
             path_start = start + path.map_or(target.len(), |offset| authority + offset);
         }
@@ -150,11 +151,11 @@ impl Head {
         }
         let name_len = line.iter().take_while(|byte| TOKEN[**byte as usize]).count();
         if name_len == 0 || line.get(name_len) != Some(&b':') {
-            return Err(Refusal::bad("a header line does not begin with a name and a colon"));
+            return Err(Refusal::bad("a header line does not start with a name and a colon"));
         }
         let value = &line[name_len + 1..];
         if has_control(value) {
-            return Err(Refusal::bad("a header value holds a control character"));
+            return Err(Refusal::bad("a header value contains a control character"));
         }
         let value_start = start + name_len + 1 + value.iter().take_while(|byte| is_blank(byte)).count();
         let trailing = value.iter().rev().take_while(|byte| is_blank(byte)).count();
@@ -167,7 +168,7 @@ impl Head {
         self.note(&line[..name_len], &bytes[value_start..value_end])
     }
 
-    /// Keeps what the headers say about framing and the connection.
+    /// Store the headers that determine the end of the request and the state of the connection.
     fn note(&mut self, name: &[u8], value: &[u8]) -> Result<(), Refusal> {
         match name.len() {
             4 if name.eq_ignore_ascii_case(b"host") => {
@@ -178,11 +179,11 @@ impl Head {
             }
             6 if name.eq_ignore_ascii_case(b"expect") => {
                 if !value.eq_ignore_ascii_case(b"100-continue") {
-                    return Err(Refusal::new(417, "the only expectation known is 100-continue"));
+                    return Err(Refusal::new(417, "the only supported expectation is 100-continue"));
                 }
                 self.expects_continue = true;
             }
-            // Browsers send these on behalf of pages, and nothing else does.
+            // Only browsers send these headers, for requests from web pages.
             6 if name.eq_ignore_ascii_case(b"origin") => self.is_from_page = true,
             14 if name.eq_ignore_ascii_case(b"sec-fetch-site") => self.is_from_page = true,
             10 if name.eq_ignore_ascii_case(b"connection") => {
@@ -204,7 +205,7 @@ impl Head {
                     return Err(Refusal::bad("more than one Transfer-Encoding header"));
                 }
                 if !value.eq_ignore_ascii_case(b"chunked") {
-                    return Err(Refusal::new(501, "the only transfer coding known is chunked"));
+                    return Err(Refusal::new(501, "the only supported transfer coding is chunked"));
                 }
                 self.chunked = true;
             }
@@ -213,14 +214,14 @@ impl Head {
         Ok(())
     }
 
-    /// Checks what can only be judged with all header lines seen; the length of the head in bytes.
+    /// Check the rules that concern several headers. Return the length of the head in bytes.
     pub(super) fn finish(&self) -> Result<usize, Refusal> {
         if !self.has_host && !self.is_http10 {
             return Err(Refusal::bad("an HTTP/1.1 request needs a Host header"));
         }
         if self.chunked && (self.content_length.is_some() || self.is_http10) {
-            // Whoever forwards this may see another end of the request than we do (RFC 9112 section 6.1).
-            return Err(Refusal::bad("Transfer-Encoding beside Content-Length, or in HTTP/1.0"));
+            // A proxy in front of this server could see a different end of the request (RFC 9112 section 6.1).
+            return Err(Refusal::bad("Transfer-Encoding is not allowed with Content-Length or in HTTP/1.0"));
         }
         Ok(self.line_start)
     }
@@ -237,7 +238,7 @@ impl Head {
         self.expects_continue && !self.is_http10
     }
 
-    /// Whether another request may follow on the connection (RFC 9112 section 9.3).
+    /// Return whether another request may follow on this connection (RFC 9112 section 9.3).
     pub(super) fn keep_alive(&self) -> bool {
         !self.close && (!self.is_http10 || self.keep_alive)
     }
@@ -255,7 +256,8 @@ impl Head {
     }
 }
 
-/// Content-Length is digits and nothing else: no sign, no list. One too large for 64 bits is larger than any limit.
+/// Parse a Content-Length, which may contain only digits: no sign and no list. A number of more than 64 bits exceeds
+/// every limit.
 fn parse_length(value: &[u8]) -> Result<u64, Refusal> {
     if value.is_empty() || !value.iter().all(u8::is_ascii_digit) {
         return Err(Refusal::bad("malformed Content-Length"));
@@ -264,7 +266,7 @@ fn parse_length(value: &[u8]) -> Result<u64, Refusal> {
     Ok(value.iter().try_fold(0, digit).unwrap_or(u64::MAX))
 }
 
-/// Length of `scheme://` in front of an absolute-form target.
+/// Return the length of `scheme://` at the start of an absolute target.
 fn scheme_len(target: &[u8]) -> Option<usize> {
     [&b"http://"[..], b"https://"]
         .iter()
@@ -276,12 +278,13 @@ fn is_blank(byte: &u8) -> bool {
     matches!(byte, b' ' | b'\t')
 }
 
-/// Any control character but the tab: bare CR and NUL among them. Without a branch, so that it compiles to vector code.
+/// Return whether the value contains a control character other than tab, such as CR or NUL. The code has no branches,
+/// so that the compiler can vectorize it.
 pub(super) fn has_control(value: &[u8]) -> bool {
     value.iter().fold(false, |bad, &byte| bad | ((byte < b' ') & (byte != b'\t')) | (byte == 0x7f))
 }
 
-/// A non-empty `token` of RFC 9110 section 5.6.2.
+/// Return whether the bytes are a non-empty `token` (RFC 9110 section 5.6.2).
 pub(super) fn is_token(bytes: &[u8]) -> bool {
     !bytes.is_empty() && bytes.iter().all(|&byte| TOKEN[byte as usize])
 }

@@ -1,8 +1,9 @@
-//! HTTP/1.1 as a value: received bytes in, requests out, answers into the caller's buffer. No socket, clock or task.
+//! HTTP/1.1 without I/O. Received bytes go in, requests come out, and responses are written into the caller's buffer.
+//! This module uses no sockets, clocks or tasks.
 //!
-//! One request at a time: a pipelined next request is parsed only after the present one has been answered, so answers
-//! can never change order. A request is complete (head and body) before it is seen, because every handler of this
-//! server needs the whole body anyway.
+//! Requests are handled one at a time: a pipelined request is parsed only after the previous one was answered, so
+//! responses always keep their order. A request is returned only when its body is complete, because all handlers of
+//! this server need the whole body.
 
 mod body;
 mod head;
@@ -14,7 +15,7 @@ mod respond;
 #[cfg(test)]
 mod tests;
 
-pub use params::{Params, ParamsError, names_behind_plain};
+pub use params::{Params, ParamsError, names_after_unencoded_value};
 pub use path::normal_path;
 pub use request::Request;
 pub use respond::write_status_line;
@@ -23,25 +24,25 @@ use crate::limits::{BODY_BYTES_MAX, HEAD_BYTES_MAX, INPUT_IDLE_BYTES_MAX, READ_A
 use body::Chunks;
 use head::Head;
 
-/// What [`Http1::poll`] found.
+/// The result of [`Http1::poll`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[must_use]
 pub enum Step {
-    /// The buffered bytes are no whole request yet.
+    /// The buffered bytes are not a complete request yet.
     NeedMore,
-    /// One whole request is buffered: answer it before polling further.
+    /// A complete request is buffered. Answer it before the next poll.
     Ready,
-    /// The peer broke the protocol or a limit. The answer is already written; flush it and close.
+    /// The client violated the protocol or a limit. The response is already written. Flush it and close the connection.
     Refused(Refusal),
 }
 
-/// Why a request was refused before any handler saw it.
+/// The reason why a request was refused before it reached a handler.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error("{status}: {message}")]
 pub struct Refusal {
-    /// HTTP status of the answer.
+    /// HTTP status of the response.
     pub status: u16,
-    /// The answer's body: what the client did wrong.
+    /// The body of the response, which describes the error.
     pub message: &'static str,
 }
 
@@ -55,7 +56,7 @@ impl Refusal {
     }
 }
 
-/// `Date: Thu, 01 Jan 1970 00:00:00 GMT` with its CR LF; zeros for none.
+/// `Date: Thu, 01 Jan 1970 00:00:00 GMT` with CR LF. All zeros mean that there is no date.
 pub type DateLine = [u8; 37];
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -66,27 +67,27 @@ enum State {
     /// The body is chunked.
     Chunked,
     Ready,
-    /// No further request is read; what arrives is dropped.
+    /// No more requests are read. Input is dropped.
     Closed,
 }
 
 /// One server-side HTTP/1.1 connection.
 #[derive(Debug)]
 pub struct Http1 {
-    /// Received bytes; the present request begins at `start`, everything before it is answered.
+    /// Received bytes. The current request starts at `start`; everything before it was answered.
     input: Vec<u8>,
     start: usize,
     head: Head,
     chunks: Chunks,
-    /// Where the body lies, relative to `start`.
+    /// Start of the body, relative to `start`.
     body_start: usize,
     body_len: usize,
-    /// Length of head and body as received, relative to `start`: the next request begins there.
+    /// Length of head and body as received. The next request starts there, relative to `start`.
     end: usize,
     state: State,
     wants_close: bool,
     was_refused: bool,
-    /// The whole header line; empty without a clock.
+    /// The complete header line; all zeros if there is no date.
     date: DateLine,
 }
 
@@ -97,7 +98,7 @@ impl Default for Http1 {
 }
 
 impl Http1 {
-    /// A connection that has received nothing yet. It holds no heap memory until bytes arrive.
+    /// Create a connection that has received nothing yet. It uses no heap memory until bytes arrive.
     pub fn new() -> Self {
         Self {
             input: Vec::new(),
@@ -114,16 +115,16 @@ impl Http1 {
         }
     }
 
-    /// Sets the date that answers have from now on.
+    /// Set the date for all following responses.
     pub fn set_date(&mut self, date: &DateLine) {
         self.date = *date;
     }
 
-    /// Takes received bytes. Call [`poll`](Self::poll) afterwards.
+    /// Process received bytes. Call [`poll`](Self::poll) afterwards.
     ///
-    /// A caller stops reading from the socket while a request waits for its answer and [`buffered`](Self::buffered)
-    /// is large. One that does not is stopped here: beyond one request of the largest size and
-    /// `READ_AHEAD_BYTES_MAX` more, what arrives is dropped and the connection closes after the present answer.
+    /// The caller should stop reading from the socket while a request waits for its response and
+    /// [`buffered`](Self::buffered) is large. If more than one request of maximum size plus `READ_AHEAD_BYTES_MAX` is
+    /// buffered, further input is dropped, and the connection closes after the current response.
     pub fn feed(&mut self, bytes: &[u8]) {
         if self.state == State::Closed || bytes.is_empty() {
             return;
@@ -139,8 +140,8 @@ impl Http1 {
         self.input.extend_from_slice(bytes);
     }
 
-    /// Parses as far as the buffered bytes allow. An interim `100 Continue` and the answer to a refused request are
-    /// appended to `out`.
+    /// Parse as much of the buffered bytes as possible. Append a `100 Continue`, or the response to a refused request,
+    /// to `out`.
     pub fn poll(&mut self, out: &mut Vec<u8>) -> Step {
         match self.advance(out) {
             Ok(step) => step,
@@ -166,7 +167,7 @@ impl Http1 {
         Ok(if self.state == State::Ready { Step::Ready } else { Step::NeedMore })
     }
 
-    /// The head is complete: decide how the body is framed (RFC 9112 section 6.3).
+    /// Determine the length or encoding of the body from the complete head (RFC 9112 section 6.3).
     fn begin_body(&mut self, out: &mut Vec<u8>) -> Result<(), Refusal> {
         let head_len = self.head.finish()?;
         self.wants_close |= !self.head.keep_alive();
@@ -193,8 +194,8 @@ impl Http1 {
     }
 
     fn advance_chunks(&mut self) -> Result<(), Refusal> {
-        // The decoder moves the data of each chunk down over the framing before it, so that the body ends up in one
-        // piece without a second buffer.
+        // The decoder moves the data of each chunk over the chunk headers before it. So the body becomes contiguous
+        // without a second buffer.
         let mut end = self.start + self.end;
         let mut body_end = self.start + self.body_start + self.body_len;
         let result = self.chunks.decode(&mut self.input, &mut end, &mut body_end, self.start + self.body_start);
@@ -203,14 +204,15 @@ impl Http1 {
             self.end = end - self.start;
             self.state = State::Ready;
         } else {
-            // Drop the framing that is already read, or a body of one-byte chunks would take six times its size.
+            // Remove the chunk headers that were parsed. Otherwise a body of one-byte chunks would take six times its
+            // size.
             self.input.drain(body_end..end);
             self.end = body_end - self.start;
         }
         Ok(())
     }
 
-    /// The request that [`poll`](Self::poll) announced as [`Step::Ready`]; an empty one when there is none.
+    /// Return the request that [`poll`](Self::poll) reported as [`Step::Ready`], or an empty one if there is none.
     pub fn request(&self) -> Request<'_> {
         if self.state != State::Ready {
             return Request::empty();
@@ -219,17 +221,17 @@ impl Http1 {
         Request::new(&self.head, bytes, &bytes[self.body_start..self.body_start + self.body_len])
     }
 
-    /// Whether a whole request waits for its answer.
+    /// Return whether a complete request waits for its response.
     pub fn is_ready(&self) -> bool {
         self.state == State::Ready
     }
 
-    /// Whether nothing has arrived behind the request that waits for its answer.
+    /// Return whether a complete request waits and no input has arrived after it.
     pub fn is_last(&self) -> bool {
         self.state == State::Ready && self.buffered() == self.end
     }
 
-    /// Whether a request has begun to arrive and is not yet whole: what a read timeout looks at.
+    /// Return whether a request has started to arrive but is incomplete. Read timeouts use this.
     pub fn is_partial(&self) -> bool {
         match self.state {
             State::Head => self.buffered() > 0,
@@ -238,23 +240,23 @@ impl Http1 {
         }
     }
 
-    /// Whether to close once the output is flushed: asked for by the peer, HTTP/1.0, or a refused request.
-    /// Not before the request that asked for it has been answered.
+    /// Return whether to close the connection after the output is written. This happens at the client's request, after
+    /// HTTP/1.0 requests and after refused requests, but never before the current request was answered.
     pub fn wants_close(&self) -> bool {
         self.state == State::Closed
     }
 
-    /// Whether a request was refused before it was read to its end, so that its client may still be sending.
+    /// Return whether a request was refused before it was read completely. Its client may still be sending.
     pub fn was_refused(&self) -> bool {
         self.was_refused
     }
 
-    /// Bytes received and not yet released by an answer.
+    /// Return the number of received bytes that no response has released yet.
     pub fn buffered(&self) -> usize {
         self.input.len() - self.start
     }
 
-    /// Forgets the answered request; the next one begins behind it.
+    /// Remove the answered request. The next one starts after it.
     fn release(&mut self) {
         if self.wants_close {
             self.close();

@@ -1,24 +1,25 @@
-//! Forms of several parts (`multipart/form-data`, RFC 7578), as `curl -F`, Postman and .NET send them.
+//! Multipart forms (`multipart/form-data`, RFC 7578). `curl -F`, Postman and .NET send them.
 
 use memchr::memmem;
 
 use super::ParamsError;
 
-/// Name and value of one part; the name is empty if the part has none.
+/// Name and value of a part. The name is empty if the part has none.
 type Part<'a> = (&'a str, &'a [u8]);
 
-/// The boundary of a multipart form, by its Content-Type; empty if it is missing there. `None`: it is no such form.
+/// Return the boundary of a multipart form from its Content-Type, or an empty string if it is missing. Return `None`
+/// for all other types.
 pub(super) fn boundary(content_type: &str) -> Option<&str> {
     let (kind, parameters) = content_type.split_once(';').unwrap_or((content_type, ""));
     let is_multipart = kind.trim_ascii().eq_ignore_ascii_case("multipart/form-data");
     is_multipart.then(|| parameter(parameters, "boundary").unwrap_or_default())
 }
 
-/// The parts of a body, in the order sent.
+/// Iterates over the parts of a body, in the order sent.
 pub(super) struct Parts<'a> {
-    /// What stands before each part but a first one at the beginning of the body.
+    /// The bytes before each part. Only before a part at the start of the body, the line end is missing.
     delimiter: memmem::Finder<'static>,
-    /// What follows the last delimiter that was read; `None` at the end.
+    /// The bytes after the last delimiter that was read; `None` at the end.
     rest: Option<&'a [u8]>,
 }
 
@@ -37,7 +38,8 @@ impl<'a> Parts<'a> {
     }
 
     fn read(&mut self, rest: &'a [u8]) -> Option<Part<'a>> {
-        // The line end of the delimiter is the first one here, so that a part without any header has an end of it, too.
+        // `rest` starts with the line end of the delimiter. So the head ends with an empty line even if the part has no
+        // headers.
         let head_len = memmem::find(rest, b"\r\n\r\n")?;
         let value_len = self.delimiter.find(&rest[head_len + 2..])?;
         let value = rest.get(head_len + 4..head_len + 2 + value_len).unwrap_or_default();
@@ -62,7 +64,7 @@ impl<'a> Iterator for Parts<'a> {
     }
 }
 
-/// The value of a header's parameter, quoted or not.
+/// Return the value of a parameter in a header, with or without quotes.
 fn parameter<'a>(mut text: &'a str, wanted: &str) -> Option<&'a str> {
     while let Some((name, after)) = text.split_once('=') {
         let (value, rest) = match after.strip_prefix('"') {

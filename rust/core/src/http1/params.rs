@@ -5,19 +5,19 @@ use crate::limits::PARAMS_COUNT_MAX;
 use memchr::{memchr, memchr2};
 use std::borrow::Cow;
 
-/// Why parameters cannot be read.
+/// The reason why parameters cannot be parsed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum ParamsError {
-    /// A percent sign without two hexadecimal digits behind it.
-    #[error("a parameter holds a percent sign that is no %XX escape")]
+    /// A percent sign without two hexadecimal digits after it.
+    #[error("a parameter contains a percent sign that is not part of a %XX escape")]
     Escape,
-    /// What the escapes spell is not UTF-8; nothing is guessed.
+    /// The decoded bytes are not UTF-8. The encoding is never guessed.
     #[error("a parameter is not valid UTF-8")]
     Utf8,
-    /// More than `PARAMS_COUNT_MAX` of them.
+    /// There are more than `PARAMS_COUNT_MAX` parameters.
     #[error("more than {PARAMS_COUNT_MAX} parameters")]
     Count,
-    /// A form of several parts whose Content-Type does not say where one ends.
+    /// The Content-Type of a multipart form has no boundary.
     #[error("a multipart/form-data body needs its boundary in Content-Type; let the HTTP library set that header")]
     Boundary,
     /// The last boundary is missing, or a part has no head.
@@ -25,11 +25,11 @@ pub enum ParamsError {
     Multipart,
 }
 
-/// The part that holds an uploaded file: bytes, and no parameter.
+/// The name of the part with an uploaded file. It contains bytes and is not a parameter.
 const UPLOAD: &str = "file";
 
-/// The parameters of a request, decoded: the query's first, then the form body's (protocol/http.md section 1: both
-/// are interchangeable). Values without escapes are borrowed.
+/// The decoded parameters of a request: first those in the query, then those in the form body. Clients may use either
+/// (protocol/http.md section 1). Values without escapes are borrowed.
 #[derive(Debug, Clone, Default)]
 pub struct Params<'a> {
     pairs: Vec<(Cow<'a, str>, Cow<'a, str>)>,
@@ -37,7 +37,7 @@ pub struct Params<'a> {
 }
 
 impl<'a> Params<'a> {
-    /// Decodes `+` and `%XX` in both places.
+    /// Parse query and form body and decode `+` and `%XX`.
     pub fn parse(query: &'a str, form_body: Option<&'a [u8]>) -> Result<Self, ParamsError> {
         let mut params = Self::default();
         params.extend(query.as_bytes())?;
@@ -45,7 +45,7 @@ impl<'a> Params<'a> {
         Ok(params)
     }
 
-    /// Adds the parts of a multipart form.
+    /// Add the parts of a multipart form.
     pub(super) fn with_parts(mut self, body: &'a [u8], boundary: &str) -> Result<Self, ParamsError> {
         for part in Parts::new(body, boundary)? {
             let (name, value) = part?;
@@ -65,23 +65,16 @@ impl<'a> Params<'a> {
         Self { has_other_body: true, ..self }
     }
 
-    /// Whether the body holds more than parameters: an uploaded file, or something that is no form.
+    /// Return whether the body has more than parameters: an uploaded file, or content that is not a form.
     pub fn has_other_body(&self) -> bool {
         self.has_other_body
     }
 
     fn extend(&mut self, text: &'a [u8]) -> Result<(), ParamsError> {
-        let mut rest = text;
-        if self.pairs.is_empty() && !rest.is_empty() {
+        if self.pairs.is_empty() && !text.is_empty() {
             self.pairs.reserve(8);
         }
-        while !rest.is_empty() {
-            let end = memchr(b'&', rest).unwrap_or(rest.len());
-            let pair = &rest[..end];
-            rest = rest.get(end + 1..).unwrap_or_default();
-            if pair.is_empty() {
-                continue;
-            }
+        for pair in split_pairs(text) {
             if self.pairs.len() == PARAMS_COUNT_MAX {
                 return Err(ParamsError::Count);
             }
@@ -92,52 +85,64 @@ impl<'a> Params<'a> {
         Ok(())
     }
 
-    /// The first value of that name. A name sent without a value is the empty string.
+    /// Return the first value with this name. A name without a value has the empty string.
     pub fn get(&self, name: &str) -> Option<&str> {
         self.pairs.iter().find(|(key, _)| key == name).map(|(_, value)| value.as_ref())
     }
 
-    /// All pairs in the order sent, repetitions included.
+    /// Return all pairs in the order sent, including repeated names.
     pub fn iter(&self) -> impl Iterator<Item = (&str, &str)> {
         self.pairs.iter().map(|(name, value)| (name.as_ref(), value.as_ref()))
     }
 
-    /// The first name that holds a blank or a control character. No parameter is called so: it is the rest of a value
-    /// that was not encoded, or a body that is no form.
+    /// Return the first name that contains a space or a control character. No parameter has such a name. The text is
+    /// the rest of a value that was not encoded, or a body that is not a form.
     pub fn stray_name(&self) -> Option<&str> {
         let is_stray = |name: &&str| name.bytes().fold(false, |stray, byte| stray | (byte <= b' ') | (byte == 0x7f));
         self.iter().map(|(name, _)| name).find(is_stray)
     }
 
-    /// How many pairs there are.
+    /// Return the number of pairs.
     pub fn len(&self) -> usize {
         self.pairs.len()
     }
 
-    /// Whether there is none.
     pub fn is_empty(&self) -> bool {
         self.pairs.is_empty()
     }
 }
 
-/// The names of the parameters behind `name` in an encoded text if the value of `name` was evidently not encoded: they may
-/// be the rest of it.
-pub fn names_behind_plain(text: &[u8], name: &str) -> Vec<String> {
-    let mut pairs = text.split(|&byte| byte == b'&').filter(|pair| !pair.is_empty());
+/// Return the encoded pairs of a query or a form, without empty ones.
+fn split_pairs(text: &[u8]) -> impl Iterator<Item = &[u8]> {
+    let mut rest = text;
+    let pairs = std::iter::from_fn(move || {
+        let end = memchr(b'&', rest).unwrap_or(rest.len());
+        let pair = (!rest.is_empty()).then_some(&rest[..end]);
+        rest = rest.get(end + 1..).unwrap_or_default();
+        pair
+    });
+    pairs.filter(|pair| !pair.is_empty())
+}
+
+/// Return the names of the parameters after `name` if the value of `name` was evidently not encoded. These parameters
+/// may be parts of the value.
+pub fn names_after_unencoded_value(text: &[u8], name: &str) -> Vec<String> {
+    let mut pairs = split_pairs(text);
     let value = pairs.find_map(|pair| pair.strip_prefix(name.as_bytes())?.strip_prefix(b"="));
-    if !value.is_some_and(|value| value.iter().any(|&byte| is_always_escaped(byte))) {
+    // Without an early end, the compiler compares many bytes at once.
+    if !value.is_some_and(|value| value.iter().fold(false, |found, &byte| found | is_always_escaped(byte))) {
         return Vec::new();
     }
     let names = pairs.map(|pair| &pair[..memchr(b'=', pair).unwrap_or(pair.len())]);
     names.map(|name| decode(name).map_or_else(|_| String::from_utf8_lossy(name).into(), Cow::into_owned)).collect()
 }
 
-/// Whether all encoders of forms escape it. Many leave `/`, `,`, `(` and the like as they are.
+/// Return whether all form encoders escape this byte. Many of them do not escape characters such as `/`, `,` or `(`.
 fn is_always_escaped(byte: u8) -> bool {
-    byte <= b' ' || byte >= 0x7f || b"\"#<=>?:[\\]^`{|}".contains(&byte)
+    matches!(byte, 0..=b' ' | b'"' | b'#' | b':' | b'<'..=b'?' | b'['..=b'^' | b'`' | b'{'..=b'}' | 0x7f..=0xff)
 }
 
-/// Decodes one name or value; borrowed when nothing is escaped.
+/// Decode a name or a value. The result is borrowed if nothing is escaped.
 fn decode(text: &[u8]) -> Result<Cow<'_, str>, ParamsError> {
     let Some(first) = memchr2(b'%', b'+', text) else {
         return std::str::from_utf8(text).map(Cow::Borrowed).map_err(|_| ParamsError::Utf8);

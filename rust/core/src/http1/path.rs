@@ -1,18 +1,17 @@
-//! Paths as tools write them, in the one spelling that routes are found by.
+//! Normalizes paths, so that routes can be found by one spelling.
 
 use std::borrow::Cow;
 
-/// The path without repeated and trailing slashes, and without escapes of characters that need none (RFC 3986 section
-/// 6.2.2.2). All else stays as it was sent: `..`, `;` and encoded slashes lead to no route.
+/// Remove repeated and trailing slashes, and decode escapes of characters that need none (RFC 3986 section 6.2.2.2).
+/// Everything else is unchanged: paths with `..`, `;` or encoded slashes match no route.
 pub fn normal_path(path: &str) -> Cow<'_, str> {
     let bytes = path.as_bytes();
     let followers = bytes.iter().skip(1).chain([&b' ']);
-    // Without a branch, so that it compiles to vector code: nearly all paths are normal.
-    let is_odd = bytes
-        .iter()
-        .zip(followers)
-        .fold(false, |odd, (&byte, &next)| odd | (byte == b'%') | ((byte == b'/') & ((next == b'/') | (next == b' '))));
-    if !is_odd || path == "/" {
+    // This loop has no branches, so that the compiler can vectorize it. Nearly all paths are normal.
+    let needs_change = bytes.iter().zip(followers).fold(false, |found, (&byte, &next)| {
+        found | (byte == b'%') | ((byte == b'/') & ((next == b'/') | (next == b' ')))
+    });
+    if !needs_change || path == "/" {
         return Cow::Borrowed(path);
     }
     let mut normal = String::with_capacity(path.len());
@@ -33,7 +32,7 @@ pub fn normal_path(path: &str) -> Cow<'_, str> {
     Cow::Owned(normal)
 }
 
-/// The character that an escape stands for if it would mean the same without it.
+/// Return the character that an escape stands for if it is unreserved, which means that it needs no escape.
 fn unreserved(high: u8, low: u8) -> Option<char> {
     let digit = |byte: u8| char::from(byte).to_digit(16);
     let character = char::from_u32(digit(high)? << 4 | digit(low)?)?;

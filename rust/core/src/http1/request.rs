@@ -1,18 +1,18 @@
-//! A whole request, borrowed from the connection's input.
+//! A complete request that borrows from the connection's input.
 
 use super::head::Head;
 use super::{Params, ParamsError, multipart};
 
-/// One whole request. Everything borrows from the connection that received it.
+/// A complete request. All fields borrow from the connection that received it.
 #[derive(Debug, Clone, Copy)]
 pub struct Request<'a> {
-    /// As sent, upper case by convention; an unknown one is for the router to refuse.
+    /// The method as sent, by convention in upper case. The router refuses unknown methods.
     pub method: &'a str,
-    /// The raw path, before the question mark, not percent-decoded.
+    /// The path before the question mark, not decoded.
     pub path: &'a str,
-    /// The raw query, behind the question mark; empty when there is none.
+    /// The query after the question mark, not decoded. Empty if there is none.
     pub query: &'a str,
-    /// The body with any chunked framing removed.
+    /// The body, without chunk headers.
     pub body: &'a [u8],
     head: Option<&'a Head>,
     bytes: &'a [u8],
@@ -20,11 +20,11 @@ pub struct Request<'a> {
 
 impl<'a> Request<'a> {
     pub(super) fn new(head: &'a Head, bytes: &'a [u8], body: &'a [u8]) -> Self {
-        // The head was checked when it was read: a token, and a target of valid UTF-8.
+        // The parser has checked that the method is a token and the target is valid UTF-8.
         let method = std::str::from_utf8(head.method.of(bytes)).unwrap_or_default();
         let path = std::str::from_utf8(head.path.of(bytes)).unwrap_or_default();
         let query = std::str::from_utf8(head.query.of(bytes)).unwrap_or_default();
-        // "http://host" and "http://host?query" ask for the root (RFC 9110 section 4.2.3).
+        // "http://host" and "http://host?query" request the root path (RFC 9110 section 4.2.3).
         let path = if path.is_empty() { "/" } else { path };
         Self { method, path, query, body, head: Some(head), bytes }
     }
@@ -33,7 +33,8 @@ impl<'a> Request<'a> {
         Self { method: "", path: "", query: "", body: b"", head: None, bytes: b"" }
     }
 
-    /// The first header of that name, compared without case. None as well when its value is no UTF-8.
+    /// Return the first header with this name, ignoring case. Return None if there is none or if its value is not
+    /// UTF-8.
     pub fn header(&self, name: &str) -> Option<&'a str> {
         let name = name.as_bytes();
         let headers = &self.head?.headers;
@@ -41,7 +42,7 @@ impl<'a> Request<'a> {
         std::str::from_utf8(found.value.of(self.bytes)).ok()
     }
 
-    /// Every header in the order received, values without surrounding blanks.
+    /// Return all headers in the order received, without spaces around the values.
     pub fn headers(&self) -> impl Iterator<Item = (&'a str, &'a [u8])> + use<'a> {
         let bytes = self.bytes;
         let headers = self.head.map_or(&[][..], |head| head.headers.as_slice());
@@ -51,19 +52,21 @@ impl<'a> Request<'a> {
         })
     }
 
-    /// Whether a browser has sent it on behalf of a page, which it says in `Origin` or `Sec-Fetch-Site`.
+    /// Return whether a browser sent the request for a web page. Browsers mark such requests with `Origin` or
+    /// `Sec-Fetch-Site`.
     pub fn is_from_page(&self) -> bool {
         self.head.is_some_and(Head::is_from_page)
     }
 
-    /// Whether the body is a form: `application/x-www-form-urlencoded` with any charset, which is ignored because
-    /// clients label UTF-8 forms as GBK (protocol/http.md section 1). A zip archive is none, though `curl --data-binary`
-    /// calls it so.
+    /// Return whether the body is a form: `application/x-www-form-urlencoded`. The charset is ignored, because clients
+    /// label UTF-8 forms as GBK (protocol/http.md section 1). A zip archive is never a form, although `curl
+    /// --data-binary` labels it as one.
     pub fn is_form(&self) -> bool {
         is_form(self.header("content-type").unwrap_or_default(), self.body)
     }
 
-    /// The parameters of query and form merged, as every form-style API takes them. The form may have several parts.
+    /// Return the merged parameters of query and form, as all form-style APIs accept them. Multipart forms are
+    /// supported.
     pub fn params(&self) -> Result<Params<'a>, ParamsError> {
         if self.body.is_empty() {
             return Params::parse(self.query, None);

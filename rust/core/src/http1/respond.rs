@@ -1,12 +1,12 @@
-//! Answers: status line, headers, length, body, each straight into the connection's one output buffer.
+//! Writes responses (status line, headers, length and body) directly into the output buffer of the connection.
 
 use super::head::has_control;
 use super::{Http1, Refusal};
 
 impl Http1 {
-    /// Answers the present request and releases it. Content-Length and Connection are added; the body is left out
-    /// where HTTP forbids one (HEAD, 204, 304). Control characters in a header value become spaces, so that nothing a
-    /// client sent can add a header to its answer.
+    /// Answer the current request and release it. Content-Length and Connection are added. The body is omitted if HTTP
+    /// forbids it (HEAD, 204, 304). Control characters in header values become spaces, so that data from clients cannot
+    /// add headers to the response.
     pub fn respond(&mut self, out: &mut Vec<u8>, status: u16, headers: &[(&str, &str)], body: &[u8]) {
         out.reserve(128 + body.len());
         write_status_line(out, status);
@@ -16,9 +16,9 @@ impl Http1 {
         self.write_rest(out, status, &[body]);
     }
 
-    /// Begins an answer of unknown length: [`respond_part`](Self::respond_part) follows, then
-    /// [`respond_end`](Self::respond_end). It goes in chunks (RFC 9112 section 7.1); HTTP/1.0, which knows none, gets it until
-    /// the connection is closed.
+    /// Start a response of unknown length. Call [`respond_part`](Self::respond_part) for its data and then
+    /// [`respond_end`](Self::respond_end). The response is chunked (RFC 9112 section 7.1). HTTP/1.0 does not support
+    /// that, so there the end of the connection marks the end of the response.
     pub fn respond_begin(&mut self, out: &mut Vec<u8>, status: u16, headers: &[(&str, &str)]) {
         write_status_line(out, status);
         for (name, value) in headers {
@@ -32,9 +32,9 @@ impl Http1 {
         out.extend_from_slice(if self.head.is_http10() { b"\r\n" } else { b"Transfer-Encoding: chunked\r\n\r\n" });
     }
 
-    /// The next bytes of the body.
+    /// Write the next bytes of the body.
     pub fn respond_part(&mut self, out: &mut Vec<u8>, part: &[u8]) {
-        // A chunk of no length would be the last one.
+        // An empty chunk would end the body.
         if self.head.is_head_method() || part.is_empty() {
             return;
         }
@@ -48,7 +48,7 @@ impl Http1 {
         out.extend_from_slice(b"\r\n");
     }
 
-    /// That was all: releases the request.
+    /// End the response and release the request.
     pub fn respond_end(&mut self, out: &mut Vec<u8>) {
         if !self.head.is_head_method() && !self.head.is_http10() {
             out.extend_from_slice(b"0\r\n\r\n");
@@ -56,15 +56,15 @@ impl Http1 {
         self.release();
     }
 
-    /// [`respond`](Self::respond) for prepared answers. `head` is the status line and any headers but Content-Length
-    /// and Connection, each line with its CR LF, without the blank line; `body` is written piece after piece.
+    /// Send a prepared response like [`respond`](Self::respond). `head` has the status line and all headers except
+    /// Content-Length and Connection, each with CR LF, and no empty line at the end. `body` is given in parts.
     pub fn respond_raw(&mut self, out: &mut Vec<u8>, head: &[u8], body: &[&[u8]]) {
         out.extend_from_slice(head);
         self.write_rest(out, status_of(head), body);
     }
 
-    /// Answers with an error in plain text and closes after it: for what breaks the protocol, and for a caller whose
-    /// timer ran out (408) or who has no room (503).
+    /// Send an error in plain text and close the connection. Use this for protocol errors, and if the caller has a
+    /// timeout (408) or no capacity (503).
     pub fn refuse(&mut self, out: &mut Vec<u8>, refusal: Refusal) {
         self.wants_close = true;
         self.was_refused = true;
@@ -84,7 +84,8 @@ impl Http1 {
         } else if self.head.is_http10() {
             out.extend_from_slice(b"Connection: keep-alive\r\n");
         }
-        // RFC 9110 section 8.6: no Content-Length in 204; in 304 it would be that of a 200, which is not known here.
+        // RFC 9110 section 8.6: a 204 has no Content-Length. A 304 could only have that of the 200 response, which is
+        // unknown here.
         if matches!(status, 204 | 304) {
             out.extend_from_slice(b"\r\n");
         } else {
@@ -100,13 +101,13 @@ impl Http1 {
     }
 }
 
-/// The three digits of a prepared status line "HTTP/1.1 200 OK".
+/// Parse the status in a prepared status line such as "HTTP/1.1 200 OK".
 fn status_of(head: &[u8]) -> u16 {
     let digits = head.get(9..12).unwrap_or_default();
     digits.iter().fold(0, |status, byte| status * 10 + u16::from(byte.wrapping_sub(b'0') % 10))
 }
 
-/// Writes "HTTP/1.1 200 OK" with its CR LF; also for preparing heads for [`Http1::respond_raw`].
+/// Write a status line such as "HTTP/1.1 200 OK" with CR LF. Also use this to prepare heads for [`Http1::respond_raw`].
 pub fn write_status_line(out: &mut Vec<u8>, status: u16) {
     out.extend_from_slice(b"HTTP/1.1 ");
     out.extend_from_slice(itoa::Buffer::new().format(status).as_bytes());
@@ -115,7 +116,7 @@ pub fn write_status_line(out: &mut Vec<u8>, status: u16) {
     out.extend_from_slice(b"\r\n");
 }
 
-/// The phrases of RFC 9110 section 15 for what this server answers; clients go by the number.
+/// Return the reason phrase (RFC 9110 section 15) of a status that this server uses. Clients use only the number.
 fn reason(status: u16) -> &'static str {
     match status {
         200 => "OK",

@@ -1,4 +1,4 @@
-//! Every framing rule, limit and refusal; then any bytes in any pieces.
+//! All framing rules, limits and errors, and random bytes in random pieces.
 
 mod multipart;
 mod params;
@@ -8,7 +8,8 @@ mod random;
 use super::*;
 use crate::limits::{CHUNK_LINE_BYTES_MAX, HEADERS_COUNT_MAX, HEADERS_IDLE_COUNT_MAX};
 
-/// Feeds the pieces, answers each request with its own body, and tells what was seen.
+/// Feed the pieces to a connection and answer each request with its own body. Return the requests, the output and the
+/// connection.
 fn serve<'a>(pieces: impl IntoIterator<Item = &'a [u8]>) -> (Vec<String>, Vec<u8>, Http1) {
     let mut connection = Http1::new();
     let (mut seen, mut out) = (Vec::new(), Vec::new());
@@ -46,13 +47,13 @@ fn text(bytes: &[u8]) -> &str {
     std::str::from_utf8(bytes).unwrap()
 }
 
-/// A request head with the given lines behind `Host`, and what follows it.
+/// Return a request with additional header lines after `Host`, followed by `body`.
 fn request(lines: &str, body: &str) -> Vec<u8> {
     format!("POST /p HTTP/1.1\r\nHost: h\r\n{lines}\r\n{body}").into_bytes()
 }
 
 #[test]
-fn request_plain_is_seen_and_answered() {
+fn request_without_body_is_parsed_and_answered() {
     let (seen, out, connection) = serve([&b"GET /a/b?x=1&y HTTP/1.1\r\nHost: h\r\nX-A:  v w \t\r\nX-B:\r\n\r\n"[..]]);
     assert_eq!(seen, ["GET /a/b ?x=1&y [Host=h,X-A=v w,X-B=] "]);
     assert_eq!(text(&out), "HTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\n");
@@ -60,7 +61,7 @@ fn request_plain_is_seen_and_answered() {
 }
 
 #[test]
-fn request_headers_are_found_without_case_and_first_of_all() {
+fn request_header_lookup_ignores_case_and_returns_first() {
     let mut connection = Http1::new();
     connection.feed(b"GET / HTTP/1.1\r\nHost: h\r\nTag: one\r\ntag: two\r\nLatin: \xe9\r\n\r\n");
     assert_eq!(connection.poll(&mut Vec::new()), Step::Ready);
@@ -70,13 +71,13 @@ fn request_headers_are_found_without_case_and_first_of_all() {
 }
 
 #[test]
-fn request_with_length_keeps_the_next_one_apart() {
+fn request_with_length_ends_before_next_request() {
     let input = [request("Content-Length: 3\r\n", "abc"), b"GET /q HTTP/1.1\r\nHost: h\r\n\r\n".to_vec()].concat();
     assert_eq!(seen(&input), ["POST /p ? [Host=h,Content-Length=3] abc", "GET /q ? [Host=h] "]);
 }
 
 #[test]
-fn request_pipelined_waits_for_the_answer_before() {
+fn request_pipelined_waits_for_previous_response() {
     let mut connection = Http1::new();
     let mut out = Vec::new();
     connection.feed(&b"GET /1 HTTP/1.1\r\nHost: h\r\n\r\nGET /2 HTTP/1.1\r\nHost: h\r\n\r\n"[..]);
@@ -92,7 +93,7 @@ fn request_pipelined_waits_for_the_answer_before() {
 }
 
 #[test]
-fn a_connection_to_be_closed_waits_for_the_body_and_the_answer() {
+fn connection_close_waits_for_body_and_response() {
     let head = b"POST /p HTTP/1.1\r\nHost: h\r\nConnection: close\r\nContent-Length: 3\r\n\r\n";
     let mut connection = Http1::new();
     connection.feed(head);
@@ -106,7 +107,7 @@ fn a_connection_to_be_closed_waits_for_the_body_and_the_answer() {
 }
 
 #[test]
-fn request_chunked_is_joined_and_trailers_dropped() {
+fn request_chunked_is_joined_without_trailers() {
     let body = "3;a=b\r\nabc\r\n00A\r\n0123456789\r\n1 ;x\r\nz\r\n0\r\nX: y\r\n\r\nGET / HTTP/1.1\r\nHost: h\r\n\r\n";
     let input = request("Transfer-Encoding: Chunked\r\n", body);
     let expected = ["POST /p ? [Host=h,Transfer-Encoding=Chunked] abc0123456789z", "GET / ? [Host=h] "];
@@ -115,7 +116,7 @@ fn request_chunked_is_joined_and_trailers_dropped() {
 }
 
 #[test]
-fn request_chunked_in_single_bytes_takes_no_more_memory_than_its_body() {
+fn request_with_one_byte_chunks_needs_little_memory() {
     let mut connection = Http1::new();
     connection.feed(&request("Transfer-Encoding: chunked\r\n", ""));
     for _ in 0..10_000 {
@@ -127,7 +128,7 @@ fn request_chunked_in_single_bytes_takes_no_more_memory_than_its_body() {
 }
 
 #[test]
-fn request_targets_are_split_and_their_authority_dropped() {
+fn request_target_is_split_without_authority() {
     let cases = [
         ("/", "/ ?"),
         ("/?", "/ ?"),
@@ -145,12 +146,12 @@ fn request_targets_are_split_and_their_authority_dropped() {
 }
 
 #[test]
-fn request_after_empty_lines_is_seen() {
+fn request_after_empty_lines_is_parsed() {
     assert_eq!(seen(b"\r\n\r\nGET / HTTP/1.1\r\nHost: h\r\n\r\n"), ["GET / ? [Host=h] "]);
 }
 
 #[test]
-fn connection_stays_or_closes_as_asked() {
+fn connection_header_determines_keep_alive() {
     let cases = [
         ("1.1", "", "", false),
         ("1.1", "Connection: Keep-Alive\r\n", "", false),
@@ -169,7 +170,7 @@ fn connection_stays_or_closes_as_asked() {
 }
 
 #[test]
-fn expectation_is_answered_once_and_only_while_the_body_is_awaited() {
+fn expect_continue_is_answered_only_before_body() {
     let head = request("Content-Length: 2\r\nExpect: 100-Continue\r\n", "");
     let (seen, out, _) = serve([&head[..], b"o", b"k"]);
     assert_eq!(seen.len(), 1);
@@ -181,7 +182,7 @@ fn expectation_is_answered_once_and_only_while_the_body_is_awaited() {
 }
 
 #[test]
-fn answers_without_a_body_have_none() {
+fn responses_to_head_and_204_and_304_have_no_body() {
     let answer = |method: &str, status| {
         let mut connection = Http1::new();
         let mut out = Vec::new();
@@ -197,7 +198,7 @@ fn answers_without_a_body_have_none() {
 }
 
 #[test]
-fn answer_prepared_is_written_in_pieces() {
+fn respond_raw_writes_head_and_body_parts() {
     let mut connection = Http1::new();
     let mut out = Vec::new();
     for (head, written) in
@@ -212,7 +213,7 @@ fn answer_prepared_is_written_in_pieces() {
 }
 
 #[test]
-fn answer_header_cannot_begin_another_one() {
+fn response_header_value_cannot_add_headers() {
     let mut connection = Http1::new();
     let mut out = Vec::new();
     connection.feed(b"GET / HTTP/1.1\r\nHost: h\r\n\r\n");
@@ -222,7 +223,7 @@ fn answer_header_cannot_begin_another_one() {
 }
 
 #[test]
-fn requests_against_the_rules_are_refused_and_the_connection_closes() {
+fn invalid_requests_are_refused_and_close_connection() {
     let line = |line: &str| request(line, "");
     let chunked = |body: &str| request("Transfer-Encoding: chunked\r\n", body);
     let cases = [
@@ -292,7 +293,7 @@ fn requests_against_the_rules_are_refused_and_the_connection_closes() {
 }
 
 #[test]
-fn requests_at_the_limits_are_taken() {
+fn requests_at_limits_are_accepted() {
     let long = format!("A: {}\r\n", "x".repeat(HEAD_BYTES_MAX - 100));
     for input in [
         request(&"A: b\r\n".repeat(HEADERS_COUNT_MAX - 1), ""),
@@ -310,7 +311,7 @@ fn requests_at_the_limits_are_taken() {
 }
 
 #[test]
-fn body_chunked_beyond_the_limit_is_refused_by_its_sum() {
+fn chunked_body_above_limit_is_refused() {
     let mut connection = Http1::new();
     connection.feed(&request("Transfer-Encoding: chunked\r\n", ""));
     let chunk = [b"100000\r\n", &[b'x'; 1 << 20][..], b"\r\n"].concat();
@@ -323,15 +324,15 @@ fn body_chunked_beyond_the_limit_is_refused_by_its_sum() {
 }
 
 #[test]
-fn input_without_end_behind_an_unanswered_request_is_dropped() {
+fn endless_input_after_unanswered_request_is_dropped() {
     let mut connection = Http1::new();
     let mut out = Vec::new();
     connection.feed(&request("", ""));
     assert_eq!(connection.poll(&mut out), Step::Ready);
-    let most = HEAD_BYTES_MAX + BODY_BYTES_MAX + READ_AHEAD_BYTES_MAX;
-    for _ in 0..most / (1 << 20) + 2 {
+    let limit = HEAD_BYTES_MAX + BODY_BYTES_MAX + READ_AHEAD_BYTES_MAX;
+    for _ in 0..limit / (1 << 20) + 2 {
         connection.feed(&[b'x'; 1 << 20]);
-        assert!(connection.buffered() <= most);
+        assert!(connection.buffered() <= limit);
     }
     connection.respond(&mut out, 200, &[], b"");
     assert!(text(&out).contains("Connection: close") && connection.wants_close());
@@ -339,7 +340,7 @@ fn input_without_end_behind_an_unanswered_request_is_dropped() {
 }
 
 #[test]
-fn connection_idle_keeps_little_memory() {
+fn idle_connection_keeps_little_memory() {
     let many = "A: b\r\n".repeat(HEADERS_COUNT_MAX - 2);
     let large = request(&format!("{many}Content-Length: 1000000\r\n"), &"x".repeat(1_000_000));
     let small = request("", "").repeat(1000);
@@ -352,7 +353,7 @@ fn connection_idle_keeps_little_memory() {
 }
 
 #[test]
-fn request_that_takes_its_time_is_known_as_partial_and_can_be_refused() {
+fn slow_request_is_partial_and_can_be_refused() {
     let mut connection = Http1::new();
     let mut out = Vec::new();
     assert!(!connection.is_partial());

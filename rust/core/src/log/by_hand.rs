@@ -1,4 +1,5 @@
-//! A log whose groups are written when the caller says so: a simulation has no threads, and syncs take simulated time.
+//! A log that is synced by explicit calls instead of a thread. Simulations use it, because their syncs take simulated
+//! time.
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
@@ -9,7 +10,7 @@ use super::shared::{SharedLog, Writing};
 use super::state::{Log, Work};
 use super::writer::Writer;
 
-/// The writer, and the group that was begun.
+/// The writer, and the group that `begin_sync` has started.
 #[derive(Debug)]
 pub(super) struct ByHand {
     writer: Writer,
@@ -17,14 +18,14 @@ pub(super) struct ByHand {
 }
 
 impl SharedLog {
-    /// Opens or creates the log of any disk; nothing is written unless `begin_sync` and `complete_sync` (or `sync`,
-    /// `close`, or a snapshot) are called. A log that is only dropped leaves the disk as it is, as a crash does.
+    /// Open or create the log on any disk. Only `begin_sync` with `complete_sync`, `sync`, `close` and snapshots write
+    /// to the disk. Dropping the log writes nothing, like a crash.
     pub fn by_hand(disk: Arc<dyn Disk>, options: Options) -> Result<Self, LogError> {
         let (log, writer) = Log::open(disk, options)?;
         Ok(Self::new(log, Writing::ByHand(Box::new(Mutex::new(ByHand { writer, in_flight: None })))))
     }
 
-    /// Takes what has gathered as the group that is under way; false when there is nothing, or one is under way already.
+    /// Start a group with all pending records. Return false if there are none or if a group is already in flight.
     pub fn begin_sync(&self) -> Result<bool, LogError> {
         let mut by_hand = self.writer_by_hand()?;
         if by_hand.in_flight.is_none() {
@@ -34,13 +35,13 @@ impl SharedLog {
         Ok(false)
     }
 
-    /// Writes and syncs the group that is under way. Nothing happens when there is none. Without room on the disk it stays
-    /// under way, for another call.
+    /// Write and sync the group in flight, if there is one. If the disk is full, the group stays in flight for the next
+    /// call.
     pub fn complete_sync(&self) -> Result<(), LogError> {
         let ByHand { writer, in_flight } = &mut *self.writer_by_hand()?;
         let Some(work) = in_flight.take() else { return Ok(()) };
         let result = writer.perform(&work);
-        if result.as_ref().is_err_and(LogError::is_no_room) {
+        if result.as_ref().is_err_and(LogError::is_disk_full) {
             *in_flight = Some(work);
         }
         self.with(|log| {
@@ -49,19 +50,19 @@ impl SharedLog {
         })?
     }
 
-    /// Whether something waits for `begin_sync`, which would take it now.
+    /// Return whether `begin_sync` would start a group.
     pub fn has_work(&self) -> Result<bool, LogError> {
         self.with(|log| log.has_work())
     }
 
-    /// Writes and syncs everything, now.
+    /// Write and sync all pending records.
     pub(super) fn sync_by_hand(&self) -> Result<(), LogError> {
         self.with(|log| log.check())??;
         self.complete_sync()?;
         while self.begin_sync()? {
             self.complete_sync()?;
         }
-        self.with(|log| log.check_written())?
+        self.with(|log| log.check_not_full())?
     }
 
     fn writer_by_hand(&self) -> Result<MutexGuard<'_, ByHand>, LogError> {

@@ -1,4 +1,4 @@
-//! The most recent part of the record stream, kept in memory.
+//! In-memory cache of the newest part of the record stream.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -18,9 +18,9 @@ impl Chunk {
     }
 }
 
-/// A bounded queue of chunks, newest last. What falls out is read back from the segments.
+/// A bounded queue of chunks, newest last. Evicted chunks are read back from the segments.
 ///
-/// Buffers are used again: a page that is touched for the first time costs more than all else that is done to it.
+/// Buffers are reused, because the first access to a new memory page costs more than all other work on it.
 #[derive(Debug, Default)]
 pub(crate) struct Cache {
     chunks: VecDeque<Arc<Chunk>>,
@@ -34,31 +34,31 @@ impl Cache {
         self.chunks.push_back(chunk);
     }
 
-    /// The stream from `position` to the end of its chunk.
+    /// Return the bytes from `position` to the end of its chunk.
     pub fn read(&self, position: u64) -> Option<&[u8]> {
-        let behind = self.chunks.partition_point(|chunk| chunk.position <= position);
-        let chunk = self.chunks.get(behind.checked_sub(1)?)?;
+        let next = self.chunks.partition_point(|chunk| chunk.position <= position);
+        let chunk = self.chunks.get(next.checked_sub(1)?)?;
         chunk.bytes.get((position - chunk.position) as usize..).filter(|bytes| !bytes.is_empty())
     }
 
-    /// An empty buffer for the next chunk.
+    /// Return an empty buffer for the next chunk.
     pub fn buffer(&mut self) -> Vec<u8> {
         self.spares.pop().unwrap_or_else(|| Vec::with_capacity(LOG_CHUNK_BYTES))
     }
 
-    /// The position from which on everything is here.
+    /// Return the position at which the cached part of the stream starts.
     pub fn start(&self) -> Option<u64> {
         self.chunks.front().map(|chunk| chunk.position)
     }
 
-    /// Lets the oldest chunks go until the rest fits, but only such as end at or before `written`.
+    /// Evict the oldest chunks until at most `limit` bytes are left. Chunks that end after `written` stay.
     pub fn shrink_to_bytes(&mut self, limit: usize, written: u64) {
         while self.bytes > limit && self.chunks.front().is_some_and(|chunk| chunk.end() <= written) {
             self.pop();
         }
     }
 
-    /// Lets chunks go that end at or before `position`.
+    /// Evict chunks that end at or before `position`.
     pub fn drop_before(&mut self, position: u64) {
         while self.chunks.front().is_some_and(|chunk| chunk.end() <= position) {
             self.pop();
@@ -68,8 +68,8 @@ impl Cache {
     fn pop(&mut self) {
         let Some(chunk) = self.chunks.pop_front() else { return };
         self.bytes -= chunk.bytes.len();
-        let whole = (LOG_CHUNK_BYTES..=2 * LOG_CHUNK_BYTES).contains(&chunk.bytes.capacity());
-        if whole && self.spares.len() < LOG_SPARE_CHUNKS_COUNT_MAX {
+        let is_reusable = (LOG_CHUNK_BYTES..=2 * LOG_CHUNK_BYTES).contains(&chunk.bytes.capacity());
+        if is_reusable && self.spares.len() < LOG_SPARE_CHUNKS_COUNT_MAX {
             self.spares.extend(Arc::into_inner(chunk).map(|chunk| {
                 let mut bytes = chunk.bytes;
                 bytes.clear();

@@ -1,40 +1,39 @@
-//! The few file operations that the log needs, so that a simulated disk can stand in for the real one.
+//! The file operations that the log needs. A simulated disk can implement them as well.
 
 use std::any::Any;
 use std::fmt::Debug;
 use std::io;
 use std::sync::Arc;
 
-/// One folder of files. Creations, renames and removals are durable only after `sync_directory`.
+/// One folder of files. File creations, renames and removals are durable only after `sync_directory`.
 pub trait Disk: Debug + Send + Sync {
-    /// Keeps every other process (and every other log of this one) out for as long as the guard lives.
-    /// `WouldBlock` means that somebody else is in; the text of the error then names the holder.
+    /// Lock the folder against other processes and other logs of this process until the guard is dropped. The error
+    /// `WouldBlock` means that the folder is locked already; its text names the owner.
     fn lock(&self) -> io::Result<Box<dyn Any + Send + Sync>>;
-    /// The names of the files in the folder, in no particular order.
+    /// Return the names of the files in the folder, in no particular order.
     fn list(&self) -> io::Result<Vec<String>>;
-    /// Opens an existing file, or creates an empty one.
+    /// Open an existing file, or create an empty one if `create` is set.
     fn open(&self, name: &str, create: bool) -> io::Result<Arc<dyn DiskFile>>;
-    /// Gives a file another name, replacing what was there.
+    /// Rename a file and replace an existing file of that name.
     fn rename(&self, from: &str, to: &str) -> io::Result<()>;
-    /// Removes a file.
     fn remove(&self, name: &str) -> io::Result<()>;
-    /// Makes creations, renames and removals durable.
+    /// Make file creations, renames and removals durable.
     fn sync_directory(&self) -> io::Result<()>;
-    /// How many more bytes fit on the disk; None: it does not say.
+    /// Return the free space of the disk, or None if it is unknown.
     fn free_bytes(&self) -> Option<u64>;
-    /// How a person finds the file (or, for an empty name, the folder), for messages.
+    /// Return the path of a file for messages. An empty name stands for the folder.
     fn path(&self, name: &str) -> String;
 }
 
-/// One open file. What was written is durable only after `sync`; after a failed `sync` nothing about the file may be assumed.
+/// One open file. Writes are durable only after `sync`. After a failed `sync`, the contents on the disk are unknown.
 pub trait DiskFile: Debug + Send + Sync {
-    /// The length in bytes.
+    /// Return the length in bytes.
     fn length(&self) -> io::Result<u64>;
-    /// Fills the buffer; the file must reach that far.
+    /// Fill the buffer from `offset`. Fail if the file ends before that.
     fn read_at(&self, buffer: &mut [u8], offset: u64) -> io::Result<()>;
-    /// Writes all of it, growing the file if needed; a gap reads as zeros.
+    /// Write all bytes and extend the file if needed. Gaps read as zeros.
     fn write_at(&self, bytes: &[u8], offset: u64) -> io::Result<()>;
-    /// Writes the parts one behind the other, like `write_at`; a disk that can do so writes them at once.
+    /// Write the parts one after the other, in one system call if the disk supports it.
     fn write_parts_at(&self, parts: &[&[u8]], mut offset: u64) -> io::Result<()> {
         for part in parts {
             self.write_at(part, offset)?;
@@ -42,11 +41,11 @@ pub trait DiskFile: Debug + Send + Sync {
         }
         Ok(())
     }
-    /// Says that so much will soon be written from `offset` on. Neither contents nor length change; a disk that cannot
-    /// prepare for it does nothing.
+    /// Announce that `length` bytes from `offset` on will be written soon. This changes neither contents nor length.
+    /// Disks without support for it do nothing.
     fn reserve(&self, _offset: u64, _length: u64) {}
-    /// Cuts the file, or extends it with zeros.
+    /// Truncate the file, or extend it with zeros.
     fn set_length(&self, length: u64) -> io::Result<()>;
-    /// Makes contents and length durable.
+    /// Make contents and length durable.
     fn sync(&self) -> io::Result<()>;
 }

@@ -1,86 +1,85 @@
-//! What can go wrong with the log, each with a message that says where and what to do.
+//! Errors of the log. Each message says where the problem is and what to do.
 
 use std::io;
 
 use rustix::io::Errno;
 
-/// An error of the log. Everything but `Failed` and `Io` leaves the log as it was.
+/// An error of the log. All errors except `Failed` and `Io` leave the log unchanged.
 #[derive(Debug, thiserror::Error)]
 pub enum LogError {
-    /// The disk refused an operation. While writing, this fails the log for good.
+    /// The disk refused an operation. If this happens during a write, the log fails permanently.
     #[error("cannot {action} {path}: {source}")]
     Io { action: &'static str, path: String, source: io::Error },
-    /// Bytes that had been synced are not what was written. Never repaired silently: an acknowledged entry may be gone.
+    /// Synced bytes have changed. The log never repairs this silently, because acknowledged entries may be lost.
     #[error(
-        "{path} is damaged at offset {offset}: {what}. It had been synced, so acknowledged entries may be lost; \
+        "{path} is damaged at offset {offset}: {what}. These bytes were synced, so acknowledged entries may be lost; \
          restore the folder from a backup, or empty it and let the node fetch everything from its cluster"
     )]
     Damaged { path: String, offset: u64, what: String },
-    /// Another process has the folder.
-    #[error("{path} is in use by {holder}; stop it first, or give this node a data folder of its own")]
-    Locked { path: String, holder: String },
-    /// An earlier write or sync failed; what is on the disk is unknown, so nothing more may be promised.
-    #[error("the log stopped for good after a failed write: {cause}. Restart the node once the disk is in order")]
+    /// Another process uses the folder.
+    #[error("{path} is in use by {owner}; stop it first, or give this node a data folder of its own")]
+    Locked { path: String, owner: String },
+    /// An earlier write or sync failed. The state of the disk is unknown, so the log accepts no more writes.
+    #[error("the log stopped after a failed write: {cause}. Repair the disk, then restart the node")]
     Failed { cause: String },
-    /// The disk has no room for the next group. Nothing is lost: the group is written once there is room.
+    /// The disk has no space for the next group. No data is lost: the log writes the group as soon as there is space.
     #[error(
-        "the disk is full ({cause}): the log takes nothing more until there is room. Free some space; a restart is not \
-         needed"
+        "the disk is full ({cause}): the log accepts no more writes. Free some disk space; a restart is not needed"
     )]
     Full { cause: String },
-    /// The log was closed.
     #[error("the log is closed")]
     Closed,
-    /// A terms sequence that goes down, or a hard state that does.
+    /// Terms of entries and of the hard state never decrease.
     #[error("term {term} cannot follow term {after}")]
     TermWentBack { term: u64, after: u64 },
-    /// A second vote in one term would let two leaders be elected.
-    #[error("the vote of term {term} was given to {given:?} and cannot be changed to {wanted:?}")]
+    /// A second vote in one term could elect two leaders.
+    #[error("this node voted for {given:?} in term {term} and cannot vote for {wanted:?} as well")]
     VoteChanged { term: u64, given: String, wanted: String },
-    /// The caller would overwrite what it declared committed.
-    #[error("entry {index} conflicts, but entries up to {committed} are committed and may not be replaced")]
+    /// The new entry would replace an entry that the caller has declared committed.
+    #[error("cannot replace entry {index}: entries up to {committed} are committed")]
     Committed { index: u64, committed: u64 },
-    /// An index that the log does not reach, or that it has not compacted yet.
-    #[error("index {index} is outside {first}..={last}")]
+    /// The index is compacted already, or is greater than the last index.
+    #[error("index {index} is outside the log, which holds entries {first} to {last}")]
     OutOfRange { index: u64, first: u64, last: u64 },
-    /// Compaction beyond the last snapshot would lose entries.
+    /// Only entries that a snapshot covers can be compacted.
     #[error("cannot compact to {index}: the last snapshot ends at {snapshot}")]
     BeyondSnapshot { index: u64, snapshot: u64 },
-    /// A snapshot older than the one at hand.
-    #[error("a snapshot at {index} would go back behind the one at {snapshot}")]
+    /// Snapshots never go back to an earlier index.
+    #[error("cannot save a snapshot at index {index}: the last snapshot is at index {snapshot}")]
     SnapshotWentBack { index: u64, snapshot: u64 },
-    /// A payload or a vote that is longer than the limit.
-    #[error("{what} of {length} bytes is longer than the limit of {limit} bytes")]
+    /// A payload or a vote exceeds its limit.
+    #[error("{what} of {length} bytes exceeds the limit of {limit} bytes")]
     TooLong { what: &'static str, length: usize, limit: usize },
-    /// `begin_sync` and `complete_sync` are for logs that were opened without a writer.
-    #[error("the log has a writer of its own, or no disk; only a simulated log is synced by hand")]
+    /// `begin_sync` and `complete_sync` work only for logs that were opened without a writer thread.
+    #[error("only a simulated log can be synced by hand; this log has a writer thread, or no disk")]
     NotByHand,
-    /// Nobody raises the descriptor of a log without a writer.
-    #[error("a log that is synced by hand has no descriptor to wait for")]
+    /// A log without a writer thread has no descriptor.
+    #[error("a log that is synced by hand has no descriptor to wait on")]
     NoDescriptor,
-    /// Bytes that no `pack` has made.
+    /// The bytes are not valid packed entries.
     #[error("the packed entries are malformed at byte {offset}: {what}")]
     Malformed { offset: usize, what: &'static str },
-    /// Waiting for the disk took longer than the caller allowed.
+    /// The disk did not finish within the timeout of the caller.
     #[error("the log was not synced within {timeout_ms} ms")]
     Timeout { timeout_ms: u64 },
 }
 
 impl LogError {
-    /// Wraps an error of the operating system with what was tried, on what.
+    /// Wrap an error of the operating system together with the failed action and the path.
     pub(crate) fn io(action: &'static str, path: String, source: io::Error) -> Self {
         LogError::Io { action, path, source }
     }
 
-    /// Whether the operation failed only for want of room or of file descriptors: it may be repeated as it was.
+    /// Return whether the operation failed only because disk space or file descriptors ran out, so that it can be
+    /// repeated.
     ///
-    /// After a failed sync that is never so, whatever the reason: the state of the pages is unknown then.
-    pub(crate) fn is_no_room(&self) -> bool {
+    /// A failed sync can never be repeated, because the state of the pages is unknown after it.
+    pub(crate) fn is_disk_full(&self) -> bool {
         let LogError::Io { action, source, .. } = self else { return false };
-        let is_lack = match source.raw_os_error().map(Errno::from_raw_os_error) {
+        let is_exhausted = match source.raw_os_error().map(Errno::from_raw_os_error) {
             Some(error) => matches!(error, Errno::NOSPC | Errno::DQUOT | Errno::MFILE | Errno::NFILE),
             None => source.kind() == io::ErrorKind::StorageFull,
         };
-        is_lack && *action != "sync"
+        is_exhausted && *action != "sync"
     }
 }

@@ -1,4 +1,4 @@
-//! Which entries the log holds: their terms and where they stand, without their payloads.
+//! The terms and positions of the entries in the log, without their payloads.
 
 use std::collections::VecDeque;
 
@@ -11,8 +11,8 @@ struct Run {
     term: u64,
 }
 
-/// Where an entry's record stands, and the first byte of its payload, in 8 bytes: positions are multiples of 8 and stay
-/// far below 2^55, so there is room for both.
+/// The position of an entry's record and the first byte of its payload, packed into 8 bytes. Positions are multiples of
+/// 8 and stay far below 2^55, so both fit.
 #[derive(Clone, Copy, Debug)]
 struct Slot(u64);
 
@@ -28,7 +28,7 @@ impl Slot {
         )
     }
 
-    /// How an entry is marked whose payload starts with the byte; an empty payload has 0.
+    /// Return the marker for payloads that start with `byte`. Empty payloads have the marker 0.
     fn marker(byte: u8) -> u64 {
         0x100 | u64::from(byte)
     }
@@ -38,9 +38,10 @@ impl Slot {
     }
 }
 
-/// Positions (8 bytes an entry) and terms (one run a term) of the entries behind the base.
+/// Positions (8 bytes per entry) and terms (one run per term) of the entries after the base.
 ///
-/// The base is the entry in front of the first: its term is known, its payload is gone (or never was, for index 0).
+/// The base is the entry before the first one. Its term is known, but its payload was compacted, or never existed if
+/// the index is 0.
 #[derive(Debug, Default)]
 pub(crate) struct Index {
     base_index: u64,
@@ -50,7 +51,7 @@ pub(crate) struct Index {
 }
 
 impl Index {
-    /// An empty log whose next entry is `base_index + 1`.
+    /// Create the index of an empty log whose next entry is `base_index + 1`.
     pub fn new(base_index: u64, base_term: u64) -> Self {
         Self { base_index, base_term, ..Self::default() }
     }
@@ -71,7 +72,7 @@ impl Index {
         self.runs.back().map_or(self.base_term, |run| run.term)
     }
 
-    /// The term of an entry, or of the base.
+    /// Return the term of an entry or of the base.
     pub fn term_at(&self, index: u64) -> Option<u64> {
         if index < self.base_index || index > self.last_index() {
             return None;
@@ -79,39 +80,39 @@ impl Index {
         Some(self.run_of(index).map_or(self.base_term, |run| run.term))
     }
 
-    /// The first entry that the log holds of the term which the entry at `index` has.
+    /// Return the first entry that has the same term as the entry at `index`.
     pub fn first_index_of_term_at(&self, index: u64) -> u64 {
         self.run_of(index).map_or(self.base_index, |run| run.first_index)
     }
 
-    /// The last entry of exactly this term; the base counts.
+    /// Return the last entry of exactly this term. The base counts as an entry.
     pub fn last_index_of_term(&self, term: u64) -> Option<u64> {
-        let behind = self.runs.partition_point(|run| run.term <= term);
-        if behind.checked_sub(1).is_some_and(|at| self.runs[at].term == term) {
-            return Some(self.runs.get(behind).map_or(self.last_index(), |next| next.first_index - 1));
+        let next_run = self.runs.partition_point(|run| run.term <= term);
+        if next_run.checked_sub(1).is_some_and(|at| self.runs[at].term == term) {
+            return Some(self.runs.get(next_run).map_or(self.last_index(), |run| run.first_index - 1));
         }
         (term == self.base_term).then_some(self.base_index)
     }
 
-    /// The entries from `first` to `last`, as far as they are here, whose payload starts with the byte.
+    /// Return the indexes from `first` to `last` whose payload starts with `byte`. Indexes outside the log are ignored.
     pub fn starting_with(&self, byte: u8, first: u64, last: u64) -> Vec<u64> {
         let first = first.max(self.first_index());
-        let behind = last.min(self.last_index()) + 1;
-        if first >= behind {
+        let end = last.min(self.last_index()) + 1;
+        if first >= end {
             return Vec::new();
         }
-        let offsets = (first - self.first_index()) as usize..(behind - self.first_index()) as usize;
+        let offsets = (first - self.first_index()) as usize..(end - self.first_index()) as usize;
         let marked = |slot: &Slot| slot.0 & Slot::MARKER_MASK == Slot::marker(byte);
         (first..).zip(self.slots.range(offsets)).filter(|(_, slot)| marked(slot)).map(|(index, _)| index).collect()
     }
 
-    /// Where the entry's record stands, for an entry behind the base.
+    /// Return the position of the record of an entry after the base.
     pub fn position(&self, index: u64) -> Option<u64> {
         let offset = index.checked_sub(self.first_index())?;
         self.slots.get(usize::try_from(offset).ok()?).map(|slot| slot.position())
     }
 
-    /// Adds one entry; its term is not below the last.
+    /// Add one entry. Its term must not be lower than the last term.
     #[inline]
     pub fn push(&mut self, term: u64, position: u64, payload: &[u8]) {
         if self.runs.back().is_none_or(|run| run.term != term) {
@@ -120,8 +121,8 @@ impl Index {
         self.slots.push_back(Slot::new(position, payload));
     }
 
-    /// Makes (index, term) the last entry: cuts the suffix behind it, or, where the log holds no such entry, drops
-    /// everything and takes it as the base.
+    /// Make (index, term) the last entry. If the log holds this entry, remove all later ones. Otherwise remove
+    /// everything and use (index, term) as the base.
     pub fn cut_to(&mut self, index: u64, term: u64) {
         if self.term_at(index) != Some(term) {
             *self = Self::new(index, term);
@@ -133,15 +134,15 @@ impl Index {
         }
     }
 
-    /// Forgets the entries up to `index`, which becomes the base; it is not behind the last.
+    /// Remove the entries up to `index`, which becomes the base. `index` must not exceed the last index.
     pub fn drop_front(&mut self, index: u64) {
         let Some(term) = self.term_at(index) else { return };
         self.slots.drain(..(index - self.base_index) as usize);
         self.slots.shrink_to(self.slots.len() * 2);
         self.base_index = index;
         self.base_term = term;
-        let behind = self.runs.partition_point(|run| run.first_index <= index);
-        self.runs.drain(..behind.saturating_sub(1));
+        let next_run = self.runs.partition_point(|run| run.first_index <= index);
+        self.runs.drain(..next_run.saturating_sub(1));
         if let Some(run) = self.runs.front_mut().filter(|run| run.first_index <= index) {
             run.first_index = index + 1;
         }
@@ -151,7 +152,7 @@ impl Index {
     }
 
     fn run_of(&self, index: u64) -> Option<&Run> {
-        let behind = self.runs.partition_point(|run| run.first_index <= index);
-        behind.checked_sub(1).and_then(|at| self.runs.get(at))
+        let next_run = self.runs.partition_point(|run| run.first_index <= index);
+        next_run.checked_sub(1).and_then(|at| self.runs.get(at))
     }
 }

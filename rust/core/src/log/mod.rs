@@ -1,9 +1,11 @@
-//! The replicated log: segment files with a checksum per record, hard state and entries in one durable order, snapshots.
+//! The replicated log: segment files with a checksum per record, one durable order for entries and hard state, and
+//! snapshots.
 //!
-//! - [`Log`] is the log without a thread; [`Writer`] does what it hands out. A simulation drives the two itself.
-//! - [`SharedLog`] adds the one writer thread and a descriptor to wait for (group commit), or has its caller say when to
-//!   write.
-//! - [`Disk`] is what both stand on: [`RealDisk`], or [`SimulatedDisk`], which loses, tears, flips and fails.
+//! - [`Log`] is the log without a thread. It returns work, which [`Writer`] performs. A simulation can call both
+//!   directly.
+//! - [`SharedLog`] adds a writer thread with group commit and a descriptor to wait on. It can also leave the time of
+//!   each write to the caller.
+//! - [`Disk`] is the storage interface: [`RealDisk`], or [`SimulatedDisk`], which loses, tears and corrupts writes.
 
 mod by_hand;
 mod cache;
@@ -29,12 +31,12 @@ mod writer;
 
 pub use disk::{Disk, DiskFile};
 pub use error::LogError;
-pub use packed::{Packed, unpack};
-pub use read::{DiskReading, Gather, Reading, Slice};
+pub use packed::{ArchivedConfig, unpack};
+pub use read::{EntryBuffer, PendingRead, ReadResult, Slice};
 pub use real_disk::RealDisk;
 pub use recover::Options;
 pub use shared::SharedLog;
 pub use simulated_disk::{Faults, SimulatedDisk};
 pub use snapshot::{Snapshot, SnapshotFailure, SnapshotSource, SnapshotWork};
-pub use state::{Appending, HardState, Log, SnapshotId, Synced, Work};
+pub use state::{AppendResult, HardState, Log, SnapshotId, Synced, Work};
 pub use writer::Writer;

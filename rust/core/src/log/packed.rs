@@ -1,55 +1,56 @@
-//! Entries as one blob, packed by the leader's log and unpacked by a follower's: between the two nobody looks into it.
+//! Several entries as one byte string. The leader's log packs them and the follower's log unpacks them; no code in
+//! between parses them.
 //!
 //! ```text
 //! | count: u32 | then per entry: | term: varint | payload length: varint | payload ... |
 //! ```
-//! Numbers are little-endian, a varint is LEB128. A term is written as its difference to the one before (the first as it
-//! is), which is almost always one zero byte: terms never go down. Nothing may follow the last entry.
+//! Numbers are little-endian; a varint is LEB128. Each term is stored as the difference to the term before it (the
+//! first one in full). This is almost always one zero byte, because terms never decrease. No bytes may follow the last
+//! entry.
 
 use super::error::LogError;
-use super::read::Gather;
-use super::state::{Appending, Log};
+use super::read::EntryBuffer;
+use super::state::{AppendResult, Log};
 
 const COUNT_BYTES: usize = 4;
-/// An entry without payload: two varints.
+/// Size of an entry without payload: two varints.
 const ENTRY_BYTES_MIN: usize = 2;
 const VARINT_BYTES_MAX: usize = 10;
 
-/// Entries that follow each other, in one piece.
+/// Consecutive entries, packed into one byte string.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Packed {
+pub struct ArchivedConfig {
     bytes: Vec<u8>,
     count: u32,
     last_index: u64,
     last_term: u64,
 }
 
-impl Default for Packed {
+impl Default for ArchivedConfig {
     fn default() -> Self {
         Self { bytes: vec![0; COUNT_BYTES], count: 0, last_index: 0, last_term: 0 }
     }
 }
 
-impl Packed {
-    /// The last entry that was packed; `None` when there is none.
+impl ArchivedConfig {
+    /// Return the index of the last packed entry, or `None` if there is none.
     pub fn last_index(&self) -> Option<u64> {
         (self.count > 0).then_some(self.last_index)
     }
 
-    /// The blob.
     pub fn bytes(&self) -> &[u8] {
         &self.bytes
     }
 }
 
-impl Gather for Packed {
+impl EntryBuffer for ArchivedConfig {
     fn take(&mut self, index: u64, term: u64, payload: &[u8], max_bytes: usize) -> bool {
-        let step = term.saturating_sub(self.last_term);
-        let size = varint_bytes(step) + varint_bytes(payload.len() as u64) + payload.len();
+        let term_step = term.saturating_sub(self.last_term);
+        let size = varint_bytes(term_step) + varint_bytes(payload.len() as u64) + payload.len();
         if self.count > 0 && (self.bytes.len() + size > max_bytes || self.count == u32::MAX) {
             return false;
         }
-        push_varint(&mut self.bytes, step);
+        push_varint(&mut self.bytes, term_step);
         push_varint(&mut self.bytes, payload.len() as u64);
         self.bytes.extend_from_slice(payload);
         self.count += 1;
@@ -64,38 +65,44 @@ impl Gather for Packed {
 }
 
 impl Log {
-    /// Like `try_append`, with entries that another log has packed. Malformed bytes change nothing.
-    pub fn try_append_packed(&mut self, prev_index: u64, prev_term: u64, packed: &[u8]) -> Result<Appending, LogError> {
+    /// Append packed entries like `try_append`. Malformed bytes change nothing.
+    pub fn try_append_packed(
+        &mut self,
+        prev_index: u64,
+        prev_term: u64,
+        packed: &[u8],
+    ) -> Result<AppendResult, LogError> {
         let entries = unpack(packed)?;
         self.try_append(prev_index, prev_term, &entries)
     }
 }
 
-/// Term and payload of each entry. It takes no more memory than the blob has entries, whatever its count says.
+/// Return the term and payload of each entry. Memory use is limited by the length of `packed`, even if its count is
+/// wrong.
 pub fn unpack(packed: &[u8]) -> Result<Vec<(u64, &[u8])>, LogError> {
     let Some((count, rest)) = packed.split_first_chunk::<COUNT_BYTES>() else {
         return Err(LogError::Malformed { offset: 0, what: "the count is missing" });
     };
     let count = u32::from_le_bytes(*count) as usize;
     if count > rest.len() / ENTRY_BYTES_MIN {
-        return Err(LogError::Malformed { offset: 0, what: "there are more entries than fit into the bytes" });
+        return Err(LogError::Malformed { offset: 0, what: "the count is larger than the bytes allow" });
     }
     let mut reader = Reader { rest, whole: packed.len() };
     let mut entries = Vec::with_capacity(count);
     let mut term = 0u64;
     for _ in 0..count {
-        let step = reader.varint()?;
-        term = term.checked_add(step).ok_or_else(|| reader.malformed("the term is too large"))?;
+        let term_step = reader.varint()?;
+        term = term.checked_add(term_step).ok_or_else(|| reader.malformed("the term is too large"))?;
         let length = reader.varint()?;
         entries.push((term, reader.payload(length)?));
     }
     match reader.rest {
         [] => Ok(entries),
-        _ => Err(reader.malformed("something follows the last entry")),
+        _ => Err(reader.malformed("bytes follow the last entry")),
     }
 }
 
-/// What is left of a blob.
+/// The unread rest of packed entries.
 #[derive(Debug)]
 struct Reader<'a> {
     rest: &'a [u8],
@@ -121,12 +128,12 @@ impl<'a> Reader<'a> {
                 return Ok(number);
             }
         }
-        Err(self.malformed("a number does not end"))
+        Err(self.malformed("a number is incomplete"))
     }
 
     fn payload(&mut self, length: u64) -> Result<&'a [u8], LogError> {
         let split = usize::try_from(length).ok().and_then(|length| self.rest.split_at_checked(length));
-        let (payload, rest) = split.ok_or_else(|| self.malformed("the bytes end inside a payload"))?;
+        let (payload, rest) = split.ok_or_else(|| self.malformed("a payload is incomplete"))?;
         self.rest = rest;
         Ok(payload)
     }

@@ -1,4 +1,4 @@
-//! Reading entries back: the recent ones from memory, older ones from their segments, checked again.
+//! Reads entries. Recent ones come from memory, older ones from their segments, with their checksums verified again.
 
 use std::ops::Range;
 use std::sync::Arc;
@@ -10,7 +10,7 @@ use super::segment::{SEGMENT_HEADER_BYTES, segment_name};
 use super::state::Log;
 use crate::limits::LOG_READ_BLOCK_BYTES;
 
-/// Entries that were read, their payloads in one buffer.
+/// Entries that were read. One buffer holds all payloads.
 #[derive(Debug, Default)]
 pub struct Slice {
     bytes: Vec<u8>,
@@ -18,9 +18,20 @@ pub struct Slice {
 }
 
 impl Slice {
-    /// Index, term and payload of each entry, in order.
+    /// Return index, term and payload of each entry, in order.
     pub fn iter(&self) -> impl ExactSizeIterator<Item = (u64, u64, &[u8])> {
-        self.entries.iter().map(|(index, term, range)| (*index, *term, &self.bytes[range.clone()]))
+        (0..self.len()).map(|at| self.get(at))
+    }
+
+    /// Return the number of entries.
+    pub(crate) fn len(&self) -> usize {
+        self.entries.len()
+    }
+
+    /// Return index, term and payload of the entry at this position in the slice.
+    pub(crate) fn get(&self, at: usize) -> (u64, u64, &[u8]) {
+        let (index, term, range) = &self.entries[at];
+        (*index, *term, &self.bytes[range.clone()])
     }
 
     fn push(&mut self, index: u64, term: u64, payload: &[u8]) {
@@ -30,7 +41,7 @@ impl Slice {
     }
 }
 
-impl Gather for Slice {
+impl EntryBuffer for Slice {
     fn take(&mut self, index: u64, term: u64, payload: &[u8], max_bytes: usize) -> bool {
         let fits = self.entries.is_empty() || self.bytes.len() + payload.len() <= max_bytes;
         if fits {
@@ -44,24 +55,24 @@ impl Gather for Slice {
     }
 }
 
-/// What entries are read into.
-pub trait Gather: Default {
-    /// Takes one more entry, the first in any case, another if it still fits into `max_bytes`; says whether it did.
+/// A collection that entries are read into.
+pub trait EntryBuffer: Default {
+    /// Add an entry if it fits into `max_bytes`. The first entry always fits. Return whether the entry was added.
     fn take(&mut self, index: u64, term: u64, payload: &[u8], max_bytes: usize) -> bool;
-    /// Whether nothing was taken yet.
+    /// Return whether the collection has no entries.
     fn is_empty(&self) -> bool;
 }
 
-/// What was found: the entries, or where on the disk they are, to be read without holding the log.
+/// The entries, or their location on the disk, so that the caller can read them without locking the log.
 #[derive(Debug)]
-pub enum Reading<G> {
+pub enum ReadResult<G> {
     Ready(G),
-    OnDisk(DiskReading),
+    OnDisk(PendingRead),
 }
 
-/// Entries to be read from one segment.
+/// Entries to read from one segment.
 #[derive(Debug)]
-pub struct DiskReading {
+pub struct PendingRead {
     file: Arc<dyn DiskFile>,
     path: String,
     segment_position: u64,
@@ -72,19 +83,19 @@ pub struct DiskReading {
 }
 
 impl Log {
-    /// The entries from `first` to `last` (both included), as many as fit into `max_bytes` of payload but at least one.
-    /// The answer may end early; ask again for the rest.
-    pub fn slice(&mut self, first: u64, last: u64, max_bytes: usize) -> Result<Reading<Slice>, LogError> {
+    /// Return the entries from `first` to `last` (both included), but at most `max_bytes` of payload and at least one
+    /// entry. The result may end before `last`; call again for the rest.
+    pub fn slice(&mut self, first: u64, last: u64, max_bytes: usize) -> Result<ReadResult<Slice>, LogError> {
         self.gather(first, last, max_bytes)
     }
 
-    /// Like `slice`, into whatever the caller wants.
-    pub(super) fn gather<G: Gather>(
+    /// Read entries like `slice`, into any collection.
+    pub(super) fn gather<G: EntryBuffer>(
         &mut self,
         first: u64,
         last: u64,
         max_bytes: usize,
-    ) -> Result<Reading<G>, LogError> {
+    ) -> Result<ReadResult<G>, LogError> {
         self.check()?;
         if first < self.first_index() || last > self.last_index() {
             let (first_index, last_index) = (self.first_index(), self.last_index());
@@ -96,17 +107,18 @@ impl Log {
             let position = self.index.position(index).unwrap_or(u64::MAX);
             let Some(bytes) = self.in_memory_at(position) else {
                 if gathered.is_empty() {
-                    return self.plan_reading(first, last, max_bytes).map(Reading::OnDisk);
+                    return self.plan_read(first, last, max_bytes).map(ReadResult::OnDisk);
                 }
                 break;
             };
-            // What this process wrote into its own memory needs no second check of its checksum on the disk.
+            // These bytes were written by this process and never left its memory, so a checksum error means damaged
+            // memory.
             let (record, _) = decode(bytes, Place { salt: self.salt, position }).map_err(|_| damaged_memory(index))?;
             if !gathered.take(index, record.term, record.payload, max_bytes) {
                 break;
             }
         }
-        Ok(Reading::Ready(gathered))
+        Ok(ReadResult::Ready(gathered))
     }
 
     fn in_memory_at(&self, position: u64) -> Option<&[u8]> {
@@ -116,13 +128,13 @@ impl Log {
         }
     }
 
-    fn plan_reading(&mut self, first: u64, last: u64, max_bytes: usize) -> Result<DiskReading, LogError> {
+    fn plan_read(&mut self, first: u64, last: u64, max_bytes: usize) -> Result<PendingRead, LogError> {
         let storage = self.storage.as_mut().ok_or_else(|| damaged_memory(first))?;
         let position = self.index.position(first).unwrap_or(u64::MAX);
-        let behind = storage.segments.partition_point(|segment| segment.position <= position);
+        let next_segment = storage.segments.partition_point(|segment| segment.position <= position);
         let in_memory = self.cache.start().unwrap_or(self.pending_position);
-        let end = storage.segments.get(behind).map_or(in_memory, |segment| segment.position.min(in_memory));
-        let segment = behind.checked_sub(1).and_then(|at| storage.segments.get_mut(at));
+        let end = storage.segments.get(next_segment).map_or(in_memory, |segment| segment.position.min(in_memory));
+        let segment = next_segment.checked_sub(1).and_then(|at| storage.segments.get_mut(at));
         let segment = segment.ok_or_else(|| damaged_memory(first))?;
         let name = segment_name(segment.sequence);
         let path = storage.disk.path(&name);
@@ -133,7 +145,7 @@ impl Log {
         let file = segment.file.clone().ok_or(LogError::Closed)?;
         let count_max = max_bytes / RECORD_HEADER_BYTES + 1;
         let positions = (first..=last).take(count_max).filter_map(|index| self.index.position(index));
-        Ok(DiskReading {
+        Ok(PendingRead {
             file,
             path,
             segment_position: segment.position,
@@ -145,9 +157,9 @@ impl Log {
     }
 }
 
-impl DiskReading {
-    /// Reads and checks the entries.
-    pub fn read<G: Gather>(self) -> Result<G, LogError> {
+impl PendingRead {
+    /// Read the entries and verify their checksums.
+    pub fn read<G: EntryBuffer>(self) -> Result<G, LogError> {
         let mut window = Window::new(Arc::clone(&self.file), self.path.clone())?;
         let mut gathered = G::default();
         for (at, position) in self.positions.iter().enumerate() {
@@ -157,10 +169,10 @@ impl DiskReading {
             let (record, _) = match window.record(offset, Place { salt: self.salt, position: *position })? {
                 Ok(found) => found,
                 Err(Defect::Invalid(what)) => return Err(damaged(what)),
-                Err(_) => return Err(damaged("the record is gone")),
+                Err(_) => return Err(damaged("the record is missing")),
             };
             if record.kind != Kind::Entry || record.index != index {
-                return Err(damaged("another record stands here"));
+                return Err(damaged("the segment has a different record here"));
             }
             if !gathered.take(index, record.term, record.payload, self.max_bytes) {
                 break;
@@ -170,7 +182,7 @@ impl DiskReading {
     }
 }
 
-/// A part of a file in memory, read in blocks.
+/// A part of a file that is read in blocks.
 #[derive(Debug)]
 pub(super) struct Window {
     file: Arc<dyn DiskFile>,
@@ -186,7 +198,7 @@ impl Window {
         Ok(Self { file, path, length, start: 0, bytes: Vec::new() })
     }
 
-    /// The record at an offset, read on as far as it needs.
+    /// Return the record at `offset`. Load more of the file if the record needs it.
     pub fn record(&mut self, offset: u64, place: Place) -> Result<Result<(Record<'_>, usize), Defect>, LogError> {
         self.load(offset, RECORD_HEADER_BYTES)?;
         if let Err(Defect::Short { needed }) = decode(self.at(offset), place) {
@@ -195,7 +207,7 @@ impl Window {
         Ok(decode(self.at(offset), place))
     }
 
-    /// The bytes from one offset to another, or to the end of the file.
+    /// Return the bytes from `start` to `end` or to the end of the file.
     pub fn range(&mut self, start: u64, end: u64) -> Result<&[u8], LogError> {
         let end = end.min(self.length).max(start);
         self.load(start, (end - start) as usize)?;
@@ -207,7 +219,7 @@ impl Window {
         offset.checked_sub(self.start).and_then(|skip| self.bytes.get(skip as usize..)).unwrap_or_default()
     }
 
-    /// Has at least `needed` bytes from `offset` in memory, or all up to the end of the file.
+    /// Load at least `needed` bytes from `offset`, or all bytes up to the end of the file.
     fn load(&mut self, offset: u64, needed: usize) -> Result<(), LogError> {
         let end = (offset + needed as u64).min(self.length);
         if offset >= self.start && end <= self.start + self.bytes.len() as u64 {
@@ -225,6 +237,6 @@ fn damaged_memory(index: u64) -> LogError {
     LogError::Damaged {
         path: "the log in memory".into(),
         offset: 0,
-        what: format!("entry {index} is not where it should be"),
+        what: format!("entry {index} is missing at its position"),
     }
 }

@@ -1,4 +1,4 @@
-//! The real folder: `pwritev`, `fdatasync`, and an advisory lock on a file of its own.
+//! A folder of the file system: `pwritev`, `fdatasync`, and an advisory lock on a separate file.
 
 use std::any::Any;
 use std::fs::{self, File, OpenOptions};
@@ -12,20 +12,21 @@ use rustix::fs::{FlockOperation, flock};
 use super::disk::{Disk, DiskFile};
 
 const LOCK_NAME: &str = "lock";
-/// As many parts as Linux takes in one call (IOV_MAX).
+/// Maximum number of parts that Linux accepts in one call (IOV_MAX).
 const IO_SLICES_COUNT_MAX: usize = 1024;
 
 /// A folder of the file system.
 #[derive(Debug)]
 pub struct RealDisk {
     directory: PathBuf,
-    /// Stays open, so that a sync needs no other descriptor.
+    /// An open handle of the folder, so that `sync_directory` needs no new descriptor.
     handle: File,
     syncs: bool,
 }
 
 impl RealDisk {
-    /// Creates the folder if needed, and makes it durable. With `syncs` off nothing survives a power cut: for measurements only.
+    /// Create the folder if needed and make its creation durable. Without `syncs`, a power failure may lose all data:
+    /// use this only for measurements.
     pub fn new(directory: &Path, syncs: bool) -> io::Result<Self> {
         let missing: Vec<&Path> = directory.ancestors().take_while(|path| !path.exists()).collect();
         fs::create_dir_all(directory)?;
@@ -37,8 +38,8 @@ impl RealDisk {
     }
 }
 
-/// The lock of a folder. It belongs to the open file, which a forked process shares: so it is given back explicitly, and
-/// only by the process that took it.
+/// The lock of a folder. The lock belongs to the open file, which forked processes share. So only the process that took
+/// the lock releases it, and it does so explicitly.
 #[derive(Debug)]
 struct FolderLock {
     file: File,
@@ -53,7 +54,8 @@ impl Drop for FolderLock {
     }
 }
 
-/// Only the owner may read what is created: there are configurations and password hashes in it.
+/// Return options that let only the owner of a file read it, because the files contain configurations and password
+/// hashes.
 fn options(create: bool) -> OpenOptions {
     let mut options = OpenOptions::new();
     options.read(true).write(true).create(create).truncate(false).mode(0o600);
@@ -67,16 +69,16 @@ impl Disk for RealDisk {
         match flock(&file, FlockOperation::NonBlockingLockExclusive) {
             Ok(()) => {}
             Err(rustix::io::Errno::WOULDBLOCK) => {
-                let mut holder = String::new();
-                let _ = file.take(32).read_to_string(&mut holder);
-                let holder = holder.trim();
-                let text = if holder.is_empty() { "another process".into() } else { format!("process {holder}") };
+                let mut owner = String::new();
+                let _ = file.take(32).read_to_string(&mut owner);
+                let owner = owner.trim();
+                let text = if owner.is_empty() { "another process".into() } else { format!("process {owner}") };
                 return Err(io::Error::new(io::ErrorKind::WouldBlock, text));
             }
             Err(error) => return Err(error.into()),
         }
         let process_id = std::process::id();
-        // The text is for people: a disk that is full must not keep the log from opening.
+        // The process id is only for error messages, so a full disk must not prevent the start.
         let _ = file.set_len(0).and_then(|()| writeln!(file, "{process_id}"));
         Ok(Box::new(FolderLock { file, process_id }))
     }
@@ -137,7 +139,7 @@ impl DiskFile for RealFile {
     fn write_parts_at(&self, parts: &[&[u8]], mut offset: u64) -> io::Result<()> {
         let mut slices: Vec<IoSlice<'_>> = parts.iter().map(|part| IoSlice::new(part)).collect();
         let mut left = &mut slices[..];
-        // Skips empty parts at the start, as below, so that nothing written means a disk that takes no more.
+        // Skip empty parts at the start, so that a result of 0 bytes always means that the disk accepts no more data.
         IoSlice::advance_slices(&mut left, 0);
         while !left.is_empty() {
             let written = match rustix::io::pwritev(&self.file, &left[..left.len().min(IO_SLICES_COUNT_MAX)], offset) {
@@ -154,7 +156,7 @@ impl DiskFile for RealFile {
 
     #[cfg(target_os = "linux")]
     fn reserve(&self, offset: u64, length: u64) {
-        // A file system that cannot do it, or has no room, says so again when it is written to.
+        // Ignore errors: if the disk is full or does not support this, the write itself reports it.
         let _ = rustix::fs::fallocate(&self.file, rustix::fs::FallocateFlags::KEEP_SIZE, offset, length);
     }
 
@@ -163,7 +165,7 @@ impl DiskFile for RealFile {
     }
 
     fn sync(&self) -> io::Result<()> {
-        // Data, and what is needed to read it back (the length too); times may lag.
+        // `sync_data` covers the data and the length, which are needed to read the file. Timestamps may be outdated.
         if self.syncs { self.file.sync_data() } else { Ok(()) }
     }
 }

@@ -1,37 +1,36 @@
-//! The bytes of one record: a checksum, its length and kind, its index and term, and the payload.
+//! The format of one record: checksum, kind and length, index, term and payload.
 //!
 //! ```text
 //! 0        4               8        16       24
 //! | crc32  | kind, length  | index  | term   | payload ... | zeros to a multiple of 8 |
 //! ```
-//! The checksum covers index, term and payload, and is mixed with kind and length, the log's salt and the record's position:
-//! a record is valid only in this log at this place. A misplaced or left-over one is not, nor is one that a client wrote
-//! into a payload.
+//! The checksum covers index, term and payload. It is combined with kind and length, the salt of the log and the
+//! position of the record. So a record is valid only in its own log and at its own position. Misplaced records,
+//! leftovers and records that a client wrote into a payload are all invalid.
 
-/// Bytes in front of a payload.
+/// Bytes before the payload.
 pub(crate) const RECORD_HEADER_BYTES: usize = 24;
 /// Records start at multiples of this.
 pub(crate) const RECORD_ALIGN_BYTES: usize = 8;
-/// The smallest unit that a disk writes whole; a torn write loses whole sectors.
+/// The smallest unit that a disk writes atomically. A torn write loses whole sectors.
 pub(crate) const SECTOR_BYTES: usize = 512;
 
-/// Bytes of a mark's payload.
 pub(crate) const MARK_PAYLOAD_BYTES: usize = 8;
 
 const LENGTH_BITS: u32 = 28;
 const LENGTH_MASK: u32 = (1 << LENGTH_BITS) - 1;
 
-/// What a record says.
+/// The type of a record.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Kind {
-    /// One entry of the log: the payload at index and term.
+    /// One log entry: index, term and payload.
     Entry = 1,
-    /// The hard state: term, and the vote as payload.
+    /// The hard state: the term, and the vote as payload.
     Hard = 2,
-    /// From here on the last entry is (index, term): what followed it is gone.
+    /// Truncation of the log: (index, term) becomes the last entry.
     Cut = 3,
-    /// The end of a synced group: index is the position at which the group starts, term counts its blank sectors, and the
-    /// payload is the index that was declared committed (see `mark_payload`).
+    /// The end of a synced group. `index` is the position at which the group starts, `term` is its number of blank
+    /// sectors, and the payload is the commit index (see `mark_payload`).
     Mark = 4,
 }
 
@@ -47,7 +46,7 @@ impl Kind {
     }
 }
 
-/// One decoded record; the payload is borrowed.
+/// A decoded record that borrows its payload.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Record<'a> {
     pub kind: Kind,
@@ -56,18 +55,18 @@ pub(crate) struct Record<'a> {
     pub payload: &'a [u8],
 }
 
-/// Why no record starts here.
+/// The reason why the bytes are not a valid record.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Defect {
-    /// Only zeros: nothing was written here.
+    /// Only zeros: this part of the file was never written.
     Blank,
-    /// The bytes end before the record does: how many it takes in all.
+    /// The bytes end inside the record, which needs `needed` bytes in total.
     Short { needed: usize },
     /// Not a record of this log at this position.
     Invalid(&'static str),
 }
 
-/// Where a record stands, as its checksum sees it.
+/// The location of a record, which is part of its checksum.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Place {
     pub salt: u64,
@@ -75,7 +74,7 @@ pub(crate) struct Place {
 }
 
 impl Place {
-    /// The part of the checksum that says where the record stands and how it starts.
+    /// Return the part of the checksum that depends on the location, the kind and the length.
     #[inline]
     fn mix(self, kind_and_length: u32) -> u32 {
         let spread = (self.salt ^ self.position).wrapping_mul(0x9e37_79b9_7f4a_7c15);
@@ -83,13 +82,13 @@ impl Place {
     }
 }
 
-/// Bytes that a record with such a payload takes.
+/// Return the size of a record with a payload of this length.
 #[inline]
 pub(crate) fn record_bytes(payload_length: usize) -> usize {
     (RECORD_HEADER_BYTES + payload_length).next_multiple_of(RECORD_ALIGN_BYTES)
 }
 
-/// Appends a record whose checksum is still missing. The payload's length was checked against the limit before.
+/// Append a record without its checksum. The caller has checked the length of the payload.
 #[inline]
 pub(crate) fn encode(out: &mut Vec<u8>, kind: Kind, index: u64, term: u64, payload: &[u8]) {
     let start = out.len();
@@ -104,10 +103,10 @@ pub(crate) fn encode(out: &mut Vec<u8>, kind: Kind, index: u64, term: u64, paylo
     out.resize(start + size, 0);
 }
 
-/// Fills in the checksums of whole records, the first of which stands at `position`.
+/// Fill in the checksums of complete records. The first one starts at `position`.
 ///
-/// This is a pass of its own because reading bytes that were stored a moment before stalls the processor: done record
-/// by record it takes twice as long.
+/// This is a separate pass, because reading bytes right after they were stored stalls the processor. Computing each
+/// checksum in `encode` takes twice as long.
 pub(crate) fn fill_checksums(mut records: &mut [u8], salt: u64, mut position: u64) {
     let hasher = crc32fast::Hasher::new();
     while records.len() >= RECORD_HEADER_BYTES {
@@ -121,7 +120,7 @@ pub(crate) fn fill_checksums(mut records: &mut [u8], salt: u64, mut position: u6
     }
 }
 
-/// Reads the record at the start of `bytes`; the second value is how many bytes it takes.
+/// Decode the record at the start of `bytes`. Also return its size.
 #[inline]
 pub(crate) fn decode(bytes: &[u8], place: Place) -> Result<(Record<'_>, usize), Defect> {
     let Some(header) = bytes.first_chunk::<RECORD_HEADER_BYTES>() else {
@@ -131,7 +130,7 @@ pub(crate) fn decode(bytes: &[u8], place: Place) -> Result<(Record<'_>, usize), 
     let kind_and_length = word32(header, 4);
     let Some(kind) = Kind::from_bits(kind_and_length >> LENGTH_BITS) else {
         let blank = header.iter().all(|byte| *byte == 0);
-        return Err(if blank { Defect::Blank } else { Defect::Invalid("no record of a known kind") });
+        return Err(if blank { Defect::Blank } else { Defect::Invalid("the kind of the record is unknown") });
     };
     let length = (kind_and_length & LENGTH_MASK) as usize;
     let size = record_bytes(length);
@@ -143,21 +142,21 @@ pub(crate) fn decode(bytes: &[u8], place: Place) -> Result<(Record<'_>, usize), 
     Ok((Record { kind, index: word64(header, 8), term: word64(header, 16), payload }, size))
 }
 
-/// The payload of a mark.
 pub(crate) fn mark_payload(committed: u64) -> [u8; MARK_PAYLOAD_BYTES] {
     committed.to_le_bytes()
 }
 
-/// The index that a mark declares committed; the first logs had marks without one.
+/// Return the commit index of a mark. The first version of the format had marks without one.
 pub(crate) fn marked_commit(payload: &[u8]) -> Result<u64, &'static str> {
     match payload.len() {
         0 => Ok(0),
         MARK_PAYLOAD_BYTES => Ok(word64(payload, 0)),
-        _ => Err("the mark is of an unknown shape"),
+        _ => Err("the length of the mark is invalid"),
     }
 }
 
-/// The offsets in `bytes` at which a mark may start: cheap to test, to be confirmed by `decode`.
+/// Return the offsets in `bytes` that may be the start of a mark. This test is cheap; use `decode` to confirm the
+/// result.
 pub(crate) fn mark_candidates(bytes: &[u8]) -> impl Iterator<Item = usize> + '_ {
     let wanted =
         [0, MARK_PAYLOAD_BYTES].map(|length| ((Kind::Mark as u32) << LENGTH_BITS | length as u32).to_le_bytes());
@@ -165,25 +164,26 @@ pub(crate) fn mark_candidates(bytes: &[u8]) -> impl Iterator<Item = usize> + '_ 
     offsets.filter(move |offset| wanted.iter().any(|wanted| bytes[offset + 4..offset + 8] == *wanted))
 }
 
-/// Counts the sectors of a group that hold only zeros. The group may start and end inside a sector, and comes in pieces.
+/// Counts the sectors of a group that hold only zeros. The group arrives in pieces and may start and end inside a
+/// sector.
 ///
-/// A write that was torn leaves sectors blank; flipped bits do not. A mark remembers how many were blank from the
-/// beginning, so that recovery can tell one from the other (compare `isTornEntry` of etcd's WAL decoder).
+/// A torn write leaves blank sectors, flipped bits do not. Each mark stores how many sectors were blank in the written
+/// group, so that recovery can distinguish the two cases (compare `isTornEntry` in etcd's WAL decoder).
 #[derive(Debug)]
 pub(crate) struct BlankSectors {
     offset: u64,
     count: u64,
-    /// Whether the sector that ends behind `offset` has been blank so far, and has begun at all.
+    /// Whether the sector at `offset` is blank so far. None if no byte of it was added yet.
     open: Option<bool>,
 }
 
 impl BlankSectors {
-    /// A group that starts at an offset of its file.
+    /// Start a group at an offset of its file.
     pub fn new(offset: u64) -> Self {
         Self { offset, count: 0, open: None }
     }
 
-    /// The next piece of the group.
+    /// Add the next piece of the group.
     pub fn add(&mut self, mut bytes: &[u8]) {
         while !bytes.is_empty() {
             let left = SECTOR_BYTES - (self.offset % SECTOR_BYTES as u64) as usize;
@@ -198,7 +198,7 @@ impl BlankSectors {
         }
     }
 
-    /// How many sectors were blank, the last one counted as far as it goes.
+    /// Return the number of blank sectors. An incomplete last sector counts if it is blank so far.
     pub fn count(&self) -> u64 {
         self.count + u64::from(self.open.unwrap_or(false))
     }
@@ -208,14 +208,15 @@ impl BlankSectors {
     }
 }
 
-/// The blank sectors of a group that is in one piece.
+/// Count the blank sectors of a complete group.
 pub(crate) fn blank_sectors(bytes: &[u8], offset: u64) -> u64 {
     let mut sectors = BlankSectors::new(offset);
     sectors.add(bytes);
     sectors.count()
 }
 
-/// The hasher is a new one; it is handed in because making one looks up what the processor can do.
+/// Return the CRC-32 of `bytes`. `hasher` must be unused; it is passed in because creating one detects the processor's
+/// features.
 #[inline]
 fn checksum(hasher: &crc32fast::Hasher, bytes: &[u8]) -> u32 {
     let mut hasher = hasher.clone();

@@ -1,11 +1,12 @@
-//! Opening a log: what is whole is kept, what a crash tore is cut and reported, anything else refuses to start.
+//! Opens a log. Complete groups are kept, a torn tail is cut and reported, and any other damage is an error.
 //!
-//! Each group of records is written at once, synced once, and ends with a mark. The next group is written only after the
-//! sync of the one before has succeeded. So, in the last segment (a segment is begun only when those before are synced):
-//! - damage with no mark behind it lies in a group that was never acknowledged: a torn tail, to be cut;
-//! - damage in front of the group of the last mark had been synced: refused;
-//! - damage inside the group of the last mark is a torn write only if sectors of it are blank that were not blank when
-//!   it was written (the mark says how many were); else every sector had arrived and was changed later: refused.
+//! Each group of records is written and synced once and ends with a mark. The writer starts a group only after the sync
+//! of the previous one has succeeded, and starts a segment only after all earlier segments are synced. So in the last
+//! segment:
+//! - Damage without a later mark belongs to a group that was never acknowledged. It is a torn tail and is cut.
+//! - Damage before the group of the last mark was synced. Opening fails.
+//! - Damage inside the group of the last mark is a torn write only if the group now has more blank sectors than its
+//!   mark says. Otherwise all sectors reached the disk and changed later, and opening fails.
 
 use std::sync::Arc;
 
@@ -24,17 +25,16 @@ use super::storage::{Segment, Storage};
 use super::writer::{OpenSegment, Writer, create_segment, remove, sync_directory};
 use crate::limits::{LOG_CACHE_BYTES, LOG_SEGMENT_BYTES, LOG_VOTE_BYTES_MAX, LOG_ZERO_AHEAD_BYTES};
 
-/// How a log is opened.
 #[derive(Clone, Copy, Debug)]
 pub struct Options {
-    /// A new segment is begun at the first sync after the current one has grown to this.
+    /// Size at which a segment is full. The next sync starts a new segment.
     pub segment_bytes: u64,
-    /// A random number for the checksums of a log that is created now; an existing log has its own. It keeps a client
-    /// from writing something into a payload that recovery would take for a record.
+    /// A random number that is part of all checksums of a new log. An existing log keeps its own. It prevents clients
+    /// from writing a payload that recovery would accept as a record.
     pub salt: u64,
-    /// How much of the log stays in memory; a part of it more while it is being written.
+    /// Maximum size of the cache. Records that are not written yet can exceed it.
     pub cache_bytes: usize,
-    /// Zeros written ahead of small groups (see `LOG_ZERO_AHEAD_BYTES`).
+    /// Number of zeros written after small groups (see `LOG_ZERO_AHEAD_BYTES`).
     pub zero_ahead_bytes: usize,
 }
 
@@ -49,24 +49,24 @@ impl Default for Options {
     }
 }
 
-/// What the records read so far amount to.
+/// The state of the log after the records that were read so far.
 #[derive(Debug)]
 struct Replay {
     index: Index,
     hard: HardState,
-    /// The newest index that a mark declares committed.
+    /// The highest commit index in any mark.
     committed: u64,
     salt: u64,
-    /// The stream position behind the last whole record.
+    /// The stream position after the last complete record.
     position: u64,
-    /// Where the group of the last mark starts. Up to here the sync is known to have succeeded.
+    /// The start of the group of the last mark. Everything before this position was synced successfully.
     proven: u64,
     /// Whether the last record is a mark.
     ends_with_mark: bool,
     report: Option<String>,
 }
 
-/// One segment while it is read.
+/// A segment that is being read.
 #[derive(Debug)]
 struct Reader {
     window: Window,
@@ -75,11 +75,11 @@ struct Reader {
 }
 
 impl Log {
-    /// Opens the log of a folder, or creates it. Everything that the log then holds is durable.
+    /// Open the log of a folder, or create it. All contents of the returned log are durable.
     pub fn open(disk: Arc<dyn Disk>, options: Options) -> Result<(Log, Writer), LogError> {
         let lock = disk.lock().map_err(|error| lock_error(disk.as_ref(), error))?;
         let names = disk.list().map_err(|error| LogError::io("list", disk.path(""), error))?;
-        // Names that a killed process left may not be durable yet.
+        // Files that a killed process created or renamed may not be durable yet.
         sync_directory(disk.as_ref())?;
         let snapshot = newest_snapshot(disk.as_ref(), &names)?;
         let mut sequences: Vec<u64> = names.iter().filter_map(|name| segment_sequence(name)).collect();
@@ -89,7 +89,7 @@ impl Log {
             None => create_log(&disk, snapshot, options)?,
             Some(_) => replay_segments(&disk, &headers)?,
         };
-        check_snapshot_joins(disk.as_ref(), &replay, snapshot, &headers)?;
+        check_no_gap(disk.as_ref(), &replay, snapshot, &headers)?;
         let segments = match headers.is_empty() {
             true => [Segment { sequence: 1, position: current.position, file: None }].into(),
             false => {
@@ -107,7 +107,7 @@ impl Log {
         let committed = replay.committed;
         let mut log = Log::start(replay.index, replay.hard, snapshot, replay.salt, replay.position, Some(storage));
         log.report = replay.report;
-        log.start_over_behind_snapshot();
+        log.reset_to_snapshot();
         log.recover_commit(committed);
         Ok((log, writer))
     }
@@ -115,12 +115,12 @@ impl Log {
 
 fn lock_error(disk: &dyn Disk, error: std::io::Error) -> LogError {
     match error.kind() {
-        std::io::ErrorKind::WouldBlock => LogError::Locked { path: disk.path(""), holder: error.to_string() },
+        std::io::ErrorKind::WouldBlock => LogError::Locked { path: disk.path(""), owner: error.to_string() },
         _ => LogError::io("lock", disk.path(""), error),
     }
 }
 
-/// The headers of all segments, oldest first. A last segment that a crash left without a header is removed.
+/// Read the headers of all segments, oldest first. If a crash left the last segment without a header, remove it.
 fn read_headers(disk: &dyn Disk, sequences: &[u64]) -> Result<Vec<SegmentHeader>, LogError> {
     let mut headers: Vec<SegmentHeader> = Vec::with_capacity(sequences.len());
     for (at, sequence) in sequences.iter().enumerate() {
@@ -132,9 +132,9 @@ fn read_headers(disk: &dyn Disk, sequences: &[u64]) -> Result<Vec<SegmentHeader>
         let header = SegmentHeader::decode(window.range(0, SEGMENT_HEADER_BYTES)?).map_err(damaged)?;
         let Some(header) = header else {
             let is_last = at + 1 == sequences.len();
-            let never_begun = is_last && has_nothing(&mut window)? && (at > 0 || *sequence == 1);
-            if !never_begun {
-                return Err(damaged("the segment header is gone"));
+            let was_never_used = is_last && has_no_records(&mut window)? && (at > 0 || *sequence == 1);
+            if !was_never_used {
+                return Err(damaged("the segment header is missing"));
             }
             remove(disk, &name)?;
             break;
@@ -147,8 +147,8 @@ fn read_headers(disk: &dyn Disk, sequences: &[u64]) -> Result<Vec<SegmentHeader>
     Ok(headers)
 }
 
-/// Whether a segment has no record: the header is synced before the first is written.
-fn has_nothing(window: &mut Window) -> Result<bool, LogError> {
+/// Return whether a segment has no records. Its header is synced before the first record is written.
+fn has_no_records(window: &mut Window) -> Result<bool, LogError> {
     let end = window.length;
     Ok(window.range(SEGMENT_HEADER_BYTES.min(end), end)?.iter().all(|byte| *byte == 0))
 }
@@ -164,8 +164,8 @@ fn create_log(disk: &Arc<dyn Disk>, snapshot: SnapshotId, options: Options) -> R
     Ok((Replay::new(&header), current))
 }
 
-/// An older snapshot than the first entry would leave a gap.
-fn check_snapshot_joins(
+/// Check that no entries are missing between the snapshot and the first entry.
+fn check_no_gap(
     disk: &dyn Disk,
     replay: &Replay,
     snapshot: SnapshotId,
@@ -176,7 +176,7 @@ fn check_snapshot_joins(
         return Ok(());
     }
     let path = disk.path(&headers.first().map_or_else(|| segment_name(1), SegmentHeader::name));
-    let what = format!("the entries {} to {base_index} are neither in a snapshot nor in the log", snapshot.index + 1);
+    let what = format!("entries {} to {base_index} are missing in both the snapshot and the log", snapshot.index + 1);
     Err(LogError::Damaged { path, offset: 0, what })
 }
 
@@ -226,7 +226,7 @@ impl Replay {
         let header = &reader.header;
         let here = (self.position, self.index.last_index(), self.index.last_term(), &self.hard, self.salt);
         if here != (header.position, header.last_index, header.last_term, &header.hard, header.salt) {
-            let what = "the segment does not continue the one before".to_owned();
+            let what = "the segment does not continue the previous one".to_owned();
             return Err(LogError::Damaged { path: reader.path.clone(), offset: 0, what });
         }
         self.proven = header.position;
@@ -234,7 +234,8 @@ impl Replay {
         Ok(())
     }
 
-    /// Takes in the records of a segment up to its end, or to the first damage: its offset, and what is wrong there.
+    /// Apply the records of a segment. Stop at its end or at the first damage, and return the offset and description of
+    /// the damage.
     fn read_segment(&mut self, reader: &mut Reader) -> Result<Option<(u64, String)>, LogError> {
         loop {
             let offset = SEGMENT_HEADER_BYTES + self.position - reader.header.position;
@@ -242,8 +243,8 @@ impl Replay {
                 match reader.window.record(offset, Place { salt: self.salt, position: self.position })? {
                     Ok(found) => found,
                     Err(Defect::Blank) => {
-                        let at_end = reader.is_blank_from(offset)?;
-                        return Ok((!at_end).then(|| (offset, "a blank where a record should be".into())));
+                        let is_end = reader.is_blank_from(offset)?;
+                        return Ok((!is_end).then(|| (offset, "a record is missing".into())));
                     }
                     Err(Defect::Short { .. }) => return Ok(Some((offset, "the file ends inside a record".into()))),
                     Err(Defect::Invalid(what)) => return Ok(Some((offset, what.into()))),
@@ -259,13 +260,15 @@ impl Replay {
         }
     }
 
-    /// Takes in one record. A checksum that matches says that it was written so; whether it makes sense is checked as well.
+    /// Apply one record. Its checksum is valid, but its contents are checked as well.
     fn apply(&mut self, record: &Record<'_>, segment_position: u64) -> Result<(), &'static str> {
         match record.kind {
             Kind::Entry if record.index != self.index.last_index() + 1 => {
-                return Err("an entry is missing in front of this one");
+                return Err("an entry before this one is missing");
             }
-            Kind::Entry if record.term < self.index.last_term() => return Err("the term of the entry goes back"),
+            Kind::Entry if record.term < self.index.last_term() => {
+                return Err("the term of the entry is lower than the term before it");
+            }
             Kind::Entry => self.index.push(record.term, self.position, record.payload),
             Kind::Hard => {
                 let vote = std::str::from_utf8(record.payload).map_err(|_| "the vote is not text")?;
@@ -276,32 +279,33 @@ impl Replay {
             }
             Kind::Cut => self.index.cut_to(record.index, record.term),
             Kind::Mark if !(segment_position..=self.position).contains(&record.index) => {
-                return Err("the mark is not that of a group of this segment");
+                return Err("the mark does not belong to a group of this segment");
             }
             Kind::Mark => self.committed = self.committed.max(marked_commit(record.payload)?),
         }
         Ok(())
     }
 
-    /// Cuts what is torn, and makes certain that what is kept is on the disk.
+    /// Cut a torn tail and ensure that the remaining records are durable.
     ///
-    /// That it could be read proves nothing: it may come from pages that a failed sync of a killed process left in
-    /// memory, marked clean. So what is behind the last sync known to have succeeded is written again.
+    /// A successful read does not prove that they are: the data may come from pages that a failed sync of a killed
+    /// process left in memory, marked clean. So everything after the last sync that is known to have succeeded is
+    /// written again.
     fn make_durable(&mut self, reader: &mut Reader, mut segment: OpenSegment) -> Result<OpenSegment, LogError> {
         if self.report.is_some() {
             let set = segment.file.set_length(segment.end);
             set.map_err(|error| LogError::io("shorten", segment.path.clone(), error))?;
             segment.allocated = segment.end;
             reader.window.length = segment.end;
-            // The cut must be there before anything is written behind it, or the rest might seem to belong to that.
+            // Sync the truncation first. Otherwise the old tail could reappear after the records that are written next.
             segment.sync()?;
         }
         let start = SEGMENT_HEADER_BYTES + self.proven - segment.position;
         let mut bytes = reader.window.range(start, segment.end)?.to_vec();
         if !self.ends_with_mark {
-            let blanks = blank_sectors(&bytes, start);
+            let blank_count = blank_sectors(&bytes, start);
             let mark = bytes.len();
-            encode(&mut bytes, Kind::Mark, self.proven, blanks, &mark_payload(self.committed));
+            encode(&mut bytes, Kind::Mark, self.proven, blank_count, &mark_payload(self.committed));
             fill_checksums(&mut bytes[mark..], self.salt, self.position);
             let size = record_bytes(MARK_PAYLOAD_BYTES) as u64;
             segment.end += size;
@@ -327,7 +331,8 @@ impl Reader {
         Ok(self.window.range(offset, end)?.iter().all(|byte| *byte == 0))
     }
 
-    /// Whether damage at an offset comes from a group whose sync never succeeded (the rules are at the top).
+    /// Return whether the damage at `offset` belongs to a group that was never synced. The module documentation has the
+    /// rules.
     fn is_torn(&mut self, offset: u64) -> Result<bool, LogError> {
         let Some((mark_offset, group_position, blanks)) = self.last_mark(offset)? else { return Ok(true) };
         if self.position_of(offset) < group_position {
@@ -338,7 +343,8 @@ impl Reader {
         Ok(blank_sectors(group, group_offset) > blanks)
     }
 
-    /// The last valid mark at or behind an offset: where it is, where its group starts, and the group's blank sectors.
+    /// Return the last valid mark at or after `offset`: its offset, the start of its group, and the group's number of
+    /// blank sectors.
     fn last_mark(&mut self, offset: u64) -> Result<Option<(u64, u64, u64)>, LogError> {
         let start = offset.next_multiple_of(RECORD_ALIGN_BYTES as u64);
         let (end, salt) = (self.window.length, self.header.salt);
@@ -348,8 +354,8 @@ impl Reader {
         let marks = mark_candidates(bytes).filter_map(|at| {
             let position = start_position + at as u64;
             let (record, _) = decode(&bytes[at..], Place { salt, position }).ok()?;
-            let sound = record.kind == Kind::Mark && (first_position..=position).contains(&record.index);
-            sound.then_some((start + at as u64, record.index, record.term))
+            let is_valid = record.kind == Kind::Mark && (first_position..=position).contains(&record.index);
+            is_valid.then_some((start + at as u64, record.index, record.term))
         });
         Ok(marks.last())
     }
@@ -359,7 +365,7 @@ impl Reader {
         let rest = self.window.range(offset, end)?;
         let bytes = rest.iter().rposition(|byte| *byte != 0).map_or(0, |last| last + 1);
         Ok(format!(
-            "{}: a write that never completed was cut at offset {offset} ({bytes} bytes); nothing acknowledged was in it",
+            "{}: removed an incomplete write of {bytes} bytes at offset {offset}; it contained no acknowledged entries",
             self.path
         ))
     }

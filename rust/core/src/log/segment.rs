@@ -1,42 +1,41 @@
-//! Segment files: their names, and the header that makes each one readable without those before it.
+//! Segment files: their names, and a header that makes each segment readable without the earlier ones.
 //!
-//! The header fills the first sector, which no record shares: a disk writes it whole or not at all, so a header that is
-//! neither valid nor blank is damage, never a torn write. It is synced before the first record is written.
+//! The header has the first sector for itself. Disks write a sector completely or not at all, so a header that is
+//! neither valid nor blank is damage and never a torn write. The header is synced before the first record is written.
 
 use super::record::{SECTOR_BYTES, word64};
 use super::state::HardState;
 use crate::limits::LOG_VOTE_BYTES_MAX;
 
-/// Where the records of a segment start.
+/// The offset of the first record in a segment.
 pub(crate) const SEGMENT_HEADER_BYTES: u64 = SECTOR_BYTES as u64;
 
 const MAGIC: &[u8; 8] = b"nacoslog";
 const VERSION: u64 = 1;
 const FIXED_BYTES: usize = 80;
 
-/// What a segment starts from.
+/// The header of a segment: the state of the log at its start.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct SegmentHeader {
-    /// Consecutive numbers, from 1.
+    /// Consecutive numbers, starting at 1.
     pub sequence: u64,
-    /// The position in the record stream at which the segment starts.
+    /// The stream position at which the segment starts.
     pub position: u64,
-    /// The last entry in front of the segment.
+    /// The last entry before the segment.
     pub last_index: u64,
     pub last_term: u64,
-    /// Seeds every checksum of this log.
+    /// Part of every checksum of this log.
     pub salt: u64,
-    /// Term and vote in force where the segment starts.
+    /// The hard state at the start of the segment.
     pub hard: HardState,
 }
 
 impl SegmentHeader {
-    /// The name of the segment's file.
     pub fn name(&self) -> String {
         segment_name(self.sequence)
     }
 
-    /// The whole first sector.
+    /// Encode the header as one sector.
     pub fn encode(&self) -> Vec<u8> {
         let vote = self.hard.vote.as_bytes();
         let mut out = Vec::with_capacity(SECTOR_BYTES);
@@ -53,7 +52,8 @@ impl SegmentHeader {
         out
     }
 
-    /// Reads the first sector. `Ok(None)`: it is blank or not whole, so the segment was never begun.
+    /// Decode the first sector. Return `None` if it is blank or incomplete, which means that the segment was never
+    /// used.
     pub fn decode(sector: &[u8]) -> Result<Option<Self>, &'static str> {
         if sector.len() < SECTOR_BYTES || sector.iter().all(|byte| *byte == 0) {
             return Ok(None);
@@ -84,12 +84,11 @@ impl SegmentHeader {
     }
 }
 
-/// The file name of a segment.
 pub(crate) fn segment_name(sequence: u64) -> String {
     format!("segment-{sequence:020}.log")
 }
 
-/// The sequence in the file name of a segment.
+/// Parse the sequence number in the file name of a segment.
 pub(crate) fn segment_sequence(name: &str) -> Option<u64> {
     name.strip_prefix("segment-")?.strip_suffix(".log")?.parse().ok()
 }

@@ -1,4 +1,5 @@
-//! The log with its writer thread: callers append, the thread syncs whatever has gathered, the descriptor tells.
+//! A log with a writer thread. Callers append, the thread syncs all pending records as one group, and a descriptor
+//! reports when that is done.
 
 use std::hint::spin_loop;
 use std::io;
@@ -12,7 +13,7 @@ use std::time::{Duration, Instant};
 use super::by_hand::ByHand;
 use super::disk::Disk;
 use super::error::LogError;
-use super::read::{Gather, Reading};
+use super::read::{EntryBuffer, ReadResult};
 use super::real_disk::RealDisk;
 use super::recover::Options;
 use super::signal::Signal;
@@ -21,80 +22,81 @@ use super::state::{Log, SnapshotId, Synced, Work};
 use super::writer::Writer;
 use crate::limits::{LOG_FULL_RETRY_MS, LOG_LOCK_PAUSES_COUNT, LOG_LOCK_TRIES_COUNT};
 
-/// A log that many threads may use. Nothing here blocks on the disk except `sync`, `close`, the snapshots, and the
-/// reading of entries that are no longer in memory.
+/// A log that several threads can use. Only `sync`, `close`, snapshots and reads of entries outside the cache wait for
+/// the disk.
 #[derive(Debug)]
 pub struct SharedLog {
     shared: Arc<Shared>,
     pub(super) writing: Writing,
-    /// One snapshot is written at a time.
+    /// Serializes snapshots.
     snapshots: Mutex<()>,
-    /// That of the process that opened it.
+    /// The process that opened the log. Forked processes must not use it.
     process_id: u32,
 }
 
-/// Who writes what was appended.
+/// How records are written to the disk.
 #[derive(Debug)]
 pub(super) enum Writing {
-    /// There is no disk.
+    /// The log is in memory only.
     Nothing,
-    /// A thread of the log's own; taken by `close`.
+    /// A thread of this log; `close` takes the handle.
     InThread(Mutex<Option<JoinHandle<()>>>),
-    /// The caller, when it likes.
+    /// Explicit calls to `begin_sync` and `complete_sync`.
     ByHand(Box<Mutex<ByHand>>),
 }
 
 #[derive(Debug)]
 struct Shared {
     inner: Mutex<Inner>,
-    /// Parks while there is nothing to write.
+    /// The writer thread. It parks while there is nothing to write.
     writer: OnceLock<Thread>,
-    /// Wakes those who wait in `sync`.
+    /// Wakes the callers of `sync`.
     done: Condvar,
     signal: OnceLock<Signal>,
 }
 
 #[derive(Debug)]
 struct Inner {
-    /// Taken away by `close`.
+    /// None after `close`.
     log: Option<Log>,
     closing: bool,
 }
 
 impl SharedLog {
-    /// A log that is kept nowhere; everything is durable at once.
+    /// Create a log without a disk. All operations are durable at once.
     pub fn in_memory() -> Self {
         Self::new(Log::in_memory(), Writing::Nothing)
     }
 
-    /// Opens or creates the log in a folder and starts its writer. Without `syncs` nothing survives a power cut.
+    /// Open or create the log in a folder and start its writer thread. Without `syncs`, a power failure may lose all
+    /// data.
     pub fn open(directory: &Path, options: Options, syncs: bool) -> Result<Self, LogError> {
         let disk = RealDisk::new(directory, syncs);
         let disk = disk.map_err(|error| LogError::io("create", directory.display().to_string(), error))?;
         Self::start(Arc::new(disk), options)
     }
 
-    /// Opens or creates the log of any disk and starts its writer.
+    /// Open or create the log on any disk and start its writer thread.
     pub fn start(disk: Arc<dyn Disk>, options: Options) -> Result<Self, LogError> {
         let path = disk.path("");
         let (log, writer) = Log::open(disk, options)?;
         let shared = Shared::new(log);
-        let of_thread = Arc::clone(&shared);
+        let writer_shared = Arc::clone(&shared);
         let spawned =
-            thread::Builder::new().name("log-writer".into()).spawn(move || of_thread.write_until_closed(writer));
+            thread::Builder::new().name("log-writer".into()).spawn(move || writer_shared.write_until_closed(writer));
         let handle = spawned.map_err(|error| LogError::io("start the writer of", path, error))?;
-        Ok(Self::of(shared, Writing::InThread(Mutex::new(Some(handle)))))
+        Ok(Self::from_shared(shared, Writing::InThread(Mutex::new(Some(handle)))))
     }
 
     pub(super) fn new(log: Log, writing: Writing) -> Self {
-        Self::of(Shared::new(log), writing)
+        Self::from_shared(Shared::new(log), writing)
     }
 
-    fn of(shared: Arc<Shared>, writing: Writing) -> Self {
+    fn from_shared(shared: Arc<Shared>, writing: Writing) -> Self {
         Self { shared, writing, snapshots: Mutex::new(()), process_id: std::process::id() }
     }
 
-    /// Runs one operation on the log and lets the writer know if it left something to sync.
+    /// Run an operation on the log. Wake the writer if there is something to sync afterwards.
     pub fn with<T>(&self, operation: impl FnOnce(&mut Log) -> T) -> Result<T, LogError> {
         let mut inner = self.shared.lock();
         let log = inner.log.as_mut().ok_or(LogError::Closed)?;
@@ -110,7 +112,7 @@ impl SharedLog {
         Ok(result)
     }
 
-    /// A descriptor that is readable once something was synced or failed, until `poll`.
+    /// Return a descriptor that becomes readable when records were synced or the log has failed. `poll` resets it.
     pub fn fileno(&self) -> Result<RawFd, LogError> {
         if matches!(self.writing, Writing::ByHand(_)) {
             return Err(LogError::NoDescriptor);
@@ -120,12 +122,12 @@ impl SharedLog {
         }
         let signal =
             Signal::new().map_err(|error| LogError::io("create", "the descriptor of the log".into(), error))?;
-        // What was synced before anybody waited is told as well.
+        // Records may have been synced before the descriptor existed, so it starts readable.
         signal.raise();
         Ok(self.shared.signal.get_or_init(|| signal).fileno())
     }
 
-    /// What is durable. Lowers the descriptor first, so that nothing is missed.
+    /// Return the durable position. Reset the descriptor first, so that no later sync is missed.
     pub fn poll(&self) -> Result<Synced, LogError> {
         if let Some(signal) = self.shared.signal.get() {
             signal.lower();
@@ -133,7 +135,7 @@ impl SharedLog {
         self.with(|log| log.check().map(|()| log.synced()))?
     }
 
-    /// Waits until everything that was appended so far is durable; a log that is driven by hand writes it now.
+    /// Wait until all records that were appended so far are durable. Without a writer thread, write them in this call.
     pub fn sync(&self, timeout: Duration) -> Result<(), LogError> {
         if matches!(self.writing, Writing::ByHand(_)) {
             return self.sync_by_hand();
@@ -147,7 +149,7 @@ impl SharedLog {
             if log.synced().ticket >= ticket {
                 return Ok(());
             }
-            log.check_written()?;
+            log.check_not_full()?;
             let left = deadline.saturating_duration_since(Instant::now());
             if left.is_zero() {
                 return Err(LogError::Timeout { timeout_ms: timeout.as_millis() as u64 });
@@ -156,17 +158,17 @@ impl SharedLog {
         }
     }
 
-    /// Entries from `first` to `last`, as a `Slice` or as `Packed`. The disk is read without holding the log.
-    pub fn gather<G: Gather>(&self, first: u64, last: u64, max_bytes: usize) -> Result<G, LogError> {
+    /// Return entries from `first` to `last` as a `Slice` or as `ArchivedConfig`. Reading from the disk does not lock the log.
+    pub fn gather<G: EntryBuffer>(&self, first: u64, last: u64, max_bytes: usize) -> Result<G, LogError> {
         match self.with(|log| log.gather(first, last, max_bytes))?? {
-            Reading::Ready(gathered) => Ok(gathered),
-            Reading::OnDisk(reading) => reading.read(),
+            ReadResult::Ready(gathered) => Ok(gathered),
+            ReadResult::OnDisk(reading) => reading.read(),
         }
     }
 
-    /// Makes a snapshot durable. It replaces the previous one; entries that it covers may be compacted from then on.
+    /// Save a snapshot durably. It replaces the previous one. Afterwards the entries that it covers can be compacted.
     pub fn save_snapshot(&self, snapshot: SnapshotId, data: &[u8]) -> Result<(), LogError> {
-        let _one = self.snapshots.lock().unwrap_or_else(|poisoned| poisoned.into_inner());
+        let _guard = self.snapshots.lock().unwrap_or_else(|poisoned| poisoned.into_inner());
         let work = self.with(|log| log.begin_snapshot(snapshot))??;
         let result = work.perform(data);
         let result = self.with(|log| log.complete_snapshot(&work, data, result))?;
@@ -176,28 +178,29 @@ impl SharedLog {
         result
     }
 
-    /// The last snapshot, every byte of it checked.
+    /// Load the last snapshot and verify its checksum.
     pub fn load_snapshot(&self) -> Result<Option<Snapshot>, LogError> {
-        let _one = self.snapshots.lock().unwrap_or_else(|poisoned| poisoned.into_inner());
+        let _guard = self.snapshots.lock().unwrap_or_else(|poisoned| poisoned.into_inner());
         self.with(|log| log.snapshot_source())?.load()
     }
 
-    /// Syncs what is left, ends the thread and gives the folder free. Later calls raise `Closed`; closing twice is fine.
+    /// Sync all pending records, stop the thread and unlock the folder. Later operations return `Closed`. Closing twice
+    /// is allowed.
     pub fn close(&self) -> Result<(), LogError> {
         if self.process_id != std::process::id() {
-            // A forked process has neither the thread nor the right to write.
+            // A forked process has no writer thread and must not write.
             return Ok(());
         }
         match &self.writing {
             Writing::Nothing => {}
-            Writing::InThread(thread) => self.end_thread(thread),
-            // Whether it worked is what the check below says.
+            Writing::InThread(thread) => self.stop_thread(thread),
+            // The check in `release_log` returns the error.
             Writing::ByHand(_) => drop(self.sync_by_hand()),
         }
-        self.take_away()
+        self.release_log()
     }
 
-    fn end_thread(&self, thread: &Mutex<Option<JoinHandle<()>>>) {
+    fn stop_thread(&self, thread: &Mutex<Option<JoinHandle<()>>>) {
         self.shared.lock().closing = true;
         self.shared.wake_writer();
         let handle = thread.lock().unwrap_or_else(|poisoned| poisoned.into_inner()).take();
@@ -207,8 +210,8 @@ impl SharedLog {
         }
     }
 
-    /// Lets go of the log and its lock; says whether it was in order.
-    fn take_away(&self) -> Result<(), LogError> {
+    /// Drop the log and its lock. Return the error if the log had failed.
+    fn release_log(&self) -> Result<(), LogError> {
         let log = self.shared.lock().log.take();
         self.shared.done.notify_all();
         self.shared.raise();
@@ -222,13 +225,14 @@ impl Drop for SharedLog {
             if let Writing::InThread(thread) = &self.writing
                 && let Ok(mut thread) = thread.try_lock()
             {
-                // There is no such thread in a forked process, so nothing may be done with its handle.
+                // The thread does not exist in a forked process, so its handle must not be used or dropped.
                 std::mem::forget(thread.take());
             }
             return;
         }
-        // Whoever wants to know how it ended calls `close`. A simulation drops what has crashed: that writes nothing.
-        let _ = if matches!(self.writing, Writing::ByHand(_)) { self.take_away() } else { self.close() };
+        // Errors are ignored here; call `close` to get them. A log without a thread writes nothing, because simulations
+        // drop it to simulate a crash.
+        let _ = if matches!(self.writing, Writing::ByHand(_)) { self.release_log() } else { self.close() };
     }
 }
 
@@ -241,7 +245,7 @@ impl Shared {
     fn lock(&self) -> MutexGuard<'_, Inner> {
         self.inner.lock().unwrap_or_else(|poisoned| {
             let mut inner = poisoned.into_inner();
-            // An operation that panicked may have left the log half changed.
+            // An operation that panicked may have left the log in an inconsistent state.
             if let Some(log) = inner.log.as_mut() {
                 log.fail("an operation on the log panicked".into());
             }
@@ -255,45 +259,47 @@ impl Shared {
         }
     }
 
-    /// Like `lock`, for the writer: a caller that appends without a pause has the lock back before a thread that sleeps has
-    /// woken up, so the writer waits awake for as long as one append may take.
-    fn lock_awake(&self) -> MutexGuard<'_, Inner> {
+    /// Lock the log for the writer, spinning first. A caller that appends without a pause takes the lock again before a
+    /// sleeping thread wakes up, so the writer spins for the duration of one append.
+    fn lock_spinning(&self) -> MutexGuard<'_, Inner> {
         for _ in 0..LOG_LOCK_TRIES_COUNT {
             match self.inner.try_lock() {
                 Ok(inner) => return inner,
                 Err(TryLockError::Poisoned(_)) => break,
-                // Seldom enough not to take the cache line away from whoever works on the log.
+                // Pause between attempts, so that they do not take the cache line away from the thread that holds the
+                // lock.
                 Err(TryLockError::WouldBlock) => (0..LOG_LOCK_PAUSES_COUNT).for_each(|_| spin_loop()),
             }
         }
         self.lock()
     }
 
-    /// Lets the writer look for work, unless it is about to do so anyway.
+    /// Wake the writer thread if it is parked.
     fn wake_writer(&self) {
         if let Some(writer) = self.writer.get() {
             writer.unpark();
         }
     }
 
-    /// The writer's thread: takes what has gathered, writes and syncs it, again and again.
+    /// Run the writer thread: write and sync one group after the other until the log is closed.
     fn write_until_closed(&self, mut writer: Writer) {
-        // Before it first looks for work, so that nobody who leaves some later misses it.
+        // Publish the thread before the first check for work. Otherwise a caller could append without waking it.
         let _ = self.writer.set(thread::current());
         let mut written = None;
         loop {
-            let mut inner = self.lock_awake();
-            let told = written.take().map(|result| inner.log.as_mut().map(|log| log.complete_sync(result))).is_some();
+            let mut inner = self.lock_spinning();
+            let has_result =
+                written.take().map(|result| inner.log.as_mut().map(|log| log.complete_sync(result))).is_some();
             let work = inner.log.as_mut().and_then(Log::begin_sync);
             let closing = inner.closing;
             drop(inner);
-            if told {
+            if has_result {
                 self.done.notify_all();
                 self.raise();
             }
             match work {
-                // What was written is dropped here, before the log lets go of it: so the log is the last owner, and uses
-                // the buffers again.
+                // `work` is dropped here, before the log evicts its chunks. So the log is the last owner of the buffers
+                // and can reuse them.
                 Some(work) => written = self.write(&mut writer, work),
                 None if closing => return,
                 None => thread::park(),
@@ -301,12 +307,12 @@ impl Shared {
         }
     }
 
-    /// Writes a group, however long it has to wait for room on the disk. None: the log was closed meanwhile; nobody was told
-    /// that the group is durable.
+    /// Write a group and wait for disk space if needed. Return None if the log was closed in the meantime; the group
+    /// was never reported as durable.
     fn write(&self, writer: &mut Writer, work: Work) -> Option<Result<(), LogError>> {
         loop {
             let result = perform(writer, &work);
-            if !result.as_ref().is_err_and(LogError::is_no_room) {
+            if !result.as_ref().is_err_and(LogError::is_disk_full) {
                 return Some(result);
             }
             if let Some(log) = self.lock().log.as_mut() {
@@ -314,14 +320,14 @@ impl Shared {
             }
             self.done.notify_all();
             self.raise();
-            if !self.wait_for_room(writer, &work) {
+            if !self.wait_for_space(writer, &work) {
                 return None;
             }
         }
     }
 
-    /// Waits until the group may fit on the disk; false if the log is closed before.
-    fn wait_for_room(&self, writer: &Writer, work: &Work) -> bool {
+    /// Wait until the group may fit on the disk. Return false if the log is closed first.
+    fn wait_for_space(&self, writer: &Writer, work: &Work) -> bool {
         loop {
             let retry_at = Instant::now() + Duration::from_millis(LOG_FULL_RETRY_MS);
             while let Some(left) = retry_at.checked_duration_since(Instant::now()).filter(|left| !left.is_zero()) {
@@ -330,7 +336,7 @@ impl Shared {
                 }
                 thread::park_timeout(left);
             }
-            if writer.may_have_room(work) {
+            if writer.may_have_space(work) {
                 return true;
             }
         }

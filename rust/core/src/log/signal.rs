@@ -1,4 +1,4 @@
-//! A descriptor that is readable when something happened: the only way from the writer's thread into an event loop.
+//! A descriptor that the writer thread makes readable to wake an event loop.
 
 use std::io;
 use std::os::fd::{AsRawFd, OwnedFd, RawFd};
@@ -24,16 +24,16 @@ impl Signal {
         self.reader.as_raw_fd()
     }
 
-    /// Makes the descriptor readable, unless it is already.
+    /// Make the descriptor readable, unless it is already.
     pub fn raise(&self) {
         if !self.raised.swap(true, Ordering::AcqRel) {
-            // One byte always fits into an empty pipe.
+            // An empty pipe always has space for one byte.
             let _ = rustix::io::write(&self.writer, &[1]);
         }
     }
 
-    /// Makes the descriptor unreadable. Look at the state only after it: a raise that comes between the two lines writes
-    /// nothing, but the state shows what it was raised for.
+    /// Make the descriptor unreadable. Read the state of the log only after this call: a concurrent `raise` between the
+    /// two lines writes no byte, but its change is visible in the state by then.
     pub fn lower(&self) {
         let _ = rustix::io::read(&self.reader, &mut [0; 8]);
         self.raised.store(false, Ordering::Release);

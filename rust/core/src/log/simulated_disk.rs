@@ -1,11 +1,12 @@
-//! A disk in memory that does what real ones do at their worst, replayable from a seed.
+//! A disk in memory with the worst behaviour of real disks, reproducible from a seed.
 //!
-//! - What was written is in the page cache; a power cut keeps any subset of the sectors that were not synced, and any of
-//!   the lengths and names. Now and then a sector reaches the disk early, in any order.
-//! - A failed sync leaves its pages marked clean: they can still be read, a later sync does not write them, and a power
-//!   cut loses them ("fsyncgate", Rebello et al., "Can Applications Recover from fsync Failures?", USENIX ATC 2020).
-//! - A killed process leaves the page cache as it is.
-//! - Writes fail when the disk is full, after writing what fits.
+//! - Writes go to a page cache. After a power failure, any subset of the unsynced sectors, lengths and names is on the
+//!   disk. Sometimes a sector reaches the disk early, in any order.
+//! - A failed sync marks its pages clean. They can still be read, but later syncs do not write them, and a power
+//!   failure loses them ("fsyncgate", Rebello et al., "Can Applications Recover from fsync Failures?", USENIX ATC
+//!   2020).
+//! - A killed process leaves the page cache intact.
+//! - If the disk is full, a write stores the part that fits and then fails.
 
 use std::any::Any;
 use std::collections::{BTreeMap, BTreeSet};
@@ -13,20 +14,20 @@ use std::io;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use super::disk::{Disk, DiskFile};
-use super::simulated_file::{Chance, Content};
+use super::simulated_file::{Content, Rng};
 
-/// What is to go wrong, by the number of the operation (any call counts one) or of the sync.
+/// Faults to inject, given as the number of the operation (every call counts) or of the sync.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Faults {
-    /// From this operation on everything fails, as if the machine had stopped; a write gets half through.
+    /// This operation and all later ones fail, as if the machine had stopped. If it is a write, half of it is stored.
     pub stop_at_operation: Option<u64>,
-    /// This sync of a file fails.
+    /// The sync of a file with this number fails.
     pub fail_sync: Option<u64>,
-    /// Bytes that all files together may have.
+    /// Maximum total size of all files.
     pub capacity_bytes: Option<u64>,
 }
 
-/// A simulated disk. Clones share it.
+/// A simulated disk. Clones share their state.
 #[derive(Clone, Debug)]
 pub struct SimulatedDisk {
     state: Arc<Mutex<State>>,
@@ -34,17 +35,17 @@ pub struct SimulatedDisk {
 
 #[derive(Debug)]
 struct State {
-    chance: Chance,
+    rng: Rng,
     faults: Faults,
     operations: u64,
     syncs: u64,
-    /// Rises with each crash, so that handles from before are dead.
+    /// Increases with each crash, which invalidates all older handles.
     generation: u64,
     locked: bool,
     names: BTreeMap<String, usize>,
     names_on_disk: BTreeMap<String, usize>,
-    /// Changes of names since the last sync of the directory.
-    renames: Vec<NameChange>,
+    /// Name changes since the last sync of the directory.
+    name_changes: Vec<NameChange>,
     contents: Vec<Content>,
 }
 
@@ -56,10 +57,10 @@ enum NameChange {
 }
 
 impl SimulatedDisk {
-    /// An empty disk whose misfortunes come from the seed.
+    /// Create an empty disk. The seed determines all random faults.
     pub fn new(seed: u64) -> Self {
         let state = State {
-            chance: Chance(seed),
+            rng: Rng(seed),
             faults: Faults::default(),
             operations: 0,
             syncs: 0,
@@ -67,19 +68,19 @@ impl SimulatedDisk {
             locked: false,
             names: BTreeMap::new(),
             names_on_disk: BTreeMap::new(),
-            renames: Vec::new(),
+            name_changes: Vec::new(),
             contents: Vec::new(),
         };
         Self { state: Arc::new(Mutex::new(state)) }
     }
 
-    /// The disk as a process has it that starts now. After a power cut or a kill it refuses everything, so that what the
-    /// dead process left behind touches the disk no more.
+    /// Return the disk for a new process. After a power failure or a kill, it refuses all operations, so that leftovers
+    /// of the dead process cannot change the disk.
     pub fn attach(&self) -> Arc<dyn Disk> {
         Arc::new(Attached { disk: self.clone(), generation: self.lock_state().generation })
     }
 
-    /// Says what is to go wrong from now on; counting starts anew.
+    /// Set the faults to inject and reset the counters.
     pub fn set_faults(&self, faults: Faults) {
         let mut state = self.lock_state();
         state.faults = faults;
@@ -87,42 +88,42 @@ impl SimulatedDisk {
         state.syncs = 0;
     }
 
-    /// How many operations there were since `set_faults`.
+    /// Return the number of operations since `set_faults`.
     pub fn operations(&self) -> u64 {
         self.lock_state().operations
     }
 
-    /// Cuts the power: what was not synced may be there or not, piece by piece. Whoever had files open is gone.
+    /// Simulate a power failure: each unsynced change is kept or lost at random, and all open files become invalid.
     pub fn cut_power(&self) {
         let mut state = self.lock_state();
         state.restart();
-        let State { chance, contents, .. } = &mut *state;
+        let State { rng, contents, .. } = &mut *state;
         for content in contents.iter_mut() {
-            content.lose_power(chance);
+            content.lose_power(rng);
         }
         let mut names = std::mem::take(&mut state.names_on_disk);
-        for change in std::mem::take(&mut state.renames) {
-            if state.chance.one_in(2) {
+        for change in std::mem::take(&mut state.name_changes) {
+            if state.rng.one_in(2) {
                 change.apply(&mut names);
             }
         }
         state.names = names.clone();
         state.names_on_disk = names;
-        state.forget_nameless();
+        state.drop_unnamed_files();
     }
 
-    /// Kills the process that uses the disk: the page cache lives on.
+    /// Kill the process that uses the disk. The page cache stays intact.
     pub fn kill_process(&self) {
         self.lock_state().restart();
     }
 
-    /// The names and lengths of all files.
+    /// Return the names and lengths of all files.
     pub fn files(&self) -> Vec<(String, usize)> {
         let state = self.lock_state();
         state.names.iter().map(|(name, id)| (name.clone(), state.contents[*id].cached.len())).collect()
     }
 
-    /// Flips one bit of a file, where no write or sync has any part in it.
+    /// Flip one bit of a file, in the page cache and on the disk.
     pub fn flip_bit(&self, name: &str, byte: usize, bit: u8) {
         let mut state = self.lock_state();
         let Some(id) = state.names.get(name).copied() else { return };
@@ -141,8 +142,8 @@ impl State {
         self.faults = Faults::default();
     }
 
-    /// Counts an operation; false when the machine has stopped.
-    fn step(&mut self) -> io::Result<()> {
+    /// Count an operation. Fail if the machine has stopped.
+    fn count_operation(&mut self) -> io::Result<()> {
         let stopped = self.faults.stop_at_operation.is_some_and(|at| self.operations >= at);
         self.operations += 1;
         if stopped { Err(io::Error::other("the machine has stopped")) } else { Ok(()) }
@@ -150,11 +151,11 @@ impl State {
 
     fn change_name(&mut self, change: NameChange) {
         change.apply(&mut self.names);
-        self.renames.push(change);
+        self.name_changes.push(change);
     }
 
-    /// Forgets the contents of files that no name leads to any more and that nobody has open; all names are synced.
-    fn forget_nameless(&mut self) {
+    /// Drop the contents of files that have no name and are not open. All names must be synced.
+    fn drop_unnamed_files(&mut self) {
         let named: BTreeSet<usize> = self.names.values().copied().collect();
         for (id, content) in self.contents.iter_mut().enumerate() {
             if !named.contains(&id) && content.is_closed() {
@@ -163,15 +164,16 @@ impl State {
         }
     }
 
-    /// None: there is room for everything.
+    /// Return the free space, or None if it is unlimited.
     fn free_bytes(&self) -> Option<u64> {
         let used = || self.names.values().map(|id| self.contents[*id].cached.len() as u64).sum();
         self.faults.capacity_bytes.map(|capacity| capacity.saturating_sub(used()))
     }
 
-    /// How many of `length` bytes at `offset` may be written: half if the machine stops now, what fits if it is full.
+    /// Return how many of `length` bytes at `offset` can be written: half of them if the machine stops during this
+    /// write, and only the part that fits if the disk is full.
     fn writable(&mut self, id: usize, offset: u64, length: usize) -> (usize, io::Result<()>) {
-        if let Err(error) = self.step() {
+        if let Err(error) = self.count_operation() {
             let stops_now = self.faults.stop_at_operation.is_some_and(|at| at + 1 == self.operations);
             return (if stops_now { length / 2 } else { 0 }, Err(error));
         }
@@ -203,7 +205,7 @@ impl NameChange {
     }
 }
 
-/// A disk and the process that uses it.
+/// The disk as one process sees it.
 #[derive(Clone, Debug)]
 struct Attached {
     disk: SimulatedDisk,
@@ -215,21 +217,21 @@ impl Attached {
         let state = self.disk.lock_state();
         match state.generation == self.generation {
             true => Ok(state),
-            false => Err(io::Error::other("the process that used the disk is gone")),
+            false => Err(io::Error::other("the process that used the disk has ended")),
         }
     }
 
-    /// The state, with one operation counted.
-    fn step(&self) -> io::Result<MutexGuard<'_, State>> {
+    /// Count an operation and return the state.
+    fn count_operation(&self) -> io::Result<MutexGuard<'_, State>> {
         let mut state = self.state()?;
-        state.step()?;
+        state.count_operation()?;
         Ok(state)
     }
 }
 
 impl Disk for Attached {
     fn lock(&self) -> io::Result<Box<dyn Any + Send + Sync>> {
-        let mut state = self.step()?;
+        let mut state = self.count_operation()?;
         if state.locked {
             return Err(io::Error::new(io::ErrorKind::WouldBlock, "another user of the simulated disk"));
         }
@@ -238,12 +240,12 @@ impl Disk for Attached {
     }
 
     fn list(&self) -> io::Result<Vec<String>> {
-        let state = self.step()?;
+        let state = self.count_operation()?;
         Ok(state.names.keys().cloned().collect())
     }
 
     fn open(&self, name: &str, create: bool) -> io::Result<Arc<dyn DiskFile>> {
-        let mut state = self.step()?;
+        let mut state = self.count_operation()?;
         let id = match state.names.get(name) {
             Some(id) => *id,
             None if create && state.free_bytes() == Some(0) => return Err(io::ErrorKind::StorageFull.into()),
@@ -260,7 +262,7 @@ impl Disk for Attached {
     }
 
     fn rename(&self, from: &str, to: &str) -> io::Result<()> {
-        let mut state = self.step()?;
+        let mut state = self.count_operation()?;
         if !state.names.contains_key(from) {
             return Err(io::ErrorKind::NotFound.into());
         }
@@ -269,7 +271,7 @@ impl Disk for Attached {
     }
 
     fn remove(&self, name: &str) -> io::Result<()> {
-        let mut state = self.step()?;
+        let mut state = self.count_operation()?;
         if !state.names.contains_key(name) {
             return Err(io::ErrorKind::NotFound.into());
         }
@@ -278,12 +280,12 @@ impl Disk for Attached {
     }
 
     fn sync_directory(&self) -> io::Result<()> {
-        let mut state = self.step()?;
-        if !state.renames.is_empty() {
+        let mut state = self.count_operation()?;
+        if !state.name_changes.is_empty() {
             state.names_on_disk = state.names.clone();
-            let changes = std::mem::take(&mut state.renames);
+            let changes = std::mem::take(&mut state.name_changes);
             if changes.iter().any(|change| !matches!(change, NameChange::Create(..))) {
-                state.forget_nameless();
+                state.drop_unnamed_files();
             }
         }
         Ok(())
@@ -313,18 +315,18 @@ impl Drop for Lock {
 struct SimulatedFile {
     process: Attached,
     id: usize,
-    /// Says that the file is open.
+    /// Marks the file as open.
     _handle: Arc<()>,
 }
 
 impl DiskFile for SimulatedFile {
     fn length(&self) -> io::Result<u64> {
-        let state = self.process.step()?;
+        let state = self.process.count_operation()?;
         Ok(state.contents[self.id].cached.len() as u64)
     }
 
     fn read_at(&self, buffer: &mut [u8], offset: u64) -> io::Result<()> {
-        let state = self.process.step()?;
+        let state = self.process.count_operation()?;
         let start = offset as usize;
         let bytes = state.contents[self.id].cached.get(start..start + buffer.len());
         buffer.copy_from_slice(bytes.ok_or(io::ErrorKind::UnexpectedEof)?);
@@ -334,29 +336,29 @@ impl DiskFile for SimulatedFile {
     fn write_at(&self, bytes: &[u8], offset: u64) -> io::Result<()> {
         let mut state = self.process.state()?;
         let (count, result) = state.writable(self.id, offset, bytes.len());
-        let State { chance, contents, .. } = &mut *state;
+        let State { rng, contents, .. } = &mut *state;
         contents[self.id].write(&bytes[..count], offset as usize);
-        contents[self.id].write_some_back(chance);
+        contents[self.id].write_back_some(rng);
         result
     }
 
     fn set_length(&self, length: u64) -> io::Result<()> {
-        let mut state = self.process.step()?;
+        let mut state = self.process.count_operation()?;
         state.contents[self.id].resize(length as usize);
         Ok(())
     }
 
     fn sync(&self) -> io::Result<()> {
-        let mut state = self.process.step()?;
+        let mut state = self.process.count_operation()?;
         state.syncs += 1;
         let fails = state.faults.fail_sync == Some(state.syncs);
-        let State { chance, contents, .. } = &mut *state;
+        let State { rng, contents, .. } = &mut *state;
         let content = &mut contents[self.id];
         if !fails {
             content.sync();
             return Ok(());
         }
-        content.fail_to_sync(chance);
-        Err(io::Error::other("the disk has failed to write"))
+        content.fail_to_sync(rng);
+        Err(io::Error::other("the disk failed to write"))
     }
 }

@@ -1,15 +1,15 @@
-//! What a simulated file holds: as the page cache has it, and as the disk has it.
+//! The contents of a simulated file in the page cache and on the disk.
 
 use std::ops::Range;
 use std::sync::Arc;
 
 use super::record::SECTOR_BYTES;
 
-/// SplitMix64: a few lines, and the same numbers everywhere.
+/// SplitMix64: a small generator that returns the same numbers on all platforms.
 #[derive(Debug)]
-pub(super) struct Chance(pub u64);
+pub(super) struct Rng(pub u64);
 
-impl Chance {
+impl Rng {
     fn next(&mut self) -> u64 {
         self.0 = self.0.wrapping_add(0x9e37_79b9_7f4a_7c15);
         let mixed = (self.0 ^ (self.0 >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
@@ -18,11 +18,11 @@ impl Chance {
     }
 
     pub fn one_in(&mut self, count: u64) -> bool {
-        self.next() % count == 0
+        self.next().is_multiple_of(count)
     }
 }
 
-/// Numbers of sectors: ranges in order, with gaps between them, so that a write costs little however long it is.
+/// A set of sector numbers. It is stored as sorted ranges with gaps between them, so that long writes are cheap.
 #[derive(Debug, Default)]
 struct Sectors(Vec<Range<usize>>);
 
@@ -31,13 +31,13 @@ impl Sectors {
         if range.is_empty() {
             return;
         }
-        // Almost always the last one, or behind it.
+        // Almost always the last range, or a new one after it.
         let first = self.0.iter().rposition(|other| other.end < range.start).map_or(0, |before| before + 1);
-        let behind = first + self.0[first..].partition_point(|other| other.start <= range.end);
-        let touched = &self.0[first..behind];
+        let end_at = first + self.0[first..].partition_point(|other| other.start <= range.end);
+        let touched = &self.0[first..end_at];
         let start = touched.first().map_or(range.start, |other| other.start.min(range.start));
         let end = touched.last().map_or(range.end, |other| other.end.max(range.end));
-        self.0.splice(first..behind, std::iter::once(start..end));
+        self.0.splice(first..end_at, std::iter::once(start..end));
     }
 
     fn iter(&self) -> impl Iterator<Item = usize> + '_ {
@@ -50,17 +50,17 @@ impl Sectors {
 pub(super) struct Content {
     pub cached: Vec<u8>,
     on_disk: Vec<u8>,
-    /// Sectors of `cached` that no sync has taken yet.
+    /// Sectors of `cached` that were not synced yet.
     dirty: Sectors,
-    /// Sectors that a failed sync left marked clean.
+    /// Sectors that are marked clean after a failed sync, but may not be on the disk.
     lost: Sectors,
     length_is_dirty: bool,
-    /// Shared with every open file.
+    /// Cloned by every open file.
     pub handle: Arc<()>,
 }
 
 impl Content {
-    /// Whether nobody has the file open.
+    /// Return whether the file is not open.
     pub fn is_closed(&self) -> bool {
         Arc::strong_count(&self.handle) == 1
     }
@@ -85,9 +85,9 @@ impl Content {
         }
     }
 
-    /// Now and then a sector reaches the disk before anybody asks for it.
-    pub fn write_some_back(&mut self, chance: &mut Chance) {
-        for sector in self.dirty.iter().filter(|_| chance.one_in(8)) {
+    /// Write some dirty sectors to the disk early, at random.
+    pub fn write_back_some(&mut self, rng: &mut Rng) {
+        for sector in self.dirty.iter().filter(|_| rng.one_in(8)) {
             write_back(&self.cached, &mut self.on_disk, sector..sector + 1);
         }
     }
@@ -101,22 +101,22 @@ impl Content {
         }
     }
 
-    /// A sync that fails: some of it is on the disk, and all of it counts as clean.
-    pub fn fail_to_sync(&mut self, chance: &mut Chance) {
-        self.write_some_back(chance);
+    /// Simulate a failed sync: some sectors reach the disk, and all are marked clean.
+    pub fn fail_to_sync(&mut self, rng: &mut Rng) {
+        self.write_back_some(rng);
         for sectors in self.dirty.0.drain(..) {
             self.lost.insert(sectors);
         }
         self.length_is_dirty = false;
     }
 
-    /// What was not synced is on the disk or not, sector by sector; the page cache is gone. Only what may differ is
-    /// looked at.
-    pub fn lose_power(&mut self, chance: &mut Chance) {
-        for sector in self.dirty.iter().filter(|_| chance.one_in(2)) {
+    /// Simulate a power failure: each dirty sector reaches the disk or not, at random, and the page cache is lost. Only
+    /// sectors that may differ are copied.
+    pub fn lose_power(&mut self, rng: &mut Rng) {
+        for sector in self.dirty.iter().filter(|_| rng.one_in(2)) {
             write_back(&self.cached, &mut self.on_disk, sector..sector + 1);
         }
-        if std::mem::take(&mut self.length_is_dirty) && chance.one_in(2) {
+        if std::mem::take(&mut self.length_is_dirty) && rng.one_in(2) {
             self.on_disk.resize(self.cached.len(), 0);
         }
         self.cached.truncate(self.on_disk.len());
@@ -124,10 +124,10 @@ impl Content {
         for sectors in self.dirty.0.drain(..).chain(self.lost.0.drain(..)) {
             write_back(&self.on_disk, &mut self.cached, sectors);
         }
-        debug_assert!(self.cached == self.on_disk, "what may differ is known");
+        debug_assert!(self.cached == self.on_disk, "all sectors that differ are recorded");
     }
 
-    /// Flips a bit wherever it is stored.
+    /// Flip a bit in the page cache and on the disk.
     pub fn flip_bit(&mut self, byte: usize, bit: u8) {
         for bytes in [&mut self.cached, &mut self.on_disk] {
             if let Some(byte) = bytes.get_mut(byte) {
@@ -137,7 +137,7 @@ impl Content {
     }
 }
 
-/// Copies sectors, as far as the file reaches there.
+/// Copy sectors, up to the end of the file.
 fn write_back(from: &[u8], to: &mut Vec<u8>, sectors: Range<usize>) {
     let (start, end) = (sectors.start * SECTOR_BYTES, (sectors.end * SECTOR_BYTES).min(from.len()));
     if start < end {
@@ -156,7 +156,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn sectors_are_a_set_in_order(ranges in prop::collection::vec((0..60usize, 0..9usize), 0..30)) {
+        fn sectors_overlapping_inserts_stay_sorted(ranges in prop::collection::vec((0..60usize, 0..9usize), 0..30)) {
             let (mut sectors, mut expected) = (Sectors::default(), BTreeSet::new());
             for (start, length) in ranges {
                 sectors.insert(start..start + length);
@@ -166,27 +166,27 @@ mod tests {
             }
         }
 
-        /// That the page cache is then as the disk is, `lose_power` checks itself.
+        /// `lose_power` itself asserts that the page cache equals the disk afterwards.
         #[test]
-        fn what_was_synced_last_survives_a_power_cut(
+        fn content_power_loss_keeps_synced_bytes(
             seed in any::<u64>(),
             steps in prop::collection::vec((0..6u8, 0..4000usize, 1..2000usize), 1..30),
         ) {
-            let (mut content, mut chance, mut has_failed) = (Content::default(), Chance(seed), false);
+            let (mut content, mut rng, mut has_failed) = (Content::default(), Rng(seed), false);
             for (at, (step, offset, length)) in steps.into_iter().enumerate() {
                 has_failed |= step == 5;
                 match step {
                     0..=2 => content.write(&vec![at as u8 + 1; length], offset),
                     3 => content.resize(offset),
                     4 => content.sync(),
-                    _ => content.fail_to_sync(&mut chance),
+                    _ => content.fail_to_sync(&mut rng),
                 }
             }
             if !has_failed {
                 content.sync();
             }
             let synced = content.cached.clone();
-            content.lose_power(&mut chance);
+            content.lose_power(&mut rng);
             prop_assert!(has_failed || content.cached == synced);
         }
     }

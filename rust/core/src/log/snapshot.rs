@@ -1,4 +1,5 @@
-//! Snapshot files: written beside, synced, renamed, and the folder synced; so there is always a whole one.
+//! Snapshot files. Each one is written under a temporary name, synced and renamed, then the folder is synced. So a
+//! complete snapshot exists at any time.
 
 use std::sync::Arc;
 
@@ -13,43 +14,42 @@ const VERSION: u64 = 1;
 const HEADER_BYTES: usize = 56;
 const TEMPORARY_SUFFIX: &str = ".unfinished";
 
-/// The file name of a snapshot.
 fn snapshot_name(snapshot: SnapshotId) -> String {
     format!("snapshot-{:020}-{:020}.data", snapshot.index, snapshot.term)
 }
 
-/// The snapshot that a file name speaks of.
+/// Parse the name of a snapshot file.
 fn parse_snapshot_name(name: &str) -> Option<SnapshotId> {
     let (index, term) = name.strip_prefix("snapshot-")?.strip_suffix(".data")?.split_once('-')?;
     Some(SnapshotId { index: index.parse().ok()?, term: term.parse().ok()? })
 }
 
-/// A snapshot that is to be written. It needs the log only before and after.
+/// A snapshot to write. Writing it does not lock the log.
 #[derive(Debug)]
 pub struct SnapshotWork {
     pub(super) id: SnapshotId,
-    /// None where the log is in memory.
+    /// None if the log is in memory.
     pub(super) disk: Option<Arc<dyn Disk>>,
 }
 
-/// A snapshot that was read back.
+/// A snapshot with its data.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Snapshot {
     pub id: SnapshotId,
     pub data: Arc<Vec<u8>>,
 }
 
-/// Where the last snapshot is.
+/// The location of the last snapshot.
 #[derive(Debug)]
 pub struct SnapshotSource {
     pub(super) id: SnapshotId,
     pub(super) disk: Option<Arc<dyn Disk>>,
-    /// The data itself, where the log is in memory.
+    /// The data, if the log is in memory.
     pub(super) data: Option<Arc<Vec<u8>>>,
 }
 
 impl SnapshotSource {
-    /// The last snapshot, every byte of it checked; None when there is none.
+    /// Load the last snapshot and verify its checksum. Return None if there is none.
     pub fn load(self) -> Result<Option<Snapshot>, LogError> {
         let Self { id, disk, data } = self;
         let data = match disk {
@@ -61,36 +61,36 @@ impl SnapshotSource {
     }
 }
 
-/// Why a snapshot was not saved.
+/// The error of a snapshot that was not saved.
 #[derive(Debug)]
 pub struct SnapshotFailure {
     pub error: LogError,
-    /// The previous snapshot stands, for certain. Otherwise nobody knows which of the two a restart would find.
-    pub harmless: bool,
+    /// Whether the previous snapshot is certainly still valid. If not, a restart may find either of the two.
+    pub is_previous_intact: bool,
 }
 
 impl SnapshotWork {
-    /// Writes the snapshot; when it returns, the snapshot is durable under its name and the previous one is gone.
-    /// It blocks, so it runs in a worker thread.
+    /// Write the snapshot. On return it is durable under its name, and the previous one is removed. This blocks, so it
+    /// runs in a worker thread.
     pub fn perform(&self, data: &[u8]) -> Result<(), SnapshotFailure> {
         let Some(disk) = self.disk.as_deref() else { return Ok(()) };
         let name = snapshot_name(self.id);
-        let beside = format!("{name}{TEMPORARY_SUFFIX}");
-        if let Err(error) = write_beside(disk, &beside, self.id, data) {
-            // The half-written file is worthless; whether it can be removed changes nothing.
-            let _ = disk.remove(&beside);
-            return Err(SnapshotFailure { error, harmless: true });
+        let temporary_name = format!("{name}{TEMPORARY_SUFFIX}");
+        if let Err(error) = write_temporary(disk, &temporary_name, self.id, data) {
+            // The incomplete file has no value, so errors of its removal are ignored.
+            let _ = disk.remove(&temporary_name);
+            return Err(SnapshotFailure { error, is_previous_intact: true });
         }
-        if let Err(error) = disk.rename(&beside, &name) {
-            let error = LogError::io("rename", disk.path(&beside), error);
-            // For want of room nothing was renamed.
-            let harmless = error.is_no_room();
-            if harmless {
-                let _ = disk.remove(&beside);
+        if let Err(error) = disk.rename(&temporary_name, &name) {
+            let error = LogError::io("rename", disk.path(&temporary_name), error);
+            // If the disk is full, nothing was renamed.
+            let is_previous_intact = error.is_disk_full();
+            if is_previous_intact {
+                let _ = disk.remove(&temporary_name);
             }
-            return Err(SnapshotFailure { error, harmless });
+            return Err(SnapshotFailure { error, is_previous_intact });
         }
-        self.replace_others(disk).map_err(|error| SnapshotFailure { error, harmless: false })
+        self.replace_others(disk).map_err(|error| SnapshotFailure { error, is_previous_intact: false })
     }
 
     fn replace_others(&self, disk: &dyn Disk) -> Result<(), LogError> {
@@ -100,7 +100,7 @@ impl SnapshotWork {
     }
 }
 
-fn write_beside(disk: &dyn Disk, name: &str, snapshot: SnapshotId, data: &[u8]) -> Result<(), LogError> {
+fn write_temporary(disk: &dyn Disk, name: &str, snapshot: SnapshotId, data: &[u8]) -> Result<(), LogError> {
     let path = disk.path(name);
     let failed = |action| {
         let path = path.clone();
@@ -113,7 +113,7 @@ fn write_beside(disk: &dyn Disk, name: &str, snapshot: SnapshotId, data: &[u8]) 
     file.sync().map_err(failed("sync"))
 }
 
-/// Reads a snapshot back and checks every byte of it.
+/// Read a snapshot and verify its checksum.
 fn read_snapshot(disk: &dyn Disk, snapshot: SnapshotId) -> Result<Vec<u8>, LogError> {
     let name = snapshot_name(snapshot);
     let path = disk.path(&name);
@@ -132,15 +132,15 @@ fn read_snapshot(disk: &dyn Disk, snapshot: SnapshotId) -> Result<Vec<u8>, LogEr
     let read = file.read_at(&mut header, 0).and_then(|()| file.read_at(&mut data, HEADER_BYTES as u64));
     read.map_err(|error| LogError::io("read", path.clone(), error))?;
     let expected = encode_header(snapshot, &data);
-    let same_until = header.iter().zip(&expected).position(|(found, expected)| found != expected);
-    match same_until {
+    let difference = header.iter().zip(&expected).position(|(found, expected)| found != expected);
+    match difference {
         None => Ok(data),
-        Some(offset) if offset < 40 => Err(damaged(offset, "the header of the snapshot is not that of its name")),
+        Some(offset) if offset < 40 => Err(damaged(offset, "the header of the snapshot does not match its file name")),
         Some(_) => Err(damaged(HEADER_BYTES, "the checksum or the length of the snapshot's data does not match")),
     }
 }
 
-/// The newest snapshot of the folder. Older and unfinished ones are removed.
+/// Return the newest snapshot in the folder. Remove older and incomplete ones.
 pub(super) fn newest_snapshot(disk: &dyn Disk, names: &[String]) -> Result<SnapshotId, LogError> {
     let found = names.iter().filter_map(|name| parse_snapshot_name(name));
     let newest = found.max_by_key(|snapshot| (snapshot.index, snapshot.term)).unwrap_or_default();
@@ -148,7 +148,7 @@ pub(super) fn newest_snapshot(disk: &dyn Disk, names: &[String]) -> Result<Snaps
     Ok(newest)
 }
 
-/// Removes every snapshot but one, and unfinished ones.
+/// Remove all snapshots except `kept`, and all incomplete ones.
 fn remove_others(disk: &dyn Disk, names: &[String], kept: SnapshotId) -> Result<(), LogError> {
     for name in names {
         let other = parse_snapshot_name(name).is_some_and(|snapshot| snapshot != kept);

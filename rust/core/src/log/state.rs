@@ -1,9 +1,9 @@
-//! The log itself, without a thread: every operation is a step in memory, and durability is handed out as work.
+//! The log itself, without a thread. Operations change only memory and return the disk writes as work.
 //!
-//! All operations go into one ordered stream of records: entries, hard states and cuts. `begin_sync` takes what has
-//! gathered as one group, `Writer::perform` writes and syncs it, `complete_sync` says how that went. The stream is only
-//! ever appended to: a truncation is a record like any other, so nothing that was cut can come back, in whatever order
-//! the disk wrote its pages.
+//! All operations go into one ordered stream of records: entries, hard states and cuts. `begin_sync` returns the
+//! pending records as one group, `Writer::perform` writes and syncs it, and `complete_sync` reports the result to the
+//! log. The stream is append-only, and a truncation is also a record. So removed entries cannot reappear, regardless of
+//! the order in which the disk writes its pages.
 
 use std::sync::Arc;
 
@@ -19,46 +19,46 @@ use crate::limits::{
     LOG_CHECKSUM_LAG_BYTES, LOG_CHUNK_BYTES, LOG_ENTRY_BYTES_MAX, LOG_FULL_BYTES_MAX, LOG_VOTE_BYTES_MAX,
 };
 
-/// What a node must remember of elections: the current term, and whom it voted for in it ("" for nobody).
+/// The durable state of elections: the current term and the candidate that got this node's vote in it ("" if none).
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct HardState {
     pub term: u64,
     pub vote: String,
 }
 
-/// The last entry that a snapshot covers.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct SnapshotId {
     pub index: u64,
     pub term: u64,
 }
 
-/// The answer to `try_append`.
+/// The result of `try_append`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Appending {
-    /// The log agrees with the leader's up to here (`prev_index` plus the entries given).
+pub enum AppendResult {
+    /// The log matches the leader's log up to `last_index` (`prev_index` plus the number of given entries).
     Appended { last_index: u64 },
-    /// The entry at `prev_index` has another term, which starts (in this log) at `first_index`.
+    /// The entry at `prev_index` has a different term, `term`. `first_index` is the first entry of that term in this
+    /// log.
     Conflict { term: u64, first_index: u64, last_index: u64 },
-    /// There is no entry at `prev_index`: the log ends before.
+    /// The log ends before `prev_index`.
     TooShort { last_index: u64 },
 }
 
-/// What is durable: the entries up to `index`, and every operation up to `ticket`.
+/// The durable part of the log: the entries up to `index`, and all operations up to `ticket`.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Synced {
     pub index: u64,
     pub ticket: u64,
 }
 
-/// One group for `Writer::perform`.
+/// One group of records for `Writer::perform`.
 #[derive(Debug)]
 pub struct Work {
-    /// Start this segment first.
+    /// If set, start this segment first.
     pub(super) segment: Option<SegmentHeader>,
-    /// The records of the group, its mark the last.
+    /// The records of the group. The last one is its mark.
     pub(super) group: Vec<Arc<Chunk>>,
-    /// Segments that hold nothing that is needed, oldest first.
+    /// Segments that are no longer needed, oldest first.
     pub(super) removals: Vec<u64>,
 }
 
@@ -66,7 +66,7 @@ pub struct Work {
 #[derive(Clone, Copy, Debug)]
 struct InFlight {
     synced: Synced,
-    /// The position behind the group.
+    /// The position after the group.
     end: u64,
 }
 
@@ -76,45 +76,46 @@ pub struct Log {
     pub(super) index: Index,
     pub(super) hard: HardState,
     pub(super) committed: u64,
-    /// What the last mark says of it, and whether a mark is wanted though nothing else is to be written.
+    /// The commit index in the last mark, and whether to write a mark even if there are no other records.
     marked_commit: u64,
     wants_mark: bool,
     pub(super) snapshot: SnapshotId,
-    /// The data of the snapshot, where there is no disk to hold it.
+    /// The data of the snapshot, if there is no disk.
     pub(super) memory_snapshot: Option<Arc<Vec<u8>>>,
     pub(super) salt: u64,
     pub(super) storage: Option<Storage>,
     pub(super) cache: Cache,
-    /// Full chunks that no group has taken yet; they are in the cache already.
+    /// Full chunks that are not part of a group yet. The cache has them already.
     sealed: Vec<Arc<Chunk>>,
-    /// Records behind them, and the position of the first.
+    /// Records after the full chunks, and the position of the first one.
     pub(super) pending: Vec<u8>,
     pub(super) pending_position: u64,
-    /// How much of what is pending has its checksums.
-    checked: usize,
-    /// Counts the blank sectors of the group that gathers, as far as it has its checksums.
+    /// How many bytes of `pending` have their checksums.
+    checksummed: usize,
+    /// Counts the blank sectors of the next group, for the records that have their checksums.
     blanks: BlankSectors,
-    /// Where the next group starts, and the last entry and hard state as of there: for a segment that starts there.
+    /// The start of the next group, and the last entry and hard state before it. A new segment that starts there needs
+    /// them.
     group_position: u64,
     pub(super) written: (u64, u64, HardState),
     in_flight: Option<InFlight>,
     synced: Synced,
     ticket: u64,
-    /// The position up to which everything is durable.
+    /// The position up to which all records are durable.
     synced_position: u64,
-    /// Why the group under way waits for room on the disk.
+    /// Why the group in flight waits for disk space.
     full: Option<String>,
     failed: Option<String>,
     pub(super) report: Option<String>,
 }
 
 impl Log {
-    /// A log without a disk: everything is durable at once. For embedding, simulation and measurements.
+    /// Create a log without a disk. All operations are durable at once. For embedding, simulations and benchmarks.
     pub fn in_memory() -> Self {
         Self::start(Index::new(0, 0), HardState::default(), SnapshotId::default(), 0, 0, None)
     }
 
-    /// A log that holds what was recovered, all of it durable.
+    /// Create a log from recovered state, all of which is durable.
     pub(super) fn start(
         index: Index,
         hard: HardState,
@@ -139,7 +140,7 @@ impl Log {
             sealed: Vec::new(),
             pending: Vec::new(),
             pending_position: position,
-            checked: 0,
+            checksummed: 0,
             blanks: BlankSectors::new(0),
             group_position: position,
             written,
@@ -155,62 +156,64 @@ impl Log {
         log
     }
 
-    /// The first entry that can be read; one more than `last_index` when there is none.
+    /// Return the index of the first entry that can be read, or `last_index + 1` if there is none.
     pub fn first_index(&self) -> u64 {
         self.index.first_index()
     }
 
-    /// The last entry, or the last one that was compacted away; 0 in a new log.
+    /// Return the index of the last entry, even if it was compacted. A new log returns 0.
     pub fn last_index(&self) -> u64 {
         self.index.last_index()
     }
 
-    /// The term of `last_index`; 0 in a new log.
+    /// Return the term of `last_index`. A new log returns 0.
     pub fn last_term(&self) -> u64 {
         self.index.last_term()
     }
 
-    /// What is durable.
+    /// Return the durable part of the log.
     pub fn synced(&self) -> Synced {
         self.synced
     }
 
-    /// Term and vote as last set; durable once their ticket is.
+    /// Return the last hard state that was set. It is durable once its ticket is.
     pub fn hard_state(&self) -> &HardState {
         &self.hard
     }
 
-    /// What the caller declared committed.
+    /// Return the highest index that the caller has declared committed.
     pub fn committed(&self) -> u64 {
         self.committed
     }
 
-    /// The last snapshot; index 0 when there is none.
+    /// Return the last snapshot. Its index is 0 if there is none.
     pub fn snapshot(&self) -> SnapshotId {
         self.snapshot
     }
 
-    /// What recovery cut or removed, in words.
+    /// Describe what recovery removed, if anything.
     pub fn recovery_report(&self) -> Option<&str> {
         self.report.as_deref()
     }
 
-    /// The term of an entry, of the last one compacted away, or of the snapshot's last; `None` for any other index.
+    /// Return the term of an entry, of the last compacted entry, or of the last entry in the snapshot. Other indexes
+    /// return `None`.
     pub fn term_at(&self, index: u64) -> Option<u64> {
         self.index.term_at(index).or_else(|| (index == self.snapshot.index && index > 0).then_some(self.snapshot.term))
     }
 
-    /// The last entry of exactly this term that the log holds, or has compacted away last.
+    /// Return the last entry of exactly this term. The last compacted entry counts as well.
     pub fn last_index_of_term(&self, term: u64) -> Option<u64> {
         self.index.last_index_of_term(term)
     }
 
-    /// The entries from `first` to `last` whose payload starts with the byte; only the index is looked at.
+    /// Return the indexes from `first` to `last` whose payload starts with `byte`. This reads only the index, not the
+    /// payloads.
     pub fn indexes_starting_with(&self, byte: u8, first: u64, last: u64) -> Vec<u64> {
         self.index.starting_with(byte, first, last)
     }
 
-    /// Refuses everything once a write or a sync has failed.
+    /// Return an error if a write or a sync has failed.
     pub fn check(&self) -> Result<(), LogError> {
         match &self.failed {
             Some(cause) => Err(LogError::Failed { cause: cause.clone() }),
@@ -218,18 +221,19 @@ impl Log {
         }
     }
 
-    /// Why nothing can be written at the moment, while the disk is full.
+    /// Return why writes are blocked while the disk is full.
     pub fn full(&self) -> Option<&str> {
         self.full.as_deref()
     }
 
-    /// Refuses while something waits for room on the disk.
-    pub(super) fn check_written(&self) -> Result<(), LogError> {
+    /// Return an error while a group waits for disk space.
+    pub(super) fn check_not_full(&self) -> Result<(), LogError> {
         self.full.as_ref().map_or(Ok(()), |cause| Err(LogError::Full { cause: cause.clone() }))
     }
 
-    /// Refuses what a leader sent while the disk is full and enough waits for it in memory.
-    fn check_room(&self) -> Result<(), LogError> {
+    /// Return an error if the disk is full and too many bytes are waiting in memory. Only entries from a leader need
+    /// this check.
+    fn check_backlog(&self) -> Result<(), LogError> {
         match &self.full {
             Some(cause) if self.end_position() - self.synced_position > LOG_FULL_BYTES_MAX => {
                 Err(LogError::Full { cause: cause.clone() })
@@ -238,7 +242,7 @@ impl Log {
         }
     }
 
-    /// Appends entries of one term, as a leader does; the answer is the new last index.
+    /// Append entries of one term, as a leader. Return the new last index.
     pub fn append(&mut self, term: u64, payloads: &[&[u8]]) -> Result<u64, LogError> {
         self.check()?;
         self.check_terms(self.last_term(), payloads.iter().map(|payload| (term, payload.len())))?;
@@ -246,38 +250,39 @@ impl Log {
             self.push_entry(term, payload);
         }
         if !payloads.is_empty() {
-            self.queued();
+            self.finish_operation();
         }
         Ok(self.last_index())
     }
 
-    /// Appends what a leader sent, if the log agrees with the leader's at `prev_index` (Raft, 5.3).
+    /// Append entries from a leader if the log matches the leader's at `prev_index` (Raft paper, section 5.3).
     ///
-    /// Entries that are there already are kept, so an old message that arrives late cuts nothing. The first that differs
-    /// cuts the log there. Compacted entries are committed, so they agree by definition. An error changes nothing.
+    /// Existing entries with the same term are kept, so a delayed old message removes nothing. The log is truncated at
+    /// the first entry that differs. Compacted entries are committed, so they always match. On error, the log is
+    /// unchanged.
     pub fn try_append(
         &mut self,
         prev_index: u64,
         prev_term: u64,
         entries: &[(u64, &[u8])],
-    ) -> Result<Appending, LogError> {
+    ) -> Result<AppendResult, LogError> {
         self.check()?;
         self.check_terms(prev_term, entries.iter().map(|(term, payload)| (*term, payload.len())))?;
         if prev_index > self.last_index() {
-            return Ok(Appending::TooShort { last_index: self.last_index() });
+            return Ok(AppendResult::TooShort { last_index: self.last_index() });
         }
         match self.index.term_at(prev_index) {
             Some(term) if term != prev_term => {
                 self.check_uncommitted(prev_index)?;
                 let first_index = self.index.first_index_of_term_at(prev_index);
-                return Ok(Appending::Conflict { term, first_index, last_index: self.last_index() });
+                return Ok(AppendResult::Conflict { term, first_index, last_index: self.last_index() });
             }
             _ => {}
         }
         let last_index = prev_index + entries.len() as u64;
-        let kept = self.matching(prev_index, entries);
+        let kept = self.count_matching(prev_index, entries);
         if kept < entries.len() {
-            self.check_room()?;
+            self.check_backlog()?;
             let cut_index = prev_index + kept as u64;
             let before = self.index.term_at(cut_index).unwrap_or(prev_term);
             if entries[kept].0 < before {
@@ -290,12 +295,12 @@ impl Log {
             for (term, payload) in &entries[kept..] {
                 self.push_entry(*term, payload);
             }
-            self.queued();
+            self.finish_operation();
         }
-        Ok(Appending::Appended { last_index })
+        Ok(AppendResult::Appended { last_index })
     }
 
-    /// Sets term and vote. The ticket that comes back is durable once `synced().ticket` has reached it.
+    /// Set term and vote. The change is durable once `synced().ticket` reaches the returned ticket.
     pub fn set_hard_state(&mut self, term: u64, vote: &str) -> Result<u64, LogError> {
         self.check()?;
         if vote.len() > LOG_VOTE_BYTES_MAX {
@@ -309,11 +314,11 @@ impl Log {
         }
         self.hard = HardState { term, vote: vote.to_owned() };
         self.push_record(Kind::Hard, 0, term, vote.as_bytes());
-        self.queued();
+        self.finish_operation();
         Ok(self.ticket)
     }
 
-    /// Declares the entries up to `index` committed: they are never cut again.
+    /// Declare the entries up to `index` committed. They can never be truncated afterwards.
     pub fn commit(&mut self, index: u64) -> Result<(), LogError> {
         self.check()?;
         if index > self.last_index() {
@@ -323,24 +328,24 @@ impl Log {
         Ok(())
     }
 
-    /// Has the index that was declared committed written down now, though nothing else may be to write: a clean stop
-    /// calls it. Otherwise it goes along with the next group. The ticket that comes back says when it is durable.
+    /// Write the commit index with the next sync, even if there are no other records. A clean shutdown uses this;
+    /// otherwise the next group contains the index. It is durable once `synced().ticket` reaches the returned ticket.
     pub fn mark_commit(&mut self) -> Result<u64, LogError> {
         self.check()?;
         if self.committed > self.marked_commit {
             self.wants_mark = self.storage.is_some();
-            self.queued();
+            self.finish_operation();
         }
         Ok(self.ticket)
     }
 
-    /// Takes over what recovery found to have been declared committed.
+    /// Restore the commit index that recovery found.
     pub(super) fn recover_commit(&mut self, index: u64) {
         self.committed = self.committed.max(index.min(self.last_index()));
         self.marked_commit = self.committed;
     }
 
-    /// Forgets the entries up to `index`, which the last snapshot must cover.
+    /// Remove the entries up to `index`. The last snapshot must cover them.
     pub fn compact(&mut self, index: u64) -> Result<(), LogError> {
         self.check()?;
         if index > self.snapshot.index {
@@ -353,7 +358,8 @@ impl Log {
         Ok(())
     }
 
-    /// A snapshot that covers the entries up to `id.index`, for `SnapshotWork::perform`. Snapshots never go back.
+    /// Start a snapshot of the entries up to `id.index`. Call `SnapshotWork::perform` to write it. The index must not
+    /// be lower than that of the last snapshot.
     pub fn begin_snapshot(&self, id: SnapshotId) -> Result<SnapshotWork, LogError> {
         self.check()?;
         if id.index < self.snapshot.index.max(1) {
@@ -362,8 +368,9 @@ impl Log {
         Ok(SnapshotWork { id, disk: self.disk() })
     }
 
-    /// Says how the work went. A log that does not agree with the new snapshot (it ends before, or has another term there)
-    /// starts over behind it. Where it is not certain which snapshot stands, the log is failed for good.
+    /// Handle the result of `SnapshotWork::perform`. If the log does not contain the last entry of the snapshot with
+    /// the same term, it restarts after the snapshot. If it is unknown which snapshot is valid, the log fails
+    /// permanently.
     pub fn complete_snapshot(
         &mut self,
         work: &SnapshotWork,
@@ -371,9 +378,9 @@ impl Log {
         result: Result<(), SnapshotFailure>,
     ) -> Result<(), LogError> {
         if let Err(failure) = result {
-            if !failure.harmless {
+            if !failure.is_previous_intact {
                 self.fail(failure.error.to_string());
-            } else if failure.error.is_no_room() {
+            } else if failure.error.is_disk_full() {
                 return Err(LogError::Full { cause: failure.error.to_string() });
             }
             return Err(failure.error);
@@ -381,46 +388,47 @@ impl Log {
         self.memory_snapshot = self.storage.is_none().then(|| Arc::new(data.to_vec()));
         self.snapshot = work.id;
         self.committed = self.committed.max(work.id.index);
-        self.start_over_behind_snapshot();
+        self.reset_to_snapshot();
         Ok(())
     }
 
-    /// Where to load the last snapshot from; the log is not needed meanwhile.
+    /// Return where to load the last snapshot from. Loading does not lock the log.
     pub fn snapshot_source(&self) -> SnapshotSource {
         SnapshotSource { id: self.snapshot, disk: self.disk(), data: self.memory_snapshot.clone() }
     }
 
-    /// Drops a log that the snapshot does not fit: a leader sent it because the two had nothing in common any more.
-    pub(super) fn start_over_behind_snapshot(&mut self) {
+    /// Discard the log if it does not match the snapshot. A leader sends a snapshot if the logs have no common entry
+    /// left.
+    pub(super) fn reset_to_snapshot(&mut self) {
         let SnapshotId { index, term } = self.snapshot;
         if index > self.index.base_index() && self.index.term_at(index) != Some(term) {
             self.push_cut(index, term);
-            self.queued();
+            self.finish_operation();
         }
     }
 
-    /// Takes what has gathered as one group, unless one is being written or there is nothing to do.
+    /// Return the pending records as one group. Return None if a group is in flight or there is nothing to do.
     pub fn begin_sync(&mut self) -> Option<Work> {
         if self.failed.is_some() || self.in_flight.is_some() {
             return None;
         }
         let removals = self.take_removals();
-        let grown = self.has_group();
-        if !grown && removals.is_empty() {
+        let has_group = self.has_group();
+        if !has_group && removals.is_empty() {
             return None;
         }
         let synced = Synced { index: self.last_index(), ticket: self.ticket };
-        let (segment, group) = if grown { (self.next_segment(), self.take_group()) } else { (None, Vec::new()) };
+        let (segment, group) = if has_group { (self.next_segment(), self.take_group()) } else { (None, Vec::new()) };
         self.in_flight = Some(InFlight { synced, end: self.group_position });
         Some(Work { segment, group, removals })
     }
 
-    /// Says how the work went; after an error for want of room the same work is to be performed again.
+    /// Handle the result of `Writer::perform`. If the disk was full, perform the same work again.
     ///
-    /// After any other error the log is failed for good: the pages of a failed sync may be marked clean though they were
-    /// never written, so a second sync that succeeds would prove nothing.
+    /// Any other error fails the log permanently: a failed sync may mark pages clean that were never written, so the
+    /// success of a second sync would prove nothing.
     pub fn complete_sync(&mut self, result: Result<(), LogError>) {
-        if let Some(error) = result.as_ref().err().filter(|error| error.is_no_room()) {
+        if let Some(error) = result.as_ref().err().filter(|error| error.is_disk_full()) {
             self.full = Some(error.to_string());
             return;
         }
@@ -439,29 +447,29 @@ impl Log {
         }
     }
 
-    /// Fails the log for good.
+    /// Fail the log permanently. Only the first cause is kept.
     pub(super) fn fail(&mut self, cause: String) {
         self.failed.get_or_insert(cause);
     }
 
-    /// Whether something waits for `begin_sync`, which would take it now.
+    /// Return whether `begin_sync` would return work.
     pub fn has_work(&self) -> bool {
         let Some(storage) = &self.storage else { return false };
         let removable = storage.segments.get(1).is_some_and(|second| second.position <= self.first_position());
         self.failed.is_none() && self.in_flight.is_none() && (removable || self.has_group())
     }
 
-    /// Whether there is something to write, were it only a mark.
+    /// Return whether there is something to write, even if it is only a mark.
     fn has_group(&self) -> bool {
         self.wants_mark || self.end_position() > self.group_position
     }
 
-    /// The ticket of the last operation.
+    /// Return the ticket of the last operation.
     pub fn ticket(&self) -> u64 {
         self.ticket
     }
 
-    /// The disk that holds the log, if one does.
+    /// Return the disk of the log. A log in memory has none.
     pub(super) fn disk(&self) -> Option<Arc<dyn Disk>> {
         self.storage.as_ref().map(|storage| Arc::clone(&storage.disk))
     }
@@ -487,8 +495,8 @@ impl Log {
         Ok(())
     }
 
-    /// How many of the entries behind `prev_index` the log holds already.
-    fn matching(&self, prev_index: u64, entries: &[(u64, &[u8])]) -> usize {
+    /// Count the given entries after `prev_index` that the log contains already.
+    fn count_matching(&self, prev_index: u64, entries: &[(u64, &[u8])]) -> usize {
         if prev_index == self.last_index() {
             return 0;
         }
@@ -507,7 +515,7 @@ impl Log {
         self.index.push(term, position, payload);
     }
 
-    /// Makes (index, term) the last entry, and takes back what had been synced behind it.
+    /// Make (index, term) the last entry. Entries after it no longer count as synced.
     fn push_cut(&mut self, index: u64, term: u64) {
         self.push_record(Kind::Cut, index, term, &[]);
         self.index.cut_to(index, term);
@@ -523,13 +531,13 @@ impl Log {
             self.seal_chunk();
         }
         encode(&mut self.pending, kind, index, term, payload);
-        if self.pending.len() - self.checked >= LOG_CHECKSUM_LAG_BYTES {
+        if self.pending.len() - self.checksummed >= LOG_CHECKSUM_LAG_BYTES {
             self.fill_checksums();
         }
     }
 
-    /// Counts an operation; without a disk it is durable now.
-    fn queued(&mut self) {
+    /// Finish an operation: give it a ticket. Without a disk it is durable at once.
+    fn finish_operation(&mut self) {
         self.fill_checksums();
         self.ticket += 1;
         if self.storage.is_none() {
@@ -538,31 +546,32 @@ impl Log {
     }
 
     fn fill_checksums(&mut self) {
-        let position = self.pending_position + self.checked as u64;
-        let records = &mut self.pending[self.checked..];
+        let position = self.pending_position + self.checksummed as u64;
+        let records = &mut self.pending[self.checksummed..];
         fill_checksums(records, self.salt, position);
         if self.storage.is_some() {
-            // Counted while the bytes are still in this processor's cache: the writer would wait for each sector.
+            // Count now, while the bytes are in the cache of this processor. The writer thread would have to load each
+            // sector.
             self.blanks.add(records);
         }
-        self.checked = self.pending.len();
+        self.checksummed = self.pending.len();
     }
 
     fn end_position(&self) -> u64 {
         self.pending_position + self.pending.len() as u64
     }
 
-    /// The position of the first entry, or of the end where there is none.
+    /// Return the position of the first entry, or the end of the stream if there is none.
     fn first_position(&self) -> u64 {
         self.index.position(self.first_index()).unwrap_or(self.group_position)
     }
 
-    /// Moves what is pending into the cache, and, where there is a disk, into the group that gathers.
+    /// Move the pending records into the cache. With a disk, also add them to the next group.
     fn seal_chunk(&mut self) {
         self.fill_checksums();
-        self.checked = 0;
+        self.checksummed = 0;
         let bytes = if self.pending.len() < LOG_CHUNK_BYTES / 2 {
-            // A small group is copied, so that the cache holds no large buffers with little in them.
+            // Copy small groups, so that the cache does not hold large, mostly empty buffers.
             let copy = self.pending.clone();
             self.pending.clear();
             copy
@@ -578,7 +587,7 @@ impl Log {
         self.cache.push(chunk);
     }
 
-    /// Ends the group that has gathered with its mark and takes it.
+    /// Add a mark to the pending records and return them as a group.
     fn take_group(&mut self) -> Vec<Arc<Chunk>> {
         self.fill_checksums();
         self.push_record(Kind::Mark, self.group_position, self.blanks.count(), &mark_payload(self.committed));
@@ -590,14 +599,14 @@ impl Log {
         std::mem::take(&mut self.sealed)
     }
 
-    /// The offset in its file at which the next group starts: behind the last one, or at the start of a new segment.
+    /// Return the file offset of the next group: after the last group, or at the start of a new segment.
     fn group_offset(&self) -> u64 {
         let storage = self.storage.as_ref().filter(|storage| !storage.is_full(self.group_position));
         let segment = storage.and_then(|storage| storage.segments.back());
         SEGMENT_HEADER_BYTES + segment.map_or(0, |segment| self.group_position - segment.position)
     }
 
-    /// The header of a new segment, once the current one is full.
+    /// Return the header of a new segment if the current one is full.
     fn next_segment(&mut self) -> Option<SegmentHeader> {
         let storage = self.storage.as_mut()?;
         let current = storage.segments.back()?;
@@ -610,7 +619,7 @@ impl Log {
         Some(SegmentHeader { sequence, position, last_index, last_term, salt: self.salt, hard })
     }
 
-    /// The segments that end before the first entry; the current one always stays.
+    /// Return the segments that end before the first entry. The current segment is never removed.
     fn take_removals(&mut self) -> Vec<u64> {
         let first_position = self.first_position();
         let mut removals = Vec::new();

@@ -1,4 +1,4 @@
-//! Where a log is kept: its disk and the segments that are on it.
+//! The storage of a log: its disk and its segments.
 
 use std::any::Any;
 use std::collections::VecDeque;
@@ -7,27 +7,27 @@ use std::sync::Arc;
 
 use super::disk::{Disk, DiskFile};
 
-/// A segment that is on the disk.
+/// A segment file.
 #[derive(Debug)]
 pub(super) struct Segment {
     pub sequence: u64,
     pub position: u64,
-    /// Opened when it is first read.
+    /// Opened by the first read.
     pub file: Option<Arc<dyn DiskFile>>,
 }
 
-/// Where the log is kept; an in-memory log has none.
+/// The storage of a log. A log in memory has none.
 pub(super) struct Storage {
     pub disk: Arc<dyn Disk>,
     pub segments: VecDeque<Segment>,
     pub segment_bytes: u64,
     pub cache_bytes: usize,
-    /// Held as long as the log lives.
+    /// Keeps the folder locked.
     pub _lock: Box<dyn Any + Send + Sync>,
 }
 
 impl Storage {
-    /// Whether a group that starts at `position` starts a new segment.
+    /// Return whether a group at `position` must start a new segment.
     pub fn is_full(&self, position: u64) -> bool {
         self.segments.back().is_some_and(|current| position - current.position >= self.segment_bytes)
     }

@@ -1,4 +1,4 @@
-//! The only part that writes segments: one group, one write, one sync.
+//! Writes segments: one write and one sync per group.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -10,15 +10,15 @@ use super::segment::{SEGMENT_HEADER_BYTES, SegmentHeader, segment_name};
 use super::state::Work;
 use crate::limits::{LOG_RESERVE_BYTES, LOG_ZERO_AHEAD_GROUP_BYTES_MAX};
 
-/// Carries out the work that `Log::begin_sync` hands out. It blocks, so it runs in a thread of its own.
+/// Performs the work that `Log::begin_sync` returns. This blocks, so it needs its own thread.
 #[derive(Debug)]
 pub struct Writer {
     disk: Arc<dyn Disk>,
     current: OpenSegment,
     zero_ahead_bytes: usize,
-    /// Set by the first failure that leaves the state of the disk unknown: nothing is ever written after it.
+    /// Set by the first error that leaves the state of the disk unknown. No write follows it.
     failed: bool,
-    /// Segments that are still to be removed, oldest first.
+    /// Segments to remove, oldest first.
     removals: VecDeque<u64>,
 }
 
@@ -26,13 +26,13 @@ pub struct Writer {
 pub(super) struct OpenSegment {
     pub file: Arc<dyn DiskFile>,
     pub path: String,
-    /// The position in the stream at which the segment starts.
+    /// The stream position at which the segment starts.
     pub position: u64,
-    /// Where the next record goes.
+    /// The file offset of the next record.
     pub end: u64,
-    /// How far the file reaches; zeros between `end` and here.
+    /// The length of the file. It is filled with zeros from `end` on.
     pub allocated: u64,
-    /// How far the file system was told that it will reach.
+    /// The file offset up to which space was reserved.
     pub reserved: u64,
 }
 
@@ -41,21 +41,21 @@ impl Writer {
         Self { disk, current, zero_ahead_bytes, failed: false, removals: VecDeque::new() }
     }
 
-    /// Writes and syncs one group. When it returns, everything in it is durable.
+    /// Write and sync one group. On success, the whole group is durable.
     ///
-    /// After an error for want of room (`LogError::is_no_room`) nothing of the group counts, and the same group is to be
-    /// written again. After any other error nothing may be assumed.
+    /// If the disk is full (`LogError::is_no_room`), no record of the group counts as written, and the caller must
+    /// repeat the same group. After any other error, the state of the disk is unknown.
     pub fn perform(&mut self, work: &Work) -> Result<(), LogError> {
         if self.failed {
             return Err(LogError::Failed { cause: "an earlier write failed".into() });
         }
         let result = self.try_perform(work);
-        self.failed = result.as_ref().is_err_and(|error| !error.is_no_room());
+        self.failed = result.as_ref().is_err_and(|error| !error.is_disk_full());
         result
     }
 
     fn try_perform(&mut self, work: &Work) -> Result<(), LogError> {
-        // A segment that was created before there was no room for its first group is the current one already.
+        // If the first group of a new segment did not fit on the disk, the segment exists already.
         if let Some(header) = work.segment.as_ref().filter(|header| header.position != self.current.position) {
             self.current.finish()?;
             self.current = create_segment(&self.disk, header)?;
@@ -67,12 +67,13 @@ impl Writer {
         self.remove_segments()
     }
 
-    /// One by one and oldest first, so that whatever a crash leaves is still without gaps.
+    /// Remove segments one by one, oldest first, so that a crash never leaves a gap.
     fn remove_segments(&mut self) -> Result<(), LogError> {
         while let Some(sequence) = self.removals.front() {
             match remove(self.disk.as_ref(), &segment_name(*sequence)) {
-                // Some file systems need room even for that. The group is durable, so the rest waits for the next one.
-                Err(error) if error.is_no_room() => return Ok(()),
+                // Some file systems need free space even to remove a file. The group is durable, so the next call
+                // continues here.
+                Err(error) if error.is_disk_full() => return Ok(()),
                 result => result?,
             }
             self.removals.pop_front();
@@ -80,12 +81,12 @@ impl Writer {
         Ok(())
     }
 
-    /// Whether it is worth a try to write a group for which there was no room.
-    pub(super) fn may_have_room(&self, work: &Work) -> bool {
+    /// Return whether a group that did not fit on the disk may fit now.
+    pub(super) fn may_have_space(&self, work: &Work) -> bool {
         let wanted: u64 = work.group.iter().map(|chunk| chunk.bytes.len() as u64).sum();
-        // What the file has already is overwritten.
-        let there = self.current.allocated.saturating_sub(self.current.end);
-        self.disk.free_bytes().is_none_or(|free| free >= wanted.saturating_sub(there))
+        // Bytes that the file has already are overwritten and need no new space.
+        let existing = self.current.allocated.saturating_sub(self.current.end);
+        self.disk.free_bytes().is_none_or(|free| free >= wanted.saturating_sub(existing))
     }
 }
 
@@ -102,16 +103,16 @@ impl OpenSegment {
         let parts: Vec<&[u8]> = group.iter().map(|chunk| &chunk.bytes[..]).collect();
         if let Err(error) = self.file.write_parts_at(&parts, start) {
             let error = LogError::io("write to", self.path.clone(), error);
-            if error.is_no_room() {
-                self.give_back();
+            if error.is_disk_full() {
+                self.release_unused();
             }
             return Err(error);
         }
         self.end = end;
         if end > self.allocated {
             self.allocated = end;
-            // Overwriting zeros needs no change of the file's extents or length, which halves the time of a small sync
-            // (measured on ext4). A large group gains nothing, so it pays nothing.
+            // Overwriting zeros changes neither extents nor length of the file. This halves the time of a small sync
+            // (measured on ext4). Large groups do not benefit, so they skip it.
             if end - start <= LOG_ZERO_AHEAD_GROUP_BYTES_MAX {
                 self.write_zeros_ahead(zero_ahead_bytes)?;
             }
@@ -119,10 +120,10 @@ impl OpenSegment {
         self.sync()
     }
 
-    /// Writes zeros behind the last group, or as many of them as there is room for.
+    /// Write zeros after the last group. If the disk is full, write as many as fit.
     fn write_zeros_ahead(&mut self, count: usize) -> Result<(), LogError> {
         match self.write(&vec![0; count], self.end) {
-            Err(error) if error.is_no_room() => {
+            Err(error) if error.is_disk_full() => {
                 let length = self.file.length();
                 let length = length.map_err(|error| LogError::io("read the length of", self.path.clone(), error))?;
                 self.allocated = length.max(self.end);
@@ -135,15 +136,16 @@ impl OpenSegment {
         Ok(())
     }
 
-    /// Gives back the room that a group took which did not fit: others need it, and votes may still fit.
-    fn give_back(&mut self) {
-        // If that fails, the same bytes are written there later, or cut by the next start.
+    /// Release the space of a group that did not fit. Other files may need it, and small records such as votes may still
+    /// fit.
+    fn release_unused(&mut self) {
+        // If this fails, later writes overwrite the same bytes, or the next start cuts them.
         let _ = self.file.set_length(self.allocated);
         self.reserved = 0;
     }
 
-    /// Has the file system find its blocks in advance and for many groups at once, where a large one starts at `start`: page
-    /// by page, as they are written, it takes as long as the write itself (measured on ext4).
+    /// Reserve disk space for a large group and the groups after it. Otherwise the file system allocates it page by
+    /// page during the write, which takes as long as the write itself (measured on ext4).
     fn reserve(&mut self, start: u64, end: u64) {
         if end > self.reserved && end - start > LOG_ZERO_AHEAD_GROUP_BYTES_MAX {
             self.reserved = end + LOG_RESERVE_BYTES;
@@ -151,10 +153,10 @@ impl OpenSegment {
         }
     }
 
-    /// Gives back what was allocated and reserved ahead, before the next segment is begun.
+    /// Release unused space of the segment before the next one starts.
     fn finish(&mut self) -> Result<(), LogError> {
         if self.allocated.max(self.reserved) > self.end {
-            // It need not be durable: zeros behind the last record are nothing.
+            // This needs no sync, because zeros after the last record have no meaning.
             self.file.set_length(self.end).map_err(|error| LogError::io("shorten", self.path.clone(), error))?;
             self.allocated = self.end;
         }
@@ -170,7 +172,7 @@ impl OpenSegment {
     }
 }
 
-/// Creates a segment whose header and name are durable.
+/// Create a segment. Its header and its name are durable on return.
 pub(super) fn create_segment(disk: &Arc<dyn Disk>, header: &SegmentHeader) -> Result<OpenSegment, LogError> {
     let name = header.name();
     let path = disk.path(&name);
@@ -183,7 +185,7 @@ pub(super) fn create_segment(disk: &Arc<dyn Disk>, header: &SegmentHeader) -> Re
     Ok(segment)
 }
 
-/// Removes a file durably.
+/// Remove a file durably.
 pub(super) fn remove(disk: &dyn Disk, name: &str) -> Result<(), LogError> {
     disk.remove(name).map_err(|error| LogError::io("remove", disk.path(name), error))?;
     sync_directory(disk)

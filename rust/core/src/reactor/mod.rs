@@ -1,18 +1,27 @@
-//! The pump: moves the bytes of thousands of client connections in one call.
+//! Moves the bytes of thousands of client connections with one call.
 //!
-//! An epoll or kqueue descriptor is itself pollable, so one task of the caller's loop waits for [`Reactor::fd`] and
-//! then calls [`Reactor::turn`]. The reactor never sleeps and sets no timers. Sockets are edge-triggered: a socket
-//! that was not read or written until it would block is kept in a list of its own, so that nothing is stranded.
+//! An epoll or kqueue descriptor can itself be polled. So one task of the caller's event loop waits for [`Reactor::fd`]
+//! and then calls [`Reactor::turn`]. The reactor never sleeps and has no timers. Sockets are edge-triggered: if a
+//! socket was not read until it would block, the system does not report it again, so the reactor keeps it in a separate
+//! list.
 
+#[cfg(test)]
+pub(crate) mod schedule_tests;
 mod socket;
+mod threads;
+#[cfg(test)]
+mod threads_tests;
+
+pub use threads::{HubGuard, Hubs};
 
 use std::collections::VecDeque;
 use std::io::{self, Write as _};
-use std::net::TcpListener as StdListener;
+use std::net::{SocketAddr, TcpListener as StdListener};
 use std::os::fd::{AsRawFd, BorrowedFd, RawFd};
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use mio::net::TcpListener;
+use mio::net::{TcpListener, TcpStream};
 use mio::{Events, Interest, Poll, Token, Waker};
 use slab::Slab;
 
@@ -20,14 +29,14 @@ use crate::limits;
 use crate::serve::{ConnectionId, Hub, Owner};
 use socket::{Read, Socket};
 
-/// Tokens from here on are listeners, below it the keys of sockets.
+/// Tokens of listeners start here. Lower tokens are socket keys.
 const LISTENER_TOKENS: usize = 1 << 40;
-/// The reactor's own word to itself that a turn is due.
+/// The reactor wakes itself with this token when another turn is needed.
 const WAKER_TOKEN: usize = LISTENER_TOKENS - 1;
 const EVENTS_PER_POLL: usize = 256;
 const ACCEPTS_PER_TURN: usize = 64;
-/// After so many sockets were read, what they are answered is written. Each write may wake a peer, which is dear if it
-/// sleeps again before the next one; but peers that wait for all of a batch do nothing meanwhile.
+/// Number of sockets to read before the responses are written. Each write may wake a client, which is expensive if it
+/// sleeps again before the next write. But clients that wait for a whole batch are idle in the meantime.
 const READS_PER_FLUSH: usize = 16;
 const SPARE_BUFFERS_COUNT_MAX: usize = 2 * READS_PER_FLUSH;
 const WRITE_AT_ONCE_BYTES: usize = 128 * 1024;
@@ -35,62 +44,88 @@ const WRITE_AT_ONCE_BYTES: usize = 128 * 1024;
 const TOO_MANY_CONNECTIONS: &[u8] = b"HTTP/1.1 503 Service Unavailable\r\nContent-Type: text/plain;charset=UTF-8\r\n\
     Connection: close\r\nContent-Length: 53\r\n\r\nThis server has as many connections as it may have.\r\n";
 
-/// Owns the sockets of one hub.
+/// The sockets of one hub.
 #[derive(Debug)]
 pub struct Reactor {
     poll: Poll,
-    waker: Waker,
+    waker: Arc<Waker>,
     events: Events,
+    /// Events that are not handled yet. The system reports each only once, so they must survive a panic in a request.
+    ready: VecDeque<Ready>,
     listeners: Vec<Listener>,
     sockets: Slab<Socket>,
-    /// Sockets with more to read than one turn took.
+    /// Number of connections since the start.
+    added_count: usize,
+    /// Sockets with more input than one turn has read.
     unfinished: VecDeque<ConnectionId>,
-    /// Keys of sockets whose clients may still be sending a request that was refused.
+    /// Keys of sockets whose clients may still be sending a refused request.
     lingering: Vec<usize>,
-    /// Where every read goes first; one for all, so that an idle connection holds no buffer.
+    /// The buffer for all reads. Sharing it means that idle connections need no buffer.
     scratch: Box<[u8]>,
-    /// Output buffers that have been written out. Lent to the next connection that answers, so that large answers do
-    /// not make the allocator take pages from the system and give them back all the time.
+    /// Empty output buffers for reuse by the next connection with a response. Without them, large responses would make
+    /// the allocator request and release memory pages all the time.
     spare: Vec<Vec<u8>>,
-    /// That of the process that opened it.
+    /// The threads that get the accepted connections. `None`: this reactor serves them itself.
+    threads: Option<Arc<Hubs>>,
+    /// The process that opened the reactor.
     process_id: u32,
-    /// Whoever has inherited the sockets by a fork must not keep the connections open.
+    /// Set during `close`: sockets are shut down, so that forked processes that inherited them cannot keep the
+    /// connections open.
     is_closing: bool,
+}
+
+/// A socket that can be read or written.
+#[derive(Debug)]
+struct Ready {
+    id: ConnectionId,
+    can_read: bool,
+    can_write: bool,
+}
+
+/// A new connection.
+#[derive(Debug)]
+struct Accepted {
+    stream: TcpStream,
+    remote: SocketAddr,
+    grpc_only: bool,
 }
 
 #[derive(Debug)]
 struct Listener {
     socket: TcpListener,
     grpc_only: bool,
-    /// There may be connections left to accept.
+    /// Whether there may be connections to accept.
     is_ready: bool,
 }
 
 impl Reactor {
     pub fn new() -> io::Result<Self> {
         let poll = Poll::new()?;
-        let waker = Waker::new(poll.registry(), Token(WAKER_TOKEN))?;
+        let waker = Arc::new(Waker::new(poll.registry(), Token(WAKER_TOKEN))?);
         Ok(Self {
             poll,
             waker,
             events: Events::with_capacity(EVENTS_PER_POLL),
+            ready: VecDeque::new(),
             listeners: Vec::new(),
             sockets: Slab::new(),
+            added_count: 0,
             unfinished: VecDeque::new(),
             lingering: Vec::new(),
             scratch: vec![0; limits::READ_BYTES_PER_CALL].into_boxed_slice(),
             spare: Vec::new(),
+            threads: None,
             process_id: std::process::id(),
             is_closing: false,
         })
     }
 
-    /// Readable whenever a turn has something to do.
+    /// Return a descriptor that is readable when `turn` has work to do.
     pub fn fd(&self) -> RawFd {
         self.poll.as_raw_fd()
     }
 
-    /// Accepts connections from a bound, listening socket.
+    /// Accept connections from a bound, listening socket.
     pub fn listen(&mut self, socket: StdListener, grpc_only: bool) -> io::Result<()> {
         socket.set_nonblocking(true)?;
         let mut socket = TcpListener::from_std(socket);
@@ -100,11 +135,11 @@ impl Reactor {
         Ok(())
     }
 
-    /// Accepts, reads, answers and writes until nothing is ready or the budget is used up, then carries on with one request
-    /// that takes longer. True if work is left.
+    /// Accept, read, answer and write until no socket is ready or `budget` is used up. Then continue one long-running
+    /// request. Return true if there is more work.
     pub fn turn(&mut self, hub: &mut Hub, now_ms: u64, budget: Duration) -> io::Result<bool> {
         let is_ready = self.serve(hub, now_ms, budget)?;
-        let is_unfinished = hub.carry_on(now_ms);
+        let is_unfinished = hub.resume_pending(now_ms);
         self.write_dirty(hub, now_ms);
         Ok(is_ready || is_unfinished)
     }
@@ -112,17 +147,10 @@ impl Reactor {
     fn serve(&mut self, hub: &mut Hub, now_ms: u64, budget: Duration) -> io::Result<bool> {
         let started = Instant::now();
         loop {
-            let polled = self.poll_once(hub, now_ms)?;
-            self.accept(hub, now_ms);
-            let unfinished = self.unfinished.len();
-            for _ in 0..unfinished {
-                if let Some(id) = self.unfinished.pop_front() {
-                    self.read(hub, id, now_ms);
-                }
-            }
-            self.write_dirty(hub, now_ms);
-            let is_sent_more = self.drain_lingering();
-            let left = polled == EVENTS_PER_POLL || !self.unfinished.is_empty() || is_sent_more;
+            self.poll(Some(Duration::ZERO))?;
+            let polled = self.handle_events(hub, now_ms);
+            let has_connections = self.accept(hub, now_ms);
+            let left = self.finish(hub, now_ms) || has_connections || polled == self.events.capacity();
             if polled == 0 && !left {
                 return Ok(false);
             }
@@ -132,15 +160,34 @@ impl Reactor {
         }
     }
 
-    /// Takes what the system reports now, without waiting.
-    fn poll_once(&mut self, hub: &mut Hub, now_ms: u64) -> io::Result<usize> {
-        match self.poll.poll(&mut self.events, Some(Duration::ZERO)) {
-            Err(error) if error.kind() == io::ErrorKind::Interrupted => return Ok(0),
-            other => other?,
+    /// Read again from sockets that had more input, and write all responses. Return true if there is still more input.
+    fn finish(&mut self, hub: &mut Hub, now_ms: u64) -> bool {
+        let unfinished = self.unfinished.len();
+        for _ in 0..unfinished {
+            if let Some(id) = self.unfinished.pop_front() {
+                self.read(hub, id, now_ms);
+            }
         }
+        self.write_dirty(hub, now_ms);
+        let has_lingering_input = self.drain_lingering();
+        !self.unfinished.is_empty() || has_lingering_input
+    }
+
+    /// Ask the system for events. `None` waits until there are some.
+    fn poll(&mut self, timeout: Option<Duration>) -> io::Result<()> {
+        match self.poll.poll(&mut self.events, timeout) {
+            Err(error) if error.kind() == io::ErrorKind::Interrupted => {
+                self.events.clear();
+                Ok(())
+            }
+            other => other,
+        }
+    }
+
+    /// Handle the events of the last `poll` and return their number.
+    fn handle_events(&mut self, hub: &mut Hub, now_ms: u64) -> usize {
         let (mut count, mut reads) = (0, 0);
-        let events = std::mem::replace(&mut self.events, Events::with_capacity(0));
-        for event in &events {
+        for event in &self.events {
             count += 1;
             let Token(token) = event.token();
             if token >= LISTENER_TOKENS {
@@ -150,13 +197,16 @@ impl Reactor {
                 continue;
             }
             let Some(socket) = self.sockets.get_mut(token) else { continue };
-            let id = socket.id;
             socket.may_have_ended |= event.is_read_closed() || event.is_error();
             socket.is_broken |= event.is_write_closed() || event.is_error();
-            if socket.is_full && event.is_writable() {
+            let can_read = event.is_readable() || event.is_read_closed() || event.is_error();
+            self.ready.push_back(Ready { id: socket.id, can_read, can_write: socket.is_full && event.is_writable() });
+        }
+        while let Some(Ready { id, can_read, can_write }) = self.ready.pop_front() {
+            if can_write {
                 self.write(hub, id, now_ms);
             }
-            if event.is_readable() || event.is_read_closed() || event.is_error() {
+            if can_read {
                 self.read(hub, id, now_ms);
                 reads += 1;
                 if reads % READS_PER_FLUSH == 0 {
@@ -164,45 +214,47 @@ impl Reactor {
                 }
             }
         }
-        self.events = events;
-        Ok(count)
+        count
     }
 
-    fn accept(&mut self, hub: &mut Hub, now_ms: u64) {
+    /// Accept some connections. Return true if more may be waiting: the system does not report them again.
+    fn accept(&mut self, hub: &mut Hub, now_ms: u64) -> bool {
+        let mut has_more = false;
         for position in 0..self.listeners.len() {
-            for _ in 0..ACCEPTS_PER_TURN {
+            for count in 1..=ACCEPTS_PER_TURN {
                 if !self.listeners[position].is_ready {
                     break;
                 }
                 match self.listeners[position].socket.accept() {
                     Ok((stream, remote)) => {
+                        has_more |= count == ACCEPTS_PER_TURN;
                         let _ = stream.set_nodelay(true);
-                        self.add(hub, stream, remote, self.listeners[position].grpc_only, now_ms);
+                        let accepted = Accepted { stream, remote, grpc_only: self.listeners[position].grpc_only };
+                        match &self.threads {
+                            Some(threads) => threads.add(accepted),
+                            None => self.add(hub, accepted, now_ms),
+                        }
                     }
                     Err(error) if error.kind() == io::ErrorKind::WouldBlock => {
                         self.listeners[position].is_ready = false;
                     }
-                    // Out of descriptors, or the peer has gone already: the next turn tries again.
+                    // No descriptors are left, or the client has disconnected. The next turn tries again.
                     Err(_) => break,
                 }
             }
         }
+        has_more
     }
 
-    fn add(
-        &mut self,
-        hub: &mut Hub,
-        mut stream: mio::net::TcpStream,
-        remote: std::net::SocketAddr,
-        grpc_only: bool,
-        now_ms: u64,
-    ) {
+    fn add(&mut self, hub: &mut Hub, accepted: Accepted, now_ms: u64) {
+        let Accepted { mut stream, remote, grpc_only } = accepted;
+        self.added_count += 1;
         let entry = self.sockets.vacant_entry();
         let key = entry.key();
-        // An IPv4 client on a dual-stack socket is known by its IPv4 address.
+        // Report IPv4 clients on a dual-stack socket with their IPv4 address.
         let ip = remote.ip().to_canonical().to_string();
         let Some(id) = hub.open(Owner::Reactor(key), (&ip, remote.port()), grpc_only, now_ms) else {
-            // One attempt to say why; what a gRPC client makes of it is the same as of a closed connection.
+            // Try once to send the reason. For gRPC clients this is the same as a closed connection.
             let _ = stream.write(TOO_MANY_CONNECTIONS);
             return;
         };
@@ -214,16 +266,17 @@ impl Reactor {
         entry.insert(Socket::new(id, stream));
     }
 
-    /// Reads once and lets the hub answer. The next flush writes the answers; only when there are very many for one
-    /// connection are they written at once, before those of others push them out of the processor's cache.
+    /// Read once and let the hub answer. The next flush writes the responses. Large output is written at once, before
+    /// other responses push it out of the processor cache.
     fn read(&mut self, hub: &mut Hub, id: ConnectionId, now_ms: u64) {
         let Some(socket) = socket_of(&mut self.sockets, hub, id) else { return };
         if hub.is_congested(id) {
-            // Its end will not be read before the answer is written, and nobody may be waiting for that.
+            // The end of the input is only read after the output is written, so check here whether the client has
+            // disconnected.
             socket.is_paused = true;
             if socket.is_broken {
                 self.remove(hub, id, now_ms);
-            } else if socket.may_have_ended && hub.is_hanging(id) {
+            } else if socket.may_have_ended && hub.is_long_polling(id) {
                 hub.end_of_input(id, now_ms);
             }
             return;
@@ -236,6 +289,8 @@ impl Reactor {
                 {
                     *output = spare;
                 }
+                #[cfg(test)]
+                assert!(self.scratch[..bytes] != *threads_tests::PANIC, "a test wants it");
                 hub.feed(id, &self.scratch[..bytes], now_ms);
                 let output_bytes = hub.output(id).map_or(0, |output| output.len());
                 if is_drained && output_bytes == 0 {
@@ -254,7 +309,7 @@ impl Reactor {
         }
     }
 
-    /// Writes what is waiting; closes the connection if that was all there is to come.
+    /// Write the waiting output. Close the connection if it was the last.
     fn write(&mut self, hub: &mut Hub, id: ConnectionId, now_ms: u64) {
         let Some(socket) = socket_of(&mut self.sockets, hub, id) else { return };
         loop {
@@ -289,29 +344,30 @@ impl Reactor {
         if (is_empty && hub.wants_close(id)) || hub.is_stuck(id) {
             return self.remove(hub, id, now_ms);
         }
-        let is_abandoned = socket.may_have_ended && hub.is_hanging(id);
+        let is_abandoned = socket.may_have_ended && hub.is_long_polling(id);
         if socket.is_paused && (is_abandoned || !hub.is_congested(id)) {
             socket.is_paused = false;
             self.unfinished.push_back(id);
         }
     }
 
-    /// Writes what replies and pushes have queued since the last turn, and closes what is to be closed. If a connection
-    /// can go on with what it has sent meanwhile, the descriptor becomes readable: the system will not say so again.
+    /// Write queued responses and notifications, and close finished connections. If a connection has more input to
+    /// process, make the descriptor readable, because the system will not report this input again.
     pub fn flush(&mut self, hub: &mut Hub, now_ms: u64) -> io::Result<()> {
         self.write_dirty(hub, now_ms);
-        let is_sent_more = self.drain_lingering();
-        if self.unfinished.is_empty() && !is_sent_more { Ok(()) } else { self.waker.wake() }
+        let has_lingering_input = self.drain_lingering();
+        if self.unfinished.is_empty() && !has_lingering_input { Ok(()) } else { self.waker.wake() }
     }
 
     fn write_dirty(&mut self, hub: &mut Hub, now_ms: u64) {
+        hub.pause(); // writing takes longer than routing
         for id in hub.take_dirty_reactor() {
             self.write(hub, id, now_ms);
         }
     }
 
-    /// Closes a connection whose client may still be sending. Closed at once, with bytes unread, the system would reset it,
-    /// and many clients would not see the answer (RFC 9112 section 9.6).
+    /// Close a connection whose client may still be sending. If it were closed with unread input, the system would
+    /// reset it, and many clients would not receive the response (RFC 9112 section 9.6).
     fn linger(&mut self, hub: &mut Hub, id: ConnectionId, now_ms: u64) {
         let Some(Owner::Reactor(key)) = hub.owner(id) else { return };
         if self.lingering.len() >= limits::LINGERING_COUNT_MAX {
@@ -324,13 +380,13 @@ impl Reactor {
         }
     }
 
-    /// Reads and drops what clients still send of refused requests. True if there may be more of it.
+    /// Read and drop the rest of refused requests. Return true if there may be more.
     fn drain_lingering(&mut self) -> bool {
-        let mut is_sent_more = false;
+        let mut has_lingering_input = false;
         for position in (0..self.lingering.len()).rev() {
             let key = self.lingering[position];
             match self.sockets.get_mut(key).and_then(|socket| socket.drain(&mut self.scratch)) {
-                Some(has_more) => is_sent_more |= has_more,
+                Some(has_more) => has_lingering_input |= has_more,
                 None => {
                     self.lingering.swap_remove(position);
                     if let Some(mut socket) = self.sockets.try_remove(key) {
@@ -339,7 +395,7 @@ impl Reactor {
                 }
             }
         }
-        is_sent_more
+        has_lingering_input
     }
 
     fn remove(&mut self, hub: &mut Hub, id: ConnectionId, now_ms: u64) {
@@ -358,17 +414,17 @@ impl Reactor {
         self.sockets.len()
     }
 
-    /// Takes no new connections. The ports are closed by the owner of the sockets that were duplicated.
+    /// Stop accepting connections. The owner of the original sockets closes the ports.
     pub fn stop_listening(&mut self) {
         for mut listener in self.listeners.drain(..) {
             let _ = self.poll.registry().deregister(&mut listener.socket);
         }
     }
 
-    /// Closes every connection, after one last attempt to write what it has.
+    /// Close all connections after one last attempt to write their output.
     pub fn close(&mut self, hub: &mut Hub, now_ms: u64) {
         if self.process_id != std::process::id() {
-            return; // a forked process shares the sockets, but they are not its own
+            return; // a forked process shares the sockets, but does not own them
         }
         self.stop_listening();
         self.is_closing = true;
@@ -390,10 +446,10 @@ fn socket_of<'a>(sockets: &'a mut Slab<Socket>, hub: &Hub, id: ConnectionId) -> 
     }
 }
 
-/// A listener of one's own from somebody else's descriptor, which stays theirs.
+/// Duplicate a listening descriptor. The caller keeps the original.
 pub fn duplicate_listener(fd: RawFd) -> io::Result<StdListener> {
-    // SAFETY: the descriptor is only borrowed for the duration of the call that duplicates it; if it is not open, the
-    // system says so.
+    // SAFETY: the descriptor is borrowed only during the call that duplicates it. If it is not open, the call returns
+    // an error.
     let borrowed = unsafe { BorrowedFd::borrow_raw(fd) };
     Ok(StdListener::from(borrowed.try_clone_to_owned()?))
 }

@@ -1,7 +1,7 @@
-//! One client socket: reading and writing until it would block.
+//! One client socket: reads and writes until they would block.
 //!
-//! Bytes go by the system calls themselves: libc brackets each with what makes its thread cancellable, which nobody
-//! wants here and which is felt at some hundred thousand calls a second.
+//! Reads and writes use system calls directly. The functions of libc add thread cancellation points, which are not
+//! needed here and cost noticeable time at several hundred thousand calls per second.
 
 use std::net::Shutdown;
 use std::time::{Duration, Instant};
@@ -13,8 +13,8 @@ use rustix::net::{self, RecvFlags, SendFlags};
 use crate::limits;
 use crate::serve::ConnectionId;
 
-/// That a peer has gone is an error here and not a signal. Apple's systems have no such flag; there it is left to
-/// Python, which ignores the signal for the whole process.
+/// Report a disconnected client as an error instead of a signal. Apple systems do not have this flag; there Python
+/// ignores the signal for the whole process.
 #[cfg(not(target_vendor = "apple"))]
 const SEND_FLAGS: SendFlags = SendFlags::NOSIGNAL;
 #[cfg(target_vendor = "apple")]
@@ -24,19 +24,20 @@ const SEND_FLAGS: SendFlags = SendFlags::empty();
 pub(super) struct Socket {
     pub id: ConnectionId,
     pub stream: TcpStream,
-    /// Reading waits until output has been written.
+    /// Reading is paused until output was written.
     pub is_paused: bool,
-    /// The system took nothing more: it will say when it does.
+    /// The send buffer of the system is full. The system reports when it has space.
     pub is_full: bool,
-    /// The system has reported an end or an error, which a read will find.
+    /// The system has reported an end of input or an error. The next read returns it.
     pub may_have_ended: bool,
-    /// The system has reported that both directions are closed, or an error: nobody is there any more.
+    /// The system has reported an error, or that both directions are closed.
     pub is_broken: bool,
-    /// The hub has done with the connection: until when, and how much, is read only to be dropped.
+    /// Set when the hub has closed the connection: the time until which input is read and dropped, and the remaining
+    /// number of bytes.
     pub lingers: Option<(Instant, usize)>,
 }
 
-/// What a read brought.
+/// The result of a read.
 pub(super) enum Read {
     Some { bytes: usize, is_drained: bool },
     Nothing,
@@ -53,7 +54,8 @@ impl Socket {
         loop {
             return match net::recv(&self.stream, &mut *buffer, RecvFlags::empty()) {
                 Ok((0, _)) => Read::End,
-                // A short read has emptied a stream socket (epoll(7), question 9), unless its end came with the data.
+                // A short read means that the socket is empty (epoll(7), question 9), unless the end of the input
+                // arrived as well.
                 Ok((bytes, _)) => Read::Some { bytes, is_drained: bytes < buffer.len() && !self.may_have_ended },
                 Err(Errno::WOULDBLOCK) => Read::Nothing,
                 Err(Errno::INTR) => continue,
@@ -62,13 +64,14 @@ impl Socket {
         }
     }
 
-    /// Ends the sending side, and lets the other one go on for a while.
+    /// Close the sending side and keep reading for a while.
     pub fn linger(&mut self) {
         let _ = self.stream.shutdown(Shutdown::Write);
         self.lingers = Some((Instant::now() + Duration::from_secs(limits::LINGER_SECONDS), limits::LINGER_BYTES_MAX));
     }
 
-    /// Reads once and drops it. `None` if that is enough, else whether there may be more.
+    /// Read once and drop the data. Return `None` when the socket can be closed, otherwise whether there may be more
+    /// data.
     pub fn drain(&mut self, buffer: &mut [u8]) -> Option<bool> {
         let (until, left_bytes) = self.lingers?;
         let read_bytes = match self.read(buffer) {
@@ -81,22 +84,22 @@ impl Socket {
         (Instant::now() < until).then_some(read_bytes > 0)
     }
 
-    /// Acknowledges at once what was read, when no answer is there for the acknowledgement to travel with. A client
-    /// that writes a request in two parts under Nagle's algorithm (RFC 896), as nacos-sdk for Rust and many HTTP
-    /// libraries do, sends the second part only then: this saves it 40 ms a request. Linux takes the wish back by
-    /// itself (tcp(7), TCP_QUICKACK); elsewhere the system alone decides.
+    /// Send the TCP acknowledgement at once if there is no response that could carry it. Some clients, such as
+    /// nacos-sdk for Rust and many HTTP libraries, write a request in two parts under Nagle's algorithm (RFC 896). They
+    /// send the second part only after the acknowledgement, so this saves 40 ms per request. Linux resets the option by
+    /// itself (tcp(7), TCP_QUICKACK); other systems do not have it.
     pub fn acknowledge(&self) {
         #[cfg(target_os = "linux")]
         let _ = net::sockopt::set_tcp_quickack(&self.stream, true);
     }
 
-    /// Ends the connection, also where another process has inherited the socket by a fork.
+    /// Close the connection, even if a forked process has inherited the socket.
     pub fn shut_down(&self) {
-        // The peer may have ended it already.
+        // Ignore the error: the client may have closed the connection already.
         let _ = net::shutdown(&self.stream, net::Shutdown::Both);
     }
 
-    /// Writes as much as the system takes; 0 if it takes nothing now.
+    /// Write as many bytes as the system accepts. Return 0 if it accepts none now.
     pub fn write(&mut self, bytes: &[u8]) -> Result<usize, Errno> {
         loop {
             let written = net::send(&self.stream, bytes, SEND_FLAGS);

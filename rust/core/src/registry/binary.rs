@@ -1,6 +1,6 @@
-//! Length-prefixed little-endian binary, for snapshots and for what nodes send each other.
+//! Length-prefixed little-endian binary format of snapshots and of messages between nodes.
 
-/// Writes one piece after another.
+/// Appends values to a buffer.
 pub(crate) trait Write {
     fn put_u8(&mut self, value: u8);
     fn put_u16(&mut self, value: u16);
@@ -45,54 +45,50 @@ impl Write for Vec<u8> {
     }
 }
 
-/// Why bytes cannot be read.
+/// Why bytes could not be decoded.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum SnapshotError {
-    /// They do not begin as they should, or are of a version that this program does not know.
-    #[error("{expected} must begin with {:02x?}, this begins with {found:02x?}", expected.header())]
+    /// Wrong magic bytes or an unsupported format version.
+    #[error("{expected} must begin with {:02x?}, got {found:02x?}", expected.header())]
     Header {
-        /// What they should be.
         expected: Content,
-        /// The first of them.
+        /// The first bytes of the input.
         found: Vec<u8>,
     },
-    /// They end within a value.
-    #[error("it ends at byte {at} within a value that needs {needed} bytes more")]
+    /// The input ends in the middle of a value.
+    #[error("the value at byte {at} is truncated, {needed} bytes are missing")]
     Truncated {
-        /// Where the value begins.
+        /// Offset of the value.
         at: usize,
-        /// How many bytes it lacks.
+        /// Number of missing bytes.
         needed: usize,
     },
-    /// A value that makes no sense.
-    #[error("it holds no valid {what} at byte {at}")]
+    /// A value that the format does not allow.
+    #[error("invalid {value_name} at byte {at}")]
     Invalid {
-        /// What should be there.
-        what: &'static str,
-        /// Where.
+        /// Name of the expected value.
+        value_name: &'static str,
+        /// Offset in the input.
         at: usize,
     },
 }
 
-/// What such bytes hold.
+/// Content type of an encoded buffer.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Content {
-    /// Persistent instances.
     PersistentInstances,
-    /// Configs with their history.
+    /// Configurations with their history.
     Configs,
-    /// Metadata of services, clusters and instances.
     Metadata,
     /// Publications of several nodes.
     Publications,
-    /// The versions of publications.
     Versions,
-    /// The keys of publications that are asked for.
+    /// Keys of the publications that a node requests.
     WantedPublications,
 }
 
 impl Content {
-    /// Three letters and the version of the format.
+    /// Return the magic bytes: three letters and the format version.
     pub(crate) fn header(self) -> [u8; 4] {
         match self {
             Self::PersistentInstances => *b"NPI\x01",
@@ -109,7 +105,7 @@ impl std::fmt::Display for Content {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.write_str(match self {
             Self::PersistentInstances => "a snapshot of persistent instances",
-            Self::Configs => "a snapshot of configs",
+            Self::Configs => "a snapshot of configurations",
             Self::Metadata => "a snapshot of naming metadata",
             Self::Publications => "a batch of publications",
             Self::Versions => "versions of publications",
@@ -118,7 +114,7 @@ impl std::fmt::Display for Content {
     }
 }
 
-/// Reads what `Write` wrote. It never panics, and whatever it returns borrows from its input.
+/// Reads values that `Write` wrote. It never panics, and the returned values borrow from the input.
 #[derive(Debug)]
 pub(crate) struct Reader<'a> {
     bytes: &'a [u8],
@@ -126,7 +122,7 @@ pub(crate) struct Reader<'a> {
 }
 
 impl<'a> Reader<'a> {
-    /// Checks the header.
+    /// Check the header and start after it.
     pub(crate) fn new(bytes: &'a [u8], expected: Content) -> Result<Self, SnapshotError> {
         let header = expected.header();
         if bytes.starts_with(&header) {
@@ -151,8 +147,8 @@ impl<'a> Reader<'a> {
         self.array().map(u64::from_le_bytes)
     }
 
-    /// A count of things of which each takes at least `bytes_each`: one that cannot be true is refused before anybody
-    /// makes room for it.
+    /// Read a number of items that take at least `bytes_each` bytes each. Reject a number that cannot fit into the
+    /// remaining input, before the caller allocates memory for it.
     pub(crate) fn count(&mut self, bytes_each: usize) -> Result<usize, SnapshotError> {
         let count = self.u32()? as usize;
         let needed = count.saturating_mul(bytes_each).saturating_sub(self.bytes.len() - self.at);
@@ -164,31 +160,31 @@ impl<'a> Reader<'a> {
         self.take(length)
     }
 
-    pub(crate) fn text(&mut self, what: &'static str) -> Result<&'a str, SnapshotError> {
+    pub(crate) fn text(&mut self, value_name: &'static str) -> Result<&'a str, SnapshotError> {
         let at = self.at;
-        std::str::from_utf8(self.bytes()?).map_err(|_| SnapshotError::Invalid { what, at })
+        std::str::from_utf8(self.bytes()?).map_err(|_| SnapshotError::Invalid { value_name, at })
     }
 
-    pub(crate) fn optional(&mut self, what: &'static str) -> Result<Option<&'a str>, SnapshotError> {
+    pub(crate) fn optional(&mut self, value_name: &'static str) -> Result<Option<&'a str>, SnapshotError> {
         match self.u8()? {
             0 => Ok(None),
-            1 => self.text(what).map(Some),
-            _ => Err(self.invalid(what)),
+            1 => self.text(value_name).map(Some),
+            _ => Err(self.invalid(value_name)),
         }
     }
 
-    /// Refuses what follows the end.
+    /// Reject bytes after the last value.
     pub(crate) fn finish(self) -> Result<(), SnapshotError> {
         if self.at == self.bytes.len() { Ok(()) } else { Err(self.invalid("end")) }
     }
 
-    pub(crate) fn invalid(&self, what: &'static str) -> SnapshotError {
-        SnapshotError::Invalid { what, at: self.at }
+    pub(crate) fn invalid(&self, value_name: &'static str) -> SnapshotError {
+        SnapshotError::Invalid { value_name, at: self.at }
     }
 
     pub(crate) fn array<const N: usize>(&mut self) -> Result<[u8; N], SnapshotError> {
         let bytes = self.take(N)?;
-        Ok(bytes.try_into().expect("take returns as many bytes as asked"))
+        Ok(bytes.try_into().expect("take returns exactly N bytes"))
     }
 
     fn take(&mut self, length: usize) -> Result<&'a [u8], SnapshotError> {

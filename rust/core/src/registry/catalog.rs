@@ -1,19 +1,19 @@
-//! What administrators ask: services with their figures, one service in full, all of its instances.
+//! Queries of administrators: the service list with its counts, the details of a service, all its instances.
 
 use super::Registry;
-use super::declared::{ClusterRecord, Selector, ServiceRecord};
 use super::distro::visible;
 use super::key::{KeyParts, ResourceKey};
 use super::model::Instance;
 use super::overlay::Pairs;
 use super::protect::is_reached;
 use super::render::write_one;
+use super::service_metadata::{ClusterRecord, Selector, ServiceRecord};
 use crate::configs::Pattern;
-use crate::limits::SERVICE_LOOKS_COUNT;
+use crate::limits::SERVICE_SCAN_COUNT;
 use serde::Serialize;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// One line of the list of services (protocol/http.md section 6.2, "ServiceView").
+/// One row of the service list (protocol/http.md section 6.2, "ServiceView").
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct ServiceView {
@@ -22,26 +22,27 @@ pub struct ServiceView {
     cluster_count: usize,
     ip_count: usize,
     healthy_instance_count: usize,
-    /// A text, as clients read it.
+    /// `"true"` or `"false"`: clients expect a string.
     trigger_flag: &'static str,
 }
 
-/// The services of a namespace whose group and name contain the texts searched for, in which a `*` stands for anything: a page
-/// of them in order of group and name, with the count of all; as far as they have been looked through.
+/// A search for the services of a namespace whose group and name contain the given texts; `*` is a wildcard. It keeps
+/// the requested page, sorted by group and name, the number of all matches, and the progress of the scan.
 #[derive(Debug)]
 pub struct ServiceSearch {
     namespace: String,
     group: Option<Pattern>,
     name: Option<Pattern>,
     with_empty: bool,
+    only_unhealthy: bool,
     skip_count: usize,
     page_size: usize,
-    /// The last one that was looked at.
+    /// The last service that was scanned.
     after: Option<ResourceKey>,
     page: ServicePage,
 }
 
-/// A page of them, and how many there are in all.
+/// One page of matching services and the number of all matches.
 #[derive(Debug, Default, Serialize)]
 #[serde(rename_all = "camelCase")]
 struct ServicePage {
@@ -49,7 +50,7 @@ struct ServicePage {
     service_list: Vec<ServiceView>,
 }
 
-/// What is known of a service itself.
+/// Details of a service without its instances.
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
 struct ServiceDetail<'a> {
@@ -61,7 +62,7 @@ struct ServiceDetail<'a> {
 }
 
 impl ServiceSearch {
-    /// Pages are counted from 1; those without instances are left out unless `with_empty`.
+    /// Start a search. `page_no` counts from 1. Services without instances are skipped unless `with_empty` is set.
     pub fn new(
         namespace: &str,
         (group, name): (&str, &str),
@@ -71,9 +72,10 @@ impl ServiceSearch {
     ) -> Self {
         Self {
             namespace: namespace.to_owned(),
-            group: anywhere(group),
-            name: anywhere(name),
+            group: contains_pattern(group),
+            name: contains_pattern(name),
             with_empty,
+            only_unhealthy: false,
             skip_count: page_no.max(1).saturating_sub(1).saturating_mul(page_size),
             page_size,
             after: None,
@@ -81,29 +83,36 @@ impl ServiceSearch {
         }
     }
 
-    fn is_asked_for(&self, key: &ResourceKey) -> bool {
-        let is_like = |pattern: &Option<Pattern>, text: &str| {
-            pattern.as_ref().is_none_or(|pattern| pattern.is_met_by(text.as_bytes()))
-        };
-        is_like(&self.group, key.group()) && is_like(&self.name, key.name())
+    /// Skip services without unhealthy instances.
+    #[must_use]
+    pub fn only_unhealthy(self) -> Self {
+        Self { only_unhealthy: true, ..self }
     }
 
-    /// The page as JSON.
+    fn is_match(&self, key: &ResourceKey) -> bool {
+        let is_match = |pattern: &Option<Pattern>, text: &str| {
+            pattern.as_ref().is_none_or(|pattern| pattern.is_match(text.as_bytes()))
+        };
+        is_match(&self.group, key.group()) && is_match(&self.name, key.name())
+    }
+
+    /// Return the page as JSON.
     pub fn to_json(&self) -> Vec<u8> {
         serde_json::to_vec(&self.page).expect("writing to memory cannot fail")
     }
 }
 
-/// What a text with or without `*` is like that may stand anywhere in a name, as in Nacos.
-fn anywhere(text: &str) -> Option<Pattern> {
+/// Build a pattern that matches `text` anywhere in a name, as Nacos does. `text` may contain wildcards.
+fn contains_pattern(text: &str) -> Option<Pattern> {
     Pattern::wildcard(&format!("*{text}*"))
 }
 
 impl Registry {
-    /// Appends the array of all instances as operators have them, the disabled ones too, without protection.
+    /// Append a JSON array of all instances with the metadata overlays of operators, including disabled instances.
+    /// Protection is not applied.
     pub fn write_all_instances(&self, key: KeyParts<'_>, out: &mut Vec<u8>) {
         out.push(b'[');
-        for (at, instance) in self.effective(key).iter().enumerate() {
+        for (at, instance) in self.effective_instances(key).iter().enumerate() {
             if at > 0 {
                 out.push(b',');
             }
@@ -112,7 +121,8 @@ impl Registry {
         out.push(b']');
     }
 
-    /// Appends the array of the instances of one address as their publishers registered them, whatever operators said.
+    /// Append a JSON array of the instances of one address as their publishers registered them, without the overlays of
+    /// operators.
     pub fn write_registered(&self, key: KeyParts<'_>, ip: &str, port: u16, out: &mut Vec<u8>) {
         let links = self.services.find(key).into_iter().flat_map(|service| self.publications.of_subject(service));
         let entries = links.flat_map(|link| visible(&self.publications, self.distro.as_deref(), link));
@@ -127,12 +137,13 @@ impl Registry {
         out.push(b']');
     }
 
-    /// Appends what is known of a service and its clusters, those without instances too; false if there is none.
+    /// Append the details of a service and its clusters, including clusters without instances. Return false if the
+    /// service does not exist.
     pub fn write_service_detail(&self, key: KeyParts<'_>, out: &mut Vec<u8>) -> bool {
         let Some(service) = self.services.find(key).map(|service| self.services.get(service)) else { return false };
         let Some(ephemeral) = service.is_ephemeral() else { return false };
-        let record = service.declared.as_ref().and_then(|declared| declared.service.as_ref());
-        let instances = self.effective(key);
+        let record = service.service_metadata.as_ref().and_then(|service_metadata| service_metadata.service.as_ref());
+        let instances = self.effective_instances(key);
         let (no_pairs, default_cluster) = (Pairs::new(), ClusterRecord::default());
         let mut clusters: BTreeMap<&str, &ClusterRecord> =
             instances.iter().map(|instance| (instance.cluster.as_str(), &default_cluster)).collect();
@@ -148,17 +159,17 @@ impl Registry {
         true
     }
 
-    /// Goes on through the services of all namespaces at place `from` and looks at no more than `look_count` of them.
-    /// Gives the keys of those that were created, or registered and not cleaned away since, in no order, and where to go
-    /// on; none at the end of a round.
-    pub fn service_keys(&self, from: usize, look_count: usize) -> (Vec<&ResourceKey>, Option<usize>) {
-        let (services, next) = self.services.at_places(from, look_count);
+    /// Scan up to `scan_count` services of all namespaces, starting at position `from`. Return the keys of services
+    /// that were created or registered and not cleaned since, in no particular order, and the next position, or `None`
+    /// at the end.
+    pub fn service_keys(&self, from: usize, scan_count: usize) -> (Vec<&ResourceKey>, Option<usize>) {
+        let (services, next) = self.services.scan(from, scan_count);
         let listed = services.filter(|service| service.is_ephemeral().is_some());
         (listed.map(|service| &service.key).collect(), next)
     }
 
-    /// Namespace and `group@@name` of the services whose grouped name contains a part, of all namespaces if none is named;
-    /// in order.
+    /// Return the namespace and `group@@name` of the services whose grouped name contains `part`, sorted. Without a
+    /// `namespace`, search all of them.
     pub fn service_names(&self, namespace: Option<&str>, part: &str) -> Vec<(&str, String)> {
         let listed = self.services.iter().filter(|(_, service)| service.is_ephemeral().is_some());
         let keys = listed.map(|(_, service)| service.key.parts());
@@ -169,24 +180,26 @@ impl Registry {
         found
     }
 
-    /// Carries on with a search, until it is done or has taken long enough for this time; returns whether it is done. What
-    /// changes meanwhile may be found or not; nothing is found twice.
+    /// Scan the next slice of services and return whether the search is complete. The result may or may not include
+    /// changes made during the search, but it lists no service twice.
     pub fn search_services(&self, search: &mut ServiceSearch) -> bool {
-        let (mut looks_count, mut after) = (0, None);
+        let (mut scanned_count, mut after) = (0, None);
         let (mut count, mut views) = (search.page.count, Vec::new());
         for (key, id) in self.services.of_namespace(&search.namespace, search.after.as_ref()) {
-            looks_count += 1;
+            scanned_count += 1;
             let is_listed = self.services.get(id).is_ephemeral().is_some();
-            let is_empty = || !self.publications.any_holds(id);
-            if is_listed && search.is_asked_for(key) && (search.with_empty || !is_empty()) {
-                if count >= search.skip_count && count - search.skip_count < search.page_size {
-                    let view = self.service_view(key, id);
-                    looks_count += view.ip_count;
-                    views.push(view);
+            let is_empty = || !self.publications.subject_has_links(id);
+            if is_listed && search.is_match(key) && (search.with_empty || !is_empty()) {
+                let is_on_page = count >= search.skip_count && count - search.skip_count < search.page_size;
+                let view = (is_on_page || search.only_unhealthy).then(|| self.service_view(key, id));
+                scanned_count += view.as_ref().map_or(0, |view| view.ip_count);
+                let is_healthy = |view: &ServiceView| view.healthy_instance_count == view.ip_count;
+                if !search.only_unhealthy || !view.as_ref().is_some_and(is_healthy) {
+                    views.extend(view.filter(|_| is_on_page));
+                    count += 1;
                 }
-                count += 1;
             }
-            if looks_count >= SERVICE_LOOKS_COUNT {
+            if scanned_count >= SERVICE_SCAN_COUNT {
                 after = Some(key.clone());
                 break;
             }
@@ -199,15 +212,17 @@ impl Registry {
     }
 
     fn service_view(&self, key: &ResourceKey, id: u32) -> ServiceView {
-        let declared = self.services.get(id).declared.as_deref();
-        let threshold = declared.and_then(|of| of.service.as_ref()).map_or(0.0, ServiceRecord::protect_threshold);
+        let service_metadata = self.services.get(id).service_metadata.as_deref();
+        let threshold =
+            service_metadata.and_then(|of| of.service.as_ref()).map_or(0.0, ServiceRecord::protect_threshold);
         let links = self.publications.of_subject(id);
         let (mut clusters, mut count, mut healthy_count, mut place) = (BTreeSet::new(), 0, 0, String::new());
         for entry in links.flat_map(|link| visible(&self.publications, self.distro.as_deref(), link)) {
-            let over = declared.and_then(|declared| declared.over(&entry.instance, &mut place));
+            let overlaid =
+                service_metadata.and_then(|service_metadata| service_metadata.overlaid(&entry.instance, &mut place));
             clusters.insert(entry.instance.cluster.as_str());
             count += 1;
-            healthy_count += usize::from(over.as_ref().unwrap_or(&entry.instance).healthy);
+            healthy_count += usize::from(overlaid.as_ref().unwrap_or(&entry.instance).healthy);
         }
         ServiceView {
             name: key.name().to_owned(),
@@ -219,14 +234,16 @@ impl Registry {
         }
     }
 
-    /// Every instance under its overlay, the newest publication first.
-    fn effective(&self, key: KeyParts<'_>) -> Vec<Instance> {
+    /// Return all instances with their overlays, the newest publication first.
+    fn effective_instances(&self, key: KeyParts<'_>) -> Vec<Instance> {
         let Some(service) = self.services.find(key) else { return Vec::new() };
-        let declared = self.services.get(service).declared.as_deref();
+        let service_metadata = self.services.get(service).service_metadata.as_deref();
         let links = self.publications.of_subject(service);
         let mut id = String::new();
         let entries = links.flat_map(|link| visible(&self.publications, self.distro.as_deref(), link).rev());
-        let mut over = |instance: &Instance| declared.and_then(|declared| declared.over(instance, &mut id));
-        entries.map(|entry| over(&entry.instance).unwrap_or_else(|| entry.instance.clone())).collect()
+        let mut overlaid = |instance: &Instance| {
+            service_metadata.and_then(|service_metadata| service_metadata.overlaid(instance, &mut id))
+        };
+        entries.map(|entry| overlaid(&entry.instance).unwrap_or_else(|| entry.instance.clone())).collect()
     }
 }

@@ -1,170 +1,151 @@
-//! Changes of metadata that come from the log. What they give depends on nothing but the log: which ephemeral instances
-//! a node holds must not matter, or nodes would differ.
+//! Metadata changes from the replicated log.
+//!
+//! The result of a change must depend only on the log and not on the ephemeral instances that this node happens to
+//! know. Otherwise the nodes would diverge.
 
 use super::Registry;
-use super::declared::{ClusterRecord, Declared, Selector, ServiceRecord};
 use super::digest::Digest;
 use super::distro::visible;
 use super::key::KeyParts;
 use super::model::PublisherRef;
 use super::overlay::{Overlay, Pairs, id_of, write_id};
 use super::publication;
+use super::service_metadata::{ClusterRecord, Selector, ServiceMetadata, ServiceRecord};
 use super::services::Service;
 use crate::limits::{METADATA_CHARACTERS_MAX, OVERLAYS_COUNT_MAX};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, HashSet};
 
-/// What may be said of a service.
+/// Service fields that an operator can set.
 #[derive(Debug, Clone, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct ServiceFields {
-    /// The kind, which counts when nothing was said of the service before.
+    /// Whether the service is ephemeral. Used only if the service has no metadata yet.
     pub ephemeral: bool,
     /// From 0 to 1.
     pub protect_threshold: f64,
-    /// Free pairs, in place of those that were there.
+    /// Replaces the current metadata.
     pub metadata: Pairs,
-    /// Which instances subscribers are shown.
+    /// Selects the instances that subscribers receive.
     pub selector: Selector,
 }
 
-/// What names an instance to its overlay.
+/// Identifies the instance of an overlay.
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct InstanceName {
-    /// The instance's own.
     pub ip: String,
-    /// The instance's own.
     pub port: u16,
     /// Not blank.
     pub cluster_name: String,
 }
 
-/// A field of an instance that an operator may set.
+/// An instance field that an operator can override.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "camelCase")]
-pub enum Said {
-    /// Whether it is shown.
+pub enum OverlayField {
+    /// Whether clients see the instance.
     Enabled,
-    /// Its weight.
     Weight,
 }
 
-/// One change of what belongs to a service, as commands of the log hold it in JSON.
+/// A change of the metadata of a service, as commands in the log store it in JSON.
 #[derive(Debug, Clone, Deserialize)]
 #[serde(tag = "change")]
 pub enum MetadataChange {
-    /// A service of its own; refused if there is one.
+    /// Create a service without instances. Fails if the service exists.
     #[serde(rename = "service.create")]
     CreateService(ServiceFields),
-    /// Of a service that is there, created or registered.
+    /// Update a created or registered service.
     #[serde(rename = "service.update")]
     UpdateService(ServiceFields),
-    /// With all that was said of it; refused while it has persistent instances.
+    /// Delete a service with all its metadata. Fails while it has persistent instances.
     #[serde(rename = "service.delete")]
     DeleteService,
-    /// All that is said of one cluster.
+    /// Replace the settings of one cluster.
     #[serde(rename = "cluster.update", rename_all = "camelCase")]
-    UpdateCluster {
-        /// Which.
-        cluster_name: String,
-        /// In place of what was there.
-        cluster: ClusterRecord,
-    },
-    /// What is said of one instance; none leaves what was said before, metadata replaces it.
+    UpdateCluster { cluster_name: String, cluster: ClusterRecord },
+    /// Override fields of one instance. `None` keeps the current override; `metadata` replaces all overridden pairs.
     #[serde(rename = "instance.update")]
     UpdateInstance {
-        /// Which.
         instance: InstanceName,
-        /// Whether it is shown at all.
+        /// Whether clients see the instance.
         enabled: Option<bool>,
         /// 0 to 10000.
         weight: Option<f64>,
-        /// Over the registrant's.
+        /// Takes precedence over the metadata of the publisher.
         metadata: Option<Pairs>,
-        /// Of these nothing is said any more: they are as the registrant has them now and later. Releases that do not know
-        /// this field go by the values above, which are the same at that time.
+        /// Overrides to remove: the instance then has the values of its publisher again, including later changes.
+        /// Releases that do not know this field use the values above, which equal the publisher's at the time of the
+        /// change.
         #[serde(default)]
-        unset: Vec<Said>,
+        unset: Vec<OverlayField>,
     },
-    /// Adds pairs to what is said of instances.
+    /// Add metadata pairs to the overlays of instances.
     #[serde(rename = "instances.merge")]
-    MergeMetadata {
-        /// Which.
-        instances: Vec<InstanceName>,
-        /// What to add.
-        metadata: Pairs,
-    },
-    /// Takes keys out of what is said of instances; what registrants say stays.
+    MergeMetadata { instances: Vec<InstanceName>, metadata: Pairs },
+    /// Remove keys from the overlays of instances. The metadata of the publishers does not change.
     #[serde(rename = "instances.strip")]
-    StripMetadata {
-        /// Which.
-        instances: Vec<InstanceName>,
-        /// What to take out.
-        keys: Vec<String>,
-    },
-    /// Sets the health of a persistent instance.
+    StripMetadata { instances: Vec<InstanceName>, keys: Vec<String> },
+    /// Set the health of a persistent instance.
     #[serde(rename = "instance.health")]
-    SetHealth {
-        /// Which.
-        instance: InstanceName,
-        /// How it is.
-        healthy: bool,
-    },
-    /// Drops what belonged to something that is gone.
+    SetHealth { instance: InstanceName, healthy: bool },
+    /// Remove the metadata of services and instances that no longer exist.
     #[serde(rename = "expire")]
     Expire(Expiry),
 }
 
-/// Metadata whose time is over, each with the revision that was looked at: what was changed since stays.
+/// Expired metadata, each with the revision at the time of the scan. Metadata that changed since then is kept.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Expiry {
-    /// The service's own.
+    /// Revision of the service's own metadata.
     pub service: Option<u64>,
-    /// Those of instances, by `ip:port:cluster`.
+    /// Overlays of instances: `ip:port:cluster` and revision.
     pub instances: Vec<(String, u64)>,
 }
 
-/// Why a change was refused; nothing has changed then.
+/// Why a change was refused. The registry is unchanged.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-pub enum ChangeRefused {
-    /// There is one already.
+pub enum MetadataChangeError {
+    /// The service exists already.
     #[error("specified service {0} already exists!")]
     Exists(String),
-    /// It has persistent instances.
+    /// The service has persistent instances.
     #[error("Service {0} is not empty, can't be delete. Please unregister instance first")]
     NotEmpty(String),
-    /// Too much is said of the instances of one service.
-    #[error("no more than {OVERLAYS_COUNT_MAX} instances of one service can have metadata of their own")]
+    /// Too many instances of one service have an overlay.
+    #[error("at most {OVERLAYS_COUNT_MAX} instances of one service can have a metadata overlay")]
     TooMany,
-    /// Too much is said of one instance.
+    /// The metadata of one overlay is too long.
     #[error("Param 'metadata' is illegal, the param length should not exceed {METADATA_CHARACTERS_MAX}.")]
     TooLong,
 }
 
 impl Registry {
-    /// Applies one change that the log holds.
+    /// Apply a metadata change from the log.
     ///
     /// # Errors
-    /// Says why it makes no sense where it stands in the log; the same on every node.
+    /// The reason why the change is not valid at this position of the log. It is the same on every node.
     pub fn change_metadata(
         &mut self,
         key: KeyParts<'_>,
         change: MetadataChange,
         now_ms: u64,
-    ) -> Result<(), ChangeRefused> {
+    ) -> Result<(), MetadataChangeError> {
         self.metadata_revision += 1;
         match change {
             MetadataChange::CreateService(fields) => self.create_service(key, fields, now_ms),
             MetadataChange::UpdateService(fields) => {
-                self.declare(key, now_ms, |declared, revision| set_fields(declared, fields, revision));
+                self.update_service_metadata(key, now_ms, |service_metadata, revision| {
+                    set_fields(service_metadata, fields, revision)
+                });
                 Ok(())
             }
             MetadataChange::DeleteService => self.delete_service(key, now_ms),
             MetadataChange::UpdateCluster { cluster_name, cluster } => {
-                self.declare(key, now_ms, |declared, revision| {
-                    // The kind counts only if it was created, which this is not.
-                    let record = declared.service.get_or_insert_with(|| ServiceRecord::new(false));
+                self.update_service_metadata(key, now_ms, |service_metadata, revision| {
+                    // `ephemeral` is used only for created services, and this one is not created.
+                    let record = service_metadata.service.get_or_insert_with(|| ServiceRecord::new(false));
                     record.clusters.insert(cluster_name, cluster);
                     record.revision = revision;
                 });
@@ -198,32 +179,38 @@ impl Registry {
         }
     }
 
-    fn create_service(&mut self, key: KeyParts<'_>, fields: ServiceFields, now_ms: u64) -> Result<(), ChangeRefused> {
+    fn create_service(
+        &mut self,
+        key: KeyParts<'_>,
+        fields: ServiceFields,
+        now_ms: u64,
+    ) -> Result<(), MetadataChangeError> {
         let service = self.services.find(key).map(|service| self.services.get(service));
-        let is_created = |of: &Service| of.declared.as_ref().is_some_and(|of| of.is_created());
+        let is_created = |of: &Service| of.service_metadata.as_ref().is_some_and(|of| of.is_created());
         if service.is_some_and(|of| of.persistent_count > 0 || is_created(of)) {
-            return Err(ChangeRefused::Exists(grouped_name(key)));
+            return Err(MetadataChangeError::Exists(grouped_name(key)));
         }
         let ephemeral = fields.ephemeral;
-        self.declare(key, now_ms, |declared, revision| {
-            // What was said of a service before it was created is no part of the new one.
-            declared.service = None;
-            set_fields(declared, fields, revision);
-            declared.service.iter_mut().for_each(|record| record.created = true);
+        self.update_service_metadata(key, now_ms, |service_metadata, revision| {
+            // Metadata from before the creation does not belong to the new service.
+            service_metadata.service = None;
+            set_fields(service_metadata, fields, revision);
+            service_metadata.service.iter_mut().for_each(|record| record.created = true);
         });
         let service = self.find_or_create_service(key);
-        self.services.enlist(service, ephemeral);
+        self.services.add_to_group(service, ephemeral);
         Ok(())
     }
 
-    fn delete_service(&mut self, key: KeyParts<'_>, now_ms: u64) -> Result<(), ChangeRefused> {
+    fn delete_service(&mut self, key: KeyParts<'_>, now_ms: u64) -> Result<(), MetadataChangeError> {
         let Some(service) = self.services.find(key) else { return Ok(()) };
         if self.services.get(service).persistent_count > 0 {
-            return Err(ChangeRefused::NotEmpty(grouped_name(key)));
+            return Err(MetadataChangeError::NotEmpty(grouped_name(key)));
         }
-        self.declare(key, now_ms, |declared, _| *declared = Declared::default());
-        if let Some(service) = self.services.find(key).filter(|service| !self.publications.any_holds(*service)) {
-            self.services.delist(&[service]);
+        self.update_service_metadata(key, now_ms, |service_metadata, _| *service_metadata = ServiceMetadata::default());
+        if let Some(service) = self.services.find(key).filter(|service| !self.publications.subject_has_links(*service))
+        {
+            self.services.remove_from_groups(&[service]);
             self.remove_if_unused(service);
         }
         Ok(())
@@ -234,45 +221,46 @@ impl Registry {
         key: KeyParts<'_>,
         instances: &[InstanceName],
         now_ms: u64,
-        say: impl Fn(&mut Overlay),
-    ) -> Result<(), ChangeRefused> {
+        update: impl Fn(&mut Overlay),
+    ) -> Result<(), MetadataChangeError> {
         let service = self.services.find(key).map(|service| self.services.get(service));
-        let before = service.and_then(|of| of.declared.as_ref()).map(|declared| &declared.overlays);
+        let before =
+            service.and_then(|of| of.service_metadata.as_ref()).map(|service_metadata| &service_metadata.overlays);
         if before.map_or(0, BTreeMap::len) + instances.len() > OVERLAYS_COUNT_MAX {
-            return Err(ChangeRefused::TooMany);
+            return Err(MetadataChangeError::TooMany);
         }
-        let mut said = BTreeMap::new();
+        let mut updated_overlays = BTreeMap::new();
         for name in instances {
             let mut id = String::new();
             write_id(&mut id, &name.ip, name.port, &name.cluster_name);
             let mut overlay = before.and_then(|overlays| overlays.get(&id)).cloned().unwrap_or_default();
-            say(&mut overlay);
+            update(&mut overlay);
             overlay.revision = self.metadata_revision;
             if overlay.metadata_characters() > METADATA_CHARACTERS_MAX {
-                return Err(ChangeRefused::TooLong);
+                return Err(MetadataChangeError::TooLong);
             }
-            said.insert(id, overlay);
+            updated_overlays.insert(id, overlay);
         }
-        self.declare(key, now_ms, |declared, _| {
-            declared.overlays.extend(said);
-            declared.overlays.retain(|_, overlay| !overlay.is_void());
+        self.update_service_metadata(key, now_ms, |service_metadata, _| {
+            service_metadata.overlays.extend(updated_overlays);
+            service_metadata.overlays.retain(|_, overlay| !overlay.is_empty());
         });
         Ok(())
     }
 
-    /// Drops what is still as it was looked at. A persistent instance that came back meanwhile keeps its own: those are
-    /// the same on every node.
+    /// Remove expired metadata that did not change since the scan. Persistent instances that are registered again keep
+    /// their metadata; they are the same on every node.
     fn drop_expired(&mut self, key: KeyParts<'_>, expiry: &Expiry, now_ms: u64) {
         let Some(service) = self.services.find(key) else { return };
         let kept = self.persistent_ids(service);
-        self.declare(key, now_ms, |declared, _| {
-            let is_over = |record: &mut ServiceRecord| !record.created && Some(record.revision) == expiry.service;
+        self.update_service_metadata(key, now_ms, |service_metadata, _| {
+            let is_expired = |record: &mut ServiceRecord| !record.created && Some(record.revision) == expiry.service;
             if kept.is_empty() {
-                declared.service.take_if(is_over);
+                service_metadata.service.take_if(is_expired);
             }
             for (id, revision) in expiry.instances.iter().filter(|(id, _)| !kept.contains(id)) {
-                if declared.overlays.get(id).is_some_and(|overlay| overlay.revision == *revision) {
-                    declared.overlays.remove(id);
+                if service_metadata.overlays.get(id).is_some_and(|overlay| overlay.revision == *revision) {
+                    service_metadata.overlays.remove(id);
                 }
             }
         });
@@ -280,53 +268,60 @@ impl Registry {
 
     fn persistent_ids(&self, service: u32) -> HashSet<String> {
         let links = self.publications.of_subject(service).map(|link| self.publications.get(link));
-        let persistent = links.filter(|link| !self.publishers.get(link.holder).publisher.is_ephemeral());
+        let persistent = links.filter(|link| !self.publishers.get(link.owner).publisher.is_ephemeral());
         persistent.flat_map(|link| link.value.entries.as_slice()).map(|entry| id_of(&entry.instance)).collect()
     }
 
-    /// Changes what is said of a service, and notes what that changes in its list.
-    fn declare(&mut self, key: KeyParts<'_>, now_ms: u64, change: impl FnOnce(&mut Declared, u64)) {
+    /// Change the metadata of a service and update the digest of its instance list.
+    fn update_service_metadata(
+        &mut self,
+        key: KeyParts<'_>,
+        now_ms: u64,
+        change: impl FnOnce(&mut ServiceMetadata, u64),
+    ) {
         let service = self.find_or_create_service(key);
-        self.may_come_or_go(service);
-        let mut declared = self.services.get_mut(service).declared.take().unwrap_or_default();
-        change(&mut declared, self.metadata_revision);
-        self.set_declared(service, *declared, now_ms);
+        self.remember_presence(service);
+        let mut service_metadata = self.services.get_mut(service).service_metadata.take().unwrap_or_default();
+        change(&mut service_metadata, self.metadata_revision);
+        self.replace_service_metadata(service, *service_metadata, now_ms);
     }
 
-    /// Puts what is said of a service in place of what was.
-    pub(super) fn set_declared(&mut self, service: u32, declared: Declared, now_ms: u64) {
-        self.may_come_or_go(service);
+    /// Replace the metadata of a service.
+    pub(super) fn replace_service_metadata(&mut self, service: u32, service_metadata: ServiceMetadata, now_ms: u64) {
+        self.remember_presence(service);
         let key = self.services.get(service).key.clone();
-        if declared.is_empty() {
-            self.services.get_mut(service).declared = None;
-            self.declared.remove(&key);
+        if service_metadata.is_empty() {
+            self.services.get_mut(service).service_metadata = None;
+            self.services_with_metadata.remove(&key);
         } else {
-            self.services.get_mut(service).declared = Some(Box::new(declared));
-            self.declared.insert(key, service);
+            self.services.get_mut(service).service_metadata = Some(Box::new(service_metadata));
+            self.services_with_metadata.insert(key, service);
         }
         let before = self.services.get(service).digest;
         let after = self.list_digest(service);
-        self.services.shift(service, before, after, now_ms);
-        // Timeouts of beats are among what may have been said.
+        self.services.replace_digest(service, before, after, now_ms);
+        // The metadata may contain new heartbeat timeouts.
         for link in self.publications.of_subject(service).collect::<Vec<_>>() {
             self.reschedule_beat(link);
         }
         self.remove_if_unused(service);
     }
 
-    /// The digest of a service's list, from scratch.
+    /// Compute the digest of a service's instance list from scratch.
     fn list_digest(&mut self, service: u32) -> Digest {
         let links = self.publications.of_subject(service);
         let entries = links.flat_map(|link| visible(&self.publications, self.distro.as_deref(), link));
-        match &self.services.get(service).declared {
-            None => publication::shown(entries),
-            Some(declared) => declared.digest(&self.digester) + declared.shown(entries, &mut self.digester),
+        match &self.services.get(service).service_metadata {
+            None => publication::shown_digest(entries),
+            Some(service_metadata) => {
+                service_metadata.digest(&self.digester) + service_metadata.shown_digest(entries, &mut self.digester)
+            }
         }
     }
 }
 
-fn set_fields(declared: &mut Declared, fields: ServiceFields, revision: u64) {
-    let record = declared.service.get_or_insert_with(|| ServiceRecord::new(fields.ephemeral));
+fn set_fields(service_metadata: &mut ServiceMetadata, fields: ServiceFields, revision: u64) {
+    let record = service_metadata.service.get_or_insert_with(|| ServiceRecord::new(fields.ephemeral));
     record.set_protect_threshold(fields.protect_threshold);
     record.metadata = fields.metadata;
     record.selector = fields.selector;

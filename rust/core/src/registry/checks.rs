@@ -1,11 +1,11 @@
-//! Which persistent instances this node has to check, and how (protocol/semantics.md section 3, "Health checks").
+//! The persistent instances whose health this node checks (protocol/semantics.md section 3, "Health checks").
 
 use super::Registry;
-use super::declared::{ClusterRecord, HealthChecker};
 use super::model::Publisher;
+use super::service_metadata::{ClusterRecord, HealthChecker};
 use serde::Serialize;
 
-/// One persistent instance and how its cluster says that it is checked.
+/// A persistent instance and the health check that its cluster defines.
 #[derive(Debug, Clone, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct CheckedInstance<'a> {
@@ -16,42 +16,46 @@ pub struct CheckedInstance<'a> {
     port: u16,
     cluster_name: &'a str,
     healthy: bool,
-    /// The instance's own, or the one that its cluster names.
+    /// The port of the instance, or the port that its cluster defines.
     check_port: u16,
     health_checker: HealthChecker,
 }
 
 impl CheckedInstance<'_> {
-    /// An array of them as JSON.
+    /// Encode the instances as a JSON array.
     pub fn list_to_json(list: &[Self]) -> Vec<u8> {
         serde_json::to_vec(list).expect("writing to memory cannot fail")
     }
 }
 
 impl Registry {
-    /// Goes on through the publishers at place `from` and looks at no more than `look_count` of them. Gives the instances
-    /// among them that this node checks, and where to go on; none at the end of a round.
-    pub fn checked_instances(&self, from: usize, look_count: usize) -> (Vec<CheckedInstance<'_>>, Option<usize>) {
-        let (persistent, next) = self.publishers.persistent_from(from, look_count);
+    /// Scan up to `scan_count` publishers, starting at position `from`. Return the instances that this node checks and
+    /// the next position, or `None` at the end.
+    pub fn checked_instances(&self, from: usize, scan_count: usize) -> (Vec<CheckedInstance<'_>>, Option<usize>) {
+        let (persistent, next) = self.publishers.scan_persistent(from, scan_count);
         let mut found = Vec::new();
-        for holder in persistent {
-            let Publisher::Address { ip, port, .. } = &self.publishers.get(holder).publisher else { continue };
+        for owner in persistent {
+            let Publisher::Address { ip, port, .. } = &self.publishers.get(owner).publisher else { continue };
             if self.is_responsible(ip, *port) {
-                self.add_checked(holder, &mut found);
+                self.add_checked(owner, &mut found);
             }
         }
         (found, next)
     }
 
-    fn add_checked<'a>(&'a self, holder: u32, found: &mut Vec<CheckedInstance<'a>>) {
-        for link in self.publications.of_holder(holder) {
+    fn add_checked<'a>(&'a self, owner: u32, found: &mut Vec<CheckedInstance<'a>>) {
+        for link in self.publications.of_owner(owner) {
             let publication = self.publications.get(link);
             let service = self.services.get(publication.subject);
-            let said = service.declared.as_ref().and_then(|declared| declared.service.as_ref());
+            let service_record =
+                service.service_metadata.as_ref().and_then(|service_metadata| service_metadata.service.as_ref());
             for entry in publication.value.entries.as_slice() {
                 let instance = &entry.instance;
                 let cluster = instance.cluster.as_str();
-                let record = said.and_then(|said| said.clusters.get(cluster)).cloned().unwrap_or_default();
+                let record = service_record
+                    .and_then(|service_record| service_record.clusters.get(cluster))
+                    .cloned()
+                    .unwrap_or_default();
                 let ClusterRecord { health_checker, healthy_check_port, use_instance_port_for_check, .. } = record;
                 if health_checker == HealthChecker::None {
                     continue;
@@ -82,7 +86,9 @@ mod tests {
         let mut registry = Registry::new([7; 16]);
         for port in 0..count {
             let publisher = Publisher::address("10.0.0.1", port, false);
-            registry.publish(&publisher, KEY, vec![Instance::new("10.0.0.1", port)], 1).expect("it is taken");
+            registry
+                .publish(&publisher, KEY, vec![Instance::new("10.0.0.1", port)], 1)
+                .expect("the publication is accepted");
         }
         registry
     }
@@ -92,15 +98,15 @@ mod tests {
             r#"{{"change":"cluster.update","clusterName":"DEFAULT","cluster":{{"healthChecker":{checker},
                 "healthyCheckPort":81,"useInstancePortForCheck":false}}}}"#
         );
-        let change: MetadataChange = serde_json::from_str(&change).expect("it is a change");
-        registry.change_metadata(KEY, change, 2).expect("it is taken");
+        let change: MetadataChange = serde_json::from_str(&change).expect("valid change");
+        registry.change_metadata(KEY, change, 2).expect("the publication is accepted");
     }
 
-    fn ports(registry: &Registry, look_count: usize) -> Vec<u16> {
+    fn ports(registry: &Registry, scan_count: usize) -> Vec<u16> {
         let (mut ports, mut from) = (Vec::new(), Some(0));
-        while let Some(place) = from {
-            let (found, next) = registry.checked_instances(place, look_count);
-            assert!(found.len() <= look_count);
+        while let Some(position) = from {
+            let (found, next) = registry.checked_instances(position, scan_count);
+            assert!(found.len() <= scan_count);
             ports.extend(found.iter().map(|instance| instance.port));
             from = next;
         }
@@ -108,18 +114,20 @@ mod tests {
     }
 
     #[test]
-    fn a_round_meets_every_persistent_instance_once() {
+    fn scan_returns_each_persistent_instance_once() {
         let mut registry = registry(10);
         let ephemeral = Publisher::address("10.0.0.2", 80, true);
         let other = ("public", "g", "b");
-        registry.publish(&ephemeral, other, vec![Instance::new("10.0.0.2", 80)], 1).expect("it is taken");
-        for look_count in [1, 3, 100] {
-            assert_eq!(ports(&registry, look_count), (0..10).collect::<Vec<_>>());
+        registry
+            .publish(&ephemeral, other, vec![Instance::new("10.0.0.2", 80)], 1)
+            .expect("the publication is accepted");
+        for scan_count in [1, 3, 100] {
+            assert_eq!(ports(&registry, scan_count), (0..10).collect::<Vec<_>>());
         }
     }
 
     #[test]
-    fn members_share_the_instances() {
+    fn members_divide_the_instances() {
         let registries = ["x", "y"].map(|id| {
             let mut registry = registry(100);
             registry.set_members(id, ["x", "y"]);
@@ -133,15 +141,15 @@ mod tests {
     }
 
     #[test]
-    fn the_cluster_says_how_and_where_and_whether() {
+    fn cluster_settings_define_the_health_check() {
         let mut registry = registry(1);
         let (found, _) = registry.checked_instances(0, 10);
         assert_eq!((found[0].port, found[0].check_port), (0, 0));
-        assert_eq!(serde_json::to_value(&found[0]).expect("it is JSON")["healthChecker"]["type"], "TCP");
+        assert_eq!(serde_json::to_value(&found[0]).expect("valid JSON")["healthChecker"]["type"], "TCP");
         set_cluster(&mut registry, r#"{"type":"HTTP","path":"/x"}"#);
         let (found, _) = registry.checked_instances(0, 10);
         assert_eq!(found[0].check_port, 81);
-        assert_eq!(serde_json::to_value(&found[0]).expect("it is JSON")["healthChecker"]["path"], "/x");
+        assert_eq!(serde_json::to_value(&found[0]).expect("valid JSON")["healthChecker"]["path"], "/x");
         set_cluster(&mut registry, r#"{"type":"NONE"}"#);
         assert!(ports(&registry, 10).is_empty());
     }

@@ -1,31 +1,30 @@
-//! What one client publishes and is subscribed to, for whoever administers it.
+//! Publications and subscriptions of one client, for administrators.
 
 use super::Registry;
-use super::deadlines::NOWHERE;
+use super::deadlines::NO_SLOT;
 use super::key::ResourceKey;
 use super::model::{Instance, Publisher};
 
-/// One instance that a client publishes, and where.
+/// A published instance and its service.
 pub type Published<'a> = (&'a ResourceKey, &'a Instance);
-/// A service that a client is subscribed to, and its filter of clusters.
+/// A subscribed service and the cluster filter of the subscription.
 pub type Subscribed<'a> = (&'a ResourceKey, &'a str);
 
 impl Registry {
-    /// Those that publish or published something lately, in no order, among the next `look_count` places from one on, and
-    /// where to go on, if there is more.
-    pub fn publishers_from(&self, place: usize, look_count: usize) -> (Vec<&Publisher>, Option<usize>) {
-        self.publishers.from(place, look_count)
+    /// Scan up to `scan_count` publishers, starting at `position`. Return them in no particular order, and the next
+    /// position, or `None` at the end. The result includes publishers that have withdrawn their last instance recently.
+    pub fn publishers_from(&self, position: usize, scan_count: usize) -> (Vec<&Publisher>, Option<usize>) {
+        self.publishers.scan(position, scan_count)
     }
 
-    /// Whether this publisher is known.
     pub fn has_publisher(&self, publisher: &Publisher) -> bool {
         self.publishers.find(publisher.borrowed()).is_some()
     }
 
-    /// What a publisher has, the newest publication first.
+    /// Return the published instances, the newest publication first.
     pub fn published(&self, publisher: &Publisher) -> impl Iterator<Item = Published<'_>> {
-        let holder = self.publishers.find(publisher.borrowed());
-        let links = holder.into_iter().flat_map(|holder| self.publications.of_holder(holder));
+        let owner = self.publishers.find(publisher.borrowed());
+        let links = owner.into_iter().flat_map(|owner| self.publications.of_owner(owner));
         links.flat_map(|link| {
             let publication = self.publications.get(link);
             let key = &self.services.get(publication.subject).key;
@@ -33,19 +32,19 @@ impl Registry {
         })
     }
 
-    /// When an address last beat, if that is timed here.
+    /// Return the time of the last heartbeat of an address, if this node tracks its heartbeats.
     pub fn last_beat_ms(&self, publisher: &Publisher) -> Option<u64> {
-        let holder = self.publishers.find(publisher.borrowed())?;
-        let beats = self.publications.of_holder(holder).map(|link| self.publications.get(link).value.beat);
-        beats.filter(|slot| *slot != NOWHERE).map(|slot| self.beats.get(slot).since_ms).max()
+        let owner = self.publishers.find(publisher.borrowed())?;
+        let beats = self.publications.of_owner(owner).map(|link| self.publications.get(link).value.beat);
+        beats.filter(|slot| *slot != NO_SLOT).map(|slot| self.beats.get(slot).since_ms).max()
     }
 
-    /// The id of the node to which a remote connection belongs.
-    pub fn holder_node_id(&self, holder: u32) -> Option<&str> {
-        self.distro.as_ref().map(|distro| distro.node_id_of(holder))
+    /// Return the id of the node that has a remote connection.
+    pub fn owner_node_id(&self, owner: u32) -> Option<&str> {
+        self.distro.as_ref().map(|distro| distro.node_id_of(owner))
     }
 
-    /// What a connection is subscribed to, the newest first.
+    /// Return the subscriptions of a connection, the newest first.
     pub fn subscribed(&self, connection: u64) -> impl Iterator<Item = Subscribed<'_>> {
         let of = self.subscribers.of_connection(connection);
         of.map(|(service, clusters)| (&self.services.get(service).key, clusters))
@@ -57,12 +56,18 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_client_is_known_with_what_it_has() {
+    fn client_lists_its_publications_and_subscriptions() {
         let mut registry = Registry::new([7; 16]);
         let (client, other) = (Publisher::Connection(1), Publisher::Connection(3));
-        registry.publish(&other, ("n", "g", "z"), vec![Instance::new("10.0.0.9", 9)], 1).expect("it is taken");
-        registry.publish(&client, ("n", "g", "a"), vec![Instance::new("10.0.0.1", 1)], 1).expect("it is taken");
-        registry.publish(&client, ("n", "g", "b"), vec![Instance::new("10.0.0.1", 2)], 1).expect("it is taken");
+        registry
+            .publish(&other, ("n", "g", "z"), vec![Instance::new("10.0.0.9", 9)], 1)
+            .expect("the publication is accepted");
+        registry
+            .publish(&client, ("n", "g", "a"), vec![Instance::new("10.0.0.1", 1)], 1)
+            .expect("the publication is accepted");
+        registry
+            .publish(&client, ("n", "g", "b"), vec![Instance::new("10.0.0.1", 2)], 1)
+            .expect("the publication is accepted");
         registry.subscribe(1, ("n", "g", "c"), "x");
         let published: Vec<_> = registry.published(&client).map(|(key, of)| (key.name().to_owned(), of.port)).collect();
         assert_eq!(published, [("b".to_owned(), 2), ("a".to_owned(), 1)]);

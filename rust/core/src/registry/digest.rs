@@ -1,15 +1,15 @@
 //! Order-independent digests of sets of instances.
 //!
 //! A digest is the sum modulo 2^128 of a keyed hash (SipHash-2-4 with 128-bit output) of each member's canonical
-//! encoding. Sums make a change O(1) and the order irrelevant; unlike XOR they count a member that is there twice;
-//! the secret key keeps a registrant from choosing members whose hashes cancel.
+//! encoding. With a sum, a change costs O(1) and the order does not matter. Unlike XOR, a sum also counts duplicates.
+//! The secret key prevents clients from choosing instances whose hashes cancel each other.
 
 use super::model::Instance;
 use siphasher::sip128::SipHasher24;
 use std::iter::Sum;
 use std::ops::{Add, Sub};
 
-/// A hash of one member or the sum of many. Two halves, because a `u128` would align every instance to 16 bytes.
+/// The hash of one member or the sum of many. Two halves, because a `u128` would align every instance to 16 bytes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Default)]
 pub(super) struct Digest([u64; 2]);
 
@@ -19,7 +19,7 @@ impl Digest {
     }
 
     pub(super) const fn from_u128(value: u128) -> Self {
-        // The two halves: truncation is meant.
+        // Truncation is intended: these are the two halves.
         Self([(value >> 64) as u64, value as u64])
     }
 }
@@ -44,7 +44,7 @@ impl Sum for Digest {
     }
 }
 
-/// Hashes members under the cluster's key.
+/// Hashes members with the secret key of the cluster.
 #[derive(Debug)]
 pub(super) struct Digester {
     hasher: SipHasher24,
@@ -56,23 +56,23 @@ impl Digester {
         Self { hasher: SipHasher24::new_with_key(key), scratch: Vec::new() }
     }
 
-    /// Everything of the instance that a client can see.
+    /// Hash all fields of an instance that clients can see.
     pub(super) fn instance(&mut self, instance: &Instance) -> Digest {
         self.scratch.clear();
         encode(&mut self.scratch, instance);
         self.bytes(&self.scratch)
     }
 
-    /// The key of a service, hashed once and kept.
+    /// Hash the key of a service. The registry keeps the result.
     pub(super) fn service(&mut self, (namespace, group, name): (&str, &str, &str)) -> Digest {
         self.scratch.clear();
         for part in [namespace, group, name] {
-            text(&mut self.scratch, part);
+            put_text(&mut self.scratch, part);
         }
         self.bytes(&self.scratch)
     }
 
-    /// What a publisher has in one service: which service, how many instances, and their sum.
+    /// Hash one publication: its service, the number of its instances, and the sum of their digests.
     pub(super) fn publication(&self, service: Digest, count: usize, sum: Digest) -> Digest {
         let mut record = [0; 40];
         record[..16].copy_from_slice(&service.to_u128().to_le_bytes());
@@ -81,13 +81,13 @@ impl Digester {
         self.bytes(&record)
     }
 
-    /// The protection threshold of a service, which is part of what its list shows.
+    /// Hash the protection threshold of a service. It is part of the digest of the instance list.
     pub(super) fn threshold(&self, threshold: f64) -> Digest {
         self.bytes(&threshold.to_bits().to_le_bytes())
     }
 
-    /// Of whatever `write` writes.
-    pub(super) fn written(&mut self, write: impl FnOnce(&mut Vec<u8>)) -> Digest {
+    /// Hash the bytes that `write` appends.
+    pub(super) fn hash_written(&mut self, write: impl FnOnce(&mut Vec<u8>)) -> Digest {
         self.scratch.clear();
         write(&mut self.scratch);
         self.bytes(&self.scratch)
@@ -99,19 +99,19 @@ impl Digester {
     }
 }
 
-/// The canonical encoding: every text with its length before it, so that no two instances encode alike.
+/// Append the canonical encoding. Each text follows its length, so that different instances have different encodings.
 fn encode(out: &mut Vec<u8>, instance: &Instance) {
     let flags = [instance.healthy, instance.enabled, instance.ephemeral, instance.instance_id.is_some()];
     out.push(flags.into_iter().fold(0, |bits, flag| bits << 1 | u8::from(flag)));
     out.extend_from_slice(&instance.port.to_le_bytes());
     out.extend_from_slice(&instance.weight.to_bits().to_le_bytes());
-    text(out, &instance.ip);
-    text(out, instance.cluster.as_str());
-    text(out, instance.instance_id.as_deref().unwrap_or_default());
+    put_text(out, &instance.ip);
+    put_text(out, instance.cluster.as_str());
+    put_text(out, instance.instance_id.as_deref().unwrap_or_default());
     out.extend_from_slice(instance.metadata.canonical());
 }
 
-fn text(out: &mut Vec<u8>, text: &str) {
+fn put_text(out: &mut Vec<u8>, text: &str) {
     out.extend_from_slice(&(text.len() as u32).to_le_bytes());
     out.extend_from_slice(text.as_bytes());
 }
@@ -126,7 +126,7 @@ mod tests {
     }
 
     #[test]
-    fn duplicates_do_not_cancel_and_order_does_not_matter() {
+    fn digest_counts_duplicates_and_ignores_order() {
         let [a, b] = [1, 2].map(|port| digest(7, &Instance::new("10.0.0.1", port)));
         assert_ne!(a + a, Digest::default());
         assert_ne!(a + a, a);
@@ -137,7 +137,7 @@ mod tests {
     }
 
     #[test]
-    fn the_key_changes_every_digest() {
+    fn digest_depends_on_the_secret_key() {
         let instance = Instance::new("10.0.0.1", 80);
         assert_ne!(digest(1, &instance), digest(2, &instance));
         let service = |key| Digester::new(&[key; 16]).service(("public", "g", "s"));
@@ -145,7 +145,7 @@ mod tests {
     }
 
     #[test]
-    fn every_field_counts() {
+    fn digest_depends_on_every_field() {
         let base = Instance::new("10.0.0.1", 80);
         let changes: [fn(&mut Instance); 11] = [
             |i| i.ip = "10.0.0.2".into(),
@@ -160,18 +160,18 @@ mod tests {
             |i| i.metadata = Metadata::from_iter([("a", "b")]),
             |i| i.metadata = Metadata::from_iter([("", "ab")]),
         ];
-        let mut seen = vec![digest(7, &base)];
+        let mut hashes = vec![digest(7, &base)];
         for change in changes {
             let mut changed = base.clone();
             change(&mut changed);
-            seen.push(digest(7, &changed));
+            hashes.push(digest(7, &changed));
         }
-        let different: std::collections::HashSet<_> = seen.iter().collect();
-        assert_eq!(different.len(), seen.len());
+        let different: std::collections::HashSet<_> = hashes.iter().collect();
+        assert_eq!(different.len(), hashes.len());
     }
 
     #[test]
-    fn a_publication_depends_on_its_service_and_its_count() {
+    fn publication_digest_depends_on_service_and_count() {
         let mut digester = Digester::new(&[7; 16]);
         let [one, other] = ["s", "t"].map(|name| digester.service(("public", "g", name)));
         let sum = digest(7, &Instance::new("10.0.0.1", 80));

@@ -1,4 +1,5 @@
-//! Metadata of what is gone: found by every node for what it saw go, dropped by a command of the log.
+//! Finds the metadata of services and instances that no longer exist. Every node reports the metadata whose service or
+//! instance it saw disappear; a command in the log then removes it.
 
 use super::Registry;
 use super::change::Expiry;
@@ -10,28 +11,32 @@ use crate::limits::EXPIRED_COUNT_MAX;
 use std::collections::HashSet;
 
 impl Registry {
-    /// Looks which metadata belongs to nothing any more and gives what has been so for `after_ms`, by service. To be
-    /// called every few seconds. `sees_all`: instances that this node does not hold are nowhere else either.
-    pub fn expired_metadata(&mut self, now_ms: u64, after_ms: u64, sees_all: bool) -> Vec<(ResourceKey, Expiry)> {
+    /// Return the metadata whose service or instance has been missing for `after_ms`, grouped by service. Call this
+    /// every few seconds.
+    ///
+    /// `has_full_view`: this node knows the instances of all nodes, so an instance that it does not know does not
+    /// exist.
+    pub fn expired_metadata(&mut self, now_ms: u64, after_ms: u64, has_full_view: bool) -> Vec<(ResourceKey, Expiry)> {
         let mut found = Vec::new();
         let mut count = 0;
-        for (key, service) in &self.declared {
+        for (key, service) in &self.services_with_metadata {
             if count >= EXPIRED_COUNT_MAX {
                 break;
             }
             let entry = self.services.get_mut(*service);
             let is_listed = entry.is_ephemeral().is_some();
-            let Some(declared) = entry.declared.as_deref_mut() else { continue };
+            let Some(service_metadata) = entry.service_metadata.as_deref_mut() else { continue };
             let mut expiry = Expiry::default();
-            let record = declared.service.as_mut().filter(|record| !record.created);
-            let is_over = |presence: &mut Presence, is_here| presence.look(is_here, sees_all, now_ms, after_ms);
+            let record = service_metadata.service.as_mut().filter(|record| !record.created);
+            let is_expired =
+                |presence: &mut Presence, is_here| presence.observe(is_here, has_full_view, now_ms, after_ms);
             if let Some(record) = record {
-                expiry.service = is_over(&mut record.presence, is_listed).then_some(record.revision);
+                expiry.service = is_expired(&mut record.presence, is_listed).then_some(record.revision);
             }
-            if !declared.overlays.is_empty() {
+            if !service_metadata.overlays.is_empty() {
                 let here = ids(&self.publications, *service);
-                for (id, overlay) in &mut declared.overlays {
-                    if is_over(&mut overlay.presence, here.contains(id)) {
+                for (id, overlay) in &mut service_metadata.overlays {
+                    if is_expired(&mut overlay.presence, here.contains(id)) {
                         expiry.instances.push((id.clone(), overlay.revision));
                     }
                 }
@@ -46,7 +51,7 @@ impl Registry {
     }
 }
 
-/// The instances that are published in a service, as overlays name them.
+/// Return the overlay ids of all published instances of a service.
 fn ids(publications: &Links<Publication>, service: u32) -> HashSet<String> {
     let links = publications.of_subject(service).map(|link| &publications.get(link).value.entries);
     links.flat_map(|entries| entries.as_slice()).map(|entry| id_of(&entry.instance)).collect()

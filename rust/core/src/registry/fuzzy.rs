@@ -1,5 +1,5 @@
-//! Fuzzy watches: which connections want to hear of everything whose group and name are like a pattern
-//! (protocol/grpc.md sections 4.1 and 5.1). Services and configs are watched alike.
+//! Fuzzy watches: a connection watches all services or configurations whose group and name match a pattern
+//! (protocol/grpc.md sections 4.1 and 5.1).
 
 use super::key::{KeyParts, ResourceKey};
 use crate::limits::{FUZZY_MATCHES_COUNT_MAX, FUZZY_PATTERNS_COUNT_MAX, FUZZY_PATTERNS_PER_CONNECTION_MAX};
@@ -7,7 +7,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 const SEPARATOR: &str = ">>";
 
-/// `namespace>>group>>name`; the last two may begin or end with `*`, and anything else with a `*` is like nothing.
+/// `namespace>>group>>name`. Group and name may begin or end with `*`. A pattern with `*` in another place matches
+/// nothing.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct FuzzyPattern {
     text: Box<str>,
@@ -20,8 +21,8 @@ pub struct FuzzyPattern {
 enum Part {
     Any,
     Exact(Box<str>),
-    Begins(Box<str>),
-    Ends(Box<str>),
+    Prefix(Box<str>),
+    Suffix(Box<str>),
     Contains(Box<str>),
 }
 
@@ -30,25 +31,25 @@ impl Part {
         match (text.strip_prefix('*'), text.strip_suffix('*')) {
             (Some(""), _) => Self::Any,
             (Some(rest), Some(_)) => Self::Contains(rest.strip_suffix('*').unwrap_or(rest).into()),
-            (Some(rest), None) => Self::Ends(rest.into()),
-            (None, Some(rest)) => Self::Begins(rest.into()),
+            (Some(rest), None) => Self::Suffix(rest.into()),
+            (None, Some(rest)) => Self::Prefix(rest.into()),
             (None, None) => Self::Exact(text.into()),
         }
     }
 
-    fn is_met_by(&self, text: &str) -> bool {
+    fn is_match(&self, text: &str) -> bool {
         match self {
             Self::Any => true,
             Self::Exact(whole) => **whole == *text,
-            Self::Begins(part) => text.starts_with(&**part),
-            Self::Ends(part) => text.ends_with(&**part),
+            Self::Prefix(part) => text.starts_with(&**part),
+            Self::Suffix(part) => text.ends_with(&**part),
             Self::Contains(part) => text.contains(&**part),
         }
     }
 }
 
 impl FuzzyPattern {
-    /// Reads a pattern; `None` if it has not three parts. An empty namespace is `default_namespace`.
+    /// Parse a pattern. Return `None` if it does not have three parts. An empty namespace means `default_namespace`.
     pub fn read(text: &str, default_namespace: &str) -> Option<Self> {
         let mut parts = text.split(SEPARATOR);
         let (namespace, group, name) = (parts.next()?, parts.next()?, parts.next()?);
@@ -59,23 +60,23 @@ impl FuzzyPattern {
         Some(Self { text: text.into(), namespace: namespace.into(), group: Part::new(group), name: Part::new(name) })
     }
 
-    /// As the client wrote it, which pushes must repeat.
+    /// Return the pattern as the client sent it. Pushes must repeat it.
     pub fn text(&self) -> &str {
         &self.text
     }
 
-    /// Namespace, group and name, as the client wrote them.
+    /// Return namespace, group and name as the client sent them.
     pub fn as_parts(&self) -> KeyParts<'_> {
         let mut parts = self.text.split(SEPARATOR).skip(1);
         (&self.namespace, parts.next().unwrap_or(""), parts.next().unwrap_or(""))
     }
 
-    /// The only one whose names are like it.
+    /// Return the namespace: a pattern matches names of one namespace only.
     pub fn namespace(&self) -> &str {
         &self.namespace
     }
 
-    /// The only group whose names are like it, if there is only one.
+    /// Return the group if the pattern matches only one.
     pub fn only_group(&self) -> Option<&str> {
         match &self.group {
             Part::Exact(group) => Some(group),
@@ -83,48 +84,49 @@ impl FuzzyPattern {
         }
     }
 
-    /// Whether a group has names that may be like it.
+    /// Return whether the pattern can match names in this group.
     pub fn is_met_by_group(&self, namespace: &str, group: &str) -> bool {
-        *self.namespace == *namespace && self.group.is_met_by(group)
+        *self.namespace == *namespace && self.group.is_match(group)
     }
 
-    /// Whether something is like it.
-    pub fn is_met_by(&self, (namespace, group, name): KeyParts<'_>) -> bool {
-        self.name.is_met_by(name) && self.is_met_by_group(namespace, group)
+    /// Return whether the pattern matches this key.
+    pub fn is_match(&self, (namespace, group, name): KeyParts<'_>) -> bool {
+        self.name.is_match(name) && self.is_met_by_group(namespace, group)
     }
 }
 
-/// There are as many patterns as there may be.
+/// The maximum number of watched patterns is reached.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum TooManyPatterns {
-    /// Of one connection.
-    #[error("this client watches {FUZZY_PATTERNS_PER_CONNECTION_MAX} patterns, and no more than that can be")]
+    /// For one connection.
+    #[error("this client already watches {FUZZY_PATTERNS_PER_CONNECTION_MAX} patterns, the limit per connection")]
     OfConnection,
-    /// Of all connections.
-    #[error("clients watch {FUZZY_PATTERNS_COUNT_MAX} different patterns, and no more than that can be")]
+    /// For all connections together.
+    #[error("clients already watch {FUZZY_PATTERNS_COUNT_MAX} different patterns, the limit of a node")]
     OfAll,
 }
 
-/// What a watcher has to be told at first.
+/// The changes that a watcher needs to get up to date.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Difference {
-    /// In key order: what there is and the watcher has not, and what it has and is gone.
+    /// Sorted keys: those that exist and that the watcher does not have, and those that it has and that no longer
+    /// exist.
     pub keys: Vec<ResourceKey>,
-    /// There is so much like the pattern that no more of it is told.
+    /// The pattern matches more keys than a watcher receives.
     pub is_over_limit: bool,
 }
 
 impl Difference {
-    /// Between what a watcher has and what there is. `matches` are those like the pattern, or as many as are told;
-    /// `is_there` says of any.
+    /// Compare the keys that a watcher has with the existing ones. `matches` are the keys that match the pattern, up to
+    /// the limit. `is_there` returns whether a key exists.
     pub(crate) fn between(
         pattern: &FuzzyPattern,
         received: &BTreeSet<ResourceKey>,
         matches: &BTreeSet<ResourceKey>,
         is_there: impl Fn(&ResourceKey) -> bool,
     ) -> Self {
-        let like_it = received.iter().filter(|key| pattern.is_met_by(key.parts()));
-        let (kept, mut keys): (Vec<_>, Vec<_>) = like_it.cloned().partition(|key| is_there(key));
+        let matching = received.iter().filter(|key| pattern.is_match(key.parts()));
+        let (kept, mut keys): (Vec<_>, Vec<_>) = matching.cloned().partition(|key| is_there(key));
         let room = FUZZY_MATCHES_COUNT_MAX.saturating_sub(kept.len());
         keys.extend(matches.difference(received).take(room).cloned());
         keys.sort_unstable();
@@ -132,39 +134,39 @@ impl Difference {
     }
 }
 
-/// One pattern that is watched. Clients ask again and again, and names are many: what is like it is looked for once, and
-/// kept right from then on.
+/// A watched pattern. Clients repeat their requests often, and scanning all names is expensive. Therefore the matches
+/// are searched once and then kept up to date.
 #[derive(Debug)]
-struct Watched<At> {
+struct WatchedPattern<Position> {
     pattern: FuzzyPattern,
     connections: BTreeSet<u64>,
-    /// What is like it, as far as it is known; no more of it than is told.
+    /// The matches found so far, up to the number that a watcher can receive.
     matches: BTreeSet<ResourceKey>,
-    progress: Progress<At>,
+    progress: Progress<Position>,
 }
 
-/// How far names have been looked through for what is like a pattern.
+/// Progress of the search for matches.
 #[derive(Debug)]
-enum Progress<At> {
-    /// Up to there; `None`: not at all.
-    At(Option<At>),
+enum Progress<Position> {
+    /// Continue at this position; `None`: start at the beginning.
+    ScanningFrom(Option<Position>),
     Done,
-    /// As far as was needed: there is as much as is told, and there may be more.
-    Full,
+    /// The search stopped because the limit is reached. There may be more matches.
+    LimitReached,
 }
 
-/// A part of all names that has been looked through.
+/// The result of scanning one part of all names.
 #[derive(Debug)]
-pub(crate) struct Looked<At> {
+pub(crate) struct ScannedPart<Position> {
     pub(crate) found: Vec<ResourceKey>,
-    /// Where the next part begins; `None`: there is none.
-    pub(crate) next: Option<At>,
+    /// Where the next part starts; `None` at the end.
+    pub(crate) next: Option<Position>,
 }
 
-impl<At> Watched<At> {
-    fn begin(&mut self) {
+impl<Position> WatchedPattern<Position> {
+    fn restart_scan(&mut self) {
         self.matches.clear();
-        self.progress = Progress::At(None);
+        self.progress = Progress::ScanningFrom(None);
     }
 
     fn insert(&mut self, key: ResourceKey) {
@@ -172,36 +174,37 @@ impl<At> Watched<At> {
             self.matches.insert(key);
         }
         if self.matches.len() >= FUZZY_MATCHES_COUNT_MAX {
-            self.progress = Progress::Full;
+            self.progress = Progress::LimitReached;
         }
     }
 
     fn remove(&mut self, key: &ResourceKey) {
-        if self.matches.remove(key) && matches!(self.progress, Progress::Full) {
-            self.begin();
+        if self.matches.remove(key) && matches!(self.progress, Progress::LimitReached) {
+            self.restart_scan();
         }
     }
 }
 
-/// Patterns and their watchers. `At` is a place among the names, which stays one whatever comes and goes.
+/// Patterns and their watchers. `Position` is a position in the list of all names. It must stay valid when names are
+/// added or removed.
 #[derive(Debug)]
-pub(crate) struct Watches<At> {
-    by_text: BTreeMap<Box<str>, Watched<At>>,
+pub(crate) struct Watches<Position> {
+    by_text: BTreeMap<Box<str>, WatchedPattern<Position>>,
     by_connection: BTreeMap<u64, BTreeSet<Box<str>>>,
 }
 
-impl<At> Default for Watches<At> {
+impl<Position> Default for Watches<Position> {
     fn default() -> Self {
         Self { by_text: BTreeMap::new(), by_connection: BTreeMap::new() }
     }
 }
 
-impl<At> Watches<At> {
+impl<Position> Watches<Position> {
     pub(crate) fn is_empty(&self) -> bool {
         self.by_text.is_empty()
     }
 
-    /// Makes a connection a watcher of a pattern, or leaves it one.
+    /// Add a watch. Does nothing if the connection already watches the pattern.
     pub(crate) fn watch(&mut self, connection: u64, pattern: &FuzzyPattern) -> Result<(), TooManyPatterns> {
         let texts = self.by_connection.get(&connection);
         if texts.is_some_and(|texts| texts.contains(pattern.text())) {
@@ -213,18 +216,18 @@ impl<At> Watches<At> {
         if self.by_text.len() >= FUZZY_PATTERNS_COUNT_MAX && !self.by_text.contains_key(pattern.text()) {
             return Err(TooManyPatterns::OfAll);
         }
-        let new = || Watched {
+        let new = || WatchedPattern {
             pattern: pattern.clone(),
             connections: BTreeSet::new(),
             matches: BTreeSet::new(),
-            progress: Progress::At(None),
+            progress: Progress::ScanningFrom(None),
         };
         self.by_text.entry(pattern.text().into()).or_insert_with(new).connections.insert(connection);
         self.by_connection.entry(connection).or_default().insert(pattern.text().into());
         Ok(())
     }
 
-    /// Ends a watch. False if there was none.
+    /// Remove a watch. Return false if it does not exist.
     pub(crate) fn unwatch(&mut self, connection: u64, text: &str) -> bool {
         let Some(texts) = self.by_connection.get_mut(&connection) else { return false };
         if !texts.remove(text) {
@@ -237,43 +240,43 @@ impl<At> Watches<At> {
         true
     }
 
-    /// Ends all watches of a connection.
+    /// Remove all watches of a connection.
     pub(crate) fn drop_connection(&mut self, connection: u64) {
         for text in self.by_connection.remove(&connection).unwrap_or_default() {
             self.remove(connection, &text);
         }
     }
 
-    /// Whether a connection watches a pattern.
+    /// Return whether a connection watches a pattern.
     pub(crate) fn has(&self, connection: u64, text: &str) -> bool {
         self.by_connection.get(&connection).is_some_and(|texts| texts.contains(text))
     }
 
-    /// Who watches something, in order, each once.
+    /// Return the connections that watch a key, sorted and without duplicates.
     pub(crate) fn watchers(&self, key: KeyParts<'_>) -> BTreeSet<u64> {
-        let met = self.by_text.values().filter(|watched| watched.pattern.is_met_by(key));
+        let met = self.by_text.values().filter(|watched| watched.pattern.is_match(key));
         met.flat_map(|watched| watched.connections.iter().copied()).collect()
     }
 
-    /// What is like a pattern that is watched, or as much of it as is told. If that is not known, `look` looks through a
-    /// bounded part of all names, from that place on. `None`: there is more to look through in the next call.
+    /// Return the matches of a watched pattern, up to the limit. If they are not known yet, `scan` searches a bounded
+    /// part of all names from the given position. `None` means that the search is not complete: call again.
     pub(crate) fn matches(
         &mut self,
         pattern: &FuzzyPattern,
-        look: impl FnOnce(Option<&At>) -> Looked<At>,
+        scan: impl FnOnce(Option<&Position>) -> ScannedPart<Position>,
     ) -> Option<&BTreeSet<ResourceKey>> {
         let watched = self.by_text.get_mut(pattern.text())?;
-        if let Progress::At(at) = &watched.progress {
-            let Looked { found, next } = look(at.as_ref());
-            watched.progress = next.map_or(Progress::Done, |at| Progress::At(Some(at)));
+        if let Progress::ScanningFrom(at) = &watched.progress {
+            let ScannedPart { found, next } = scan(at.as_ref());
+            watched.progress = next.map_or(Progress::Done, |at| Progress::ScanningFrom(Some(at)));
             found.into_iter().for_each(|key| watched.insert(key));
         }
-        (!matches!(watched.progress, Progress::At(_))).then_some(&watched.matches)
+        (!matches!(watched.progress, Progress::ScanningFrom(_))).then_some(&watched.matches)
     }
 
-    /// Something is there, or is not.
+    /// Update the matches after a key appeared or disappeared.
     pub(crate) fn note(&mut self, key: &ResourceKey, is_there: bool) {
-        for watched in self.by_text.values_mut().filter(|watched| watched.pattern.is_met_by(key.parts())) {
+        for watched in self.by_text.values_mut().filter(|watched| watched.pattern.is_match(key.parts())) {
             if is_there {
                 watched.insert(key.clone());
             } else {
@@ -282,9 +285,9 @@ impl<At> Watches<At> {
         }
     }
 
-    /// Everything may be otherwise.
+    /// Discard all matches, because many keys changed at once.
     pub(crate) fn forget_matches(&mut self) {
-        self.by_text.values_mut().for_each(Watched::begin);
+        self.by_text.values_mut().for_each(WatchedPattern::restart_scan);
     }
 
     fn remove(&mut self, connection: u64, text: &str) {
@@ -300,12 +303,12 @@ impl<At> Watches<At> {
 mod tests {
     use super::*;
 
-    fn is_like(pattern: &str, group: &str, name: &str) -> bool {
-        FuzzyPattern::read(pattern, "public").is_some_and(|pattern| pattern.is_met_by(("public", group, name)))
+    fn matches_pattern(pattern: &str, group: &str, name: &str) -> bool {
+        FuzzyPattern::read(pattern, "public").is_some_and(|pattern| pattern.is_match(("public", group, name)))
     }
 
     #[test]
-    fn a_part_is_exact_or_open_at_its_ends() {
+    fn wildcards_match_only_at_the_ends_of_a_part() {
         for (part, text, expected) in [
             ("*", "abc", true),
             ("**", "abc", true),
@@ -322,22 +325,22 @@ mod tests {
             ("a*c", "abc", false),
             ("*a*c*", "abc", false),
         ] {
-            assert_eq!(is_like(&format!("public>>g>>{part}"), "g", text), expected, "{part} {text}");
-            assert_eq!(is_like(&format!("public>>{part}>>n"), text, "n"), expected, "{part} {text}");
+            assert_eq!(matches_pattern(&format!("public>>g>>{part}"), "g", text), expected, "{part} {text}");
+            assert_eq!(matches_pattern(&format!("public>>{part}>>n"), text, "n"), expected, "{part} {text}");
         }
     }
 
     #[test]
-    fn a_pattern_has_three_parts_and_one_namespace() {
+    fn pattern_has_three_parts_and_one_namespace() {
         for text in ["", "public", "public>>g", "public>>g>>n>>more", "public>>>>n", "public>>g>>"] {
             assert_eq!(FuzzyPattern::read(text, "public"), None, "{text}");
         }
-        assert!(is_like(">>g>>n", "g", "n"));
-        assert!(!is_like("other>>g>>n", "g", "n"));
+        assert!(matches_pattern(">>g>>n", "g", "n"));
+        assert!(!matches_pattern("other>>g>>n", "g", "n"));
     }
 
     #[test]
-    fn watches_leave_nothing_behind() {
+    fn removed_watches_free_all_entries() {
         let (all, one) = (FuzzyPattern::read("p>>*>>*", "p").unwrap(), FuzzyPattern::read("p>>g>>a", "p").unwrap());
         let mut watches = Watches::<usize>::default();
         for (connection, pattern) in [(1, &all), (2, &all), (2, &one), (2, &one)] {
@@ -354,7 +357,7 @@ mod tests {
     }
 
     #[test]
-    fn patterns_are_limited_by_connection_and_in_all() {
+    fn patterns_are_limited_per_connection_and_in_total() {
         let pattern = |number: usize| FuzzyPattern::read(&format!("p>>g>>{number}"), "p").unwrap();
         let mut watches = Watches::<usize>::default();
         let watched = |watches: &mut Watches<usize>, at: usize| {
@@ -363,28 +366,28 @@ mod tests {
         for at in 0..FUZZY_PATTERNS_COUNT_MAX {
             assert_eq!(watched(&mut watches, at), Ok(()));
         }
-        assert_eq!(watches.watch(0, &pattern(0)), Ok(()), "one that is watched already is no further one");
+        assert_eq!(watches.watch(0, &pattern(0)), Ok(()), "a repeated watch does not count twice");
         assert_eq!(watches.watch(0, &pattern(FUZZY_PATTERNS_COUNT_MAX - 1)), Err(TooManyPatterns::OfConnection));
         assert_eq!(watched(&mut watches, FUZZY_PATTERNS_COUNT_MAX), Err(TooManyPatterns::OfAll));
-        assert_eq!(watches.watch(u64::MAX, &pattern(0)), Ok(()), "a pattern of others is not a further one");
+        assert_eq!(watches.watch(u64::MAX, &pattern(0)), Ok(()), "a pattern of other connections does not count again");
     }
 
     #[test]
-    fn a_watcher_is_told_what_it_lacks_and_what_is_gone() {
+    fn difference_has_missing_and_removed_keys() {
         let pattern = FuzzyPattern::read("p>>g>>a*", "p").unwrap();
         let key = |name: &str| ResourceKey::new(("p", "g", name));
         let matches = BTreeSet::from([key("a2"), key("a1"), key("a3")]);
         let received = BTreeSet::from([key("a1"), key("a0"), key("b")]);
-        let told = Difference::between(&pattern, &received, &matches, |key| matches.contains(key));
-        assert_eq!(told, Difference { keys: vec![key("a0"), key("a2"), key("a3")], is_over_limit: false });
+        let expected = Difference::between(&pattern, &received, &matches, |key| matches.contains(key));
+        assert_eq!(expected, Difference { keys: vec![key("a0"), key("a2"), key("a3")], is_over_limit: false });
     }
 
     #[test]
-    fn no_watcher_holds_more_than_the_limit() {
+    fn difference_is_limited() {
         let pattern = FuzzyPattern::read("p>>g>>*", "p").unwrap();
         let keys: Vec<_> =
             (0..FUZZY_MATCHES_COUNT_MAX + 2).map(|at| ResourceKey::new(("p", "g", &format!("{at:04}")))).collect();
-        for (count, received, told, is_over_limit) in [
+        for (count, received, expected, is_over_limit) in [
             (FUZZY_MATCHES_COUNT_MAX - 1, 0, FUZZY_MATCHES_COUNT_MAX - 1, false),
             (FUZZY_MATCHES_COUNT_MAX, 0, FUZZY_MATCHES_COUNT_MAX, true),
             (FUZZY_MATCHES_COUNT_MAX + 2, 0, FUZZY_MATCHES_COUNT_MAX, true),
@@ -393,23 +396,23 @@ mod tests {
             let received = keys.iter().rev().take(received).cloned().collect();
             let mut watches = Watches::<usize>::default();
             watches.watch(1, &pattern).unwrap();
-            let looked = Looked { found: keys[..count].to_vec(), next: None };
-            let matches = watches.matches(&pattern, |_| looked).unwrap().clone();
+            let part = ScannedPart { found: keys[..count].to_vec(), next: None };
+            let matches = watches.matches(&pattern, |_| part).unwrap().clone();
             let difference = Difference::between(&pattern, &received, &matches, |_| true);
-            assert_eq!((difference.keys.len(), difference.is_over_limit), (told, is_over_limit), "{count}");
+            assert_eq!((difference.keys.len(), difference.is_over_limit), (expected, is_over_limit), "{count}");
         }
     }
 
-    fn all(found: Vec<ResourceKey>) -> impl FnOnce(Option<&usize>) -> Looked<usize> {
-        |_| Looked { found, next: None }
+    fn all(found: Vec<ResourceKey>) -> impl FnOnce(Option<&usize>) -> ScannedPart<usize> {
+        |_| ScannedPart { found, next: None }
     }
 
-    fn nothing_is_looked_for(_: Option<&usize>) -> Looked<usize> {
-        panic!("it is known")
+    fn no_scan_expected(_: Option<&usize>) -> ScannedPart<usize> {
+        panic!("the matches are cached")
     }
 
     #[test]
-    fn what_was_found_once_is_kept_and_kept_right_as_long_as_it_is_watched() {
+    fn matches_are_cached_and_updated_while_watched() {
         let pattern = FuzzyPattern::read("p>>g>>*", "p").unwrap();
         let key = |name: &str| ResourceKey::new(("p", "g", name));
         let mut watches = Watches::<usize>::default();
@@ -418,24 +421,24 @@ mod tests {
         watches.note(&key("b"), true);
         watches.note(&key("a"), false);
         watches.note(&ResourceKey::new(("p", "h", "c")), true);
-        assert_eq!(watches.matches(&pattern, nothing_is_looked_for), Some(&BTreeSet::from([key("b")])));
+        assert_eq!(watches.matches(&pattern, no_scan_expected), Some(&BTreeSet::from([key("b")])));
         (0..=FUZZY_MATCHES_COUNT_MAX).for_each(|at| watches.note(&key(&at.to_string()), true));
-        let told = watches.matches(&pattern, nothing_is_looked_for).unwrap();
-        assert_eq!(told.len(), FUZZY_MATCHES_COUNT_MAX, "no more is kept than is told");
+        let expected = watches.matches(&pattern, no_scan_expected).unwrap();
+        assert_eq!(expected.len(), FUZZY_MATCHES_COUNT_MAX, "the cache has the same limit");
         watches.note(&key("0"), false);
         assert_eq!(
             watches.matches(&pattern, all(vec![key("c")])),
             Some(&BTreeSet::from([key("c")])),
-            "there may be more"
+            "the names are scanned again"
         );
         watches.forget_matches();
         assert_eq!(watches.matches(&pattern, all(vec![])), Some(&BTreeSet::new()));
         watches.unwatch(1, pattern.text());
-        assert_eq!(watches.matches(&pattern, nothing_is_looked_for), None);
+        assert_eq!(watches.matches(&pattern, no_scan_expected), None);
     }
 
     #[test]
-    fn names_are_looked_through_part_by_part_while_others_come_and_go() {
+    fn names_are_scanned_in_parts_during_changes() {
         let pattern = FuzzyPattern::read("p>>g>>*", "p").unwrap();
         let key = |name: &str| ResourceKey::new(("p", "g", name));
         let mut watches = Watches::<usize>::default();
@@ -444,15 +447,15 @@ mod tests {
             let found = found.iter().map(|name| key(name)).collect();
             move |at: Option<&usize>| {
                 assert_eq!(at.copied(), from);
-                Looked { found, next }
+                ScannedPart { found, next }
             }
         };
         assert_eq!(watches.matches(&pattern, part(None, &["a", "b"], Some(10))), None);
         watches.note(&key("a"), false);
         watches.note(&key("a0"), true);
         assert_eq!(watches.matches(&pattern, part(Some(10), &[], Some(20))), None);
-        let told = BTreeSet::from([key("a0"), key("b"), key("c")]);
-        assert_eq!(watches.matches(&pattern, part(Some(20), &["c"], None)), Some(&told));
-        assert_eq!(watches.matches(&pattern, nothing_is_looked_for), Some(&told));
+        let expected = BTreeSet::from([key("a0"), key("b"), key("c")]);
+        assert_eq!(watches.matches(&pattern, part(Some(20), &["c"], None)), Some(&expected));
+        assert_eq!(watches.matches(&pattern, no_scan_expected), Some(&expected));
     }
 }

@@ -1,61 +1,85 @@
-//! Beats of addresses registered over HTTP, and what happens when they stop.
+//! Heartbeats of addresses that registered over HTTP, and their expiry.
 
 use super::Registry;
-use super::deadlines::{Deadline, NEVER_MS, NOWHERE};
-use super::declared::Declared;
+use super::deadlines::{Deadline, NEVER_MS, NO_SLOT};
 use super::distro::Cause;
 use super::key::KeyParts;
 use super::metadata::Metadata;
 use super::model::{Instance, PublisherRef};
+use super::service_metadata::ServiceMetadata;
 use crate::limits::EXPIRED_COUNT_MAX;
 use std::borrow::Cow;
 
-/// The answer to a beat.
+/// The result of a heartbeat.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Beat {
-    /// The instance is known and alive; it should beat again after this time.
+    /// The instance is registered.
     Known {
-        /// Milliseconds until the next beat.
+        /// Milliseconds until the client should send the next heartbeat.
         interval_ms: u64,
     },
-    /// No such instance: its client must register it.
+    /// The instance is not registered: the client must register it.
     Unknown,
 }
 
-/// What one call of `expire` did.
+/// The result of one call of `expire`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct Expired {
     /// Instances that became unhealthy.
     pub unhealthy: usize,
-    /// Instances that were removed.
+    /// Removed instances.
     pub removed: usize,
-    /// Publishers that were forgotten because they published nothing for long.
+    /// Removed publishers that had published nothing for a long time.
     pub forgotten: usize,
-    /// More is late than one call handles: call again soon.
+    /// The limit of one call is reached: call again soon.
     pub more: bool,
 }
 
 impl Registry {
-    /// A beat of an ephemeral address. It makes an unhealthy instance healthy; otherwise nothing visible changes.
+    /// Process a heartbeat of an ephemeral address. It makes an unhealthy instance healthy; otherwise clients see no
+    /// change.
     pub fn beat(&mut self, ip: &str, port: u16, key: KeyParts<'_>, now_ms: u64) -> Beat {
+        if let Some(beat) = self.beat_unchanged(ip, port, key, now_ms) {
+            return beat;
+        }
         let Some(link) = self.find_publication(PublisherRef::Address(ip, port, true), key) else {
             return Beat::Unknown;
         };
         self.take_over(link, now_ms);
         self.set_healthy(link, true, now_ms);
         self.schedule_beat(link, now_ms);
-        self.beating(link).map_or(Beat::Unknown, |(_, metadata)| Beat::Known {
-            interval_ms: metadata.own_beat_interval_ms().unwrap_or(self.pace.beat_interval_ms),
+        self.known_beat(link)
+    }
+
+    /// Handle a heartbeat that changes nothing but the time of the last one. Return `None` for any other.
+    pub fn beat_unchanged(&self, ip: &str, port: u16, key: KeyParts<'_>, now_ms: u64) -> Option<Beat> {
+        let Some(link) = self.find_publication(PublisherRef::Address(ip, port, true), key) else {
+            return Some(Beat::Unknown);
+        };
+        let publication = &self.publications.get(link).value;
+        let is_unchanged = publication.beat != NO_SLOT
+            && !self.beats.get(publication.beat).is_adopted
+            && !self.belongs_to_another_node(link)
+            && publication.entries.as_slice().iter().all(|entry| entry.instance.healthy);
+        is_unchanged.then(|| {
+            self.beats.renew(publication.beat, self.beat_due_ms(link, now_ms), now_ms);
+            self.known_beat(link)
         })
     }
 
-    /// Marks ephemeral addresses unhealthy whose beat is late, removes those that were silent for too long (only if
-    /// `remove_late`), and forgets addresses that have long published nothing. At most `limits::EXPIRED_COUNT_MAX`
-    /// publications a call.
+    fn known_beat(&self, link: u32) -> Beat {
+        self.heartbeat_source(link).map_or(Beat::Unknown, |(_, metadata)| Beat::Known {
+            interval_ms: metadata.own_beat_interval_ms().unwrap_or(self.client_timing.beat_interval_ms),
+        })
+    }
+
+    /// Mark instances with late heartbeats as unhealthy. Remove instances whose delete timeout has passed, if
+    /// `remove_late` is set. Remove publishers that have published nothing for a long time. One call changes at most
+    /// `limits::EXPIRED_COUNT_MAX` publications.
     pub fn expire(&mut self, now_ms: u64, remove_late: bool) -> Expired {
         let mut expired = Expired::default();
         let mut acted = 0;
-        for link in self.beats.passed(now_ms) {
+        for link in self.beats.overdue_owners(now_ms) {
             if acted == EXPIRED_COUNT_MAX {
                 expired.more = true;
                 break;
@@ -65,27 +89,27 @@ impl Registry {
             expired.removed += removed;
             acted += usize::from(unhealthy + removed > 0);
         }
-        for holder in self.idle.passed(now_ms) {
-            self.forget(holder);
+        for owner in self.idle.overdue_owners(now_ms) {
+            self.remove_publisher(owner);
             expired.forgotten += 1;
         }
         expired
     }
 
-    /// Returns how many instances became unhealthy and how many were removed.
+    /// Return the number of instances that became unhealthy and the number of removed ones.
     fn expire_one(&mut self, link: u32, now_ms: u64, remove_late: bool) -> (usize, usize) {
-        let Some((_, metadata)) = self.beating(link) else { return (0, 0) };
+        let Some((_, metadata)) = self.heartbeat_source(link) else { return (0, 0) };
         let (timeout_ms, delete_timeout_ms) = (metadata.beat_timeout_ms(), metadata.delete_timeout_ms());
         let publication = &self.publications.get(link).value;
         let since_ms = self.beats.get(publication.beat).since_ms;
-        let silent_ms = now_ms.saturating_sub(since_ms);
-        if remove_late && silent_ms > delete_timeout_ms {
+        let missing_ms = now_ms.saturating_sub(since_ms);
+        if remove_late && missing_ms > delete_timeout_ms {
             let removed = publication.entries.as_slice().len();
-            let holder = self.take_out(link, since_ms, now_ms);
-            self.retire(holder, now_ms);
+            let owner = self.remove_publication(link, since_ms, now_ms);
+            self.retire_publisher(owner, now_ms);
             return (0, removed);
         }
-        if silent_ms <= timeout_ms {
+        if missing_ms <= timeout_ms {
             return (0, 0);
         }
         let unhealthy = self.set_healthy(link, false, now_ms);
@@ -93,35 +117,36 @@ impl Registry {
         (unhealthy, 0)
     }
 
-    /// Sets the health of a whole publication and returns how many instances changed.
+    /// Set the health of all instances of a publication. Return how many changed.
     pub(super) fn set_healthy(&mut self, link: u32, healthy: bool, now_ms: u64) -> usize {
         let publication = &self.publications.get(link).value;
         if publication.entries.as_slice().iter().all(|entry| entry.instance.healthy == healthy) {
             return 0;
         }
-        let before = self.begin(link);
+        let before = self.begin_change(link);
         let changed = self.publications.value_mut(link).entries.set_healthy(healthy, &mut self.digester);
-        self.settle(link, before, Cause::Altered, now_ms);
+        self.finish_change(link, before, Cause::Changed, now_ms);
         changed
     }
 
-    /// Notes that the publication was alive just now.
+    /// Restart the heartbeat timeout of a publication.
     pub(super) fn schedule_beat(&mut self, link: u32, now_ms: u64) {
         let due_ms = self.beat_due_ms(link, now_ms);
+        let deadline = Deadline { due_ms, since_ms: now_ms, owner: link, is_adopted: false };
         let publication = self.publications.value_mut(link);
-        if publication.beat == NOWHERE {
-            publication.beat = self.beats.insert(Deadline { due_ms, since_ms: now_ms, owner: link });
+        if publication.beat == NO_SLOT {
+            publication.beat = self.beats.insert(deadline);
         } else {
-            self.beats.set(publication.beat, due_ms, now_ms);
+            self.beats.replace(publication.beat, deadline);
         }
     }
 
-    /// Sets the next deadline of a publication that stays silent, or whose timeouts are others now.
+    /// Compute the next deadline after a missed heartbeat or a change of the timeouts.
     pub(super) fn reschedule_beat(&mut self, link: u32) {
         let slot = self.publications.get(link).value.beat;
-        if slot != NOWHERE {
-            let since_ms = self.beats.get(slot).since_ms;
-            self.beats.set(slot, self.beat_due_ms(link, since_ms), since_ms);
+        if slot != NO_SLOT {
+            let deadline = self.beats.get(slot);
+            self.beats.replace(slot, Deadline { due_ms: self.beat_due_ms(link, deadline.since_ms), ..deadline });
         }
     }
 
@@ -131,18 +156,29 @@ impl Registry {
         }
     }
 
-    /// The instance that a publication beats for, and the metadata that its timeouts are in: the registrant's under what
-    /// operators said.
-    pub(super) fn beating(&self, link: u32) -> Option<(&Instance, Cow<'_, Metadata>)> {
+    /// Return the instance that sends the heartbeats of a publication, and its metadata with the timeouts. Overlays of
+    /// operators take precedence over the metadata of the publisher.
+    pub(super) fn heartbeat_source(&self, link: u32) -> Option<(&Instance, Cow<'_, Metadata>)> {
         let instance = &self.publications.get(link).value.entries.as_slice().first()?.instance;
-        let metadata = self.declared_of(link).map(|declared| declared.metadata_of(instance));
+        let metadata = self.service_metadata_of(link).map(|service_metadata| service_metadata.metadata_of(instance));
         Some((instance, metadata.unwrap_or(Cow::Borrowed(&instance.metadata))))
     }
 
-    /// When a publication that last beat at `since_ms` must be looked at.
+    /// Return when a publication becomes unhealthy and when it is removed without another heartbeat, or `None` if that
+    /// never happens on this node.
+    pub(super) fn beat_deadlines_ms(&self, link: u32) -> Option<(u64, u64)> {
+        let slot = self.publications.get(link).value.beat;
+        let deadline = (slot != NO_SLOT).then(|| self.beats.get(slot)).filter(|of| of.due_ms != NEVER_MS)?;
+        let (_, metadata) = self.heartbeat_source(link)?;
+        let after = |timeout_ms| deadline.since_ms.saturating_add(timeout_ms);
+        Some((after(metadata.beat_timeout_ms()), after(metadata.delete_timeout_ms())))
+    }
+
+    /// Return when to check a publication whose last heartbeat was at `since_ms`.
     fn beat_due_ms(&self, link: u32, since_ms: u64) -> u64 {
-        let Some((_, metadata)) = self.beating(link) else { return NEVER_MS };
-        if metadata.skips_beat_check() || self.declared_of(link).is_some_and(Declared::skips_beat_check) {
+        let Some((_, metadata)) = self.heartbeat_source(link) else { return NEVER_MS };
+        if metadata.skips_beat_check() || self.service_metadata_of(link).is_some_and(ServiceMetadata::skips_beat_check)
+        {
             return NEVER_MS;
         }
         let entries = &self.publications.get(link).value.entries;
@@ -152,7 +188,7 @@ impl Registry {
         since_ms.saturating_add(timeout_ms)
     }
 
-    fn declared_of(&self, link: u32) -> Option<&Declared> {
-        self.services.get(self.publications.get(link).subject).declared.as_deref()
+    fn service_metadata_of(&self, link: u32) -> Option<&ServiceMetadata> {
+        self.services.get(self.publications.get(link).subject).service_metadata.as_deref()
     }
 }

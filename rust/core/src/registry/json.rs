@@ -1,13 +1,13 @@
-//! Writing JSON straight into a buffer.
+//! Writes JSON directly into a buffer.
 
-/// Appends `text` as a JSON string with its quotes (RFC 8259 section 7).
+/// Append `text` as a JSON string with quotes (RFC 8259 section 7).
 pub fn write_string(out: &mut Vec<u8>, text: &str) {
     out.push(b'"');
     write_escaped(out, text);
     out.push(b'"');
 }
 
-/// Appends `text` as the inside of a JSON string.
+/// Append `text` as the content of a JSON string, without quotes.
 pub fn write_escaped(out: &mut Vec<u8>, text: &str) {
     let bytes = text.as_bytes();
     let mut written = 0;
@@ -42,22 +42,20 @@ fn write_escape(out: &mut Vec<u8>, byte: u8) {
     out.extend_from_slice(&[b'\\', short]);
 }
 
-/// Appends a whole number.
 pub fn write_integer(out: &mut Vec<u8>, value: u64) {
     out.extend_from_slice(itoa::Buffer::new().format(value).as_bytes());
 }
 
-/// Appends `true` or `false`.
 pub fn write_bool(out: &mut Vec<u8>, value: bool) {
     out.extend_from_slice(if value { b"true" } else { b"false" });
 }
 
-/// Appends a number that reads as floating point (`1.0`), which is what clients expect of a weight. What JSON cannot
-/// say (infinities, no number) becomes `0.0`.
+/// Append a number with a decimal point (`1.0`), because clients expect weights in this form. Infinities and NaN, which
+/// JSON cannot represent, become `0.0`.
 pub fn write_float(out: &mut Vec<u8>, value: f64) {
     const EXACT_MAX: f64 = 1e15;
     if value.fract() == 0.0 && (0.0..EXACT_MAX).contains(&value) {
-        // Exact: a whole number below 2^53.
+        // Exact: the value is an integer below 2^53.
         write_integer(out, value as u64);
         out.extend_from_slice(b".0");
     } else {
@@ -84,7 +82,7 @@ mod tests {
     }
 
     #[test]
-    fn floats_keep_their_point() {
+    fn floats_keep_their_decimal_point() {
         for (value, text) in [(1.0, "1.0"), (0.0, "0.0"), (0.5, "0.5"), (10000.0, "10000.0"), (-1.0, "-1.0")] {
             assert_eq!(float(value), text);
         }
@@ -95,19 +93,19 @@ mod tests {
 
     proptest! {
         #[test]
-        fn any_text_reads_back(text in any::<String>()) {
+        fn text_round_trips(text in any::<String>()) {
             prop_assert_eq!(serde_json::from_str::<String>(&string(&text)).unwrap(), text);
         }
 
         #[test]
-        fn any_finite_float_reads_back_exactly(value in prop::num::f64::NORMAL | prop::num::f64::SUBNORMAL) {
+        fn finite_float_round_trips_exactly(value in prop::num::f64::NORMAL | prop::num::f64::SUBNORMAL) {
             let text = float(value);
             prop_assert_eq!(text.parse::<f64>().unwrap(), value);
             prop_assert!(serde_json::from_str::<serde_json::Value>(&text).unwrap().is_f64());
         }
 
         #[test]
-        fn whole_weights_too(value in 0..=10_000u16) {
+        fn integer_weights_end_with_point_zero(value in 0..=10_000u16) {
             prop_assert_eq!(float(value.into()), format!("{value}.0"));
         }
     }

@@ -1,4 +1,4 @@
-//! What names a service or a config: a namespace, a group in it, a name in that.
+//! The key of a service or configuration: namespace, group and name.
 
 use siphasher::sip::SipHasher13;
 use std::cmp::Ordering;
@@ -6,12 +6,12 @@ use std::fmt;
 use std::hash::{Hash, Hasher};
 use std::sync::Arc;
 
-/// The three parts borrowed, as lookups take them.
+/// Borrowed namespace, group and name, for lookups.
 pub type KeyParts<'a> = (&'a str, &'a str, &'a str);
 
-/// Namespace, group and name in one shared allocation: cloning costs one counter.
+/// Namespace, group and name in one shared allocation: a clone only increments a counter.
 ///
-/// The text is kept as namespace, then `group@@name`, so that the grouped name that Nacos shows is a slice of it.
+/// The text is the namespace followed by `group@@name`, so that the grouped name of Nacos is a slice of it.
 #[derive(Clone, PartialEq, Eq)]
 pub struct ResourceKey {
     text: Arc<str>,
@@ -19,11 +19,10 @@ pub struct ResourceKey {
     group_end: u32,
 }
 
-/// Between group and name in a grouped name (protocol/semantics.md section 1).
+/// Separates group and name in a grouped name (protocol/semantics.md section 1).
 const SEPARATOR: &str = "@@";
 
 impl ResourceKey {
-    /// Copies the parts.
     pub fn new((namespace, group, name): KeyParts<'_>) -> Self {
         let mut text = String::with_capacity(namespace.len() + group.len() + SEPARATOR.len() + name.len());
         text.push_str(namespace);
@@ -35,32 +34,31 @@ impl ResourceKey {
         Self { text: text.into(), namespace_end, group_end }
     }
 
-    /// The namespace, as the caller normalised it.
+    /// Return the namespace as the caller normalised it.
     pub fn namespace(&self) -> &str {
         &self.text[..self.namespace_end as usize]
     }
 
-    /// The group.
     pub fn group(&self) -> &str {
         &self.text[self.namespace_end as usize..self.group_end as usize]
     }
 
-    /// The service name or data id.
+    /// Return the service name or data id.
     pub fn name(&self) -> &str {
         &self.text[self.group_end as usize + SEPARATOR.len()..]
     }
 
-    /// `group@@name`.
+    /// Return `group@@name`.
     pub fn grouped_name(&self) -> &str {
         &self.text[self.namespace_end as usize..]
     }
 
-    /// The parts, as lookups take them.
+    /// Return the borrowed parts for lookups.
     pub fn parts(&self) -> KeyParts<'_> {
         (self.namespace(), self.group(), self.name())
     }
 
-    /// Whether this key is made of exactly these parts.
+    /// Return whether this key has exactly these parts.
     pub fn is(&self, parts: KeyParts<'_>) -> bool {
         let (namespace, group, name) = parts;
         same_text(self.name(), name) && same_text(self.group(), group) && same_text(self.namespace(), namespace)
@@ -68,7 +66,7 @@ impl ResourceKey {
 }
 
 impl fmt::Display for ResourceKey {
-    /// `namespace@@group@@name`.
+    /// Write `namespace@@group@@name`.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}@@{}", self.namespace(), self.grouped_name())
     }
@@ -81,8 +79,11 @@ impl fmt::Debug for ResourceKey {
 }
 
 impl Ord for ResourceKey {
-    /// By namespace, then group, then name.
+    /// Compare namespace, then group, then name.
     fn cmp(&self, other: &Self) -> Ordering {
+        if (self.namespace_end, self.group_end) == (other.namespace_end, other.group_end) {
+            return self.text.cmp(&other.text); // the same order, with one comparison instead of three
+        }
         self.parts().cmp(&other.parts())
     }
 }
@@ -93,14 +94,15 @@ impl PartialOrd for ResourceKey {
     }
 }
 
-/// Whether two texts are equal. Comparing empty ones costs as much as a hash with `==`: the address of an empty `Box` is
-/// not a mapped one, and a masked load from there (glibc's `memcmp` with AVX-512, length 0) is rescued by microcode.
+/// Compare two texts. For empty texts, `==` is as slow as computing a hash: the address of an empty `Box` is not
+/// mapped, and a masked load from such an address (`memcmp` of glibc with AVX-512 and length 0) needs a microcode
+/// assist.
 pub(crate) fn same_text(one: &str, other: &str) -> bool {
     one.len() == other.len() && (one.is_empty() || one == other)
 }
 
-/// Hashes what clients choose. SipHash with a secret key, because a table hashed by a known function can be filled
-/// with colliding names by whoever may register one.
+/// Hashes names that clients choose. It uses SipHash with a secret key: with a known hash function, a client could fill
+/// a table with colliding names.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct NameHash(SipHasher13);
 
@@ -121,7 +123,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn parts_come_back_and_differently_cut_keys_differ() {
+    fn keys_preserve_their_parts() {
         let key = ResourceKey::new(("public", "DEFAULT_GROUP", "orders"));
         assert_eq!(key.parts(), ("public", "DEFAULT_GROUP", "orders"));
         assert_eq!(key.grouped_name(), "DEFAULT_GROUP@@orders");
@@ -132,24 +134,24 @@ mod tests {
     }
 
     #[test]
-    fn keys_order_by_part_and_not_by_their_joined_text() {
+    fn keys_sort_by_part_and_not_by_joined_text() {
         let mut keys = [("b", "a", "a"), ("a", "b", "a"), ("a", "a", "b"), ("a", "a", "a")].map(ResourceKey::new);
         keys.sort();
         let names: Vec<_> = keys.iter().map(ToString::to_string).collect();
         assert_eq!(names, ["a@@a@@a", "a@@a@@b", "a@@b@@a", "b@@a@@a"]);
-        // "aa" + "c" sorts before "a" + "d" as text, and after it by parts.
+        // "aa" + "c" sorts before "a" + "d" as joined text, but after it by parts.
         assert!(ResourceKey::new(("a", "d", "x")) < ResourceKey::new(("aa", "c", "x")));
     }
 
     #[test]
-    fn texts_are_the_same_only_if_equal() {
+    fn same_text_compares_whole_texts() {
         for (one, other, same) in [("", "", true), ("a", "a", true), ("a", "b", false), ("", "a", false)] {
             assert_eq!(same_text(one, other), same);
         }
     }
 
     #[test]
-    fn names_hash_alike_only_under_the_same_key() {
+    fn name_hash_depends_on_the_secret_key() {
         let (one, other) = (NameHash::new(&[1; 16]), NameHash::new(&[2; 16]));
         assert_eq!(one.of(("a", "b", "c")), one.of(("a", "b", "c")));
         assert_ne!(one.of(("a", "b", "c")), other.of(("a", "b", "c")));

@@ -1,28 +1,29 @@
-//! The metadata of one instance, and the reserved keys in it.
+//! The metadata of an instance and its reserved keys.
 
 use crate::limits::{BEAT_INTERVAL_MS_DEFAULT, BEAT_TIMEOUT_MS_DEFAULT, DELETE_TIMEOUT_MS_DEFAULT};
 use std::fmt;
 
-/// How often the client means to beat, in milliseconds.
+/// Milliseconds between two heartbeats.
 pub const BEAT_INTERVAL_KEY: &str = "preserved.heart.beat.interval";
-/// After how long a silence an instance is unhealthy, in milliseconds.
+/// Milliseconds without a heartbeat after which an instance is unhealthy.
 pub const BEAT_TIMEOUT_KEY: &str = "preserved.heart.beat.timeout";
-/// After how long a silence an instance is removed, in milliseconds.
+/// Milliseconds without a heartbeat after which an instance is removed.
 pub const DELETE_TIMEOUT_KEY: &str = "preserved.ip.delete.timeout";
-/// Which generator made the instance id.
+/// Name of the generator of the instance id.
 pub const ID_GENERATOR_KEY: &str = "preserved.instance.id.generator";
-/// `true` keeps an instance that never beats; in the metadata of a service, all of its instances.
+/// `true` keeps an instance that sends no heartbeats. In the metadata of a service it applies to all its instances.
 pub const CLIENT_BEAT_KEY: &str = "enableClientBeat";
 
-/// Pairs of text, sorted by key with each key once, so that equal maps are equal values however they were sent.
+/// Text pairs, sorted by key and without duplicate keys: metadata with equal pairs is equal, whatever order the client
+/// sent.
 ///
-/// All of it lies in one allocation, each text behind its length: a map of its own per instance would double the
-/// memory of an instance. Reading runs through it, which for the few pairs of an instance is as fast as a search.
+/// All pairs are in one allocation, each text after its length. A map per instance would double the memory of an
+/// instance. A lookup reads from the start, which is as fast as a search for the few pairs of an instance.
 #[derive(Clone, PartialEq, Eq, Default)]
 pub struct Metadata(Box<[u8]>);
 
 impl Metadata {
-    /// The pairs in order of their keys.
+    /// Return the pairs in key order.
     pub fn iter(&self) -> impl Iterator<Item = (&str, &str)> {
         let mut rest = &*self.0;
         std::iter::from_fn(move || {
@@ -33,65 +34,63 @@ impl Metadata {
         })
     }
 
-    /// The value of `key`.
     pub fn get(&self, key: &str) -> Option<&str> {
         self.iter().find(|(of, _)| *of == key).map(|(_, value)| value)
     }
 
-    /// Whether there are none.
     pub fn is_empty(&self) -> bool {
         self.0.is_empty()
     }
 
-    /// The one encoding that equal metadata has and no other.
+    /// Return the canonical encoding: it is the same for equal metadata only.
     pub(super) fn canonical(&self) -> &[u8] {
         &self.0
     }
 
-    /// Milliseconds between beats, as the client asked or the default.
+    /// Return the milliseconds between heartbeats that the client requested, or the default.
     pub fn beat_interval_ms(&self) -> u64 {
         self.own_beat_interval_ms().unwrap_or(BEAT_INTERVAL_MS_DEFAULT)
     }
 
-    /// Milliseconds between beats, if the client asked for some.
+    /// Return the milliseconds between heartbeats that the client requested, if any.
     pub fn own_beat_interval_ms(&self) -> Option<u64> {
         self.number(BEAT_INTERVAL_KEY)
     }
 
-    /// Milliseconds of silence after which the instance is unhealthy.
+    /// Return the milliseconds without a heartbeat after which the instance is unhealthy.
     pub fn beat_timeout_ms(&self) -> u64 {
         self.number(BEAT_TIMEOUT_KEY).unwrap_or(BEAT_TIMEOUT_MS_DEFAULT)
     }
 
-    /// Milliseconds of silence after which the instance is removed.
+    /// Return the milliseconds without a heartbeat after which the instance is removed.
     pub fn delete_timeout_ms(&self) -> u64 {
         self.number(DELETE_TIMEOUT_KEY).unwrap_or(DELETE_TIMEOUT_MS_DEFAULT)
     }
 
-    /// Whether the instance stays although nobody beats for it.
+    /// Return whether the instance stays registered without heartbeats.
     pub fn skips_beat_check(&self) -> bool {
         self.get(CLIENT_BEAT_KEY).is_some_and(is_true)
     }
 
-    /// A value of decimal digits only; anything else counts as absent, as in the existing server.
+    /// Return a value that consists of decimal digits only. Nacos ignores all other values, too.
     fn number(&self, key: &str) -> Option<u64> {
         let value = self.get(key)?;
         let digits = !value.is_empty() && value.bytes().all(|byte| byte.is_ascii_digit());
-        // Clients read these as signed 64-bit numbers.
+        // Clients read these values as signed 64-bit numbers.
         if digits { value.parse::<i64>().ok().map(i64::unsigned_abs) } else { None }
     }
 }
 
-/// How flags are read.
+/// Parse a flag.
 pub(super) fn is_true(value: &str) -> bool {
     value.eq_ignore_ascii_case("true")
 }
 
-/// Appends a text behind its length: seven bits a byte, the lowest first, the last byte below 128.
+/// Append a text after its length. The length has seven bits per byte, lowest first; the last byte is below 128.
 fn put_text(out: &mut Vec<u8>, text: &str) {
     let mut length = text.len();
     while length >= 0x80 {
-        // The low seven bits: truncation is meant.
+        // Truncation is intended: these are the low seven bits.
         out.push(length as u8 | 0x80);
         length >>= 7;
     }
@@ -99,7 +98,7 @@ fn put_text(out: &mut Vec<u8>, text: &str) {
     out.extend_from_slice(text.as_bytes());
 }
 
-/// Takes off what `put_text` appended.
+/// Remove and return the first text, as `put_text` wrote it.
 fn take_text<'a>(rest: &mut &'a [u8]) -> &'a str {
     let (mut length, mut shift) = (0, 0);
     while let Some((byte, after)) = rest.split_first() {
@@ -112,14 +111,14 @@ fn take_text<'a>(rest: &mut &'a [u8]) -> &'a str {
     }
     let (text, after) = rest.split_at(length);
     *rest = after;
-    std::str::from_utf8(text).expect("it was made from text")
+    std::str::from_utf8(text).expect("encoded from valid UTF-8")
 }
 
 impl<K: AsRef<str>, V: AsRef<str>> FromIterator<(K, V)> for Metadata {
-    /// Of a key given twice, the last value counts.
+    /// The last value of a duplicate key wins.
     fn from_iter<I: IntoIterator<Item = (K, V)>>(pairs: I) -> Self {
         let mut pairs: Vec<(K, V)> = pairs.into_iter().collect();
-        // Sorting keeps the order among equal keys; reversing first makes the last of them come first.
+        // The sort is stable. After `reverse`, the last of equal keys comes first and `dedup_by` keeps it.
         pairs.reverse();
         pairs.sort_by(|a, b| a.0.as_ref().cmp(b.0.as_ref()));
         pairs.dedup_by(|later, first| later.0.as_ref() == first.0.as_ref());
@@ -142,7 +141,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_order_sent_does_not_matter_and_the_last_value_counts() {
+    fn order_is_ignored_and_last_duplicate_wins() {
         let one = Metadata::from_iter([("b", "2"), ("a", "old"), ("a", "1"), ("", "")]);
         let other = Metadata::from_iter([("a", "1"), ("", ""), ("b", "2")]);
         assert_eq!(one, other);
@@ -152,12 +151,12 @@ mod tests {
     }
 
     #[test]
-    fn pairs_that_only_join_to_the_same_text_differ() {
+    fn pairs_with_equal_joined_text_differ() {
         assert_ne!(Metadata::from_iter([("ab", "c")]), Metadata::from_iter([("a", "bc")]));
     }
 
     #[test]
-    fn texts_of_any_length_come_back() {
+    fn texts_of_any_length_are_preserved() {
         let value = |length| "v".repeat(length);
         let lengths = [0, 1, 127, 128, 129, 16_383, 16_384, 3_000_000];
         let metadata = Metadata::from_iter(lengths.map(|length| (format!("{length:08}"), value(length))));
@@ -167,7 +166,7 @@ mod tests {
     }
 
     #[test]
-    fn reserved_numbers_count_only_if_they_are_numbers() {
+    fn invalid_reserved_numbers_are_ignored() {
         let metadata = |key, value| Metadata::from_iter([(key, value)]);
         assert_eq!(metadata(BEAT_INTERVAL_KEY, "700").beat_interval_ms(), 700);
         assert_eq!(metadata(BEAT_TIMEOUT_KEY, "900").beat_timeout_ms(), 900);

@@ -1,8 +1,9 @@
-//! The registry: services, who publishes instances in them, and who is subscribed to them.
+//! The registry: services, the publishers of their instances, and their subscribers.
 //!
-//! Everything lives in memory and is found in O(1): publishers, services and subscribers have dense ids, and a
-//! publication or subscription is a link between two of them. What follows from a change (push, sync, expiry) is
-//! noted here and taken by the caller in batches. Time comes in as an argument; the registry asks for nothing.
+//! All data is in memory and lookups take O(1). Publishers, services and subscribers have dense ids, and a publication
+//! or a subscription is a link between two of them. The registry records the consequences of a change (push,
+//! replication, expiry), and the caller takes them in batches. The current time is always an argument; the registry
+//! does no I/O.
 
 pub(crate) mod binary;
 mod catalog;
@@ -10,11 +11,9 @@ mod change;
 mod checks;
 mod clients;
 mod deadlines;
-mod declared;
 mod digest;
 pub mod distro;
-mod dotted;
-mod draw;
+mod dns_names;
 mod error;
 mod expiry;
 mod fuzzy;
@@ -23,6 +22,7 @@ pub mod json;
 mod key;
 pub(crate) mod links;
 mod metadata;
+mod missed_beats;
 mod model;
 mod overlay;
 mod protect;
@@ -31,9 +31,10 @@ mod publishers;
 mod queries;
 mod render;
 mod responsible;
+mod sampling;
 mod select;
+mod service_metadata;
 mod services;
-mod silence;
 mod snapshot;
 mod snapshot_metadata;
 mod store;
@@ -42,29 +43,29 @@ mod watchers;
 
 pub use binary::{Content, SnapshotError};
 pub use catalog::ServiceSearch;
-pub use change::{ChangeRefused, Expiry, InstanceName, MetadataChange, Said, ServiceFields};
+pub use change::{Expiry, InstanceName, MetadataChange, MetadataChangeError, OverlayField, ServiceFields};
 pub use checks::CheckedInstance;
 pub use clients::{Published, Subscribed};
-pub use declared::{ClusterRecord, HealthChecker, Selector};
-pub use dotted::Dotted;
-pub use draw::Drawn;
+pub use dns_names::DnsNameMatches;
 pub use error::RegistryError;
 pub use fuzzy::{Difference, FuzzyPattern, TooManyPatterns};
-pub(crate) use fuzzy::{Looked, Watches};
+pub(crate) use fuzzy::{ScannedPart, Watches};
 pub use heartbeat::{Beat, Expired};
 pub use key::{KeyParts, ResourceKey};
 pub(crate) use key::{NameHash, same_text};
 pub use metadata::{
     BEAT_INTERVAL_KEY, BEAT_TIMEOUT_KEY, CLIENT_BEAT_KEY, DELETE_TIMEOUT_KEY, ID_GENERATOR_KEY, Metadata,
 };
+pub use missed_beats::{LateAddress, MissedBeats};
 pub use model::{CLUSTER_DEFAULT, ClusterName, Instance, Publisher};
 pub use overlay::Pairs;
 pub use queries::Counts;
 pub use render::View;
-pub use silence::{Silence, Silent};
+pub use sampling::SampledInstance;
+pub use service_metadata::{ClusterRecord, HealthChecker, Selector};
 pub use snapshot_metadata::DecodedMetadata;
 
-/// What names a service.
+/// The key of a service.
 pub type ServiceKey = ResourceKey;
 
 use deadlines::Deadlines;
@@ -79,49 +80,50 @@ use std::collections::BTreeMap;
 use subscribers::Subscribers;
 use watchers::Watchers;
 
-/// All services of one node with their instances and subscribers.
+/// All services of a node with their instances and subscribers.
 #[derive(Debug)]
 pub struct Registry {
     digester: Digester,
     services: Services,
     publishers: Publishers,
-    /// Holder: publisher; subject: service.
+    /// Owner: publisher; subject: service.
     publications: Links<Publication>,
     subscribers: Subscribers,
     watchers: Watchers,
     responsible: Responsible,
     names: NameHash,
-    /// What nodes of a cluster tell each other of publications; none on a node that is alone.
+    /// Replication state of ephemeral publications; `None` before `distro_open`.
     distro: Option<Box<Distro>>,
-    /// When the beat of an ephemeral address is late; owner: publication.
+    /// Heartbeat deadlines of ephemeral addresses; owner: publication.
     beats: Deadlines,
-    /// When an ephemeral address that publishes nothing is forgotten; owner: publisher.
+    /// When to remove ephemeral addresses that publish nothing; owner: publisher.
     idle: Deadlines,
-    /// The services that operators said something of.
-    declared: BTreeMap<ResourceKey, u32>,
-    /// How many changes of metadata the log had.
+    /// Services with metadata from operators.
+    services_with_metadata: BTreeMap<ResourceKey, u32>,
+    /// Number of metadata changes in the log.
     metadata_revision: u64,
     instance_count: usize,
-    pace: Pace,
+    client_timing: ClientTiming,
 }
 
-/// What operators may tell all clients at once (protocol/semantics.md section 3, "Switches").
+/// Timing that operators can set for all clients (protocol/semantics.md section 3, "Switches").
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Pace {
-    /// How long clients rely on an answer before they ask again.
+pub struct ClientTiming {
+    /// How long clients use a cached response before they send the next request.
     pub cache_ms: u64,
-    /// How often instances beat that say nothing of it themselves.
+    /// Heartbeat interval of instances whose metadata does not define one.
     pub beat_interval_ms: u64,
 }
 
-impl Default for Pace {
+impl Default for ClientTiming {
     fn default() -> Self {
         Self { cache_ms: crate::limits::CACHE_MS, beat_interval_ms: crate::limits::BEAT_INTERVAL_MS_DEFAULT }
     }
 }
 
 impl Registry {
-    /// `digest_key` is the cluster's: nodes compare digests, and nobody else may be able to compute them.
+    /// Create an empty registry. `digest_key` is the secret of the cluster: all nodes need the same digests, and
+    /// clients must not be able to compute them.
     pub fn new(digest_key: [u8; 16]) -> Self {
         let names = NameHash::new(&digest_key);
         Self {
@@ -136,27 +138,27 @@ impl Registry {
             distro: None,
             beats: Deadlines::default(),
             idle: Deadlines::default(),
-            declared: BTreeMap::new(),
+            services_with_metadata: BTreeMap::new(),
             metadata_revision: 0,
             instance_count: 0,
-            pace: Pace::default(),
+            client_timing: ClientTiming::default(),
         }
     }
 
-    /// Moves everything that waits for a moment after the wall clock was set forward by `by_ms`, or back if negative: how
-    /// long a beat has been missing does not depend on it. Timestamps that are data stay.
+    /// Adjust all deadlines after the wall clock was set forward by `by_ms`, or back if negative, so that timeouts stay
+    /// the same. Timestamps that are data do not change.
     pub fn clock_stepped(&mut self, by_ms: i64) {
-        self.beats.shift(by_ms);
-        self.idle.shift(by_ms);
+        self.beats.clock_stepped(by_ms);
+        self.idle.clock_stepped(by_ms);
         self.services.clock_stepped(by_ms);
         if let Some(distro) = &mut self.distro {
             distro.clock_stepped(by_ms);
         }
     }
 
-    /// From now on clients are told this.
-    pub fn set_pace(&mut self, pace: Pace) {
-        self.pace = pace;
+    /// Set the timing that clients receive from now on.
+    pub fn set_client_timing(&mut self, client_timing: ClientTiming) {
+        self.client_timing = client_timing;
     }
 }
 

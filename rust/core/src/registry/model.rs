@@ -1,23 +1,23 @@
-//! Instances and those who publish them.
+//! Instances and their publishers.
 
 use super::metadata::Metadata;
 use std::fmt;
 
-/// The cluster of an instance that names none (protocol/semantics.md section 1).
+/// The cluster of instances that do not name one (protocol/semantics.md section 1).
 pub const CLUSTER_DEFAULT: &str = "DEFAULT";
 
-/// The name of a cluster; the default one, which nearly every instance is in, takes no allocation.
+/// The name of a cluster. The default cluster, which contains nearly all instances, needs no allocation.
 #[derive(Clone, PartialEq, Eq, Default)]
 pub struct ClusterName(Box<str>);
 
 impl ClusterName {
-    /// A blank name means the default cluster.
+    /// Create a name. A blank name means the default cluster.
     pub fn new(name: &str) -> Self {
         let name = name.trim();
         Self(if name == CLUSTER_DEFAULT { Box::default() } else { name.into() })
     }
 
-    /// The name, `DEFAULT` for the default cluster.
+    /// Return the name; `DEFAULT` for the default cluster.
     pub fn as_str(&self) -> &str {
         if self.0.is_empty() { CLUSTER_DEFAULT } else { &self.0 }
     }
@@ -35,31 +35,30 @@ impl fmt::Debug for ClusterName {
     }
 }
 
-/// One instance of a service, as its publisher gave it and as clients are shown it.
+/// An instance of a service, as its publisher registered it and as clients receive it.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Instance {
-    /// An address or host name; not parsed.
+    /// An IP address or host name. The registry does not parse it.
     pub ip: Box<str>,
-    /// 0 is allowed.
+    /// May be 0.
     pub port: u16,
-    /// 0 to 10000 by protocol, checked by the caller; shown as 0 if it is no finite number.
+    /// 0 to 10000 in the protocol, checked by the caller. Clients receive 0 for infinities and NaN.
     pub weight: f64,
-    /// Whether clients should call it.
+    /// Whether clients should call the instance.
     pub healthy: bool,
-    /// A disabled instance is not shown to clients at all.
+    /// Clients do not receive disabled instances.
     pub enabled: bool,
-    /// Set by the registry from the publisher: what a caller writes here does not count.
+    /// The registry sets this from the publisher and ignores the value of the caller.
     pub ephemeral: bool,
-    /// The cluster that it is in.
     pub cluster: ClusterName,
-    /// Free pairs, some of them reserved (`preserved.*`).
+    /// Free pairs. Some keys are reserved (`preserved.*`).
     pub metadata: Metadata,
-    /// Shown as `instanceId`, absent where the API that registered it gives none.
+    /// The `instanceId` in responses; `None` if the registration API does not assign one.
     pub instance_id: Option<Box<str>>,
 }
 
 impl Instance {
-    /// A healthy, enabled instance of weight 1 in the default cluster, without metadata or id.
+    /// Create a healthy, enabled instance with weight 1 in the default cluster, without metadata or id.
     pub fn new(ip: &str, port: u16) -> Self {
         Self {
             ip: ip.into(),
@@ -75,36 +74,29 @@ impl Instance {
     }
 }
 
-/// Who a publication belongs to. Each publisher has at most one publication in a service, and a new one replaces it.
+/// The publisher of a publication. A publisher has at most one publication per service; a new one replaces the old one.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Publisher {
-    /// A client's gRPC connection, by the id that the hub gave it: its instances live exactly as long.
+    /// The gRPC connection of a client, with its id in the hub. Its instances exist as long as the connection.
     Connection(u64),
-    /// A client's connection to another node, or to an earlier run of this one.
+    /// A connection to another node or to an earlier incarnation of this node.
     Remote {
-        /// Where that run of a node is kept; see `distro`.
-        holder: u32,
-        /// The id that its hub gave the connection.
+        /// Slot of the incarnation that has the connection; see `distro`.
+        owner: u32,
+        /// Id of the connection in the hub of that node.
         number: u64,
     },
-    /// An address registered over HTTP, kept alive by beats (`ephemeral`), or a persistent one that comes from the log.
-    Address {
-        /// The instance's own address.
-        ip: Box<str>,
-        /// The instance's own port.
-        port: u16,
-        /// False for a persistent one.
-        ephemeral: bool,
-    },
+    /// An address: ephemeral ones register over HTTP and send heartbeats, persistent ones come from the log.
+    Address { ip: Box<str>, port: u16, ephemeral: bool },
 }
 
 impl Publisher {
-    /// An ip:port that registers over HTTP, or a persistent one.
+    /// Create an address publisher.
     pub fn address(ip: &str, port: u16, ephemeral: bool) -> Self {
         Self::Address { ip: ip.into(), port, ephemeral }
     }
 
-    /// Whether what it publishes is ephemeral.
+    /// Return whether the instances of this publisher are ephemeral.
     pub fn is_ephemeral(&self) -> bool {
         !matches!(self, Self::Address { ephemeral: false, .. })
     }
@@ -112,13 +104,13 @@ impl Publisher {
     pub(super) fn borrowed(&self) -> PublisherRef<'_> {
         match self {
             Self::Connection(id) => PublisherRef::Connection(*id),
-            Self::Remote { holder, number } => PublisherRef::Remote(*holder, *number),
+            Self::Remote { owner, number } => PublisherRef::Remote(*owner, *number),
             Self::Address { ip, port, ephemeral } => PublisherRef::Address(ip, *port, *ephemeral),
         }
     }
 }
 
-/// A publisher for lookups that allocate nothing.
+/// A borrowed publisher for lookups without allocation.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub(super) enum PublisherRef<'a> {
     Connection(u64),
@@ -131,7 +123,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_blank_cluster_is_the_default_one() {
+    fn blank_cluster_is_the_default_cluster() {
         assert_eq!(ClusterName::new(" "), ClusterName::new("DEFAULT"));
         assert_eq!(ClusterName::from("").as_str(), "DEFAULT");
         assert_eq!(ClusterName::from("c1").as_str(), "c1");

@@ -1,7 +1,8 @@
-//! What an operator says of one instance. It beats what the registrant says, survives that the instance registers
-//! again, and is dropped some time after the instance is gone (protocol/semantics.md section 1, "Metadata overlay").
+//! Instance metadata that an operator sets. It takes precedence over the metadata of the publisher and stays when the
+//! instance registers again. It is removed some time after the instance (protocol/semantics.md section 1, "Metadata
+//! overlay").
 
-use super::change::Said;
+use super::change::OverlayField;
 use super::metadata::Metadata;
 use super::model::Instance;
 use serde::{Deserialize, Serialize};
@@ -9,28 +10,28 @@ use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::fmt::Write;
 
-/// Free pairs that belong to a service, a cluster or an overlay.
+/// Metadata of a service, a cluster or an overlay.
 pub type Pairs = BTreeMap<String, String>;
 
-/// What is said of one instance; what is not said is as the registrant has it.
+/// The overridden fields of one instance. All other fields have the values of the publisher.
 #[derive(Debug, Default, Clone, Serialize, Deserialize)]
 pub(super) struct Overlay {
     pub(super) enabled: Option<bool>,
-    /// The bits of the number: decimal digits in a snapshot might not give the very same one back.
+    /// The bits of the number. Decimal digits in a snapshot might not restore exactly the same number.
     weight_bits: Option<u64>,
-    /// Over the registrant's, pair by pair.
+    /// Overrides single pairs of the publisher's metadata.
     pub(super) metadata: Pairs,
-    /// Which change made it what it is.
+    /// The revision of the last change.
     pub(super) revision: u64,
-    /// What this node has seen of the instance, which is no part of the replicated state.
+    /// Whether this node has seen the instance. This is not replicated.
     #[serde(skip)]
     pub(super) presence: Presence,
 }
 
-/// Whether what metadata belongs to is there, as far as one node knows.
+/// Whether the service or instance of some metadata exists, as far as this node knows.
 #[derive(Debug, Default, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Presence {
-    /// It was never here since this node runs: it may be elsewhere.
+    /// Not seen since this node started. It may exist on another node.
     #[default]
     Unseen,
     Here,
@@ -38,19 +39,19 @@ pub(super) enum Presence {
 }
 
 impl Presence {
-    /// The wall clock was set by so much.
+    /// Adjust the time after the wall clock was set forward by `by_ms`, or back if negative.
     pub(super) fn clock_stepped(&mut self, by_ms: i64) {
         if let Self::GoneSince(since_ms) = self {
             *since_ms = since_ms.saturating_add_signed(by_ms);
         }
     }
 
-    /// Notes what a look at `now_ms` found and says whether it has been gone for `after_ms`. Where everything would be
-    /// seen, what was never seen is gone too.
-    pub(super) fn look(&mut self, is_here: bool, sees_all: bool, now_ms: u64, after_ms: u64) -> bool {
+    /// Update the state after a scan at `now_ms`. Return whether the service or instance has been missing for
+    /// `after_ms`. With `has_full_view`, one that was never seen counts as missing.
+    pub(super) fn observe(&mut self, is_here: bool, has_full_view: bool, now_ms: u64, after_ms: u64) -> bool {
         *self = match *self {
             _ if is_here => Self::Here,
-            Self::Unseen if !sees_all => Self::Unseen,
+            Self::Unseen if !has_full_view => Self::Unseen,
             Self::Unseen | Self::Here => Self::GoneSince(now_ms),
             Self::GoneSince(since_ms) => Self::GoneSince(since_ms),
         };
@@ -59,59 +60,59 @@ impl Presence {
 }
 
 impl Overlay {
-    /// A finite number.
+    /// Override the weight with a finite number.
     pub(super) fn set_weight(&mut self, weight: f64) {
         self.weight_bits = Some(weight.to_bits());
     }
 
-    /// Says nothing of a field any more.
-    pub(super) fn unset(&mut self, field: Said) {
+    /// Stop overriding a field.
+    pub(super) fn unset(&mut self, field: OverlayField) {
         match field {
-            Said::Enabled => self.enabled = None,
-            Said::Weight => self.weight_bits = None,
+            OverlayField::Enabled => self.enabled = None,
+            OverlayField::Weight => self.weight_bits = None,
         }
     }
 
-    /// Whether it says nothing.
-    pub(super) fn is_void(&self) -> bool {
+    /// Return whether nothing is overridden.
+    pub(super) fn is_empty(&self) -> bool {
         self.enabled.is_none() && self.weight_bits.is_none() && self.metadata.is_empty()
     }
 
-    /// How long its metadata is.
+    /// Return the total length of all keys and values.
     pub(super) fn metadata_characters(&self) -> usize {
         self.metadata.iter().map(|(key, value)| key.chars().count() + value.chars().count()).sum()
     }
 
-    /// The instance as it is shown under this overlay.
-    pub(super) fn over(&self, instance: &Instance) -> Instance {
+    /// Return the instance with the overridden fields.
+    pub(super) fn overlaid(&self, instance: &Instance) -> Instance {
         let mut shown = instance.clone();
         shown.enabled = self.enabled.unwrap_or(shown.enabled);
         shown.weight = self.weight_bits.map_or(shown.weight, f64::from_bits);
-        if let Cow::Owned(metadata) = self.over_metadata(instance) {
+        if let Cow::Owned(metadata) = self.overlaid_metadata(instance) {
             shown.metadata = metadata;
         }
         shown
     }
 
-    /// The metadata that the instance is shown with under this overlay.
-    pub(super) fn over_metadata<'a>(&self, instance: &'a Instance) -> Cow<'a, Metadata> {
+    /// Return the metadata of the instance with the overridden pairs.
+    pub(super) fn overlaid_metadata<'a>(&self, instance: &'a Instance) -> Cow<'a, Metadata> {
         if self.metadata.is_empty() {
             return Cow::Borrowed(&instance.metadata);
         }
-        let said = self.metadata.iter().map(|(key, value)| (key.as_str(), value.as_str()));
-        // Of a key given twice, the last value counts.
-        Cow::Owned(instance.metadata.iter().chain(said).collect())
+        let overrides = self.metadata.iter().map(|(key, value)| (key.as_str(), value.as_str()));
+        // The last value of a duplicate key wins.
+        Cow::Owned(instance.metadata.iter().chain(overrides).collect())
     }
 }
 
-/// Writes `ip:port:cluster`, which names an instance to its overlay, in place of what was in `out`.
+/// Replace the content of `out` with `ip:port:cluster`, the key of an instance's overlay.
 pub(super) fn write_id(out: &mut String, ip: &str, port: u16, cluster: &str) {
     out.clear();
     // Writing to a String cannot fail.
     let _ = write!(out, "{ip}:{port}:{cluster}");
 }
 
-/// The same for an instance.
+/// Return the overlay key of an instance.
 pub(super) fn id_of(instance: &Instance) -> String {
     let mut id = String::new();
     write_id(&mut id, &instance.ip, instance.port, instance.cluster.as_str());
@@ -123,29 +124,29 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_said_wins_and_the_rest_is_the_registrants() {
+    fn overlay_overrides_only_its_own_fields() {
         let given =
             Instance { metadata: Metadata::from_iter([("a", "1"), ("b", "1")]), ..Instance::new("10.0.0.1", 80) };
-        assert_eq!(Overlay::default().over(&given), given);
+        assert_eq!(Overlay::default().overlaid(&given), given);
         let mut overlay = Overlay { enabled: Some(false), ..Overlay::default() };
         overlay.set_weight(0.1);
         overlay.metadata = [("b", "2"), ("c", "3")].map(|(key, value)| (key.into(), value.into())).into();
-        let shown = overlay.over(&given);
+        let shown = overlay.overlaid(&given);
         assert_eq!((shown.enabled, shown.weight, shown.healthy), (false, 0.1, true));
         assert_eq!(shown.metadata.iter().collect::<Vec<_>>(), [("a", "1"), ("b", "2"), ("c", "3")]);
     }
 
     #[test]
-    fn only_what_was_seen_to_go_is_gone_unless_all_would_be_seen() {
+    fn unseen_instance_is_missing_only_with_a_full_view() {
         let mut presence = Presence::default();
-        assert!(!presence.look(false, false, 1_000, 0), "it may be elsewhere");
-        assert!(!presence.look(true, false, 2_000, 0));
-        assert!(!presence.look(false, false, 3_000, 60));
-        assert!(!presence.look(false, false, 3_059, 60));
-        assert!(presence.look(false, false, 3_060, 60));
-        assert!(!presence.look(true, false, 3_061, 60), "it came back");
+        assert!(!presence.observe(false, false, 1_000, 0), "it may exist on another node");
+        assert!(!presence.observe(true, false, 2_000, 0));
+        assert!(!presence.observe(false, false, 3_000, 60));
+        assert!(!presence.observe(false, false, 3_059, 60));
+        assert!(presence.observe(false, false, 3_060, 60));
+        assert!(!presence.observe(true, false, 3_061, 60), "it came back");
         let mut never_seen = Presence::default();
-        assert!(!never_seen.look(false, true, 1_000, 60));
-        assert!(never_seen.look(false, true, 1_060, 60));
+        assert!(!never_seen.observe(false, true, 1_000, 60));
+        assert!(never_seen.observe(false, true, 1_060, 60));
     }
 }

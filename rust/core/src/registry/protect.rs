@@ -1,55 +1,57 @@
-//! Protection: when too few instances of a service are healthy, clients are shown all of them as healthy, or the few
-//! would get the load of all and fall as well (protocol/semantics.md section 3, "Protection threshold").
+//! Protection: if too few instances of a service are healthy, clients receive all instances as healthy. Otherwise the
+//! few healthy ones would get the whole load and fail, too (protocol/semantics.md section 3, "Protection threshold").
 
-use super::declared::Declared;
 use super::digest::Digest;
 use super::model::Instance;
 use super::publication::Entry;
+use super::service_metadata::ServiceMetadata;
 
-/// An instance of an answer: as its publisher gave it, or altered for this answer.
+/// An instance in a response: as its publisher registered it, or modified for this response.
 #[derive(Debug)]
-pub(super) enum Shown<'a> {
-    Given(&'a Entry),
-    Altered(Box<Entry>),
+pub(super) enum ResponseInstance<'a> {
+    Original(&'a Entry),
+    Modified(Box<Entry>),
 }
 
-impl Shown<'_> {
-    pub(super) fn altered(digest: Digest, instance: Instance) -> Self {
-        Self::Altered(Box::new(Entry { instance, digest }))
+impl ResponseInstance<'_> {
+    pub(super) fn modified(digest: Digest, instance: Instance) -> Self {
+        Self::Modified(Box::new(Entry { instance, digest }))
     }
 
     pub(super) fn instance(&self) -> &Instance {
         match self {
-            Self::Given(entry) => &entry.instance,
-            Self::Altered(entry) => &entry.instance,
+            Self::Original(entry) => &entry.instance,
+            Self::Modified(entry) => &entry.instance,
         }
     }
 
-    /// Equal for equal instances; protection does not change it.
+    /// Return the digest, which is equal for equal instances. Protection does not change it.
     pub(super) fn digest(&self) -> Digest {
         match self {
-            Self::Given(entry) => entry.digest,
-            Self::Altered(entry) => entry.digest,
+            Self::Original(entry) => entry.digest,
+            Self::Modified(entry) => entry.digest,
         }
     }
 }
 
-/// Whether so few are healthy that the threshold is reached: it is reached where they are equal, too. The existing server
-/// divides and compares in single precision, and nothing is reached where there is nothing.
+/// Return whether the ratio of healthy instances is at or below the threshold. Like Nacos, this divides and compares in
+/// single precision, and it returns false for an empty list.
 pub(super) fn is_reached(healthy: usize, total: usize, threshold: f64) -> bool {
     total > 0 && healthy as f32 / total as f32 <= threshold as f32
 }
 
-/// Shows all as healthy if the threshold is reached, and says whether it is. Only a service that somebody said something
-/// of has a threshold.
-pub(super) fn protect(entries: &mut [Shown<'_>], declared: Option<&Declared>) -> bool {
-    let Some(record) = declared.and_then(|declared| declared.service.as_ref()) else { return false };
+/// Set all instances to healthy if the protection threshold is reached. Return whether it is. Only services with
+/// metadata from operators have a threshold.
+pub(super) fn protect(entries: &mut [ResponseInstance<'_>], service_metadata: Option<&ServiceMetadata>) -> bool {
+    let Some(record) = service_metadata.and_then(|service_metadata| service_metadata.service.as_ref()) else {
+        return false;
+    };
     let healthy = entries.iter().filter(|shown| shown.instance().healthy).count();
     if !is_reached(healthy, entries.len(), record.protect_threshold()) {
         return false;
     }
     for shown in entries.iter_mut().filter(|shown| !shown.instance().healthy) {
-        *shown = Shown::altered(shown.digest(), Instance { healthy: true, ..shown.instance().clone() });
+        *shown = ResponseInstance::modified(shown.digest(), Instance { healthy: true, ..shown.instance().clone() });
     }
     true
 }
@@ -59,7 +61,7 @@ mod tests {
     use super::is_reached;
 
     #[test]
-    fn the_threshold_is_reached_where_it_is_equal() {
+    fn equal_ratio_reaches_the_threshold() {
         for (healthy, total, threshold, expected) in [
             (0, 0, 1.0, false),
             (0, 3, 0.0, true),

@@ -1,16 +1,16 @@
-//! What one publisher has in one service.
+//! The instances of one publisher in one service.
 
 use super::digest::{Digest, Digester};
 use super::model::Instance;
 
-/// An instance and its digest, kept because a change must subtract what was there.
+/// An instance and its digest. The digest is kept because a change must subtract the old value from the sum.
 #[derive(Debug)]
 pub(super) struct Entry {
     pub(super) instance: Instance,
     pub(super) digest: Digest,
 }
 
-/// Nearly every publication is one instance, which then needs no allocation of its own.
+/// Nearly all publications have a single instance, which needs no extra allocation.
 #[derive(Debug)]
 pub(super) enum Entries {
     One(Entry),
@@ -18,7 +18,7 @@ pub(super) enum Entries {
 }
 
 impl Entries {
-    /// Takes the instances over and sets their kind.
+    /// Take ownership of the instances and set `ephemeral`.
     pub(super) fn new(instances: Vec<Instance>, ephemeral: bool, digester: &mut Digester) -> Self {
         let mut entries = instances.into_iter().map(|mut instance| {
             instance.ephemeral = ephemeral;
@@ -45,12 +45,12 @@ impl Entries {
         }
     }
 
-    /// The digest of all of it.
+    /// Return the sum of all digests.
     pub(super) fn sum(&self) -> Digest {
         self.as_slice().iter().map(|entry| entry.digest).sum()
     }
 
-    /// Sets the health of every instance and says how many changed.
+    /// Set the health of every instance. Return how many changed.
     pub(super) fn set_healthy(&mut self, healthy: bool, digester: &mut Digester) -> usize {
         let mut changed = 0;
         for entry in self.as_mut_slice().iter_mut().filter(|entry| entry.instance.healthy != healthy) {
@@ -62,17 +62,16 @@ impl Entries {
     }
 }
 
-/// The digest of what entries add to the service's list: disabled instances are never shown.
-pub(super) fn shown<'a>(entries: impl Iterator<Item = &'a Entry>) -> Digest {
+/// Return the share of the entries in the digest of the service's instance list. Clients never see disabled instances.
+pub(super) fn shown_digest<'a>(entries: impl Iterator<Item = &'a Entry>) -> Digest {
     entries.filter(|entry| entry.instance.enabled).map(|entry| entry.digest).sum()
 }
 
-/// One publication.
 #[derive(Debug)]
 pub(super) struct Publication {
-    /// Its part in the publisher's digest.
+    /// Its share in the digest of the publisher.
     pub(super) record: Digest,
-    /// Where its beat is noted, `deadlines::NOWHERE` if it needs none.
+    /// The slot of its heartbeat deadline, or `deadlines::NO_SLOT`.
     pub(super) beat: u32,
     pub(super) entries: Entries,
 }

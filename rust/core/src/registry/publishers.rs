@@ -1,6 +1,6 @@
-//! The publishers that the registry knows, each with the digest and revision of its record.
+//! All publishers, each with a digest and a revision of its publications.
 
-use super::deadlines::NOWHERE;
+use super::deadlines::NO_SLOT;
 use super::digest::Digest;
 use super::key::NameHash;
 use super::links::{id, is_sparse};
@@ -8,25 +8,23 @@ use super::model::{Publisher, PublisherRef};
 use hashbrown::HashTable;
 use slab::Slab;
 
-/// One publisher.
 #[derive(Debug)]
 pub(super) struct Record {
     pub(super) publisher: Publisher,
     /// The sum over its publications.
     pub(super) digest: Digest,
-    /// How often its record changed.
+    /// Number of changes of its publications.
     pub(super) revision: u64,
-    /// Where it is noted that it publishes nothing any more, or `NOWHERE`.
+    /// The slot of its deadline while it publishes nothing, otherwise `NO_SLOT`.
     pub(super) idle: u32,
 }
 
-/// All publishers, found by what they are.
 #[derive(Debug)]
 pub(super) struct Publishers {
     records: Slab<Record>,
     index: HashTable<u32>,
     hash: NameHash,
-    /// Connections, ephemeral addresses, persistent addresses.
+    /// Number of connections, ephemeral addresses and persistent addresses.
     pub(super) counts: [usize; 3],
 }
 
@@ -52,7 +50,7 @@ impl Publishers {
         if let Some(found) = self.find(publisher.borrowed()) {
             return found;
         }
-        let record = Record { publisher: publisher.clone(), digest: Digest::default(), revision: 0, idle: NOWHERE };
+        let record = Record { publisher: publisher.clone(), digest: Digest::default(), revision: 0, idle: NO_SLOT };
         let inserted = id(self.records.insert(record));
         self.counts[kind(publisher)] += 1;
         let (records, hash) = (&self.records, self.hash);
@@ -79,7 +77,7 @@ impl Publishers {
         &mut self.records[publisher as usize]
     }
 
-    /// Gives memory back after most publishers have gone.
+    /// Release memory after most publishers were removed.
     pub(super) fn shrink(&mut self) {
         if is_sparse(self.records.len(), self.records.capacity()) {
             self.records.shrink_to_fit();
@@ -88,35 +86,37 @@ impl Publishers {
         }
     }
 
-    /// Notes that a publication's part in the record went from `before` to `after`.
-    pub(super) fn shift(&mut self, publisher: u32, before: Digest, after: Digest) {
+    /// Replace the share of a publication in the publisher's digest.
+    pub(super) fn replace_digest(&mut self, publisher: u32, before: Digest, after: Digest) {
         let record = self.get_mut(publisher);
         record.digest = record.digest - before + after;
         record.revision += 1;
     }
 
-    /// All of them.
     pub(super) fn all(&self) -> impl Iterator<Item = &Publisher> {
         self.records.iter().map(|(_, record)| &record.publisher)
     }
 
-    /// Those in the `look_count` places from `place` on, and the place behind; none at the end.
-    pub(super) fn from(&self, place: usize, look_count: usize) -> (Vec<&Publisher>, Option<usize>) {
+    /// Scan up to `scan_count` slots, starting at `position`. Return the publishers found and the next position, or
+    /// `None` at the end.
+    pub(super) fn scan(&self, position: usize, scan_count: usize) -> (Vec<&Publisher>, Option<usize>) {
         let end = self.records.capacity();
-        let to = place.saturating_add(look_count).min(end);
-        let found = (place..to).filter_map(|at| self.records.get(at)).map(|record| &record.publisher);
+        let to = position.saturating_add(scan_count).min(end);
+        let found = (position..to).filter_map(|at| self.records.get(at)).map(|record| &record.publisher);
         (found.collect(), (to < end).then_some(to))
     }
 
-    /// Those of persistent instances among the `look_count` places from `from` on, and the place behind; none at the end.
-    pub(super) fn persistent_from(&self, from: usize, look_count: usize) -> (Vec<u32>, Option<usize>) {
+    /// Scan up to `scan_count` slots, starting at `from`. Return the publishers of persistent instances and the next
+    /// position, or `None` at the end.
+    pub(super) fn scan_persistent(&self, from: usize, scan_count: usize) -> (Vec<u32>, Option<usize>) {
         let end = self.records.capacity();
-        let to = from.saturating_add(look_count).min(end);
-        let is_persistent = |place: &usize| self.records.get(*place).is_some_and(|of| !of.publisher.is_ephemeral());
+        let to = from.saturating_add(scan_count).min(end);
+        let is_persistent =
+            |position: &usize| self.records.get(*position).is_some_and(|of| !of.publisher.is_ephemeral());
         ((from..to).filter(is_persistent).map(id).collect(), (to < end).then_some(to))
     }
 
-    /// The publishers of persistent instances.
+    /// Return the publishers of persistent instances.
     pub(super) fn persistent(&self) -> Vec<Publisher> {
         let publishers = self.records.iter().map(|(_, record)| &record.publisher);
         publishers.filter(|publisher| !publisher.is_ephemeral()).cloned().collect()

@@ -1,14 +1,14 @@
-//! Answers from what the registry holds.
+//! Read access to the registry.
 
 use super::distro::visible;
 use super::key::KeyParts;
 use super::model::{Instance, Publisher, PublisherRef};
-use super::protect::{Shown, protect};
+use super::protect::{ResponseInstance, protect};
 use super::render::{View, write_head, write_hosts, write_tail};
 use super::select::select;
 use super::{Registry, RegistryError};
 
-/// How much the registry holds.
+/// Size of the registry.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct Counts {
     /// Services that were published and not cleaned since.
@@ -17,58 +17,86 @@ pub struct Counts {
     pub instances: usize,
     /// Subscriptions: pairs of a connection and a service.
     pub subscribers: usize,
-    /// Connections that published, those to other nodes included.
+    /// Connections that have published, including connections to other nodes.
     pub connection_publishers: usize,
-    /// Addresses that are kept alive by beats, the idle ones included.
+    /// Addresses that send heartbeats, including idle ones.
     pub address_publishers_ephemeral: usize,
     /// Addresses with persistent instances.
     pub address_publishers_persistent: usize,
 }
 
 impl Registry {
-    /// Appends the ServiceInfo of a service, with empty `hosts` if it is not known.
+    /// Append the ServiceInfo of a service. `hosts` is empty if the service does not exist.
     pub fn write_service_info(&mut self, key: KeyParts<'_>, view: &View<'_>, now_ms: u64, out: &mut Vec<u8>) {
-        write_head(out, key, view, self.pace.cache_ms);
-        let (last_ref_time_ms, is_protected) = self.write_list(key, view, now_ms, out);
+        if !self.write_cached_service_info(key, view, now_ms, out) {
+            write_head(out, key, view, self.client_timing.cache_ms);
+            let (last_ref_time_ms, is_protected) = self.render_list(key, view, now_ms, out);
+            write_tail(out, last_ref_time_ms, is_protected);
+        }
+    }
+
+    /// Append the ServiceInfo if its list is cached. Return false if it must be rendered first.
+    pub fn write_cached_service_info(
+        &self,
+        key: KeyParts<'_>,
+        view: &View<'_>,
+        now_ms: u64,
+        out: &mut Vec<u8>,
+    ) -> bool {
+        let Some((hosts, last_ref_time_ms, is_protected)) = self.cached_list(key, view, now_ms) else { return false };
+        write_head(out, key, view, self.client_timing.cache_ms);
+        out.extend_from_slice(hosts);
         write_tail(out, last_ref_time_ms, is_protected);
+        true
     }
 
-    /// Appends the array of instances alone, as the v3 client API answers it.
+    /// Append only the array of instances, as in responses of the v3 client API.
     pub fn write_instances(&mut self, key: KeyParts<'_>, view: &View<'_>, now_ms: u64, out: &mut Vec<u8>) {
-        self.write_list(key, view, now_ms, out);
+        if !self.write_cached_instances(key, view, now_ms, out) {
+            self.render_list(key, view, now_ms, out);
+        }
     }
 
-    /// One page of the services published in a group, in order of their first registration, and how many there are
-    /// in all. A `page_no` below 1 acts as 1; a page past the end is empty.
+    /// Append the array of instances if it is cached. Return false if it must be rendered first.
+    pub fn write_cached_instances(&self, key: KeyParts<'_>, view: &View<'_>, now_ms: u64, out: &mut Vec<u8>) -> bool {
+        let Some((hosts, ..)) = self.cached_list(key, view, now_ms) else { return false };
+        out.extend_from_slice(hosts);
+        true
+    }
+
+    /// Return one page of the services published in a group, in order of their first registration, and the number of
+    /// all. A `page_no` below 1 means 1. A page after the last one is empty.
     pub fn list_services(&self, namespace: &str, group: &str, page_no: i64, page_size: usize) -> (usize, Vec<&str>) {
         let pages_before = usize::try_from(page_no.max(1) - 1).unwrap_or(usize::MAX);
         self.services.list(namespace, group, pages_before.saturating_mul(page_size), page_size)
     }
 
-    /// Every instance of a service with its publisher, shown or not, the oldest publication first.
+    /// Return all instances of a service with their publishers, including hidden ones, the oldest publication first.
     pub fn instances(&self, key: KeyParts<'_>) -> impl Iterator<Item = (&Publisher, &Instance)> {
         let links = self.services.find(key).into_iter().flat_map(|id| self.publications.of_subject(id));
         let newest_first: Vec<_> = links.map(|link| self.publications.get(link)).collect();
         newest_first.into_iter().rev().flat_map(|link| {
-            let publisher = &self.publishers.get(link.holder).publisher;
+            let publisher = &self.publishers.get(link.owner).publisher;
             link.value.entries.as_slice().iter().map(move |entry| (publisher, &entry.instance))
         })
     }
 
-    /// Whether a service is ephemeral, none if nobody published it. One that holds both kinds counts as persistent.
+    /// Return whether a service is ephemeral, or `None` if it was never published. A service with instances of both
+    /// kinds counts as persistent.
     pub fn service_is_ephemeral(&self, key: KeyParts<'_>) -> Option<bool> {
         self.services.get(self.services.find(key)?).is_ephemeral()
     }
 
-    /// Whether an address has a persistent instance in a service.
+    /// Return whether an address has a persistent instance in a service.
     pub fn has_persistent(&self, key: KeyParts<'_>, ip: &str, port: u16) -> bool {
         self.find_publication(PublisherRef::Address(ip, port, false), key).is_some()
     }
 
-    /// Refuses a publication of this kind beforehand, for those that are decided elsewhere.
+    /// Check in advance whether a service accepts publications of this kind. Use it if the publication itself is
+    /// decided elsewhere, for example in the log.
     ///
     /// # Errors
-    /// `KindConflict` if the service is of the other kind.
+    /// `KindConflict` if the service has the other kind.
     pub fn check_kind(&self, key: KeyParts<'_>, ephemeral: bool) -> Result<(), RegistryError> {
         match self.service_is_ephemeral(key) {
             Some(existing_is_ephemeral) if existing_is_ephemeral != ephemeral => {
@@ -78,26 +106,26 @@ impl Registry {
         }
     }
 
-    /// The digest of a service's effective list: equal lists have equal digests, on every node of the cluster.
+    /// Return the digest of the instance list that clients receive. Equal lists have equal digests on all nodes of the
+    /// cluster.
     pub fn service_digest(&self, key: KeyParts<'_>) -> Option<u128> {
         Some(self.services.get(self.services.find(key)?).digest.to_u128())
     }
 
-    /// The digest of all that a publisher published.
+    /// Return the digest of all publications of a publisher.
     #[cfg(test)]
     pub(super) fn publisher_digest(&self, publisher: &Publisher) -> Option<u128> {
-        let holder = self.publishers.find(publisher.borrowed())?;
-        Some(self.publishers.get(holder).digest.to_u128())
+        let owner = self.publishers.find(publisher.borrowed())?;
+        Some(self.publishers.get(owner).digest.to_u128())
     }
 
-    /// How often a publisher's record changed.
+    /// Return how often the publications of a publisher changed.
     #[cfg(test)]
     pub(super) fn publisher_revision(&self, publisher: &Publisher) -> Option<u64> {
-        let holder = self.publishers.find(publisher.borrowed())?;
-        Some(self.publishers.get(holder).revision)
+        let owner = self.publishers.find(publisher.borrowed())?;
+        Some(self.publishers.get(owner).revision)
     }
 
-    /// How much there is of everything.
     pub fn counts(&self) -> Counts {
         let [connections, ephemeral, persistent] = self.publishers.counts;
         Counts {
@@ -110,8 +138,9 @@ impl Registry {
         }
     }
 
-    /// How many publishers this node handles itself, and how many instances they have: its own connections, and the
-    /// addresses that it waits for beats of or would check. It takes time in proportion to all publishers.
+    /// Return the number of publishers that this node handles and the number of their instances. These are its own
+    /// connections and the addresses whose heartbeats or health it checks. The time is proportional to the number of
+    /// all publishers.
     pub fn responsible_counts(&self) -> (usize, usize) {
         let is_handled = |publisher: &Publisher| match publisher {
             Publisher::Connection(_) => true,
@@ -122,40 +151,35 @@ impl Registry {
         handled.fold((0, 0), |(publishers, instances), one| (publishers + 1, instances + self.published(one).count()))
     }
 
-    /// Appends the `hosts` array and returns the answer's `lastRefTime`, and whether the list is protected.
-    fn write_list(&mut self, key: KeyParts<'_>, view: &View<'_>, now_ms: u64, out: &mut Vec<u8>) -> (u64, bool) {
+    /// Return the cached `hosts` array, the `lastRefTime` of the response and whether the list is protected, or `None` if
+    /// the list must be rendered.
+    fn cached_list(&self, key: KeyParts<'_>, view: &View<'_>, now_ms: u64) -> Option<(&[u8], u64, bool)> {
         let Some(id) = self.services.find(key) else {
-            out.extend_from_slice(b"[]");
-            return (self.services.answer_unknown(now_ms), false);
+            return Some((b"[]", self.services.next_last_ref_time_unknown(now_ms), false));
         };
-        let service = self.services.get_mut(id);
-        let last_ref_time_ms = service.answer(now_ms);
-        let is_protected = match service.views.find(view) {
-            Some((hosts, is_protected)) => {
-                out.extend_from_slice(hosts);
-                is_protected
-            }
-            None => self.render_list(id, key, view, out),
-        };
-        (last_ref_time_ms, is_protected)
+        let service = self.services.get(id);
+        let (hosts, is_protected) = service.views.find(view)?;
+        Some((hosts, service.next_last_ref_time(now_ms), is_protected))
     }
 
-    /// Renders a view, keeps it until the list changes, appends it, and says whether it is protected.
-    fn render_list(&mut self, id: u32, key: KeyParts<'_>, view: &View<'_>, out: &mut Vec<u8>) -> bool {
-        let (entries, is_protected) = self.instances_shown(id, view);
+    /// Render the `hosts` array of a service, append it and cache it until the list changes. Return the `lastRefTime` of
+    /// the response and whether the list is protected.
+    fn render_list(&mut self, key: KeyParts<'_>, view: &View<'_>, now_ms: u64, out: &mut Vec<u8>) -> (u64, bool) {
+        let id = self.services.find(key).expect("the list of an unknown service needs no rendering");
+        let (entries, is_protected) = self.visible_instances(id, view);
         let start = out.len();
         write_hosts(out, key, &entries);
         self.services.keep_view(id, view, &out[start..], is_protected);
-        is_protected
+        (self.services.get(id).next_last_ref_time(now_ms), is_protected)
     }
 
-    /// The instances that clients are shown, and whether they are shown healthy for protection.
-    pub(super) fn instances_shown(&mut self, id: u32, view: &View<'_>) -> (Vec<Shown<'_>>, bool) {
+    /// Return the instances that clients receive, and whether protection sets them all to healthy.
+    pub(super) fn visible_instances(&mut self, id: u32, view: &View<'_>) -> (Vec<ResponseInstance<'_>>, bool) {
         let links = self.publications.of_subject(id);
         let entries = links.flat_map(|link| visible(&self.publications, self.distro.as_deref(), link).rev());
-        let declared = self.services.get(id).declared.as_deref();
-        let mut entries = select(entries, declared, &mut self.digester, view);
-        let is_protected = protect(&mut entries, declared);
+        let service_metadata = self.services.get(id).service_metadata.as_deref();
+        let mut entries = select(entries, service_metadata, &mut self.digester, view);
+        let is_protected = protect(&mut entries, service_metadata);
         (entries, is_protected)
     }
 }
@@ -165,17 +189,21 @@ mod tests {
     use super::super::{Instance, Publisher, Registry};
 
     #[test]
-    fn members_share_the_addresses_and_each_has_its_connections() {
+    fn responsible_counts_add_up_over_all_members() {
         let registries = ["x", "y"].map(|id| {
             let mut registry = Registry::new([7; 16]);
             for (port, ephemeral) in (0..100).flat_map(|port| [(port, true), (port, false)]) {
                 let publisher = Publisher::address("10.0.0.1", port, ephemeral);
                 let key = ("public", "g", if ephemeral { "a" } else { "b" });
-                registry.publish(&publisher, key, vec![Instance::new("10.0.0.1", port)], 1).expect("it is taken");
+                registry
+                    .publish(&publisher, key, vec![Instance::new("10.0.0.1", port)], 1)
+                    .expect("the publication is accepted");
             }
             let own = vec![Instance::new("10.0.0.2", 1), Instance::new("10.0.0.2", 2)];
-            registry.publish(&Publisher::Connection(1), ("public", "g", "a"), own, 1).expect("it is taken");
-            assert_eq!(registry.responsible_counts(), (201, 202), "alone it handles all");
+            registry
+                .publish(&Publisher::Connection(1), ("public", "g", "a"), own, 1)
+                .expect("the publication is accepted");
+            assert_eq!(registry.responsible_counts(), (201, 202), "a single node handles all publishers");
             registry.set_members(id, ["x", "y"]);
             registry
         });

@@ -1,24 +1,24 @@
-//! Instance lists as the JSON that clients read (field order and presence as recorded in protocol/answers).
+//! Renders instance lists as JSON for clients (order and presence of the fields as recorded in protocol/answers).
 
 use super::json::{write_bool, write_escaped, write_float, write_integer, write_string};
 use super::key::{KeyParts, same_text};
 use super::metadata::ID_GENERATOR_KEY;
 use super::model::Instance;
-use super::protect::Shown;
+use super::protect::ResponseInstance;
 use crate::limits::VIEWS_COUNT_MAX;
 
-/// Which instances of a service to show, and how to name it.
+/// Selects the instances of a response and the form of the service name.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct View<'a> {
-    /// A comma list of clusters, shown again in the answer as it was sent; blank means all.
+    /// Comma-separated clusters; blank means all. The response repeats this text.
     pub clusters: &'a str,
-    /// Leave unhealthy instances out.
+    /// Skip unhealthy instances.
     pub healthy_only: bool,
-    /// Name the service `group@@name`, as HTTP v1 does; gRPC uses the bare name.
+    /// Write the service name as `group@@name`, as in HTTP v1. gRPC uses the plain name.
     pub grouped_name: bool,
 }
 
-/// The `hosts` array of one view, rendered.
+/// The rendered `hosts` array of one view.
 #[derive(Debug)]
 struct Rendered {
     clusters: Box<str>,
@@ -27,12 +27,12 @@ struct Rendered {
     is_protected: bool,
 }
 
-/// The rendered views of one service, valid until its list changes.
+/// The rendered views of one service. They are valid until its instance list changes.
 #[derive(Debug, Default)]
 pub(super) struct Views(Vec<Rendered>);
 
 impl Views {
-    /// The hosts, and whether they are shown healthy for protection.
+    /// Return the rendered hosts and whether the list is protected.
     pub(super) fn find(&self, view: &View<'_>) -> Option<(&[u8], bool)> {
         let mut views = self.0.iter();
         let found =
@@ -40,7 +40,7 @@ impl Views {
         found.map(|kept| (&*kept.hosts, kept.is_protected))
     }
 
-    /// Keeps a view. The oldest makes room for it; returns how many bytes of hosts that was.
+    /// Cache a view. If the cache is full, remove the oldest view and return the size of its hosts in bytes.
     pub(super) fn keep(&mut self, view: &View<'_>, hosts: &[u8], is_protected: bool) -> usize {
         let freed = if self.0.len() < VIEWS_COUNT_MAX { 0 } else { self.0.remove(0).hosts.len() };
         self.0.reserve_exact(1);
@@ -49,13 +49,13 @@ impl Views {
         freed
     }
 
-    /// Forgets all and returns how many bytes of hosts they were.
+    /// Remove all views and return the size of their hosts in bytes.
     pub(super) fn clear(&mut self) -> usize {
         std::mem::take(&mut self.0).into_iter().map(|kept| kept.hosts.len()).sum()
     }
 }
 
-/// Everything of a ServiceInfo before the value of `hosts`.
+/// Append the ServiceInfo up to the value of `hosts`.
 pub(super) fn write_head(out: &mut Vec<u8>, (_, group, name): KeyParts<'_>, view: &View<'_>, cache_ms: u64) {
     out.extend_from_slice(b"{\"name\":");
     if view.grouped_name {
@@ -72,7 +72,7 @@ pub(super) fn write_head(out: &mut Vec<u8>, (_, group, name): KeyParts<'_>, view
     out.extend_from_slice(b",\"hosts\":");
 }
 
-/// Everything of a ServiceInfo after the value of `hosts`.
+/// Append the ServiceInfo after the value of `hosts`.
 pub(super) fn write_tail(out: &mut Vec<u8>, last_ref_time_ms: u64, is_protected: bool) {
     out.extend_from_slice(b",\"lastRefTime\":");
     write_integer(out, last_ref_time_ms);
@@ -81,8 +81,8 @@ pub(super) fn write_tail(out: &mut Vec<u8>, last_ref_time_ms: u64, is_protected:
     out.extend_from_slice(b",\"valid\":true}");
 }
 
-/// The `hosts` array.
-pub(super) fn write_hosts(out: &mut Vec<u8>, (_, group, name): KeyParts<'_>, entries: &[Shown<'_>]) {
+/// Append the `hosts` array.
+pub(super) fn write_hosts(out: &mut Vec<u8>, (_, group, name): KeyParts<'_>, entries: &[ResponseInstance<'_>]) {
     let mut service = Vec::with_capacity(group.len() + name.len() + 4);
     write_grouped(&mut service, group, name);
     out.push(b'[');
@@ -95,14 +95,14 @@ pub(super) fn write_hosts(out: &mut Vec<u8>, (_, group, name): KeyParts<'_>, ent
     out.push(b']');
 }
 
-/// One instance alone.
+/// Append a single instance.
 pub(super) fn write_one(out: &mut Vec<u8>, (_, group, name): KeyParts<'_>, instance: &Instance) {
     let mut service = Vec::new();
     write_grouped(&mut service, group, name);
     write_instance(out, &service, instance);
 }
 
-/// `group@@name` as a JSON string.
+/// Append `group@@name` as a JSON string.
 fn write_grouped(out: &mut Vec<u8>, group: &str, name: &str) {
     out.push(b'"');
     write_escaped(out, group);
@@ -111,7 +111,7 @@ fn write_grouped(out: &mut Vec<u8>, group: &str, name: &str) {
     out.push(b'"');
 }
 
-/// One instance; `service` is the grouped name as a JSON string.
+/// Append one instance. `service` is the grouped name as a JSON string.
 fn write_instance(out: &mut Vec<u8>, service: &[u8], instance: &Instance) {
     out.push(b'{');
     if let Some(instance_id) = &instance.instance_id {
@@ -139,7 +139,7 @@ fn write_instance(out: &mut Vec<u8>, service: &[u8], instance: &Instance) {
     out.push(b'}');
 }
 
-/// The metadata and the keys that the existing server computes from it.
+/// Append the metadata and the fields that Nacos derives from it.
 fn write_metadata(out: &mut Vec<u8>, instance: &Instance) {
     let metadata = &instance.metadata;
     out.extend_from_slice(b",\"metadata\":{");
@@ -157,7 +157,7 @@ fn write_metadata(out: &mut Vec<u8>, instance: &Instance) {
     write_integer(out, metadata.beat_timeout_ms());
     out.extend_from_slice(b",\"ipDeleteTimeout\":");
     write_integer(out, metadata.delete_timeout_ms());
-    // The existing server names its default generator only where there is no metadata at all.
+    // Nacos adds its default generator only if the metadata is empty.
     let generator = if metadata.is_empty() { Some("simple") } else { metadata.get(ID_GENERATOR_KEY) };
     if let Some(generator) = generator {
         out.extend_from_slice(b",\"instanceIdGenerator\":");

@@ -1,19 +1,21 @@
-//! Which member of a cluster handles the beats of an address: rendezvous hashing (Thaler and Ravishankar 1998).
+//! Selects the member of a cluster that handles the heartbeats of an address, by rendezvous hashing (Thaler and
+//! Ravishankar 1998).
 //!
-//! Each member draws a number for each address, from a hash under the cluster's key, and the highest one wins. All nodes
-//! that know of the same members agree without a word, and when a member goes, only what it had moves. Under a secret
-//! key nobody can choose addresses that all fall to one member.
+//! For each address, every member has a number: a hash of its id and the address. The member with the highest number is
+//! responsible. All nodes with the same member list select the same member without communication, and when a member
+//! leaves, only its addresses move. The hash uses the secret key of the cluster, so that clients cannot choose
+//! addresses that all belong to one member.
 
 use super::Registry;
 use siphasher::sip::SipHasher13;
 use std::hash::Hasher;
 
-/// The members that may be responsible, this node among them; none while it stands alone.
+/// The candidates, including this node.
 #[derive(Debug)]
 pub(super) struct Responsible {
     hasher: SipHasher13,
     own_id: Box<str>,
-    /// In the order of ids; empty if nobody but this node may be.
+    /// Sorted by id; empty if this node is the only candidate.
     members: Vec<Member>,
 }
 
@@ -21,7 +23,7 @@ pub(super) struct Responsible {
 struct Member {
     id: Box<str>,
     is_own: bool,
-    /// Has taken in the id, so that only the address is left.
+    /// Has already hashed the id, so that only the address is missing.
     hasher: SipHasher13,
 }
 
@@ -46,17 +48,18 @@ impl Responsible {
         if self.members.is_empty() {
             return None;
         }
-        // Of equal numbers the last counts, on all nodes the same one as the members are sorted.
+        // `max_by_key` returns the last of equal numbers. It is the same member on all nodes because the list is
+        // sorted.
         let highest = self.members.iter().max_by_key(|member| member.number(ip, port))?;
         (!highest.is_own).then_some(&*highest.id)
     }
 }
 
 impl Member {
-    /// What is hashed are bytes, so that it is the same on every machine.
+    /// Prepare the hasher. It hashes bytes, so that the result is the same on all machines.
     fn new(id: &str, is_own: bool, mut hasher: SipHasher13) -> Self {
         hasher.write(id.as_bytes());
-        // No text in UTF-8 holds it: no id and address run into one another.
+        // UTF-8 text never contains this byte, so it separates the id from the address.
         hasher.write(&[0xff]);
         Self { id: id.into(), is_own, hasher }
     }
@@ -71,23 +74,23 @@ impl Member {
 }
 
 impl Registry {
-    /// From now on these nodes share the addresses that beat over HTTP; this node is always one of them. With no other
-    /// one, all are handled here. What is published already stays where it is.
+    /// Set the nodes that share the addresses with HTTP heartbeats. This node is always included; without another node
+    /// it handles all addresses. Existing publications stay with their owner.
     pub fn set_members<'a>(&mut self, own_id: &'a str, ids: impl IntoIterator<Item = &'a str>) {
         self.responsible.set_members(own_id, ids);
     }
 
-    /// This node's id as `set_members` had it last; empty before.
+    /// Return the id of this node from the last call of `set_members`, or an empty text.
     pub fn own_id(&self) -> &str {
         &self.responsible.own_id
     }
 
-    /// The other node that handles this address; `None` if this one does.
+    /// Return the other node that handles this address, or `None` if this node does.
     pub fn responsible(&self, ip: &str, port: u16) -> Option<&str> {
         self.responsible.of(ip, port)
     }
 
-    /// Whether this node handles this address.
+    /// Return whether this node handles this address.
     pub fn is_responsible(&self, ip: &str, port: u16) -> bool {
         self.responsible(ip, port).is_none()
     }
@@ -105,7 +108,7 @@ mod tests {
         registry
     }
 
-    /// Who handles each of many addresses, as a node sees it.
+    /// Return the responsible node for each of many addresses, as one node computes it.
     fn shares(own_id: &str, ids: &[&str]) -> Vec<String> {
         let registry = registry(own_id, ids);
         let address =
@@ -117,7 +120,7 @@ mod tests {
     }
 
     #[test]
-    fn a_node_alone_handles_all() {
+    fn single_node_handles_all_addresses() {
         for ids in [&[][..], &["a"]] {
             let registry = registry("a", ids);
             assert_eq!(registry.responsible("10.0.0.1", 80), None);
@@ -129,14 +132,14 @@ mod tests {
     }
 
     #[test]
-    fn all_nodes_agree_in_whatever_order_they_know_each_other() {
+    fn nodes_agree_whatever_the_member_order() {
         let shared = shares("a", &["a", "b", "c"]);
         assert_eq!(shares("b", &["c", "b", "a", "b"]), shared);
-        assert_eq!(shares("c", &["b", "a"]), shared, "a node is one of the members without being told");
+        assert_eq!(shares("c", &["b", "a"]), shared, "a node is always a member");
     }
 
     #[test]
-    fn everyone_has_about_the_same_number() {
+    fn addresses_are_spread_evenly() {
         let ids = ["a", "b", "c", "d", "e"];
         let shared = shares("a", &ids);
         for id in ids {
@@ -146,7 +149,7 @@ mod tests {
     }
 
     #[test]
-    fn only_what_a_member_had_moves_when_it_goes_and_it_spreads() {
+    fn only_addresses_of_a_lost_member_move() {
         let (before, after) = (shares("a", &["a", "b", "c", "d"]), shares("a", &["a", "b", "c"]));
         for (before, after) in before.iter().zip(&after) {
             assert!(before == after || before == "d");
@@ -158,7 +161,7 @@ mod tests {
     }
 
     #[test]
-    fn ports_and_keys_count() {
+    fn port_and_secret_key_change_the_result() {
         let registry = registry("a", &["a", "b"]);
         let here = (0..200).filter(|port| registry.is_responsible("10.0.0.1", *port)).count();
         assert!((60..140).contains(&here), "{here}");
@@ -170,7 +173,7 @@ mod tests {
     }
 
     #[test]
-    fn the_numbers_are_the_same_on_every_machine_and_in_every_version() {
+    fn result_is_the_same_on_all_machines_and_versions() {
         let registry = registry("a", &["a", "b", "c"]);
         let ids: String = (0..16).map(|port| registry.responsible("10.0.0.1", port).unwrap_or("a")).collect();
         assert_eq!(ids, "acbabbbabcccccca");

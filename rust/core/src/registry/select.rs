@@ -1,38 +1,40 @@
-//! Which instances of a service an answer shows.
+//! Selects the instances of a response.
 
-use super::declared::Declared;
 use super::digest::Digester;
-use super::protect::Shown;
+use super::protect::ResponseInstance;
 use super::publication::Entry;
 use super::render::View;
+use super::service_metadata::ServiceMetadata;
 use foldhash::fast::FixedState;
 use hashbrown::HashSet;
 
-/// The entries that a client is shown, in the order given.
+/// Return the instances that a client receives, in the given order.
 ///
-/// The order of the steps is that of protocol/semantics.md section 3: clusters, enabled, healthy; protection follows. What
-/// operators said of an instance counts before all of them.
+/// Overlays of operators are applied first. The filters follow in the order of protocol/semantics.md section 3:
+/// clusters, enabled, healthy. The caller applies protection afterwards.
 pub(super) fn select<'a>(
     entries: impl Iterator<Item = &'a Entry>,
-    declared: Option<&Declared>,
+    service_metadata: Option<&ServiceMetadata>,
     digester: &mut Digester,
     view: &View<'_>,
-) -> Vec<Shown<'a>> {
+) -> Vec<ResponseInstance<'a>> {
     let mut id = String::new();
     let chosen = entries
         .filter(|entry| in_clusters(entry.instance.cluster.as_str(), view.clusters))
-        .map(|entry| match declared.and_then(|declared| declared.over(&entry.instance, &mut id)) {
-            Some(instance) => Shown::altered(digester.instance(&instance), instance),
-            None => Shown::Given(entry),
+        .map(|entry| {
+            match service_metadata.and_then(|service_metadata| service_metadata.overlaid(&entry.instance, &mut id)) {
+                Some(instance) => ResponseInstance::modified(digester.instance(&instance), instance),
+                None => ResponseInstance::Original(entry),
+            }
         })
         .filter(|shown| shown.instance().enabled)
         .filter(|shown| shown.instance().healthy || !view.healthy_only);
-    // Equal instances of several publishers collapse into one; equal digests are equal instances.
+    // Equal instances of several publishers appear once. Equal digests mean equal instances.
     let mut seen = HashSet::with_hasher(FixedState::default());
     chosen.filter(|shown| seen.insert(shown.digest())).collect()
 }
 
-/// `filter` is a comma list; a blank one passes every cluster.
+/// Return whether the comma-separated `filter` contains the cluster. A blank filter matches all clusters.
 fn in_clusters(cluster: &str, filter: &str) -> bool {
     filter.trim().is_empty() || filter.split(',').any(|name| name.trim() == cluster)
 }
@@ -42,7 +44,7 @@ mod tests {
     use super::in_clusters;
 
     #[test]
-    fn clusters_are_a_comma_list() {
+    fn cluster_filter_is_comma_separated() {
         for (cluster, filter, passes) in [
             ("c1", "", true),
             ("c1", "  ", true),

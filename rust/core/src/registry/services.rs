@@ -1,69 +1,71 @@
-//! The services that the registry knows: by key, by group in order of first registration, and which of them changed.
+//! All services, by key and by group in order of their first registration, and the list of changed services.
 
-use super::declared::Declared;
 use super::digest::Digest;
 use super::fuzzy::FuzzyPattern;
 use super::key::{KeyParts, NameHash, ResourceKey};
 use super::links::{id, is_sparse};
 use super::render::{View, Views};
+use super::service_metadata::ServiceMetadata;
 use crate::limits::VIEWS_BYTES_MAX;
 use hashbrown::HashTable;
 use slab::Slab;
 use std::collections::BTreeMap;
 use std::ops::Bound::{Excluded, Included, Unbounded};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
-/// A change that nobody has taken yet.
+/// A change that the caller has not taken yet.
 #[derive(Debug)]
 struct Pending {
-    /// The list's digest when changes were last taken.
+    /// The digest of the instance list when the changes were last taken.
     digest_before: Digest,
-    /// Whether a client saw the list in between: then it must hear of a change back, too.
-    answered: bool,
+    /// Whether a client received the list since then. If so, a change back must be reported, too.
+    was_sent: AtomicBool,
 }
 
-/// One service; its publications and subscriptions are links to it.
+/// A service. Its publications and subscriptions are links to it.
 #[derive(Debug)]
 pub(super) struct Service {
     pub(super) key: ResourceKey,
     pub(super) key_digest: Digest,
-    /// Whether its first publication was ephemeral, none while it is only subscribed to.
+    /// Whether its first publication was ephemeral; `None` while the service has only subscribers.
     pub(super) ephemeral: Option<bool>,
-    /// Publications from the log, which are applied whatever else is there.
+    /// Number of publications from the log. They are applied even if the service has ephemeral instances.
     pub(super) persistent_count: u32,
-    /// What operators said of it and of its instances.
-    pub(super) declared: Option<Box<Declared>>,
-    /// The sum over the instances that subscribers are shown.
+    /// Metadata of operators for the service and its instances.
+    pub(super) service_metadata: Option<Box<ServiceMetadata>>,
+    /// The sum over the instances that subscribers receive.
     pub(super) digest: Digest,
     pub(super) views: Views,
-    /// Wall time when a publication was last withdrawn: since then an empty service is empty.
+    /// Wall time of the last withdrawal. An empty service has been empty since then.
     pub(super) withdrawn_ms: u64,
-    stamp_ms: u64,
-    answered_ms: u64,
+    changed_ms: u64,
+    last_sent_ms: AtomicU64,
     pending: Option<Pending>,
 }
 
 impl Service {
-    /// The `lastRefTime` of an answer given now. It never shrinks, and it grows across every change of the list,
-    /// because clients discard what is not newer than what they hold (protocol/grpc.md section 5).
-    pub(super) fn answer(&mut self, now_ms: u64) -> u64 {
-        self.answered_ms = now_ms.max(self.stamp_ms).max(self.answered_ms);
-        if let Some(pending) = &mut self.pending {
-            pending.answered = true;
+    /// Return the `lastRefTime` for a response. It never decreases, and it increases with every change of the list:
+    /// clients ignore a list that is not newer than theirs (protocol/grpc.md section 5).
+    pub(super) fn next_last_ref_time(&self, now_ms: u64) -> u64 {
+        if let Some(pending) = &self.pending {
+            pending.was_sent.store(true, Ordering::Relaxed);
         }
-        self.answered_ms
+        let earliest_ms = now_ms.max(self.changed_ms);
+        earliest_ms.max(self.last_sent_ms.fetch_max(earliest_ms, Ordering::Relaxed))
     }
 
-    /// Whether it is ephemeral: as it was created, or as its first publication was, unless it holds persistent ones.
+    /// Return whether the service is ephemeral. Persistent instances make it persistent. Otherwise the creation
+    /// decides, then the first publication.
     pub(super) fn is_ephemeral(&self) -> Option<bool> {
         if self.persistent_count > 0 {
             return Some(false);
         }
-        let record = self.declared.as_ref().and_then(|declared| declared.service.as_ref());
+        let record = self.service_metadata.as_ref().and_then(|service_metadata| service_metadata.service.as_ref());
         record.filter(|record| record.created).map(|record| record.ephemeral).or(self.ephemeral)
     }
 
     pub(super) fn is_created(&self) -> bool {
-        self.declared.as_ref().is_some_and(|declared| declared.is_created())
+        self.service_metadata.as_ref().is_some_and(|service_metadata| service_metadata.is_created())
     }
 
     pub(super) fn is_pending(&self) -> bool {
@@ -71,7 +73,7 @@ impl Service {
     }
 }
 
-/// The published services of one group of one namespace.
+/// The published services of one group of a namespace.
 #[derive(Debug)]
 struct Group {
     namespace: Box<str>,
@@ -79,21 +81,20 @@ struct Group {
     services: Vec<u32>,
 }
 
-/// All services.
 #[derive(Debug)]
 pub(super) struct Services {
     services: Slab<Service>,
     index: HashTable<u32>,
-    /// All of them in key order.
+    /// All services in key order.
     order: BTreeMap<ResourceKey, u32>,
     groups: HashTable<Group>,
     hash: NameHash,
     changed: Vec<u32>,
     published_count: usize,
-    /// The size of all views kept.
+    /// The size of all cached views.
     rendered_bytes: usize,
-    /// The newest `lastRefTime` told of any service that was not there.
-    unknown_answered_ms: u64,
+    /// The highest `lastRefTime` that was sent for a service that did not exist.
+    unknown_last_sent_ms: AtomicU64,
 }
 
 impl Services {
@@ -107,7 +108,7 @@ impl Services {
             changed: Vec::new(),
             published_count: 0,
             rendered_bytes: 0,
-            unknown_answered_ms: 0,
+            unknown_last_sent_ms: AtomicU64::new(0),
         }
     }
 
@@ -121,13 +122,13 @@ impl Services {
             key_digest,
             ephemeral: None,
             persistent_count: 0,
-            declared: None,
+            service_metadata: None,
             digest: Digest::default(),
             views: Views::default(),
             withdrawn_ms: 0,
-            stamp_ms: 0,
-            // Its first change must be newer than whatever was said of it while it was not there.
-            answered_ms: self.unknown_answered_ms,
+            changed_ms: 0,
+            // The first change must be newer than all responses from before the service existed.
+            last_sent_ms: AtomicU64::new(self.unknown_last_sent_ms.load(Ordering::Relaxed)),
             pending: None,
         };
         let ordered_key = service.key.clone();
@@ -138,12 +139,12 @@ impl Services {
         inserted
     }
 
-    /// Forgets a service that has neither publications nor subscriptions nor an untaken change.
+    /// Remove a service that has no publications, no subscriptions and no pending change.
     pub(super) fn remove(&mut self, service: u32) {
         let mut removed = self.services.remove(service as usize);
         self.order.remove(&removed.key);
         self.rendered_bytes -= removed.views.clear();
-        self.unknown_answered_ms = self.unknown_answered_ms.max(removed.answered_ms);
+        self.unknown_last_sent_ms.fetch_max(removed.last_sent_ms.into_inner(), Ordering::Relaxed);
         if let Ok(entry) = self.index.find_entry(self.hash.of(removed.key.parts()), |id| *id == service) {
             entry.remove();
         }
@@ -157,14 +158,13 @@ impl Services {
         &mut self.services[service as usize]
     }
 
-    /// The `lastRefTime` of an answer about a service that is not there.
-    pub(super) fn answer_unknown(&mut self, now_ms: u64) -> u64 {
-        self.unknown_answered_ms = self.unknown_answered_ms.max(now_ms);
-        self.unknown_answered_ms
+    /// Return the `lastRefTime` for a response about a service that does not exist.
+    pub(super) fn next_last_ref_time_unknown(&self, now_ms: u64) -> u64 {
+        now_ms.max(self.unknown_last_sent_ms.fetch_max(now_ms, Ordering::Relaxed))
     }
 
-    /// Fixes the kind of a service at its first publication and enters it in its group's list.
-    pub(super) fn enlist(&mut self, service: u32, ephemeral: bool) {
+    /// Set the kind of a service at its first publication and add it to the list of its group.
+    pub(super) fn add_to_group(&mut self, service: u32, ephemeral: bool) {
         let entry = &mut self.services[service as usize];
         if entry.ephemeral.is_some() {
             return;
@@ -182,8 +182,8 @@ impl Services {
         self.groups.insert_unique(hash.of((namespace, group)), new, |of| hash.of((&*of.namespace, &*of.group)));
     }
 
-    /// Takes services off their lists: the next publication fixes their kind anew.
-    pub(super) fn delist(&mut self, services: &[u32]) {
+    /// Remove services from the lists of their groups. The next publication sets their kind again.
+    pub(super) fn remove_from_groups(&mut self, services: &[u32]) {
         for service in services {
             self.published_count -= usize::from(self.get_mut(*service).ephemeral.take().is_some());
         }
@@ -194,7 +194,7 @@ impl Services {
         });
     }
 
-    /// One page of a group's services, in order of first registration, and how many there are in all.
+    /// Return one page of the services of a group, in order of their first registration, and the number of all.
     pub(super) fn list(&self, namespace: &str, group: &str, skip: usize, take: usize) -> (usize, Vec<&str>) {
         let found = self.groups.find(self.hash.of((namespace, group)), |of| of.is(namespace, group));
         let services = found.map_or(&[][..], |of| &of.services);
@@ -202,24 +202,30 @@ impl Services {
         (services.len(), page.map(|id| self.services[*id as usize].key.name()).collect())
     }
 
-    /// The services like a pattern among the next `look_count`, from a place in the table on, and where to go on. A pattern
-    /// for one group that has no more services than that needs no look at others.
-    pub(super) fn like(&self, pattern: &FuzzyPattern, place: usize, look_count: usize) -> (Vec<u32>, Option<usize>) {
-        let is_like = |id: &u32| pattern.is_met_by(self.services[*id as usize].key.parts());
-        if let Some(group) = pattern.only_group().filter(|_| place == 0) {
+    /// Scan up to `scan_count` services, starting at `position`. Return the services that match the pattern and the
+    /// next position, or `None` at the end. If the pattern names a single group with at most `scan_count` services,
+    /// only that group is scanned.
+    pub(super) fn scan_matches(
+        &self,
+        pattern: &FuzzyPattern,
+        position: usize,
+        scan_count: usize,
+    ) -> (Vec<u32>, Option<usize>) {
+        let is_match = |id: &u32| pattern.is_match(self.services[*id as usize].key.parts());
+        if let Some(group) = pattern.only_group().filter(|_| position == 0) {
             let namespace = pattern.namespace();
             let found = self.groups.find(self.hash.of((namespace, group)), |of| of.is(namespace, group));
             let published = found.map_or(&[][..], |of| &of.services);
-            if published.len() <= look_count {
-                return (published.iter().copied().filter(is_like).collect(), None);
+            if published.len() <= scan_count {
+                return (published.iter().copied().filter(is_match).collect(), None);
             }
         }
-        let end = self.services.capacity().min(place + look_count);
-        let looked_at = (place..end).filter(|at| self.services.get(*at).is_some_and(|of| of.ephemeral.is_some()));
-        (looked_at.map(id).filter(is_like).collect(), (end < self.services.capacity()).then_some(end))
+        let end = self.services.capacity().min(position + scan_count);
+        let scanned = (position..end).filter(|at| self.services.get(*at).is_some_and(|of| of.ephemeral.is_some()));
+        (scanned.map(id).filter(is_match).collect(), (end < self.services.capacity()).then_some(end))
     }
 
-    /// The groups of a namespace, whatever its case, each with its published services; in no order.
+    /// Return the groups of a namespace (case-insensitive), each with its published services, in no particular order.
     pub(super) fn groups_of(
         &self,
         namespace: &str,
@@ -230,7 +236,7 @@ impl Services {
         })
     }
 
-    /// The services of a namespace in order of group and name, those behind a key if one is given.
+    /// Return the services of a namespace, sorted by group and name, starting after the key `after`.
     pub(super) fn of_namespace<'a>(
         &'a self,
         namespace: &'a str,
@@ -244,36 +250,36 @@ impl Services {
         rest.take_while(move |(key, _)| key.namespace() == namespace)
     }
 
-    /// Notes that a publication's part in the list of a service went from `before` to `after`.
-    pub(super) fn shift(&mut self, service: u32, before: Digest, after: Digest, now_ms: u64) {
+    /// Replace the share of a publication in the digest of the service's instance list.
+    pub(super) fn replace_digest(&mut self, service: u32, before: Digest, after: Digest, now_ms: u64) {
         if before == after {
             return;
         }
         let changed = &mut self.services[service as usize];
         if changed.pending.is_none() {
-            changed.pending = Some(Pending { digest_before: changed.digest, answered: false });
+            changed.pending = Some(Pending { digest_before: changed.digest, was_sent: AtomicBool::new(false) });
             self.changed.push(service);
         }
         changed.digest = changed.digest - before + after;
         self.rendered_bytes -= changed.views.clear();
-        changed.stamp_ms = now_ms.max(changed.answered_ms + 1);
+        changed.changed_ms = now_ms.max(*changed.last_sent_ms.get_mut() + 1);
     }
 
-    /// The services whose list is another than when this was last called, in order of first change. One that
-    /// changed back in between without a client seeing it is left out.
+    /// Return the services whose instance list changed since the last call, in order of their first change. A list that
+    /// changed back before any client received it is not included.
     pub(super) fn take_changed(&mut self) -> Vec<ResourceKey> {
         let mut keys = Vec::with_capacity(self.changed.len());
         for id in std::mem::take(&mut self.changed) {
             let service = &mut self.services[id as usize];
             let pending = service.pending.take();
-            if pending.is_some_and(|pending| pending.answered || pending.digest_before != service.digest) {
+            if pending.is_some_and(|pending| pending.was_sent.into_inner() || pending.digest_before != service.digest) {
                 keys.push(service.key.clone());
             }
         }
         keys
     }
 
-    /// Keeps a rendered view until its service changes, or until all views together take too much.
+    /// Cache a rendered view until its service changes or the cache of all services is full.
     pub(super) fn keep_view(&mut self, service: u32, view: &View<'_>, hosts: &[u8], is_protected: bool) {
         if self.rendered_bytes + hosts.len() > VIEWS_BYTES_MAX {
             self.services.iter_mut().for_each(|(_, service)| {
@@ -287,15 +293,15 @@ impl Services {
         }
     }
 
-    /// The wall clock was set by so much.
+    /// Adjust times after the wall clock was set forward by `by_ms`, or back if negative.
     pub(super) fn clock_stepped(&mut self, by_ms: i64) {
         for (_, service) in &mut self.services {
             service.withdrawn_ms = service.withdrawn_ms.saturating_add_signed(by_ms);
-            service.declared.iter_mut().for_each(|declared| declared.clock_stepped(by_ms));
+            service.service_metadata.iter_mut().for_each(|service_metadata| service_metadata.clock_stepped(by_ms));
         }
     }
 
-    /// Gives memory back after most services have gone.
+    /// Release memory after most services were removed.
     pub(super) fn shrink(&mut self) {
         if is_sparse(self.services.len(), self.services.capacity()) {
             self.services.shrink_to_fit();
@@ -304,19 +310,20 @@ impl Services {
         }
     }
 
-    /// How many services have been published (and not cleaned since).
+    /// Return the number of services that were published and not cleaned since.
     pub(super) fn published_count(&self) -> usize {
         self.published_count
     }
 
-    /// The services at places from `from`, no more than `look_count` places, and where to go on; none at the end.
-    pub(super) fn at_places(&self, from: usize, look_count: usize) -> (impl Iterator<Item = &Service>, Option<usize>) {
+    /// Scan up to `scan_count` slots, starting at `from`. Return the services found and the next position, or `None` at
+    /// the end.
+    pub(super) fn scan(&self, from: usize, scan_count: usize) -> (impl Iterator<Item = &Service>, Option<usize>) {
         let end = self.services.capacity();
-        let to = from.saturating_add(look_count).min(end);
-        ((from..to).filter_map(|place| self.services.get(place)), (to < end).then_some(to))
+        let to = from.saturating_add(scan_count).min(end);
+        ((from..to).filter_map(|position| self.services.get(position)), (to < end).then_some(to))
     }
 
-    /// Every service with its id.
+    /// Return every service with its id.
     pub(super) fn iter(&self) -> impl Iterator<Item = (u32, &Service)> {
         self.services.iter().map(|(index, service)| (id(index), service))
     }
@@ -351,7 +358,7 @@ mod tests {
     }
 
     #[test]
-    fn views_are_kept_up_to_a_number_and_a_size() {
+    fn view_cache_is_limited_by_count_and_size() {
         let mut services = services(&["a", "b"]);
         let clusters: Vec<_> = (0..=VIEWS_COUNT_MAX).map(|number| format!("c{number}")).collect();
         let mut keep = |service: u32, clusters: &str, bytes: usize, expected: usize, all: &[String]| {
@@ -359,7 +366,7 @@ mod tests {
             assert_eq!((kept_bytes(&services, all), services.rendered_bytes), (expected, expected));
         };
         for (number, name) in clusters.iter().enumerate() {
-            // The last makes the first go.
+            // The last view removes the first one.
             let expected = if number < VIEWS_COUNT_MAX { 100 * (number + 1) } else { 100 * VIEWS_COUNT_MAX + 7 };
             keep(0, name, if number < VIEWS_COUNT_MAX { 100 } else { 107 }, expected, &clusters);
         }
@@ -369,13 +376,13 @@ mod tests {
     }
 
     #[test]
-    fn a_change_and_a_removal_give_views_back() {
+    fn change_and_removal_free_cached_views() {
         let mut services = services(&["a", "b"]);
         for service in [0, 1] {
             services.keep_view(service, &View::default(), b"[]", false);
         }
         let digest = Digester::new(&[7; 16]).service(("", "", ""));
-        services.shift(0, Digest::default(), digest, 1);
+        services.replace_digest(0, Digest::default(), digest, 1);
         assert_eq!(services.rendered_bytes, 2);
         services.remove(1);
         assert_eq!(services.rendered_bytes, 0);

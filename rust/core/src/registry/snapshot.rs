@@ -1,11 +1,12 @@
-//! Persistent instances as bytes and back. Ephemeral ones are not kept: their publishers live, or they are gone.
+//! Encodes and decodes persistent instances. Ephemeral instances are not part of a snapshot: their publishers keep them
+//! alive.
 
 use super::Registry;
 use super::binary::{Content, Reader, SnapshotError, Write};
 use super::metadata::Metadata;
 use super::model::{ClusterName, Instance, Publisher};
 
-/// The fewest bytes that an encoded publication, instance and metadata pair take.
+/// Minimum size of an encoded publication, instance and metadata pair.
 const PUBLICATION_BYTES_MIN: usize = 4 * 4 + 2 + 4;
 pub(super) const INSTANCE_BYTES_MIN: usize = 4 + 2 + 8 + 1 + 4 + 1 + 4;
 const PAIR_BYTES_MIN: usize = 2 * 4;
@@ -14,15 +15,15 @@ const HEALTHY: u8 = 1;
 const ENABLED: u8 = 2;
 
 impl Registry {
-    /// Appends all persistent publications: services in key order, in each the oldest publication first, so that
-    /// nodes that hold the same write the same.
+    /// Append all persistent publications, sorted by service key, and within a service the oldest first. Nodes with
+    /// equal data write equal bytes.
     pub fn encode_persistent(&self, out: &mut Vec<u8>) {
         let mut services: Vec<_> = self.services.iter().filter(|(_, service)| service.persistent_count > 0).collect();
         services.sort_unstable_by_key(|(_, service)| service.key.parts());
         let oldest_first = |service: u32| {
             let is_persistent = |link: &u32| {
-                let holder = self.publications.get(*link).holder;
-                !self.publishers.get(holder).publisher.is_ephemeral()
+                let owner = self.publications.get(*link).owner;
+                !self.publishers.get(owner).publisher.is_ephemeral()
             };
             let newest_first: Vec<_> = self.publications.of_subject(service).filter(is_persistent).collect();
             newest_first.into_iter().rev()
@@ -33,7 +34,7 @@ impl Registry {
         for link in links {
             let link = self.publications.get(link);
             let (namespace, group, name) = self.services.get(link.subject).key.parts();
-            let Publisher::Address { ip, port, .. } = &self.publishers.get(link.holder).publisher else { continue };
+            let Publisher::Address { ip, port, .. } = &self.publishers.get(link.owner).publisher else { continue };
             for text in [namespace, group, name, ip] {
                 out.put_bytes(text.as_bytes());
             }
@@ -46,10 +47,10 @@ impl Registry {
         }
     }
 
-    /// Replaces all persistent instances by those of a snapshot and returns how many publications those are.
+    /// Replace all persistent instances with those of a snapshot. Return the number of its publications.
     ///
     /// # Errors
-    /// If the bytes are no such snapshot; nothing has changed then.
+    /// If the bytes are not a valid snapshot. The registry is unchanged then.
     pub fn restore_persistent(&mut self, bytes: &[u8], now_ms: u64) -> Result<usize, SnapshotError> {
         let publications = decode(bytes)?;
         for publisher in self.publishers.persistent() {
@@ -58,7 +59,7 @@ impl Registry {
         let count = publications.len();
         for (publisher, key, instances) in publications {
             let published = self.publish(&publisher, key, instances, now_ms);
-            debug_assert!(published.is_ok(), "what is persistent is never refused");
+            debug_assert!(published.is_ok(), "persistent publications are always accepted");
         }
         Ok(count)
     }

@@ -1,15 +1,17 @@
-//! Metadata as bytes and back. It is JSON behind the header: little, and read by people when something is wrong.
+//! Encodes and decodes the metadata of operators. The format is a header followed by JSON: the data is small, and
+//! people can read it when they search for an error.
 
 use super::Registry;
 use super::binary::{Content, SnapshotError};
-use super::declared::Declared;
 use super::key::ResourceKey;
+use super::service_metadata::ServiceMetadata;
 use serde::{Deserialize, Serialize};
 
 #[derive(Serialize)]
 struct Service<'a> {
     key: (&'a str, &'a str, &'a str),
-    declared: &'a Declared,
+    #[serde(rename = "declared")]
+    service_metadata: &'a ServiceMetadata,
 }
 
 #[derive(Serialize)]
@@ -21,10 +23,11 @@ struct Snapshot<'a> {
 #[derive(Debug, Deserialize)]
 struct ReadService {
     key: (String, String, String),
-    declared: Declared,
+    #[serde(rename = "declared")]
+    service_metadata: ServiceMetadata,
 }
 
-/// A snapshot that was read, to be put into the registry.
+/// A decoded snapshot for `Registry::restore_metadata`.
 #[derive(Debug, Default, Deserialize)]
 pub struct DecodedMetadata {
     revision: u64,
@@ -32,10 +35,10 @@ pub struct DecodedMetadata {
 }
 
 impl DecodedMetadata {
-    /// Snapshots from before there was metadata hold no bytes of it.
+    /// Decode a snapshot. Old snapshots without metadata have no bytes here and decode to an empty one.
     ///
     /// # Errors
-    /// If the bytes are no such snapshot.
+    /// If the bytes are not a valid snapshot.
     pub fn decode(bytes: &[u8]) -> Result<Self, SnapshotError> {
         if bytes.is_empty() {
             return Ok(Self::default());
@@ -46,37 +49,37 @@ impl DecodedMetadata {
             return Err(SnapshotError::Header { expected: Content::Metadata, found });
         };
         serde_json::from_slice(json)
-            .map_err(|error| SnapshotError::Invalid { what: "metadata", at: header.len() + error.column() })
+            .map_err(|error| SnapshotError::Invalid { value_name: "metadata", at: header.len() + error.column() })
     }
 }
 
 impl Registry {
-    /// Appends all metadata, services in key order: nodes that hold the same write the same.
+    /// Append all metadata, sorted by service key. Nodes with equal data write equal bytes.
     pub fn encode_metadata(&self, out: &mut Vec<u8>) {
-        let services = self.declared.iter().filter_map(|(key, service)| {
-            let declared = self.services.get(*service).declared.as_deref()?;
-            Some(Service { key: key.parts(), declared })
+        let services = self.services_with_metadata.iter().filter_map(|(key, service)| {
+            let service_metadata = self.services.get(*service).service_metadata.as_deref()?;
+            Some(Service { key: key.parts(), service_metadata })
         });
         let snapshot = Snapshot { revision: self.metadata_revision, services: services.collect() };
         out.extend_from_slice(&Content::Metadata.header());
         serde_json::to_writer(out, &snapshot).expect("writing to memory cannot fail");
     }
 
-    /// Replaces all metadata by that of a snapshot.
+    /// Replace all metadata with that of a snapshot.
     pub fn restore_metadata(&mut self, snapshot: DecodedMetadata, now_ms: u64) {
-        let mut gone = std::mem::take(&mut self.declared);
-        for ReadService { key: (namespace, group, name), declared } in snapshot.services {
+        let mut obsolete = std::mem::take(&mut self.services_with_metadata);
+        for ReadService { key: (namespace, group, name), service_metadata } in snapshot.services {
             let key = (namespace.as_str(), group.as_str(), name.as_str());
             let service = self.find_or_create_service(key);
-            gone.remove(&ResourceKey::new(key));
-            let record = declared.service.as_ref().filter(|record| record.created);
+            obsolete.remove(&ResourceKey::new(key));
+            let record = service_metadata.service.as_ref().filter(|record| record.created);
             if let Some(ephemeral) = record.map(|record| record.ephemeral) {
-                self.services.enlist(service, ephemeral);
+                self.services.add_to_group(service, ephemeral);
             }
-            self.set_declared(service, declared, now_ms);
+            self.replace_service_metadata(service, service_metadata, now_ms);
         }
-        for service in gone.into_values() {
-            self.set_declared(service, Declared::default(), now_ms);
+        for service in obsolete.into_values() {
+            self.replace_service_metadata(service, ServiceMetadata::default(), now_ms);
         }
         self.metadata_revision = snapshot.revision;
     }

@@ -1,8 +1,8 @@
-//! Publishing, withdrawing, and the death of a publisher.
+//! Publishes and withdraws instances, and removes publishers.
 
-use super::deadlines::{Deadline, NOWHERE};
+use super::deadlines::{Deadline, NO_SLOT};
 use super::digest::Digest;
-use super::distro::{Before, Cause, SAID_SO, Shift, visible};
+use super::distro::{BeforeChange, Cause, DigestChange, EXPLICIT_REMOVAL, visible};
 use super::key::KeyParts;
 use super::model::{Instance, Publisher, PublisherRef};
 use super::publication::{self, Entries, Publication};
@@ -10,14 +10,14 @@ use super::{Registry, RegistryError, ResourceKey};
 use crate::limits::IDLE_PUBLISHER_MS;
 
 impl Registry {
-    /// Replaces what `publisher` has in a service by `instances`: one, a batch, or none (an empty publication, which
-    /// still keeps the service).
+    /// Replace the publication of `publisher` in a service. `instances` may contain one instance, many or none. An
+    /// empty publication still keeps the service.
     ///
-    /// What is persistent comes from the log and is always taken, so that every node holds the same of it: the service
-    /// may hold both kinds for a while.
+    /// Persistent publications come from the log and are always accepted, so that all nodes have the same. Therefore a
+    /// service can have instances of both kinds for a while.
     ///
     /// # Errors
-    /// `KindConflict` if the publication is ephemeral and the service persistent; nothing has changed then.
+    /// `KindConflict` if the publication is ephemeral and the service persistent. The registry is unchanged then.
     pub fn publish(
         &mut self,
         publisher: &Publisher,
@@ -29,15 +29,18 @@ impl Registry {
         if ephemeral {
             self.check_kind(key, ephemeral)?;
         }
-        let link = self.place(publisher, key, instances, Cause::Registered, now_ms);
+        let link = self.set_publication(publisher, key, instances, Cause::Registered, now_ms);
         if matches!(publisher, Publisher::Address { ephemeral: true, .. }) {
             self.schedule_beat(link, now_ms);
+        }
+        if matches!(publisher, Publisher::Connection(_)) {
+            self.replace_kept(link, now_ms);
         }
         Ok(())
     }
 
-    /// Puts instances in place of what `publisher` has in a service.
-    pub(super) fn place(
+    /// Replace the publication of `publisher` in a service without checks.
+    pub(super) fn set_publication(
         &mut self,
         publisher: &Publisher,
         key: KeyParts<'_>,
@@ -47,62 +50,62 @@ impl Registry {
     ) -> u32 {
         let ephemeral = publisher.is_ephemeral();
         let service = self.find_or_create_service(key);
-        let holder = self.publishers.find_or_insert(publisher);
-        self.services.enlist(service, ephemeral);
-        self.wake(holder);
-        let link = self.find_or_insert_publication(holder, service);
+        let owner = self.publishers.find_or_insert(publisher);
+        self.services.add_to_group(service, ephemeral);
+        self.mark_active(owner);
+        let link = self.find_or_insert_publication(owner, service);
         let entries = Entries::new(instances, ephemeral, &mut self.digester);
-        let before = self.begin(link);
+        let before = self.begin_change(link);
         let publication = self.publications.value_mut(link);
         self.instance_count += entries.as_slice().len();
         self.instance_count -= publication.entries.as_slice().len();
         publication.entries = entries;
-        self.settle(link, before, cause, now_ms);
+        self.finish_change(link, before, cause, now_ms);
         link
     }
 
-    /// Removes what `publisher` has in a service; the instances are not compared. False if there was nothing.
+    /// Remove the publication of `publisher` in a service, whatever instances it has. Return false if there is none.
     pub fn withdraw(&mut self, publisher: &Publisher, key: KeyParts<'_>, now_ms: u64) -> bool {
         let Some(link) = self.find_publication(publisher.borrowed(), key) else { return false };
-        let holder = self.take_out(link, SAID_SO, now_ms);
-        self.retire(holder, now_ms);
+        let owner = self.remove_publication(link, EXPLICIT_REMOVAL, now_ms);
+        self.retire_publisher(owner, now_ms);
         true
     }
 
-    /// Removes a publisher with all that it published, as when its connection dies. Returns how many publications.
+    /// Remove a publisher with all its publications, for example after its connection was closed. Return the number of
+    /// publications.
     pub fn drop_publisher(&mut self, publisher: &Publisher, now_ms: u64) -> usize {
-        let Some(holder) = self.publishers.find(publisher.borrowed()) else { return 0 };
-        let links = self.publications.of_holder(holder).collect::<Vec<_>>();
+        let Some(owner) = self.publishers.find(publisher.borrowed()) else { return 0 };
+        let links = self.publications.of_owner(owner).collect::<Vec<_>>();
         for link in &links {
-            self.take_out(*link, SAID_SO, now_ms);
+            self.remove_publication(*link, EXPLICIT_REMOVAL, now_ms);
         }
-        self.forget(holder);
+        self.remove_publisher(owner);
         links.len()
     }
 
-    /// Removes services that nobody has published in for `unchanged_for_ms`, and returns how many: the next
-    /// registration fixes their kind anew. Their subscribers stay subscribed. Memory that is no longer needed is given
-    /// back as well.
+    /// Remove services that have been empty for `unchanged_for_ms` and return their number. The next registration sets
+    /// the kind of such a service again. Subscriptions stay. This also releases unused memory.
     pub fn clean_empty_services(&mut self, now_ms: u64, unchanged_for_ms: u64) -> usize {
-        let is_over = |id: u32, service: &super::services::Service| {
+        let is_expired = |id: u32, service: &super::services::Service| {
             service.ephemeral.is_some()
                 && !service.is_created()
                 && !service.is_pending()
-                && !self.publications.any_holds(id)
+                && !self.publications.subject_has_links(id)
                 && now_ms.saturating_sub(service.withdrawn_ms) >= unchanged_for_ms
         };
-        let over: Vec<u32> =
-            self.services.iter().filter(|(id, service)| is_over(*id, service)).map(|(id, _)| id).collect();
-        self.services.delist(&over);
+        let expired: Vec<u32> =
+            self.services.iter().filter(|(id, service)| is_expired(*id, service)).map(|(id, _)| id).collect();
+        self.services.remove_from_groups(&expired);
         let unlisted = self.services.iter().filter(|(_, service)| service.ephemeral.is_none()).map(|(id, _)| id);
         for service in unlisted.collect::<Vec<_>>() {
             self.remove_if_unused(service);
         }
         self.shrink();
-        over.len()
+        expired.len()
     }
 
-    /// Tables never shrink by themselves, and a burst of registrations should not be paid for ever after.
+    /// Tables do not shrink by themselves. Without this, the memory of a burst of registrations would stay allocated.
     fn shrink(&mut self) {
         self.services.shrink();
         self.publishers.shrink();
@@ -114,8 +117,8 @@ impl Registry {
         }
     }
 
-    /// The services whose effective list changed since this was last called, in order of first change. A list that
-    /// changed and changed back without having been answered to anyone is not among them.
+    /// Return the services whose instance list changed since the last call, in order of their first change. A list that
+    /// changed back before any client received it is not included.
     pub fn take_changed(&mut self) -> Vec<ResourceKey> {
         self.services.take_changed()
     }
@@ -130,10 +133,10 @@ impl Registry {
         }
     }
 
-    /// Forgets a service that is neither published nor subscribed to, and that nobody said anything of.
+    /// Remove a service without publications, subscribers and metadata.
     pub(super) fn remove_if_unused(&mut self, service: u32) {
         let entry = self.services.get(service);
-        let published = entry.ephemeral.is_some() || entry.is_pending() || entry.declared.is_some();
+        let published = entry.ephemeral.is_some() || entry.is_pending() || entry.service_metadata.is_some();
         if !published && !self.subscribers.has_any(service) {
             self.services.remove(service);
         }
@@ -143,106 +146,112 @@ impl Registry {
         self.publications.find(self.publishers.find(publisher)?, self.services.find(key)?)
     }
 
-    fn find_or_insert_publication(&mut self, holder: u32, service: u32) -> u32 {
-        if let Some(found) = self.publications.find(holder, service) {
+    fn find_or_insert_publication(&mut self, owner: u32, service: u32) -> u32 {
+        if let Some(found) = self.publications.find(owner, service) {
             return found;
         }
         let entries = Entries::Many(Box::default());
-        let empty = Publication { record: Digest::default(), beat: NOWHERE, entries };
-        let is_persistent = !self.publishers.get(holder).publisher.is_ephemeral();
+        let empty = Publication { record: Digest::default(), beat: NO_SLOT, entries };
+        let is_persistent = !self.publishers.get(owner).publisher.is_ephemeral();
         self.services.get_mut(service).persistent_count += u32::from(is_persistent);
-        self.may_come_or_go(service);
-        self.publications.insert(holder, service, empty)
+        self.remember_presence(service);
+        self.publications.insert(owner, service, empty)
     }
 
-    /// The digest of what a publication adds to its service's list.
-    pub(super) fn shown(&mut self, link: u32) -> Digest {
+    /// Return the share of a publication in the digest of its service's instance list.
+    pub(super) fn shown_digest(&mut self, link: u32) -> Digest {
         let entries = visible(&self.publications, self.distro.as_deref(), link);
-        match &self.services.get(self.publications.get(link).subject).declared {
-            None => publication::shown(entries),
-            Some(declared) => declared.shown(entries, &mut self.digester),
+        match &self.services.get(self.publications.get(link).subject).service_metadata {
+            None => publication::shown_digest(entries),
+            Some(service_metadata) => service_metadata.shown_digest(entries, &mut self.digester),
         }
     }
 
-    /// What must be known of a publication before its entries change.
-    pub(super) fn begin(&mut self, link: u32) -> Before {
-        let shown = self.shown(link);
-        let was_hidden = self.distro.is_some() && self.lift_record(link);
-        Before { shown, was_hidden }
+    /// Save the state that `finish_change` needs. Call this before the entries of a publication change.
+    pub(super) fn begin_change(&mut self, link: u32) -> BeforeChange {
+        let shown_digest = self.shown_digest(link);
+        let was_hidden = self.distro.is_some() && self.subtract_record(link);
+        BeforeChange { shown_digest, was_hidden }
     }
 
-    /// Brings digests, caches and versions in line after the entries of a publication changed.
-    pub(super) fn settle(&mut self, link: u32, before: Before, cause: Cause, now_ms: u64) {
-        let (holder, service) = (self.publications.get(link).holder, self.publications.get(link).subject);
+    /// Update digests, caches and versions after the entries of a publication changed.
+    pub(super) fn finish_change(&mut self, link: u32, before: BeforeChange, cause: Cause, now_ms: u64) {
+        let (owner, service) = (self.publications.get(link).owner, self.publications.get(link).subject);
         let entries = &self.publications.get(link).value.entries;
         let key_digest = self.services.get(service).key_digest;
         let record = self.digester.publication(key_digest, entries.as_slice().len(), entries.sum());
         let publication = self.publications.value_mut(link);
         let is_altered = record != publication.record;
         if is_altered {
-            self.publishers.shift(holder, publication.record, record);
+            self.publishers.replace_digest(owner, publication.record, record);
             publication.record = record;
         }
-        let mut others = Shift::default();
+        let mut others = DigestChange::default();
         if self.distro.is_some() {
-            others = self.lay_record(link, is_altered || before.was_hidden, cause, now_ms);
+            others = self.add_record(link, is_altered || before.was_hidden, cause, now_ms);
         }
-        let shown = self.shown(link);
-        self.services.shift(service, before.shown + others.lost, shown + others.gained, now_ms);
+        let shown_digest = self.shown_digest(link);
+        self.services.replace_digest(
+            service,
+            before.shown_digest + others.removed,
+            shown_digest + others.added,
+            now_ms,
+        );
     }
 
-    /// Ends a publication, and returns its publisher, which may be left without any. `silent_ms`: wall time of its
-    /// last beat if it fell silent, or `SAID_SO`.
-    pub(super) fn take_out(&mut self, link: u32, silent_ms: u64, now_ms: u64) -> u32 {
-        let removal = self.distro.is_some().then(|| self.removal_of(link)).flatten();
-        let holder = self.discard(link, now_ms);
+    /// Remove a publication and return its publisher, which may have no other publication. Other nodes are notified.
+    ///
+    /// `last_seen_ms`: wall time of the last heartbeat if the publication expired, otherwise `EXPLICIT_REMOVAL`.
+    pub(super) fn remove_publication(&mut self, link: u32, last_seen_ms: u64, now_ms: u64) -> u32 {
+        let removal = self.distro.is_some().then(|| self.build_removal(link)).flatten();
+        let owner = self.discard_publication(link, now_ms);
         if let Some(removal) = removal {
-            self.note_removal(removal, silent_ms, now_ms);
+            self.remember_removal(removal, last_seen_ms, now_ms);
         }
-        holder
+        owner
     }
 
-    /// Removes a publication without a word to other nodes, and returns its publisher.
-    pub(super) fn discard(&mut self, link: u32, now_ms: u64) -> u32 {
+    /// Remove a publication without notifying other nodes. Return its publisher.
+    pub(super) fn discard_publication(&mut self, link: u32, now_ms: u64) -> u32 {
         let beat = self.publications.get(link).value.beat;
-        if beat != NOWHERE {
+        if beat != NO_SLOT {
             self.unschedule_beat(beat);
         }
-        self.may_come_or_go(self.publications.get(link).subject);
-        let before = self.begin(link);
+        self.remember_presence(self.publications.get(link).subject);
+        let before = self.begin_change(link);
         let removed = self.publications.remove(link);
         self.instance_count -= removed.value.entries.as_slice().len();
-        let others = if self.distro.is_some() { self.drop_record(link) } else { Shift::default() };
-        self.services.shift(removed.subject, before.shown + others.lost, others.gained, now_ms);
-        let is_persistent = !self.publishers.get(removed.holder).publisher.is_ephemeral();
+        let others = if self.distro.is_some() { self.forget_record(link) } else { DigestChange::default() };
+        self.services.replace_digest(removed.subject, before.shown_digest + others.removed, others.added, now_ms);
+        let is_persistent = !self.publishers.get(removed.owner).publisher.is_ephemeral();
         let service = self.services.get_mut(removed.subject);
         service.withdrawn_ms = now_ms;
         service.persistent_count -= u32::from(is_persistent);
-        self.publishers.shift(removed.holder, removed.value.record, Digest::default());
-        removed.holder
+        self.publishers.replace_digest(removed.owner, removed.value.record, Digest::default());
+        removed.owner
     }
 
-    /// What becomes of a publisher that may have lost its last publication: a connection stays until it is dropped,
-    /// an ephemeral address for a while; what other nodes or the log know of goes.
-    pub(super) fn retire(&mut self, holder: u32, now_ms: u64) {
-        if self.publications.holds_any(holder) {
+    /// Remove a publisher if it has no publications left. Connections stay until they are closed, and ephemeral
+    /// addresses stay for a while.
+    pub(super) fn retire_publisher(&mut self, owner: u32, now_ms: u64) {
+        if self.publications.owner_has_links(owner) {
             return;
         }
-        match self.publishers.get(holder).publisher {
+        match self.publishers.get(owner).publisher {
             Publisher::Connection(_) => {}
-            Publisher::Remote { .. } | Publisher::Address { ephemeral: false, .. } => self.forget(holder),
+            Publisher::Remote { .. } | Publisher::Address { ephemeral: false, .. } => self.remove_publisher(owner),
             Publisher::Address { ephemeral: true, .. } => {
                 let due_ms = now_ms.saturating_add(IDLE_PUBLISHER_MS);
-                let slot = self.idle.insert(Deadline { due_ms, since_ms: now_ms, owner: holder });
-                self.publishers.get_mut(holder).idle = slot;
+                let slot = self.idle.insert(Deadline { due_ms, since_ms: now_ms, owner, is_adopted: false });
+                self.publishers.get_mut(owner).idle = slot;
             }
         }
     }
 
-    /// Takes a publisher off the list of those that publish nothing.
-    pub(super) fn wake(&mut self, holder: u32) {
-        let slot = std::mem::replace(&mut self.publishers.get_mut(holder).idle, NOWHERE);
-        if slot == NOWHERE {
+    /// Stop the idle timeout of a publisher.
+    pub(super) fn mark_active(&mut self, owner: u32) {
+        let slot = std::mem::replace(&mut self.publishers.get_mut(owner).idle, NO_SLOT);
+        if slot == NO_SLOT {
             return;
         }
         if let Some(moved) = self.idle.remove(slot) {
@@ -250,9 +259,9 @@ impl Registry {
         }
     }
 
-    /// Removes a publisher that has no publication.
-    pub(super) fn forget(&mut self, holder: u32) {
-        self.wake(holder);
-        self.publishers.remove(holder);
+    /// Remove a publisher without publications.
+    pub(super) fn remove_publisher(&mut self, owner: u32) {
+        self.mark_active(owner);
+        self.publishers.remove(owner);
     }
 }

@@ -1,4 +1,4 @@
-//! Which connections want to hear of which services.
+//! Subscriptions of connections to services.
 
 use super::Registry;
 use super::ResourceKey;
@@ -8,28 +8,28 @@ use foldhash::fast::FixedState;
 use hashbrown::HashMap;
 use slab::Slab;
 
-/// Connections, and their subscriptions as links from a connection to a service that carry the cluster filter.
+/// Connections and their subscriptions. A subscription is a link from a connection to a service with a cluster filter.
 #[derive(Debug, Default)]
 pub(super) struct Subscribers {
     connections: Slab<u64>,
     index: HashMap<u64, u32, FixedState>,
     subscriptions: Links<Box<str>>,
-    /// New or altered subscriptions that nobody has taken yet.
-    fresh: Vec<(u64, u32)>,
+    /// New and changed subscriptions that the caller has not taken yet.
+    changed_subscriptions: Vec<(u64, u32)>,
 }
 
 impl Subscribers {
     pub(super) fn has_any(&self, service: u32) -> bool {
-        self.subscriptions.any_holds(service)
+        self.subscriptions.subject_has_links(service)
     }
 
     pub(super) fn len(&self) -> usize {
         self.subscriptions.len()
     }
 
-    /// The services that a connection is subscribed to with its filters, the newest first.
+    /// Return the subscribed services of a connection with their cluster filters, the newest first.
     pub(super) fn of_connection(&self, connection: u64) -> impl Iterator<Item = (u32, &str)> {
-        let links = self.index.get(&connection).into_iter().flat_map(|holder| self.subscriptions.of_holder(*holder));
+        let links = self.index.get(&connection).into_iter().flat_map(|owner| self.subscriptions.of_owner(*owner));
         links.map(|link| {
             let link = self.subscriptions.get(link);
             (link.subject, &*link.value)
@@ -45,75 +45,77 @@ impl Subscribers {
         *self.index.entry(connection).or_insert_with(|| id(connections.insert(connection)))
     }
 
-    fn remove_if_unused(&mut self, holder: u32) {
-        if !self.subscriptions.holds_any(holder) {
-            let connection = self.connections.remove(holder as usize);
+    fn remove_if_unused(&mut self, owner: u32) {
+        if !self.subscriptions.owner_has_links(owner) {
+            let connection = self.connections.remove(owner as usize);
             self.index.remove(&connection);
         }
     }
 }
 
 impl Registry {
-    /// Subscribes a connection to a service, known or not. A connection has one subscription per service: new
-    /// `clusters` replace the old.
+    /// Subscribe a connection to a service, which does not have to exist. A connection has one subscription per
+    /// service: new `clusters` replace the old ones.
     pub fn subscribe(&mut self, connection: u64, key: KeyParts<'_>, clusters: &str) {
         let service = self.find_or_create_service(key);
         let subscribers = &mut self.subscribers;
-        let holder = subscribers.find_or_insert(connection);
-        match subscribers.subscriptions.find(holder, service) {
+        let owner = subscribers.find_or_insert(connection);
+        match subscribers.subscriptions.find(owner, service) {
             Some(link) if same_text(&subscribers.subscriptions.get(link).value, clusters) => return,
             Some(link) => *subscribers.subscriptions.value_mut(link) = clusters.into(),
             None => {
-                subscribers.subscriptions.insert(holder, service, clusters.into());
+                subscribers.subscriptions.insert(owner, service, clusters.into());
             }
         }
-        subscribers.fresh.push((connection, service));
+        subscribers.changed_subscriptions.push((connection, service));
     }
 
-    /// Ends a subscription. False if there was none.
+    /// Remove a subscription. Return false if it does not exist.
     pub fn unsubscribe(&mut self, connection: u64, key: KeyParts<'_>) -> bool {
         let Some(service) = self.services.find(key) else { return false };
         let Some(link) = self.subscribers.find(connection, service) else { return false };
-        let holder = self.subscribers.subscriptions.remove(link).holder;
-        self.subscribers.remove_if_unused(holder);
+        let owner = self.subscribers.subscriptions.remove(link).owner;
+        self.subscribers.remove_if_unused(owner);
         self.remove_if_unused(service);
         true
     }
 
-    /// Ends all subscriptions of a connection and returns how many there were.
+    /// Remove all subscriptions of a connection and return their number.
     pub fn drop_subscriber(&mut self, connection: u64) -> usize {
-        let Some(holder) = self.subscribers.index.get(&connection).copied() else { return 0 };
-        let links = self.subscribers.subscriptions.of_holder(holder).collect::<Vec<_>>();
+        let Some(owner) = self.subscribers.index.get(&connection).copied() else { return 0 };
+        let links = self.subscribers.subscriptions.of_owner(owner).collect::<Vec<_>>();
         for link in &links {
             let service = self.subscribers.subscriptions.remove(*link).subject;
             self.remove_if_unused(service);
         }
-        self.subscribers.remove_if_unused(holder);
+        self.subscribers.remove_if_unused(owner);
         links.len()
     }
 
-    /// Who is subscribed to a service, each with its cluster filter, the newest first.
+    /// Return the subscribers of a service with their cluster filters, the newest first.
     pub fn subscribers(&self, key: KeyParts<'_>) -> impl Iterator<Item = (u64, &str)> {
         let subscribers = &self.subscribers;
         let links = self.services.find(key).into_iter().flat_map(|id| subscribers.subscriptions.of_subject(id));
         links.map(|link| {
             let link = subscribers.subscriptions.get(link);
-            (subscribers.connections[link.holder as usize], &*link.value)
+            (subscribers.connections[link.owner as usize], &*link.value)
         })
     }
 
-    /// The cluster filter with which a connection is subscribed to a service.
+    /// Return the cluster filter of a subscription.
     pub fn subscription(&self, connection: u64, key: KeyParts<'_>) -> Option<&str> {
         let link = self.subscribers.find(connection, self.services.find(key)?)?;
         Some(&self.subscribers.subscriptions.get(link).value)
     }
 
-    /// The subscriptions made or altered since this was last called, in that order, as far as they still stand: a
-    /// new subscriber is always pushed to, changed list or not.
+    /// Return the subscriptions that were added or changed since the last call, in this order, without those that ended
+    /// meanwhile. A new subscriber always gets a push, even if the list did not change.
     pub fn take_subscribed(&mut self) -> Vec<(u64, ResourceKey)> {
-        let fresh = std::mem::take(&mut self.subscribers.fresh);
-        let standing = fresh.into_iter().filter(|(connection, id)| self.subscribers.find(*connection, *id).is_some());
-        standing.map(|(connection, id)| (connection, self.services.get(id).key.clone())).collect()
+        let changed_subscriptions = std::mem::take(&mut self.subscribers.changed_subscriptions);
+        let active = changed_subscriptions
+            .into_iter()
+            .filter(|(connection, id)| self.subscribers.find(*connection, *id).is_some());
+        active.map(|(connection, id)| (connection, self.services.get(id).key.clone())).collect()
     }
 }
 
@@ -122,7 +124,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_connection_without_subscriptions_leaves_nothing_behind() {
+    fn connection_without_subscriptions_is_removed() {
         let key = ("public", "g", "a");
         let mut registry = Registry::new([7; 16]);
         for by_connection in [false, true] {

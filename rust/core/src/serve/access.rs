@@ -1,45 +1,53 @@
-//! Who asks: the tokens of users, what each user may, and whose a connection is. The hub only matches what it was
-//! told; who gets a token and which rights is decided above.
+//! Authentication state: tokens, users with their roles, and the user of each connection. The hub only checks requests
+//! against this state. Python issues the tokens and manages the permissions.
 
 use std::sync::Arc;
 
 use foldhash::fast::RandomState;
 use hashbrown::HashMap;
 
-use super::rights::{Action, Denied, Grant, Resource, Role, Sender, User};
+use super::rights::{Action, Denied, Grant, Kind, Resource, Role, Sender, User};
+use super::route_set::RouteSet;
 use super::{CallId, ConnectionId, Hub};
 
 #[derive(Debug)]
 struct Token {
     user: Box<str>,
-    /// The wall time at which it ends.
+    /// Wall-clock time at which the token expires.
     until_ms: u64,
 }
 
 #[derive(Debug, Default)]
 pub struct Access {
     required: bool,
+    /// The HTTP routes of applications, if applications need no token.
+    application_routes: Option<RouteSet>,
     users: HashMap<Box<str>, Arc<User>, RandomState>,
-    /// Those that may do anything.
+    /// Roles with at least one permission.
     roles: HashMap<Box<str>, Arc<Role>, RandomState>,
     tokens: HashMap<Box<str>, Token, RandomState>,
-    /// The user who last asked for something over it, by gRPC connection: it is pushed to on behalf of that one.
-    speakers: HashMap<ConnectionId, Box<str>, RandomState>,
+    /// User of the latest request on each gRPC connection. Pushes are checked against the permissions of this user.
+    connection_users: HashMap<ConnectionId, Box<str>, RandomState>,
 }
 
 impl Access {
-    pub fn new(required: bool) -> Self {
-        Self { required, ..Self::default() }
+    pub fn new(required: bool, application_routes: Option<RouteSet>) -> Self {
+        Self { required, application_routes, ..Self::default() }
     }
 
-    /// Which roles a user has from now on; `None`: it may do everything.
+    /// Return whether gRPC clients need a token.
+    fn is_required_over_grpc(&self) -> bool {
+        self.required && self.application_routes.is_none()
+    }
+
+    /// Set the roles of a user. `None` means full access. The change applies to the next request.
     pub fn set_user(&mut self, name: &str, roles: Option<&[String]>) {
         let role = |name: &String| self.roles.get(&**name).cloned().unwrap_or_else(|| role(name, Vec::new()));
         let roles = roles.map(|names| names.iter().map(role).collect());
         self.users.insert(name.into(), Arc::new(User { name: name.into(), roles }));
     }
 
-    /// What all who have a role may from now on.
+    /// Set the permissions of a role. They apply at once to all users with this role.
     pub fn set_role(&mut self, name: &str, grants: Vec<Grant>) {
         let role = role(name, grants);
         for user in self.users.values_mut() {
@@ -55,20 +63,21 @@ impl Access {
         }
     }
 
-    /// There is no such user any more.
+    /// Remove a user and its tokens.
     pub fn remove_user(&mut self, user: &str) {
         self.users.remove(user);
         self.end_tokens(Some(user));
     }
 
-    /// The tokens that a user has are good no longer, and it is pushed only what it asks for with a new one; `None`: the
-    /// tokens of everybody, and that alone.
+    /// Revoke the tokens of a user, and stop pushes to its connections until they send a request with a new token.
+    /// `None` revokes the tokens of all users, but does not stop pushes.
     pub fn end_tokens(&mut self, user: Option<&str>) {
         self.tokens.retain(|_, token| user.is_some_and(|user| *token.user != *user));
-        self.speakers.retain(|_, speaker| user.is_none_or(|user| **speaker != *user));
+        self.connection_users.retain(|_, speaker| user.is_none_or(|user| **speaker != *user));
     }
 
-    /// Lets `token` speak for `user` until `until_ms`. Tokens that have ended make room first.
+    /// Accept `token` for `user` until `until_ms`. If the token limit is reached, remove the expired tokens first, then
+    /// all others.
     pub fn allow(&mut self, token: &str, user: &str, until_ms: u64, now_ms: u64) {
         if self.tokens.len() >= crate::limits::TOKENS_COUNT_MAX {
             self.tokens.retain(|_, token| token.until_ms > now_ms);
@@ -79,103 +88,128 @@ impl Access {
         self.tokens.insert(token.into(), Token { user: user.into(), until_ms });
     }
 
-    /// Who sent a request with the token that `token` finds in it.
-    pub fn sender<'a>(&self, token: impl FnOnce() -> Option<&'a str>, now_ms: u64) -> Sender {
-        if !self.required {
+    /// Return the sender of an HTTP request. `token` reads the token from the request.
+    pub fn http_sender<'a>(
+        &self,
+        (method, path): (&str, &str),
+        token: impl FnOnce() -> Option<&'a str>,
+        now_ms: u64,
+    ) -> Sender {
+        if !self.required || self.application_routes.as_ref().is_some_and(|routes| routes.has(method, path)) {
             return Sender::Trusted;
         }
-        let token = token().and_then(|token| self.tokens.get(token)).filter(|token| token.until_ms > now_ms);
+        self.owner_of(token(), now_ms)
+    }
+
+    /// Return the sender of a gRPC request. `token` reads the token from the request.
+    pub fn grpc_sender<'a>(&self, token: impl FnOnce() -> Option<&'a str>, now_ms: u64) -> Sender {
+        if self.is_required_over_grpc() { self.owner_of(token(), now_ms) } else { Sender::Trusted }
+    }
+
+    fn owner_of(&self, token: Option<&str>, now_ms: u64) -> Sender {
+        let token = token.and_then(|token| self.tokens.get(token)).filter(|token| token.until_ms > now_ms);
         token.map_or(Sender::Unknown, |token| self.user(&token.user))
     }
 
-    /// The user of this name, who is known to have asked; `Unknown` if there is none.
+    /// Return the sender for an authenticated user name; `Unknown` if there is no such user.
     pub fn user(&self, name: &str) -> Sender {
         self.users.get(name).map_or(Sender::Unknown, |user| Sender::User(Arc::clone(user)))
     }
 
-    /// Something was asked for over a connection.
-    pub fn speaks(&mut self, connection: ConnectionId, sender: &Sender) {
-        if let Some(name) = sender.name()
-            && self.speakers.get(&connection).is_none_or(|known| **known != *name)
-        {
-            self.speakers.insert(connection, name.into());
+    /// Return whether another user has sent the previous request on a connection.
+    pub fn is_new_connection_user(&self, connection: ConnectionId, sender: &Sender) -> bool {
+        sender.name().is_some_and(|name| self.connection_users.get(&connection).is_none_or(|known| **known != *name))
+    }
+
+    /// Remember the user of the latest request on a connection.
+    pub fn set_connection_user(&mut self, connection: ConnectionId, sender: &Sender) {
+        if let Some(name) = sender.name() {
+            self.connection_users.insert(connection, name.into());
         }
     }
 
-    /// The connection has gone.
-    pub fn forget_speaker(&mut self, connection: ConnectionId) {
-        self.speakers.remove(&connection);
+    /// Forget the user of a closed connection.
+    pub fn forget_connection_user(&mut self, connection: ConnectionId) {
+        self.connection_users.remove(&connection);
     }
 
-    /// The connections of a user, in order.
-    fn connections_of(&self, user: &str) -> Vec<ConnectionId> {
-        let own = self.speakers.iter().filter(|(_, speaker)| ***speaker == *user);
+    /// Return the connections of a user in ascending order.
+    pub fn connections_of(&self, user: &str) -> Vec<ConnectionId> {
+        let own = self.connection_users.iter().filter(|(_, speaker)| ***speaker == *user);
         let mut connections: Vec<_> = own.map(|(connection, _)| *connection).collect();
         connections.sort_unstable();
         connections
     }
 
-    /// Whether a connection may still be told of something that it once asked for: rights come and go meanwhile.
-    pub fn may_hear(&self, connection: ConnectionId, resource: Resource<'_>) -> bool {
-        !self.required
-            || self.speakers.get(&connection).is_some_and(|user| self.check(user, Action::Read, resource).is_ok())
+    /// Return whether a connection may be notified about a resource. Permissions may have changed since it subscribed.
+    pub fn may_notify(&self, connection: ConnectionId, resource: Resource<'_>) -> bool {
+        !self.is_required_over_grpc()
+            || self
+                .connection_users
+                .get(&connection)
+                .is_some_and(|user| self.check(user, Action::Read, resource).is_ok())
     }
 
     /// # Errors
-    /// Says which right the user lacks.
+    /// The user lacks the permission; the error names it.
     pub fn check(&self, user: &str, action: Action, resource: Resource<'_>) -> Result<(), Denied> {
         self.user(user).check(action, resource)
     }
 }
 
 impl Hub {
-    /// Which roles a user has from now on; `None`: it may do everything. Requests are looked at with what holds when they
-    /// come.
+    /// Set the roles of a user. `None` means full access. The change applies to the next request.
     pub fn set_user(&mut self, name: &str, roles: Option<&[String]>) {
-        self.state.access.set_user(name, roles);
+        self.state.stores.access.set_user(name, roles);
     }
 
-    /// What all who have a role may from now on.
+    /// Set the permissions of a role. They apply at once to all users with this role.
     pub fn set_role(&mut self, name: &str, grants: Vec<Grant>) {
-        self.state.access.set_role(name, grants);
+        self.state.stores.access.set_role(name, grants);
     }
 
-    /// There is no such user any more: its connections are closed, and what they published goes.
+    /// Return the connections of a user to all hubs, in ascending order.
+    pub fn connections_of(&self, user: &str) -> Vec<ConnectionId> {
+        self.state.stores.access.connections_of(user)
+    }
+
+    /// Remove a user, close its connections to this hub and drop their publications.
     pub fn remove_user(&mut self, user: &str) {
-        self.state.access.connections_of(user).into_iter().for_each(|connection| self.close(connection));
-        self.state.access.remove_user(user);
+        self.state.stores.access.connections_of(user).into_iter().for_each(|connection| self.close(connection));
+        self.state.stores.access.remove_user(user);
     }
 
-    /// The tokens that a user has are good no longer, and it is pushed only what it asks for with a new one; `None`: the
-    /// tokens of everybody, and that alone.
+    /// Revoke the tokens of a user, and stop pushes to its connections until they send a request with a new token.
+    /// `None` revokes the tokens of all users, but does not stop pushes.
     pub fn end_tokens(&mut self, user: Option<&str>) {
-        self.state.access.end_tokens(user);
+        self.state.stores.access.end_tokens(user);
     }
 
     pub fn allow_token(&mut self, token: &str, user: &str, until_ms: u64) {
-        self.state.access.allow(token, user, until_ms, self.state.now_ms);
+        self.state.stores.access.allow(token, user, until_ms, self.state.now_ms);
     }
 
-    /// Whether a user may do something with a resource.
+    /// Check whether a user may perform an action on a resource.
     ///
     /// # Errors
-    /// Says which right is missing.
+    /// The user lacks the permission; the error names it.
     pub fn check_right(&self, user: &str, action: Action, resource: Resource<'_>) -> Result<(), Denied> {
-        self.state.access.check(user, action, resource)
+        self.state.stores.access.check(user, action, resource)
     }
 
-    /// Whether a user may do anything at all in a namespace.
-    pub fn has_rights_in(&self, user: &str, namespace: &str) -> bool {
-        self.state.access.user(user).has_rights_in(namespace)
+    /// Return whether a user has any permission in a namespace. `only`: for this action on this kind of resources.
+    pub fn has_rights_in(&self, user: &str, namespace: &str, only: Option<(Action, Kind)>) -> bool {
+        self.state.stores.access.user(user).has_rights_in(namespace, only)
     }
 
-    /// Lets a request go on whose sender was not known, now that it is known to be `user`.
+    /// Resume a delegated request of an unknown sender after Python has authenticated `user`.
     pub fn proceed(&mut self, id: ConnectionId, call: CallId, user: &str, now_ms: u64) {
-        let sender = self.state.access.user(user);
-        self.proceed_from(id, call, sender, now_ms);
+        let sender = self.state.stores.access.user(user);
+        self.proceed_from(id, call, Some(sender), now_ms);
     }
 
-    pub(super) fn proceed_from(&mut self, id: ConnectionId, call: CallId, sender: Sender, now_ms: u64) {
+    /// Route a delegated request. `None`: its sender is not authenticated yet.
+    pub(super) fn proceed_from(&mut self, id: ConnectionId, call: CallId, sender: Option<Sender>, now_ms: u64) {
         self.state.now_ms = now_ms;
         self.with(id, |connection, state| connection.proceed(state, call, sender));
     }
@@ -185,7 +219,7 @@ fn role(name: &str, grants: Vec<Grant>) -> Arc<Role> {
     Arc::new(Role { name: name.into(), grants })
 }
 
-/// The token in an `Authorization` header, whose scheme is case-insensitive (RFC 9110 section 11.1).
+/// Return the token of an `Authorization` header. The scheme is case-insensitive (RFC 9110 section 11.1).
 pub fn bearer(authorization: &str) -> Option<&str> {
     let (scheme, token) = authorization.split_once(' ')?;
     scheme.eq_ignore_ascii_case("bearer").then(|| token.trim())
@@ -203,52 +237,64 @@ mod tests {
     }
 
     #[test]
-    fn only_a_token_that_was_allowed_and_has_not_ended_speaks_for_its_user() {
-        let mut access = Access::new(true);
+    fn token_is_accepted_until_it_expires() {
+        let mut access = Access::new(true, None);
         access.set_user("ann", None);
         access.allow("good", "ann", 100, 0);
-        let name = |token, now_ms| access.sender(|| token, now_ms).name().map(str::to_owned);
+        let name = |token, now_ms| access.grpc_sender(|| token, now_ms).name().map(str::to_owned);
         assert_eq!(name(Some("good"), 99).as_deref(), Some("ann"));
         assert_eq!(name(Some("good"), 100), None);
         assert_eq!(name(Some("other"), 0), None);
         assert_eq!(name(None, 0), None);
-        assert!(matches!(Access::new(false).sender(|| None, 0), Sender::Trusted));
+        assert!(matches!(Access::new(false, None).grpc_sender(|| None, 0), Sender::Trusted));
     }
 
     #[test]
-    fn rights_count_as_they_are_now_for_tokens_and_listeners() {
-        let mut access = Access::new(true);
+    fn application_routes_and_grpc_need_no_token_if_given() {
+        let routes = RouteSet::new(vec![("GET".to_owned(), "/client".to_owned())]);
+        let access = Access::new(true, Some(routes));
+        let sender = |method, path| access.http_sender((method, path), || None, 0);
+        assert!(matches!(sender("GET", "/client"), Sender::Trusted));
+        assert!(matches!(sender("POST", "/client"), Sender::Unknown));
+        assert!(matches!(sender("GET", "/admin"), Sender::Unknown));
+        assert!(matches!(access.grpc_sender(|| None, 0), Sender::Trusted));
+        assert!(access.may_notify(7, CONFIG));
+    }
+
+    #[test]
+    fn permission_changes_apply_to_tokens_and_listeners() {
+        let mut access = Access::new(true, None);
         access.allow("token", "ann", 100, 0);
-        assert!(matches!(access.sender(|| Some("token"), 0), Sender::Unknown), "there is no such user");
+        assert!(matches!(access.grpc_sender(|| Some("token"), 0), Sender::Unknown), "unknown user");
         access.set_user("ann", Some(&["others".into(), "dev".into()]));
         access.set_role("dev", reads("dev:*:*"));
-        let sender = access.sender(|| Some("token"), 0);
+        let sender = access.grpc_sender(|| Some("token"), 0);
         assert!(sender.check(Action::Read, CONFIG).is_ok());
-        access.speaks(7, &sender);
-        assert!(access.may_hear(7, CONFIG) && !access.may_hear(8, CONFIG));
+        access.set_connection_user(7, &sender);
+        assert!(access.may_notify(7, CONFIG) && !access.may_notify(8, CONFIG));
         access.set_role("dev", reads("test:*:*"));
-        assert!(access.sender(|| Some("token"), 0).check(Action::Read, CONFIG).is_err());
-        assert!(!access.may_hear(7, CONFIG));
+        assert!(access.grpc_sender(|| Some("token"), 0).check(Action::Read, CONFIG).is_err());
+        assert!(!access.may_notify(7, CONFIG));
         access.set_role("dev", reads("dev:*:*"));
         access.set_user("ann", Some(&["dev".into()]));
-        assert!(access.may_hear(7, CONFIG));
+        assert!(access.may_notify(7, CONFIG));
         access.set_role("dev", Vec::new());
-        assert!(!access.may_hear(7, CONFIG));
+        assert!(!access.may_notify(7, CONFIG));
         access.set_user("ann", None);
-        assert!(access.may_hear(7, CONFIG));
+        assert!(access.may_notify(7, CONFIG));
         access.end_tokens(Some("ann"));
-        assert!(matches!(access.sender(|| Some("token"), 0), Sender::Unknown));
-        assert!(!access.may_hear(7, CONFIG));
-        access.speaks(7, &access.user("ann"));
+        assert!(matches!(access.grpc_sender(|| Some("token"), 0), Sender::Unknown));
+        assert!(!access.may_notify(7, CONFIG));
+        access.set_connection_user(7, &access.user("ann"));
         access.end_tokens(None);
-        assert!(access.may_hear(7, CONFIG), "only a password of its own ends what a user is told");
+        assert!(access.may_notify(7, CONFIG), "pushes continue after revoking all tokens");
         access.remove_user("ann");
         access.set_user("ann", None);
-        assert!(!access.may_hear(7, CONFIG), "that is another one of the same name");
+        assert!(!access.may_notify(7, CONFIG), "a new user with the same name");
     }
 
     #[test]
-    fn the_scheme_is_case_insensitive() {
+    fn bearer_scheme_is_case_insensitive() {
         assert_eq!(bearer("bEARER abc"), Some("abc"));
         assert_eq!(bearer("Basic abc"), None);
         assert_eq!(bearer("abc"), None);

@@ -1,22 +1,63 @@
-//! Who the clients are, what they publish, and what they wait to be told of: for administrators.
+//! Clients with their publications, subscriptions and listeners, for administrators.
 //!
-//! A gRPC connection goes by its connection id, an address by `ip:port#ephemeral` (protocol/semantics.md section 1,
-//! "Instance identity"), a connection to another node of the cluster by its number there, `@` and the node's id.
+//! Client ids: the connection id for a gRPC connection, `ip:port#ephemeral` for an address (protocol/semantics.md
+//! section 1, "Instance identity"), and `number@node id` for a connection to another node of the cluster.
 
-use super::connection::Client;
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
+
 use super::{ConnectionId, Hub, LOCAL_SLOT};
-use crate::configs;
-use crate::limits::{CLIENT_LOOKS_COUNT, CONNECTIONS_COUNT_MAX};
+use crate::configs::{self, Labels};
+use crate::limits::CLIENT_SCAN_COUNT;
 use crate::registry::{KeyParts, Publisher};
 use serde::Serialize;
 
-/// What is shown of one client (protocol/http.md section 6.2, "ClientSummary").
+const APP_UNKNOWN: &str = "unknown";
+
+/// The client of a gRPC connection: the data of its setup request, and its address.
+#[derive(Debug)]
+pub struct Client {
+    pub connection: ConnectionId,
+    /// `<epoch ms>_<remote ip>_<remote port>`, one per transport (protocol/grpc.md section 2).
+    pub connection_id: Box<str>,
+    pub is_set_up: bool,
+    pub remote_ip: Box<str>,
+    pub remote_port: u16,
+    /// Client ip from the setup request, for address rules of gray releases.
+    pub(super) declared_ip: Box<str>,
+    /// Type and version as sent by the client.
+    pub version: Box<str>,
+    /// Blank if the client did not send it.
+    pub(super) app: Box<str>,
+    /// Labels from the setup request, for label rules of gray releases.
+    pub(super) labels: Arc<Labels>,
+    /// Time of its last message.
+    pub(super) last_active_ms: AtomicU64,
+}
+
+impl Client {
+    pub fn client_ip(&self) -> &str {
+        if self.declared_ip.is_empty() { &self.remote_ip } else { &self.declared_ip }
+    }
+
+    pub fn last_active_ms(&self) -> u64 {
+        self.last_active_ms.load(Ordering::Relaxed)
+    }
+
+    /// Return the application name from the client's labels.
+    pub fn app(&self) -> &str {
+        if self.app.is_empty() { APP_UNKNOWN } else { &self.app }
+    }
+}
+
+/// Summary of one client (protocol/http.md section 6.2, "ClientSummary").
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct ClientSummary {
     client_id: String,
     ephemeral: bool,
-    /// 0: not timed here.
+    /// 0 if this node does not track the beats of the client.
     last_updated_time: u64,
     client_type: &'static str,
     connect_type: Option<&'static str>,
@@ -26,16 +67,30 @@ pub struct ClientSummary {
     client_port: u16,
 }
 
+/// A client that listens to a config.
+#[derive(Debug, Serialize)]
+#[serde(rename_all = "camelCase")]
+struct ConfigListener<'a> {
+    /// `None` for clients that poll over HTTP, like the port, the application and the version.
+    client_id: Option<&'a str>,
+    client_ip: &'a str,
+    client_port: Option<u16>,
+    app_name: Option<&'a str>,
+    version: Option<&'a str>,
+    #[serde(flatten)]
+    delivery: configs::Delivery<'a>,
+}
+
 /// A subscriber of one service.
 #[derive(Debug)]
 pub struct Subscriber<'a> {
     pub client_id: &'a str,
     pub ip: &'a str,
     pub port: u16,
-    /// Kind and version of the client.
+    /// Type and version of the client.
     pub agent: &'a str,
     pub app: &'a str,
-    /// The clusters that it wants; blank means all.
+    /// Requested clusters; blank means all.
     pub clusters: &'a str,
 }
 
@@ -43,48 +98,97 @@ pub struct Subscriber<'a> {
 pub type PublishedRow = (String, String, String, String, u16, String);
 /// Namespace, group, name, clusters.
 pub type SubscribedRow = (String, String, String, String);
+/// Client id, ip, port, type and version, application, time of its last message, and the numbers of its instances,
+/// subscriptions and configuration listeners.
+pub type ClientRow = (String, String, u16, String, String, u64, usize, usize, usize);
 /// Client id, ip, port, cluster.
 pub type PublisherRow = (String, String, u16, String);
 
-/// Behind the places of all connections.
-const ADDRESSES_PLACE: usize = CONNECTIONS_COUNT_MAX;
+/// First scan position of addresses; lower positions are connections.
+const ADDRESSES_PLACE: u64 = 1 << 63;
 
-/// What a client id names.
-enum Named<'a> {
+/// The clients of all gRPC connections that were set up, the oldest connection of each thread first.
+#[derive(Debug, Default)]
+pub(super) struct Clients(BTreeMap<ConnectionId, Arc<Client>>);
+
+impl Clients {
+    pub fn add(&mut self, client: Arc<Client>) {
+        self.0.insert(client.connection, client);
+    }
+
+    pub fn remove(&mut self, connection: ConnectionId) {
+        self.0.remove(&connection);
+    }
+
+    /// Return some clients from a position on, and the next position if there are more.
+    fn page(&self, place: u64) -> (impl Iterator<Item = &Client>, Option<u64>) {
+        let next = self.0.range(place..).nth(CLIENT_SCAN_COUNT).map(|(connection, _)| *connection);
+        (self.0.range(place..).take(CLIENT_SCAN_COUNT).map(|(_, client)| &**client), next)
+    }
+}
+
+/// The client that a client id refers to.
+enum ClientRef<'a> {
     Connection(&'a Client),
     Address(Publisher),
 }
 
 impl ClientSummary {
-    /// As JSON.
+    /// Serialize the summary as JSON.
     pub fn to_json(&self) -> Vec<u8> {
         serde_json::to_vec(self).expect("writing to memory cannot fail")
     }
 }
 
 impl Hub {
-    /// Ids of the connections to this node that were set up, then of the addresses that are known here, in no order: the
-    /// next few from a place on, 0 at first, and where to go on, if there is more. Who comes or goes meanwhile may be there
-    /// or not.
-    pub fn client_ids(&self, place: usize) -> (Vec<String>, Option<usize>) {
+    /// Return some client ids, and the position for the next call if there are more. `place` is 0 in the first call.
+    /// The scan returns connections to this node first, then the addresses known here. Clients that connect or
+    /// disconnect during the scan may be missing.
+    pub fn client_ids(&self, place: u64) -> (Vec<String>, Option<u64>) {
         if place < ADDRESSES_PLACE {
-            let end = (place + CLIENT_LOOKS_COUNT).min(self.connections.capacity());
-            let clients = (place..end).filter_map(|at| self.connections.get(at)?.client());
-            let next = if end < self.connections.capacity() { end } else { ADDRESSES_PLACE };
-            return (clients.map(|client| client.connection_id.to_string()).collect(), Some(next));
+            let (clients, next) = self.state.stores.clients.page(place);
+            let ids = clients.map(|client| client.connection_id.to_string()).collect();
+            return (ids, Some(next.unwrap_or(ADDRESSES_PLACE)));
         }
-        let (found, next) = self.state.registry.publishers_from(place - ADDRESSES_PLACE, CLIENT_LOOKS_COUNT);
+        let from = usize::try_from(place - ADDRESSES_PLACE).unwrap_or(usize::MAX);
+        let (found, next) = self.state.stores.registry.publishers_from(from, CLIENT_SCAN_COUNT);
         let addresses = found.into_iter().filter(|one| matches!(one, Publisher::Address { .. }));
-        (addresses.map(|publisher| self.client_id(publisher)).collect(), next.map(|at| ADDRESSES_PLACE + at))
+        (addresses.map(|publisher| self.client_id(publisher)).collect(), next.map(|at| ADDRESSES_PLACE + at as u64))
     }
 
-    /// What is known of a client; none if there is none of this id.
+    /// Return some clients that are connected to this node, the oldest connection first, and the position for the next
+    /// call if there are more. `place` is 0 in the first call.
+    pub fn connected_clients(&self, place: u64) -> (Vec<ClientRow>, Option<u64>) {
+        let stores = &*self.state.stores;
+        let row = |client: &Client| {
+            (
+                client.connection_id.to_string(),
+                client.client_ip().to_owned(),
+                client.remote_port,
+                client.version.to_string(),
+                client.app().to_owned(),
+                client.last_active_ms(),
+                stores.registry.published(&Publisher::Connection(client.connection)).count(),
+                stores.registry.subscribed(client.connection).count(),
+                stores.configs.listened_keys(client.connection).count(),
+            )
+        };
+        let (clients, next) = stores.clients.page(place);
+        (clients.map(row).collect(), next)
+    }
+
+    /// Return the clients of all gRPC connections to this node that were set up.
+    pub fn clients(&self) -> impl ExactSizeIterator<Item = &Client> {
+        self.state.stores.clients.0.values().map(|client| &**client)
+    }
+
+    /// Return the summary of a client, or `None` if the id is unknown.
     pub fn client_summary(&self, client_id: &str) -> Option<ClientSummary> {
-        Some(match self.named(client_id)? {
-            Named::Connection(client) => ClientSummary {
+        Some(match self.find_client(client_id)? {
+            ClientRef::Connection(client) => ClientSummary {
                 client_id: client_id.to_owned(),
                 ephemeral: true,
-                last_updated_time: self.last_active_ms(client.connection),
+                last_updated_time: client.last_active_ms(),
                 client_type: "connection",
                 connect_type: Some("GRPC"),
                 app_name: Some(client.app().to_owned()),
@@ -92,12 +196,12 @@ impl Hub {
                 client_ip: client.client_ip().to_owned(),
                 client_port: client.remote_port,
             },
-            Named::Address(publisher) => {
+            ClientRef::Address(publisher) => {
                 let Publisher::Address { ip, port, ephemeral } = &publisher else { return None };
                 ClientSummary {
                     client_id: client_id.to_owned(),
                     ephemeral: *ephemeral,
-                    last_updated_time: self.state.registry.last_beat_ms(&publisher).unwrap_or(0),
+                    last_updated_time: self.state.stores.registry.last_beat_ms(&publisher).unwrap_or(0),
                     client_type: "ipPort",
                     connect_type: None,
                     app_name: None,
@@ -109,32 +213,43 @@ impl Hub {
         })
     }
 
-    /// What a client publishes; none if there is none of this id.
+    /// Return the instances that a client has registered, or `None` if the id is unknown.
     pub fn client_published(&self, client_id: &str) -> Option<Vec<PublishedRow>> {
-        let publisher = match self.named(client_id)? {
-            Named::Connection(client) => Publisher::Connection(client.connection),
-            Named::Address(publisher) => publisher,
+        let publisher = match self.find_client(client_id)? {
+            ClientRef::Connection(client) => Publisher::Connection(client.connection),
+            ClientRef::Address(publisher) => publisher,
         };
-        let rows = self.state.registry.published(&publisher).map(|(key, instance)| {
+        let rows = self.state.stores.registry.published(&publisher).map(|(key, instance)| {
             let (namespace, group, name) = owned(key.parts());
             (namespace, group, name, instance.ip.to_string(), instance.port, instance.cluster.as_str().to_owned())
         });
         Some(rows.collect())
     }
 
-    /// What a client is subscribed to over its connection; none if there is none of this id.
+    /// Return the services that a client is subscribed to over its connection, or `None` if the id is unknown.
     pub fn client_subscribed(&self, client_id: &str) -> Option<Vec<SubscribedRow>> {
-        let Named::Connection(client) = self.named(client_id)? else { return Some(Vec::new()) };
-        let rows = self.state.registry.subscribed(client.connection).map(|(key, clusters)| {
+        let ClientRef::Connection(client) = self.find_client(client_id)? else { return Some(Vec::new()) };
+        let rows = self.state.stores.registry.subscribed(client.connection).map(|(key, clusters)| {
             let (namespace, group, name) = owned(key.parts());
             (namespace, group, name, clusters.to_owned())
         });
         Some(rows.collect())
     }
 
-    /// Who publishes in a service, on all nodes, the oldest publication first.
+    /// Return namespace, group, data id and last reported md5 of the configs that a client listens to over its
+    /// connection, or `None` if the id is unknown.
+    pub fn client_listened(&self, client_id: &str) -> Option<Vec<SubscribedRow>> {
+        let ClientRef::Connection(client) = self.find_client(client_id)? else { return Some(Vec::new()) };
+        let rows = self.state.stores.configs.listened_keys(client.connection).map(|(key, md5)| {
+            let (namespace, group, data_id) = owned(key);
+            (namespace, group, data_id, md5.to_owned())
+        });
+        Some(rows.collect())
+    }
+
+    /// Return the publishers of a service on all nodes, the oldest publication first.
     pub fn service_publishers(&self, key: KeyParts<'_>) -> Vec<PublisherRow> {
-        let instances = self.state.registry.instances(key);
+        let instances = self.state.stores.registry.instances(key);
         let row = |(publisher, instance): (&Publisher, &crate::registry::Instance)| {
             let cluster = instance.cluster.as_str().to_owned();
             (self.client_id(publisher), instance.ip.to_string(), instance.port, cluster)
@@ -142,10 +257,10 @@ impl Hub {
         instances.map(row).collect()
     }
 
-    /// Who is subscribed to a service over a connection to this node, the newest first.
+    /// Return the subscribers of a service that are connected to this node, the newest first.
     pub fn service_subscribers(&self, key: KeyParts<'_>) -> Vec<Subscriber<'_>> {
-        let subscribers = self.state.registry.subscribers(key);
-        let shown = subscribers.filter_map(|(connection, clusters)| {
+        let subscribers = self.state.stores.registry.subscribers(key);
+        let rows = subscribers.filter_map(|(connection, clusters)| {
             let client = self.client_of(connection)?;
             Some(Subscriber {
                 client_id: &client.connection_id,
@@ -156,21 +271,54 @@ impl Hub {
                 clusters,
             })
         });
-        shown.collect()
+        rows.collect()
     }
 
-    /// Who listens to a config over a connection to this node: ip, and the md5 of what it holds. The newest first.
+    /// Return ip and last reported md5 of the listeners of a config that are connected to this node, the newest first.
     pub fn config_listeners(&self, key: configs::KeyParts<'_>) -> Vec<(String, String)> {
-        let told = self.state.configs.told(key);
-        let shown = told.filter_map(|(connection, md5)| Some((self.client_of(connection)?, md5)));
-        shown.map(|(client, md5)| (client.client_ip().to_owned(), md5.to_owned())).collect()
+        let listeners = self.state.stores.configs.listener_md5s(key);
+        let clients = listeners.filter_map(|(connection, md5)| Some((self.client_of(connection)?, md5)));
+        clients.map(|(client, md5)| (client.client_ip().to_owned(), md5.to_owned())).collect()
     }
 
-    /// What the clients at an ip listen to over connections to this node: namespace, group, data id, and the md5 of what
-    /// they hold.
+    /// Serialize the listeners of a config that are connected to this node, with the versions that they have and should
+    /// have, as a JSON list: those with a connection, the newest first, then `polls`, each with its md5.
+    ///
+    /// `rule` may be that of a gray release that is not published yet.
+    pub fn config_deliveries(
+        &self,
+        key: configs::KeyParts<'_>,
+        rule: Option<&configs::Rule>,
+        polls: &[(configs::ClientContext<'_>, &str)],
+    ) -> Vec<u8> {
+        let connected = self.state.stores.configs.deliveries(key, rule).filter_map(|(connection, delivery)| {
+            let client = self.client_of(connection)?;
+            Some(ConfigListener {
+                client_id: Some(&client.connection_id),
+                client_ip: client.client_ip(),
+                client_port: Some(client.remote_port),
+                app_name: Some(client.app()),
+                version: Some(&client.version),
+                delivery,
+            })
+        });
+        let polling = polls.iter().map(|(client, md5)| ConfigListener {
+            client_id: None,
+            client_ip: client.ip,
+            client_port: None,
+            app_name: None,
+            version: None,
+            delivery: self.state.stores.configs.delivery(key, client, md5, rule),
+        });
+        let listeners: Vec<_> = connected.chain(polling).collect();
+        serde_json::to_vec(&listeners).expect("writing to memory cannot fail")
+    }
+
+    /// Return namespace, group, data id and last reported md5 of the configs that clients with this ip listen to over
+    /// connections to this node.
     pub fn config_listened(&self, ip: &str) -> Vec<SubscribedRow> {
         let clients = self.clients().filter(|client| client.client_ip() == ip);
-        let listened = clients.flat_map(|client| self.state.configs.listened(client.connection));
+        let listened = clients.flat_map(|client| self.state.stores.configs.listened_keys(client.connection));
         let rows = listened.map(|(key, md5)| {
             let (namespace, group, data_id) = owned(key);
             (namespace, group, data_id, md5.to_owned())
@@ -178,13 +326,13 @@ impl Hub {
         rows.collect()
     }
 
-    fn named(&self, client_id: &str) -> Option<Named<'_>> {
+    fn find_client(&self, client_id: &str) -> Option<ClientRef<'_>> {
         let Some((address, kind)) = client_id.rsplit_once('#') else {
-            return self.clients().find(|client| &*client.connection_id == client_id).map(Named::Connection);
+            return self.clients().find(|client| &*client.connection_id == client_id).map(ClientRef::Connection);
         };
         let (ip, port) = address.rsplit_once(':')?;
         let publisher = Publisher::address(ip, port.parse().ok()?, kind.parse().ok()?);
-        self.state.registry.has_publisher(&publisher).then_some(Named::Address(publisher))
+        self.state.stores.registry.has_publisher(&publisher).then_some(ClientRef::Address(publisher))
     }
 
     fn client_id(&self, publisher: &Publisher) -> String {
@@ -195,18 +343,14 @@ impl Hub {
                 None if connection & u64::from(u32::MAX) == u64::from(LOCAL_SLOT) => "in-process".to_owned(),
                 None => connection.to_string(),
             },
-            Publisher::Remote { holder, number } => {
-                format!("{number}@{}", self.state.registry.holder_node_id(*holder).unwrap_or_default())
+            Publisher::Remote { owner, number } => {
+                format!("{number}@{}", self.state.stores.registry.owner_node_id(*owner).unwrap_or_default())
             }
         }
     }
 
     fn client_of(&self, connection: ConnectionId) -> Option<&Client> {
-        self.slot(connection).and_then(|slot| self.connections[slot].client())
-    }
-
-    fn last_active_ms(&self, connection: ConnectionId) -> u64 {
-        self.slot(connection).map_or(0, |slot| self.connections[slot].last_active_ms)
+        self.state.stores.clients.0.get(&connection).map(|client| &**client)
     }
 }
 

@@ -1,15 +1,15 @@
-//! The config requests over gRPC that the core answers (protocol/grpc.md section 4). A config that is not here goes
-//! up: whether its name was right is decided there.
+//! Config requests over gRPC that the core answers (protocol/grpc.md section 4). Queries for a missing config are
+//! delegated to Python, which also checks the names.
 
 use serde::Deserialize;
 
 use super::State;
-use super::answers::json_string;
-use super::config_http::{namespace, readable};
+use super::config_http::{namespace, retain_readable};
 use super::grpc::{Call, INVALID_PARAMETER, Outcome, close_ok, failure, malformed, open_ok, read};
+use super::responses::json_string;
 use super::rights::{Action, Kind, Resource};
 use super::text::Text;
-use crate::configs::{Answer, Asker, Gray, KeyParts};
+use crate::configs::{ClientContext, Gray, KeyParts, SelectedConfig};
 use crate::limits;
 
 #[derive(Default, Deserialize)]
@@ -77,8 +77,8 @@ pub(super) fn query(state: &mut State, call: &Call<'_>) -> Option<Outcome> {
     if let Err(denied) = call.check(Action::Read, Resource { kind: Kind::Config, key }) {
         return Some(Outcome::Denied(denied));
     }
-    let who = || Asker { tag: tag.or(call.asker().tag), ..call.asker() };
-    let Answer { config, gray } = state.configs.config_for(key, tag.is_some(), who)?;
+    let client = || ClientContext { tag: tag.or(call.client_context().tag), ..call.client_context() };
+    let SelectedConfig { config, gray } = state.stores.configs.config_for(key, tag.is_some(), client)?;
     let body = &mut state.body;
     open_ok(body, request.request_id.as_deref(), None);
     body.extend_from_slice(b",\"content\":");
@@ -95,17 +95,17 @@ pub(super) fn query(state: &mut State, call: &Call<'_>) -> Option<Outcome> {
     body.extend_from_slice(b",\"lastModified\":");
     body.extend_from_slice(itoa::Buffer::new().format(config.modified_ms).as_bytes());
     body.extend_from_slice(if gray.is_some_and(Gray::is_beta) { b",\"beta\":true" } else { b",\"beta\":false" });
-    // Only there if a tag decided: Go's and Python's clients take it for a bool (protocol/grpc.md section 4).
+    // Sent only if a tag selected the version: the Go and Python clients expect a bool (protocol/grpc.md section 4).
     if let Some(tag) = gray.and_then(Gray::tag) {
         body.extend_from_slice(b",\"tag\":");
         json_string(body, tag);
     }
     close_ok(body);
-    Some(Outcome::Answer("ConfigQueryResponse"))
+    Some(Outcome::Response("ConfigQueryResponse"))
 }
 
 pub(super) fn batch_listen(state: &mut State, call: &Call<'_>) -> Outcome {
-    const ANSWER: &str = "ConfigChangeBatchListenResponse";
+    const RESPONSE: &str = "ConfigChangeBatchListenResponse";
     let Some(request) = read::<ListenRequest<'_>>(call) else {
         return malformed(state);
     };
@@ -113,29 +113,29 @@ pub(super) fn batch_listen(state: &mut State, call: &Call<'_>) -> Outcome {
     if contexts.len() > limits::LISTEN_KEYS_COUNT_MAX {
         let message =
             format!("{} configs to listen to, at most {} are allowed", contexts.len(), limits::LISTEN_KEYS_COUNT_MAX);
-        return failure(state, ANSWER, INVALID_PARAMETER, &message);
+        return failure(state, RESPONSE, INVALID_PARAMETER, &message);
     }
-    let contexts = match readable(contexts, |context| call.check(Action::Read, context.resource())) {
+    let contexts = match retain_readable(contexts, |context| call.check(Action::Read, context.resource())) {
         Ok(contexts) => contexts,
         Err(denied) => return Outcome::Denied(denied),
     };
     open_ok(&mut state.body, request.request_id.as_deref(), None);
     state.body.extend_from_slice(b",\"changedConfigs\":[");
     let connection = call.client.connection;
-    let who = call.asker();
+    let client = call.client_context();
     let mut is_first = true;
     for context in &contexts {
         let key @ (_, group, data_id) = context.key();
-        // Echoed exactly as sent, but never left out (Rust's client needs a string).
+        // Repeat the tenant exactly as sent, but never omit it: the Rust client needs a string.
         let tenant = context.tenant.as_deref().unwrap_or("");
         let md5 = context.md5.as_deref().unwrap_or("");
         let changed = if request.listen {
-            state.configs.listen(connection, &who, key, tenant, md5)
+            state.stores.configs.listen(connection, &client, key, tenant, md5)
         } else {
-            state.configs.unlisten(connection, key);
-            state.configs.md5_for(key, || who) != md5
+            state.stores.configs.unlisten(connection, key);
+            state.stores.configs.md5_for(key, || client) != md5
         };
-        if !changed || state.configs.is_withheld(key) {
+        if !changed || state.stores.configs.is_withheld(key) {
             continue;
         }
         let body = &mut state.body;
@@ -150,5 +150,5 @@ pub(super) fn batch_listen(state: &mut State, call: &Call<'_>) -> Outcome {
     }
     state.body.push(b']');
     close_ok(&mut state.body);
-    Outcome::Answer(ANSWER)
+    Outcome::Response(RESPONSE)
 }

@@ -1,37 +1,38 @@
-//! The config requests of the v1 and v3 client APIs that the core answers (protocol/http.md section 3,
-//! protocol/semantics.md section 4.2). A config that is not here goes up: whether its name was right is decided there.
+//! Config requests of the v1 and v3 client APIs that the core answers (protocol/http.md section 3,
+//! protocol/semantics.md section 4.2). Queries for a missing config are delegated to Python, which also checks the
+//! names.
 
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 
-use super::State;
-use super::answers::{self, Head};
 use super::event::{Event, ListenKey, LongPoll};
 use super::http::{Call, Outcome};
 use super::input::DEFAULT_NAMESPACE;
+use super::responses::{self, Head};
 use super::rights::{Action, Denied, Kind, Resource};
 use super::scalar::read_flag;
-use crate::configs::{Answer, Asker, Gray, KeyParts};
+use super::{Hub, State};
+use crate::configs::{ClientContext, Configs, Gray, KeyParts, SelectedConfig};
 use crate::limits;
 
-/// Between the parts of a key, and after each key.
+/// Separators in the listener protocol: between the parts of a key, and after each key.
 const WORD_END: char = '\u{2}';
 const LINE_END: char = '\u{1}';
 
-/// Parameters that ask for something else than the content.
-const OTHER_QUESTIONS: [&str; 5] = ["show", "search", "export", "exportV2", "beta"];
+/// Parameters that select an operation other than reading the content.
+const OTHER_OPERATIONS: [&str; 5] = ["show", "search", "export", "exportV2", "beta"];
 
-/// The parameter that asks for what is committed now: whether that is here is decided by the leader of the cluster.
+/// Parameter for a linearizable read. Only the leader of the cluster can confirm that the local data is current.
 const LINEARIZABLE: &str = "linearizable";
 
-/// Java's URL encoder keeps these as they are.
+/// Java's URL encoder does not escape these characters.
 const URL_ENCODED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'_').remove(b'.').remove(b'*');
 
-fn asks_for_newest(call: &Call<'_>) -> bool {
+fn is_linearizable(call: &Call<'_>) -> bool {
     call.get(LINEARIZABLE).is_some_and(|text| read_flag(text) != Some(false))
 }
 
 pub fn get_v1(state: &mut State, call: &Call<'_>) -> Option<Outcome> {
-    if OTHER_QUESTIONS.iter().any(|name| call.get(name).is_some()) || asks_for_newest(call) {
+    if OTHER_OPERATIONS.iter().any(|name| call.get(name).is_some()) || is_linearizable(call) {
         return None;
     }
     let tenant = call.get("tenant").or_else(|| call.get("namespaceId"));
@@ -40,23 +41,24 @@ pub fn get_v1(state: &mut State, call: &Call<'_>) -> Option<Outcome> {
     if let Err(denied) = call.check(Action::Read, Resource { kind: Kind::Config, key }) {
         return Some(Outcome::Denied(denied));
     }
-    write_v1(state, key, call.get("tag").is_some(), || call.asker()).map(Outcome::Answer)
+    write_v1(state, key, call.get("tag").is_some(), || call.client_context()).map(Outcome::Response)
 }
 
-/// Appends what a client gets of a config as the v1 API gives it, if it gets anything (see `Configs::config_for`).
+/// Append the config for a client in the format of the v1 API. Return `None` if there is none (see
+/// `Configs::config_for`).
 pub fn write_v1<'a>(
     state: &mut State,
     key: KeyParts<'_>,
     by_tag: bool,
-    who: impl FnOnce() -> Asker<'a>,
+    client: impl FnOnce() -> ClientContext<'a>,
 ) -> Option<Head> {
-    let Answer { config, gray } = state.configs.config_for(key, by_tag, who)?;
+    let SelectedConfig { config, gray } = state.stores.configs.config_for(key, by_tag, client)?;
     state.body.extend_from_slice(&config.content);
-    Some(answers::config_head(config, gray, &mut state.last_date))
+    Some(responses::config_head(config, gray, &mut state.date_cache))
 }
 
 pub fn get_v3(state: &mut State, call: &Call<'_>) -> Option<Outcome> {
-    if asks_for_newest(call) {
+    if is_linearizable(call) {
         return None;
     }
     let group = call.get("groupName").or_else(|| call.get("group"))?;
@@ -65,60 +67,55 @@ pub fn get_v3(state: &mut State, call: &Call<'_>) -> Option<Outcome> {
     if let Err(denied) = call.check(Action::Read, Resource { kind: Kind::Config, key }) {
         return Some(Outcome::Denied(denied));
     }
-    write_v3(state, key, call.get("tag").is_some(), || call.asker()).map(Outcome::Answer)
+    write_v3(state, key, call.get("tag").is_some(), || call.client_context()).map(Outcome::Response)
 }
 
-/// Appends what a client gets of a config as the v3 client API gives it, if it gets anything.
+/// Append the config for a client in the format of the v3 client API. Return `None` if there is none.
 pub fn write_v3<'a>(
     state: &mut State,
     key: KeyParts<'_>,
     by_tag: bool,
-    who: impl FnOnce() -> Asker<'a>,
+    client: impl FnOnce() -> ClientContext<'a>,
 ) -> Option<Head> {
-    let Answer { config, gray } = state.configs.config_for(key, by_tag, who)?;
+    let SelectedConfig { config, gray } = state.stores.configs.config_for(key, by_tag, client)?;
     let body = &mut state.body;
     body.extend_from_slice(
         b"{\"code\":0,\"message\":\"success\",\"data\":{\"resultCode\":200,\"errorCode\":0,\"message\":null,\"requestId\":null,\"content\":",
     );
-    answers::json_string(body, &String::from_utf8_lossy(&config.content));
+    responses::json_string(body, &String::from_utf8_lossy(&config.content));
     body.extend_from_slice(b",\"encryptedDataKey\":");
-    answers::json_string(body, &config.encrypted_data_key);
+    responses::json_string(body, &config.encrypted_data_key);
     body.extend_from_slice(b",\"contentType\":");
-    answers::json_string(body, &config.kind);
+    responses::json_string(body, &config.kind);
     body.extend_from_slice(b",\"md5\":");
-    answers::json_string(body, config.md5());
+    responses::json_string(body, config.md5());
     body.extend_from_slice(b",\"lastModified\":");
     body.extend_from_slice(itoa::Buffer::new().format(config.modified_ms).as_bytes());
     body.extend_from_slice(b",\"tag\":");
     match gray.and_then(Gray::tag) {
-        Some(tag) => answers::json_string(body, tag),
+        Some(tag) => responses::json_string(body, tag),
         None => body.extend_from_slice(b"null"),
     }
     let is_beta = gray.is_some_and(Gray::is_beta);
     body.extend_from_slice(if is_beta { b",\"beta\":true" } else { b",\"beta\":false" });
     body.extend_from_slice(b",\"success\":true}}");
-    Some(answers::OK_JSON)
+    Some(responses::OK_JSON)
 }
 
-/// Compares what the client has with what is here: answers if anything differs, else hands the hanging up.
+/// Compare the client's md5 values with the stored configs. Respond if any differs, otherwise start a long poll.
 pub fn listen(state: &mut State, call: &Call<'_>) -> Outcome {
     let Some(keys) = parse_keys(call.get("Listening-Configs").unwrap_or("")) else {
         state.body.extend_from_slice(b"caused: invalid probeModify;");
-        return Outcome::Answer(answers::BAD_REQUEST_CONFIG);
+        return Outcome::Response(responses::BAD_REQUEST_CONFIG);
     };
-    let keys = match readable(keys, |(key, _)| call.check(Action::Read, resource(key))) {
+    let keys = match retain_readable(keys, |(key, _)| call.check(Action::Read, resource(key))) {
         Ok(keys) => keys,
         Err(denied) => return Outcome::Denied(denied),
     };
-    let who = call.asker();
-    let changed = keys.iter().filter(|(key, md5)| {
-        let key = (namespace(key.tenant.as_deref()), &*key.group, &*key.data_id);
-        let held = state.configs.md5_for(key, || who);
-        held != md5 && !state.configs.is_withheld(key)
-    });
-    write_keys(&mut state.body, changed.map(|(key, _)| key));
+    let client = call.client_context();
+    write_keys(&mut state.body, changed_keys(&state.stores.configs, &keys, client));
     if !state.body.is_empty() {
-        return Outcome::Answer(answers::OK_LISTENER);
+        return Outcome::Response(responses::OK_LISTENER);
     }
     let timeout_ms = call.request.header("long-pulling-timeout").and_then(|text| text.trim().parse::<u64>().ok());
     let hangs = call.request.header("long-pulling-timeout-no-hangup") != Some("true");
@@ -127,20 +124,41 @@ pub fn listen(state: &mut State, call: &Call<'_>) -> Outcome {
             let hang_ms = timeout_ms.saturating_sub(500).clamp(10_000, limits::LONG_POLL_MS_MAX);
             let user = call.sender.name().map(str::to_owned);
             let (connection, call) = (call.connection, call.call);
-            let (client_ip, tag) = (who.ip.to_owned(), who.tag.map(str::to_owned));
+            let (client_ip, tag) = (client.ip.to_owned(), client.tag.map(str::to_owned));
             state.events.push(Event::LongPoll(LongPoll { connection, call, client_ip, tag, user, keys, hang_ms }));
-            Outcome::Hanging
+            Outcome::LongPolling
         }
-        _ => Outcome::Answer(answers::OK_CONFIG),
+        _ => Outcome::Response(responses::OK_CONFIG),
     }
 }
 
-/// Those keys of many that may be read: clients ask for all that they listen to at once, and one that is refused must not
-/// silence the others.
+/// Return the keys for which the client should get a version other than its own.
+fn changed_keys<'a>(
+    configs: &'a Configs,
+    keys: &'a [(ListenKey, String)],
+    client: ClientContext<'a>,
+) -> impl Iterator<Item = &'a ListenKey> {
+    let changed = keys.iter().filter(move |(key, md5)| {
+        let key = resource(key).key;
+        configs.md5_for(key, || client) != md5 && !configs.is_withheld(key)
+    });
+    changed.map(|(key, _)| key)
+}
+
+impl Hub {
+    /// Return the keys of a long poll that have changed since it began.
+    pub fn changes_since(&self, poll: &LongPoll) -> Vec<ListenKey> {
+        let client = ClientContext { ip: &poll.client_ip, tag: poll.tag.as_deref(), labels: None };
+        changed_keys(self.configs(), &poll.keys, client).cloned().collect()
+    }
+}
+
+/// Keep the keys that may be read. Clients listen to all their configs in one request, so one forbidden config must not
+/// disable the others.
 ///
 /// # Errors
-/// None of them may be read.
-pub fn readable<T>(mut keys: Vec<T>, check: impl Fn(&T) -> Result<(), Denied>) -> Result<Vec<T>, Denied> {
+/// None of the keys may be read.
+pub fn retain_readable<T>(mut keys: Vec<T>, check: impl Fn(&T) -> Result<(), Denied>) -> Result<Vec<T>, Denied> {
     let mut denied = None;
     keys.retain(|key| check(key).map_err(|reason| denied = Some(reason)).is_ok());
     match denied {
@@ -153,7 +171,8 @@ fn resource(key: &ListenKey) -> Resource<'_> {
     Resource { kind: Kind::Config, key: (namespace(key.tenant.as_deref()), &key.group, &key.data_id) }
 }
 
-/// Appends the keys as clients expect them: the same tenant form as sent, one line end after all of them.
+/// Append the keys in the format of the listener protocol: the tenant as the client sent it, and one line end after the
+/// last key.
 pub fn write_keys<'a>(body: &mut Vec<u8>, keys: impl Iterator<Item = &'a ListenKey>) {
     for key in keys {
         let words = [Some(&key.data_id), Some(&key.group), key.tenant.as_ref()];
@@ -202,7 +221,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn keys_keep_the_tenant_form_they_came_with() {
+    fn listener_keys_keep_the_tenant_as_sent() {
         let keys = parse_keys("a.yaml\u{2}G\u{2}md5\u{1}b\u{2}G\u{2}\u{2}t n\u{1}").expect("two keys");
         assert_eq!(keys[0].0.tenant, None);
         assert_eq!(keys[1].0.tenant.as_deref(), Some("t n"));
@@ -212,7 +231,7 @@ mod tests {
     }
 
     #[test]
-    fn malformed_keys_are_refused() {
+    fn malformed_listener_keys_are_rejected() {
         for text in ["", "a", "a\u{2}b\u{1}", "a\u{2}b\u{2}c", "\u{2}b\u{2}c\u{1}", "a\u{2}b\u{2}c\u{2}d\u{2}e\u{1}"] {
             assert!(parse_keys(text).is_none(), "{text:?}");
         }

@@ -1,4 +1,4 @@
-//! Configs that were found, as JSON.
+//! Search results as JSON.
 
 use super::Hub;
 use crate::configs::{ConfigKey, Found, Search, StoredConfig};
@@ -6,7 +6,7 @@ use serde::{Serialize, Serializer as _};
 
 const CONFIG_BYTES_ABOUT: usize = 256;
 
-/// In the words of v1 and v2.
+/// Format of the v1 and v2 APIs.
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
 struct Wrapper<'a> {
@@ -23,7 +23,7 @@ struct Wrapper<'a> {
     last_modified: Option<u64>,
 }
 
-/// In the words of v3.
+/// Format of the v3 API.
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
 struct BasicInfo<'a> {
@@ -39,40 +39,41 @@ struct BasicInfo<'a> {
 }
 
 impl Hub {
-    /// Carries on with a search for a bounded time; returns whether it is done.
+    /// Run the next slice of a search. Return true when the search is complete.
     pub fn search_configs(&self, search: &mut Search) -> bool {
-        self.state.configs.search(search)
+        self.state.stores.configs.search(search)
     }
 }
 
-/// How configs are shown in a list.
+/// Format of a list of configs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Shown {
-    /// In the words of v1 and v2.
-    Whole,
-    /// The same without contents.
+pub enum ListFormat {
+    /// Format of the v1 and v2 APIs.
+    Full,
+    /// Format of the v1 and v2 APIs without contents.
     WithoutContent,
-    /// In the words of v3, which has no contents there.
+    /// Format of the v3 API, whose lists have no contents.
     Basic,
 }
 
-/// A JSON array of configs.
-pub fn found_list(found: &[Found], shown: Shown) -> Vec<u8> {
-    let with_content = shown == Shown::Whole;
+/// Serialize configs as a JSON array.
+pub fn to_json_list(found: &[Found], format: ListFormat) -> Vec<u8> {
+    let with_content = format == ListFormat::Full;
     let content_bytes = if with_content { found.iter().map(|(_, config)| config.content.len()).sum() } else { 0 };
     let mut list = Vec::with_capacity(found.len() * CONFIG_BYTES_ABOUT + content_bytes);
     let mut writer = serde_json::Serializer::new(&mut list);
     let found = found.iter().map(|(key, config)| (key, &**config));
-    let written = match shown {
-        Shown::Whole => writer.collect_seq(found.map(whole)),
-        Shown::WithoutContent => writer.collect_seq(found.map(wrapper)),
-        Shown::Basic => writer.collect_seq(found.map(basic_info)),
+    let written = match format {
+        ListFormat::Full => writer.collect_seq(found.map(whole)),
+        ListFormat::WithoutContent => writer.collect_seq(found.map(wrapper)),
+        ListFormat::Basic => writer.collect_seq(found.map(basic_info)),
     };
     written.expect("texts and numbers can be written");
     list
 }
 
-/// What is not UTF-8 cannot have come from a client; it is shown as nothing rather than to refuse the whole page.
+/// Content that is not UTF-8 cannot come from a client. It is listed as null, so that one such config does not break
+/// the whole page.
 fn whole<'a>(found: (&'a ConfigKey, &'a StoredConfig)) -> Wrapper<'a> {
     Wrapper { content: std::str::from_utf8(&found.1.content).ok(), last_modified: None, ..wrapper(found) }
 }

@@ -1,71 +1,45 @@
-//! One client connection: which engine reads its bytes, and how requests and answers pass between engine and router.
+//! One client connection: the protocol engine that reads its bytes, and the requests and responses between engine and
+//! router.
 
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 
 use bytes::Bytes;
 use hashbrown::HashMap;
 
-use super::answers::Head;
+use super::clients::Client;
+use super::encryption::Session;
 use super::event::{ConnectionReady, Event};
 use super::grpc::{Acknowledgement, ConnectionSetup, Outcome as GrpcOutcome};
-use super::http::{Outcome as HttpOutcome, Standing};
+use super::http::{Outcome as HttpOutcome, RoutingContext};
+use super::metrics::{Unanswered, grpc_status, http_status};
+use super::responses::Head;
 use super::rights::Sender;
+use super::traffic::Damages;
 use super::{CallId, ConnectionId, State, grpc, http};
 use crate::configs::Labels;
 use crate::grpc::payload::Payload;
 use crate::grpc::{Grpc, GrpcEvent, Method, Status};
 use crate::http1::{Http1, Refusal, Step};
 use crate::limits;
-use crate::registry::Publisher;
 
-/// The first bytes of HTTP/2 with prior knowledge (RFC 9113 section 3.4); no HTTP/1.1 method is called PRI.
+/// First bytes of HTTP/2 with prior knowledge (RFC 9113 section 3.4). No HTTP/1.1 method is called PRI.
 const HTTP2_PREFACE_START: &[u8] = b"PRI ";
 
-const NO_ROOM: Refusal =
-    Refusal { status: 503, message: "clients are sending more than there is room for, please try again later" };
+const OVER_INPUT_LIMIT: Refusal =
+    Refusal { status: 503, message: "the server has reached its limit for unanswered input, please try again later" };
 
-/// The label that names the application of a client, and what it is called if there is none.
-/// The one kind of answer to a push that has more to tell than that it came.
-const TELLING: &str = "ClientConfigMetricResponse";
+/// The only acknowledgement of a push whose body is passed to Python.
+const METRICS_RESPONSE: &str = "ClientConfigMetricResponse";
+/// Label with the application name of a client, and the name if the label is missing.
 const APP_LABEL: &str = "AppName";
-const APP_UNKNOWN: &str = "unknown";
 
-/// Which driver writes a connection's output.
+/// The driver that writes a connection's output.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Owner {
-    /// The reactor, under this key of its own.
+    /// The reactor, with its key for the connection.
     Reactor(usize),
     Streams,
-}
-
-/// What a gRPC connection says of itself, and what the router must know of it.
-#[derive(Debug)]
-pub struct Client {
-    pub connection: ConnectionId,
-    /// `<epoch ms>_<remote ip>_<remote port>`, one for each transport (protocol/grpc.md section 2).
-    pub connection_id: Box<str>,
-    pub is_set_up: bool,
-    pub remote_ip: Box<str>,
-    pub remote_port: u16,
-    /// What the set-up named, for rules that go by address.
-    pub(super) said_ip: Box<str>,
-    /// Kind and version, as the client has them.
-    pub version: Box<str>,
-    /// Blank if the client said nothing of it.
-    pub(super) app: Box<str>,
-    /// What the set-up said of the client, for rules that go by labels.
-    pub(super) labels: Arc<Labels>,
-}
-
-impl Client {
-    pub fn client_ip(&self) -> &str {
-        if self.said_ip.is_empty() { &self.remote_ip } else { &self.said_ip }
-    }
-
-    /// The application, as its labels name it.
-    pub fn app(&self) -> &str {
-        if self.app.is_empty() { APP_UNKNOWN } else { &self.app }
-    }
 }
 
 #[derive(Debug)]
@@ -73,58 +47,75 @@ pub(super) struct Connection {
     pub id: ConnectionId,
     pub owner: Owner,
     pub last_active_ms: u64,
-    /// Since when output has been waiting and none of it was taken.
+    /// Time since which output has been waiting without the peer taking any of it.
     pub output_since_ms: u64,
-    /// The driver has been told that there is output.
+    /// The driver has been notified that there is output.
     pub is_dirty: bool,
     pub is_closing: bool,
-    /// `input_bytes` as the hub has last seen it.
+    /// The part of the hub's `input_bytes` that belongs to this connection.
     pub counted_bytes: usize,
     remote_ip: Box<str>,
     remote_port: u16,
     engine: Engine,
+    /// Set if the client speaks TLS: encrypts the output of the engine.
+    pub(super) tls: Option<Box<Session>>,
 }
 
 #[derive(Debug)]
 enum Engine {
-    /// Too few bytes so far to tell which protocol it is.
+    /// Too few bytes to detect the protocol.
     Unknown {
         grpc_only: bool,
         first: Vec<u8>,
         output: Vec<u8>,
     },
-    Http(HttpSide),
-    Grpc(Box<GrpcSide>),
+    Http(Box<HttpConnection>),
+    Grpc(Box<GrpcConnection>),
 }
 
 #[derive(Debug)]
-struct HttpSide {
+struct HttpConnection {
     engine: Http1,
     output: Vec<u8>,
     call: CallId,
     waits_for: WaitsFor,
-    /// The peer has said that it will send no more.
+    unanswered: Option<Unanswered>,
+    /// Status of a response in parts.
+    status: u16,
+    /// The peer has closed its side and will send no more.
     has_ended: bool,
 }
 
-/// What a connection waits for before it goes on with its next request.
+/// The event that a connection waits for before it handles its next request.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum WaitsFor {
     Nothing,
-    /// The answer, which is being worked on.
-    Answer,
-    /// A change, which may be long in coming.
+    /// The response to the current request.
+    Response,
+    /// A config change (long poll).
     Change,
 }
 
 #[derive(Debug)]
-struct GrpcSide {
+struct GrpcConnection {
     engine: Grpc,
-    client: Client,
-    /// The call that pushes go out on.
+    /// Shared with the list of all clients after the setup.
+    client: Arc<Client>,
+    /// The call that carries the pushes.
     stream: Option<CallId>,
-    /// Requests that went up without authorization or are not finished, kept so that they can go on.
-    held: HashMap<CallId, Bytes>,
+    /// Requests that wait for authentication or for the next slice of a long scan.
+    pending: HashMap<CallId, Bytes>,
+    unanswered: HashMap<CallId, Unanswered>,
+}
+
+impl Engine {
+    fn output(&mut self) -> &mut Vec<u8> {
+        match self {
+            Self::Unknown { output, .. } => output,
+            Self::Http(inner) => &mut inner.output,
+            Self::Grpc(inner) => inner.engine.output(),
+        }
+    }
 }
 
 impl Connection {
@@ -146,49 +137,59 @@ impl Connection {
             remote_ip: remote_ip.into(),
             remote_port,
             engine: Engine::Unknown { grpc_only, first: Vec::new(), output: Vec::new() },
+            tls: None,
         }
     }
 
     pub fn feed(&mut self, bytes: &[u8], state: &mut State) {
-        if self.is_closing {
+        let Some(first) = bytes.first() else { return };
+        if self.is_closing || (self.is_new() && !self.begin(*first, state)) {
             return;
         }
+        if self.tls.is_some() { self.feed_encrypted(bytes, state) } else { self.feed_plain(bytes, state) }
+    }
+
+    fn is_new(&self) -> bool {
+        self.tls.is_none() && matches!(&self.engine, Engine::Unknown { first, .. } if first.is_empty())
+    }
+
+    pub(super) fn feed_plain(&mut self, bytes: &[u8], state: &mut State) {
         match &mut self.engine {
-            Engine::Unknown { .. } => self.recognise(bytes, state),
-            Engine::Http(side) => {
+            Engine::Unknown { .. } => self.detect_protocol(bytes, state),
+            Engine::Http(inner) => {
                 self.last_active_ms = state.now_ms;
-                side.engine.feed(bytes);
+                inner.engine.feed(bytes);
                 self.drive_http(state);
             }
-            Engine::Grpc(side) => {
-                side.engine.feed(bytes);
+            Engine::Grpc(inner) => {
+                inner.engine.feed(bytes);
                 self.drive_grpc(state);
             }
         }
     }
 
-    /// What the peer has sent that is not answered yet.
+    /// Return the number of unanswered input bytes.
     pub fn input_bytes(&self) -> usize {
         match &self.engine {
             Engine::Unknown { first, .. } => first.len(),
-            Engine::Http(side) => side.engine.buffered(),
-            Engine::Grpc(side) => side.engine.partial_bytes(),
+            Engine::Http(inner) => inner.engine.buffered(),
+            Engine::Grpc(inner) => inner.engine.partial_bytes(),
         }
     }
 
-    /// All connections together have sent too much: who is in the middle of something large has to come again.
-    pub fn give_up_large(&mut self, state: &mut State) {
+    /// The global input limit is exceeded: close this connection if it has a large partial request.
+    pub fn close_if_over_budget(&mut self, state: &mut State) {
         if self.is_waiting() || self.input_bytes() <= limits::INPUT_SMALL_BYTES {
             return;
         }
-        if let Engine::Http(side) = &mut self.engine {
-            side.engine.refuse(&mut side.output, NO_ROOM);
+        if let Engine::Http(inner) = &mut self.engine {
+            inner.engine.refuse(&mut inner.output, OVER_INPUT_LIMIT);
         }
         self.close(state);
     }
 
-    /// Tells HTTP/1.1 from HTTP/2 with prior knowledge by the first bytes.
-    fn recognise(&mut self, bytes: &[u8], state: &mut State) {
+    /// Detect from the first bytes whether the client speaks HTTP/1.1 or HTTP/2 with prior knowledge.
+    fn detect_protocol(&mut self, bytes: &[u8], state: &mut State) {
         let Engine::Unknown { grpc_only, first, output } = &mut self.engine else { return };
         first.extend_from_slice(bytes);
         let compared = first.len().min(HTTP2_PREFACE_START.len());
@@ -203,76 +204,89 @@ impl Connection {
                 return;
             }
             let first = std::mem::take(first);
-            self.engine = Engine::Http(HttpSide::new());
+            self.engine = Engine::Http(Box::new(HttpConnection::new()));
             first
         } else if compared == HTTP2_PREFACE_START.len() {
             let first = std::mem::take(first);
             let connection_id = format!("{}_{}_{}", state.now_ms, self.remote_ip, self.remote_port);
-            self.engine = Engine::Grpc(Box::new(GrpcSide {
+            self.engine = Engine::Grpc(Box::new(GrpcConnection {
                 engine: Grpc::new(),
-                client: Client {
+                client: Arc::new(Client {
                     connection: self.id,
                     connection_id: connection_id.into(),
                     is_set_up: false,
                     remote_ip: self.remote_ip.clone(),
                     remote_port: self.remote_port,
-                    said_ip: Box::default(),
+                    declared_ip: Box::default(),
                     version: Box::default(),
                     app: Box::default(),
                     labels: Arc::default(),
-                },
+                    last_active_ms: AtomicU64::new(state.now_ms),
+                }),
                 stream: None,
-                held: HashMap::new(),
+                pending: HashMap::new(),
+                unanswered: HashMap::new(),
             }));
             first
         } else {
             return;
         };
-        self.feed(&first, state);
+        self.feed_plain(&first, state);
     }
 
     fn drive_http(&mut self, state: &mut State) {
-        let Engine::Http(side) = &mut self.engine else { return };
-        side.engine.set_date(state.clock.date(state.now_ms));
-        while side.waits_for == WaitsFor::Nothing && !side.engine.wants_close() {
-            match side.engine.poll(&mut side.output) {
-                Step::NeedMore | Step::Refused(_) => break,
+        let Engine::Http(inner) = &mut self.engine else { return };
+        inner.engine.set_date(state.date_header.date(state.now_ms));
+        while inner.waits_for == WaitsFor::Nothing && !inner.engine.wants_close() {
+            match inner.engine.poll(&mut inner.output) {
+                Step::NeedMore => break,
+                Step::Refused(refusal) => {
+                    state.metrics.refuse(refusal.status);
+                    break;
+                }
                 Step::Ready => {
-                    side.call = side.call.wrapping_add(1);
+                    inner.call = inner.call.wrapping_add(1);
+                    let context = if state.shows_traffic { RoutingContext::Unseen } else { RoutingContext::New };
                     let outcome =
-                        http::route(state, self.id, side.call, &self.remote_ip, &side.engine.request(), Standing::New);
-                    side.take(outcome, state);
+                        http::route(state, self.id, inner.call, &self.remote_ip, &inner.engine.request(), context);
+                    inner.take(outcome, state);
                 }
             }
         }
     }
 
     fn drive_grpc(&mut self, state: &mut State) {
-        let Engine::Grpc(side) = &mut self.engine else { return };
+        let Engine::Grpc(inner) = &mut self.engine else { return };
         let mut events = std::mem::take(&mut state.grpc_events);
         loop {
-            side.engine.poll(&mut events);
+            inner.engine.poll(&mut events);
             if events.is_empty() {
                 break;
             }
             self.last_active_ms = state.now_ms;
+            inner.client.last_active_ms.store(state.now_ms, Ordering::Relaxed);
             for event in events.drain(..) {
                 match event {
                     GrpcEvent::Message { call, method: Method::Request, message } => {
                         state.requests.grpc += 1;
-                        side.answer_request(state, call, &message, None);
+                        if state.shows_traffic && grpc::show(state, &inner.client, call, &message) {
+                            inner.pending.insert(call, message);
+                        } else {
+                            inner.answer_request(state, call, &message, None);
+                        }
                     }
                     GrpcEvent::Message { call, method: Method::BiRequestStream, message } => {
-                        side.take_stream_message(state, call, &message);
+                        inner.take_stream_message(state, call, &message);
                     }
                     GrpcEvent::HalfClosed { call } | GrpcEvent::Gone { call } => {
-                        side.held.remove(&call);
-                        // Whose stream was never set up is let go too; what has gone already is not there to finish.
-                        side.engine.finish(call, Status::OK);
-                        if side.stream == Some(call) {
-                            // The end of the stream is the end of the client (protocol/grpc.md section 2, step 6).
-                            side.stream = None;
-                            side.engine.go_away();
+                        inner.pending.remove(&call);
+                        inner.unanswered.remove(&call);
+                        // Finish the call on our side too. This has no effect if it is already gone.
+                        inner.engine.finish(call, Status::OK);
+                        if inner.stream == Some(call) {
+                            // The end of the stream ends the client (protocol/grpc.md section 2, step 6).
+                            inner.stream = None;
+                            inner.engine.go_away();
                             self.is_closing = true;
                         }
                     }
@@ -281,22 +295,23 @@ impl Connection {
             }
         }
         state.grpc_events = events;
-        if side.engine.is_closed() {
+        if inner.engine.is_closed() {
             self.is_closing = true;
         }
     }
 
-    /// The peer will send no more. Whether it still reads cannot be seen (the same FIN comes from `close` and from
-    /// `shutdown`), so an answer that is being worked on is still given, as RFC 9112 section 9.6 has it. Nobody who hangs for
-    /// half a minute does so half closed: that peer is taken to be gone, as nginx and Go's server do with every request.
+    /// Handle the end of the peer's input. `close` and `shutdown` send the same FIN, so the peer may still read: a
+    /// response that is being produced is still sent (RFC 9112 section 9.6). Long polls are closed at once, because
+    /// clients do not half-close a connection and then wait for 30 s. nginx and Go's server treat every request like
+    /// that.
     pub fn end_of_input(&mut self, state: &mut State) {
         match &mut self.engine {
-            Engine::Http(side) if side.waits_for == WaitsFor::Answer => {
-                side.has_ended = true;
+            Engine::Http(inner) if inner.waits_for == WaitsFor::Response => {
+                inner.has_ended = true;
                 return;
             }
-            Engine::Grpc(side) => {
-                side.engine.closed_by_peer();
+            Engine::Grpc(inner) => {
+                inner.engine.closed_by_peer();
                 self.drive_grpc(state);
             }
             _ => {}
@@ -304,86 +319,101 @@ impl Connection {
         self.is_closing = true;
     }
 
-    /// Ends the connection once its output is written.
+    /// Close the connection at once and discard its output.
+    pub fn abort(&mut self) {
+        self.tls = None;
+        self.output().clear();
+        self.is_closing = true;
+        self.is_dirty = false;
+    }
+
+    /// Close the connection after its output is written.
     pub fn close(&mut self, state: &mut State) {
-        if let Engine::Grpc(side) = &mut self.engine {
-            if let Some(stream) = side.stream.take() {
-                side.engine.finish(stream, Status::OK);
+        if let Engine::Grpc(inner) = &mut self.engine {
+            if let Some(stream) = inner.stream.take() {
+                inner.engine.finish(stream, Status::OK);
             }
-            side.engine.go_away();
+            inner.engine.go_away();
             self.drive_grpc(state);
         }
         self.is_closing = true;
     }
 
     pub fn reply_http(&mut self, state: &mut State, call: CallId, status: u16, headers: &[(&str, &str)], body: &[u8]) {
-        let Some(side) = self.answered(state, call) else { return };
-        side.engine.respond(&mut side.output, status, headers, body);
+        let Some(inner) = self.take_waiting(state, call, status) else { return };
+        inner.engine.respond(&mut inner.output, status, headers, body);
         self.drive_http(state);
     }
 
-    /// Begins an answer that comes in parts. False if nobody waits for it.
+    /// Begin a response in parts. Return false if the request is no longer waiting.
     pub fn begin_http(&mut self, call: CallId, status: u16, headers: &[(&str, &str)]) -> bool {
-        let Some(side) = self.waiting(call) else { return false };
-        side.engine.respond_begin(&mut side.output, status, headers);
+        let Some(inner) = self.waiting(call) else { return false };
+        inner.status = status;
+        inner.engine.respond_begin(&mut inner.output, status, headers);
         true
     }
 
-    /// The next part of it, or its end; how much output waits then. `None` if nobody waits for it any more.
+    /// Send the next part of a response, or end it with `None`. Return the number of unwritten output bytes, or `None`
+    /// if the request is no longer waiting.
     pub fn continue_http(&mut self, state: &mut State, call: CallId, part: Option<&[u8]>) -> Option<usize> {
-        let side = self.waiting(call)?;
+        let inner = self.waiting(call)?;
         match part {
-            Some(part) => side.engine.respond_part(&mut side.output, part),
+            Some(part) => inner.engine.respond_part(&mut inner.output, part),
             None => {
-                side.engine.respond_end(&mut side.output);
-                side.waits_for = WaitsFor::Nothing;
+                inner.engine.respond_end(&mut inner.output);
+                inner.finish(state, inner.status);
                 self.drive_http(state);
             }
         }
         Some(self.output().len())
     }
 
-    /// As `reply_http`, with a head of the core's own and the body in `state.body`.
+    /// Like `reply_http`, with a head built by the core and the body in `state.body`.
     pub fn reply_http_head(&mut self, state: &mut State, call: CallId, head: &Head) {
-        let Some(side) = self.answered(state, call) else { return };
-        side.engine.respond_raw(&mut side.output, head.as_bytes(), &[&state.body]);
+        let Some(inner) = self.take_waiting(state, call, http_status(head.as_bytes())) else { return };
+        inner.engine.respond_raw(&mut inner.output, head.as_bytes(), &[&state.body]);
         self.drive_http(state);
     }
 
-    /// As `reply_http`, with a head that is written already.
+    /// Like `reply_http`, with a serialized head.
     pub fn reply_raw(&mut self, state: &mut State, call: CallId, head: &[u8], body: &[u8]) {
-        let Some(side) = self.answered(state, call) else { return };
-        side.engine.respond_raw(&mut side.output, head, &[body]);
+        let Some(inner) = self.take_waiting(state, call, http_status(head)) else { return };
+        inner.engine.respond_raw(&mut inner.output, head, &[body]);
         self.drive_http(state);
     }
 
-    /// What waits for the answer to this call, which comes now.
-    fn answered(&mut self, state: &mut State, call: CallId) -> Option<&mut HttpSide> {
-        let side = self.waiting(call)?;
-        side.engine.set_date(state.clock.date(state.now_ms));
-        side.waits_for = WaitsFor::Nothing;
-        Some(side)
+    /// Mark a waiting request as answered, and return its connection state.
+    fn take_waiting(&mut self, state: &mut State, call: CallId, status: u16) -> Option<&mut HttpConnection> {
+        let inner = self.waiting(call)?;
+        inner.engine.set_date(state.date_header.date(state.now_ms));
+        inner.finish(state, status);
+        Some(inner)
     }
 
-    fn waiting(&mut self, call: CallId) -> Option<&mut HttpSide> {
-        let Engine::Http(side) = &mut self.engine else { return None };
-        (side.waits_for != WaitsFor::Nothing && side.call == call).then_some(side)
+    fn waiting(&mut self, call: CallId) -> Option<&mut HttpConnection> {
+        let Engine::Http(inner) = &mut self.engine else { return None };
+        (inner.waits_for != WaitsFor::Nothing && inner.call == call).then_some(&mut **inner)
     }
 
     pub fn reply_grpc(&mut self, state: &mut State, call: CallId, kind: &str, body: &[u8]) {
-        let Engine::Grpc(side) = &mut self.engine else { return };
-        side.held.remove(&call);
-        side.engine.reply_payload(call, kind, &[body]);
+        let Engine::Grpc(inner) = &mut self.engine else { return };
+        inner.pending.remove(&call);
+        if let Some(unanswered) = inner.unanswered.remove(&call) {
+            state.metrics.finish(Some(unanswered), grpc_status(body));
+        }
+        inner.reply(&mut state.damages, call, kind, body);
         self.drive_grpc(state);
     }
 
-    /// Lets a request go on whose sender was not known, now that it is.
-    pub fn proceed(&mut self, state: &mut State, call: CallId, sender: Sender) {
+    /// Resume a pending request. `None`: its sender is not authenticated yet.
+    pub fn proceed(&mut self, state: &mut State, call: CallId, sender: Option<Sender>) {
         match &mut self.engine {
-            Engine::Http(_) => self.route_again(state, call, Standing::From(sender)),
-            Engine::Grpc(side) => {
-                if let Some(message) = side.held.remove(&call) {
-                    side.answer_request(state, call, &message, Some(sender));
+            Engine::Http(_) => {
+                self.route_again(state, call, sender.map_or(RoutingContext::New, RoutingContext::Authenticated));
+            }
+            Engine::Grpc(inner) => {
+                if let Some(message) = inner.pending.remove(&call) {
+                    inner.answer_request(state, call, &message, sender);
                     self.drive_grpc(state);
                 }
             }
@@ -391,35 +421,35 @@ impl Connection {
         }
     }
 
-    /// Handles a misplaced request, whoever is responsible for its address.
-    pub fn handle_here(&mut self, state: &mut State, call: CallId) {
-        self.route_again(state, call, Standing::Here);
+    /// Handle a request on this node although another node owns the instance address.
+    pub fn handle_locally(&mut self, state: &mut State, call: CallId) {
+        self.route_again(state, call, RoutingContext::Local);
     }
 
-    fn route_again(&mut self, state: &mut State, call: CallId, standing: Standing) {
-        let Engine::Http(side) = &mut self.engine else { return };
-        if side.waits_for != WaitsFor::Answer || side.call != call {
+    fn route_again(&mut self, state: &mut State, call: CallId, context: RoutingContext) {
+        let Engine::Http(inner) = &mut self.engine else { return };
+        if inner.waits_for != WaitsFor::Response || inner.call != call {
             return;
         }
-        side.waits_for = WaitsFor::Nothing;
-        let outcome = http::route(state, self.id, call, &self.remote_ip, &side.engine.request(), standing);
-        side.take(outcome, state);
+        inner.waits_for = WaitsFor::Nothing;
+        let outcome = http::route(state, self.id, call, &self.remote_ip, &inner.engine.request(), context);
+        inner.take(outcome, state);
         self.drive_http(state);
     }
 
-    /// Sends a push down the stream; false if there is none.
+    /// Send a push on the stream. Return false if there is no stream.
     pub fn push(&mut self, state: &mut State, kind: &str, body: &[&[u8]]) -> bool {
-        let Engine::Grpc(side) = &mut self.engine else { return false };
-        let Some(stream) = side.stream else { return false };
-        side.engine.send_payload(stream, kind, body);
+        let Engine::Grpc(inner) = &mut self.engine else { return false };
+        let Some(stream) = inner.stream else { return false };
+        inner.engine.send_payload(stream, kind, body);
         self.drive_grpc(state);
         true
     }
 
-    /// Whether it is a gRPC connection that has been set up.
+    /// Return the client if this is a gRPC connection that was set up.
     pub fn client(&self) -> Option<&Client> {
         match &self.engine {
-            Engine::Grpc(side) => Some(&side.client).filter(|client| client.is_set_up),
+            Engine::Grpc(inner) => Some(&*inner.client).filter(|client| client.is_set_up),
             _ => None,
         }
     }
@@ -428,104 +458,180 @@ impl Connection {
         matches!(self.engine, Engine::Grpc(_))
     }
 
-    /// A request is being answered above.
+    /// Return whether an HTTP request is waiting for its response.
     pub fn is_waiting(&self) -> bool {
-        matches!(&self.engine, Engine::Http(side) if side.waits_for != WaitsFor::Nothing)
+        matches!(&self.engine, Engine::Http(inner) if inner.waits_for != WaitsFor::Nothing)
     }
 
-    /// The client waits for a change, and would rather be let go than answered once it has gone itself.
-    pub fn is_hanging(&self) -> bool {
-        matches!(&self.engine, Engine::Http(side) if side.waits_for == WaitsFor::Change)
+    /// Return whether the client waits in a long poll.
+    pub fn is_long_polling(&self) -> bool {
+        matches!(&self.engine, Engine::Http(inner) if inner.waits_for == WaitsFor::Change)
     }
 
+    /// Return the bytes for the client.
     pub fn output(&mut self) -> &mut Vec<u8> {
-        match &mut self.engine {
-            Engine::Unknown { output, .. } => output,
-            Engine::Http(side) => &mut side.output,
-            Engine::Grpc(side) => side.engine.output(),
+        match &mut self.tls {
+            Some(session) => session.output(),
+            None => self.engine.output(),
         }
     }
 
-    /// Output not yet taken by the driver, flow control's share included.
+    /// Return the output that is not encrypted yet.
+    pub fn plain_output(&mut self) -> &mut Vec<u8> {
+        self.engine.output()
+    }
+
+    /// Encrypt the output of the engine if the client speaks TLS.
+    pub fn encrypt(&mut self) {
+        let wants_close = self.tls.is_some() && self.wants_close();
+        let Some(session) = &mut self.tls else { return };
+        let output = self.engine.output();
+        session.send(output);
+        output.clear();
+        output.shrink_to(limits::IDLE_BUFFER_BYTES);
+        if wants_close {
+            session.close();
+        }
+    }
+
+    #[cfg_attr(not(feature = "tls"), expect(dead_code, reason = "only encryption uses it"))]
+    pub fn remote_ip(&self) -> &str {
+        &self.remote_ip
+    }
+
+    /// Return the number of output bytes that the driver has not taken, including data held back by flow control.
     pub fn queued_bytes(&mut self) -> usize {
         let queued = match &self.engine {
-            Engine::Grpc(side) => side.engine.queued_bytes(),
+            Engine::Grpc(inner) => inner.engine.queued_bytes(),
             _ => 0,
         };
         queued + self.output().len()
     }
 
-    /// Nothing more comes after the output that is waiting.
+    /// Return whether the connection must close after the current output.
     pub fn wants_close(&self) -> bool {
-        self.is_closing || matches!(&self.engine, Engine::Http(side) if side.wants_close())
+        self.is_closing || matches!(&self.engine, Engine::Http(inner) if inner.wants_close())
     }
 
-    /// The peer may still be sending a request that was refused.
+    /// Return whether the peer may still be sending a rejected request.
     pub fn was_refused(&self) -> bool {
-        matches!(&self.engine, Engine::Http(side) if side.engine.was_refused())
+        match &self.engine {
+            Engine::Unknown { .. } => self.is_closing,
+            Engine::Http(inner) => inner.engine.was_refused(),
+            Engine::Grpc(_) => false,
+        }
     }
 
-    /// Output was taken: the engine may have more that waited for room.
+    /// Return whether flow control or the size of the output holds back more of it.
+    pub fn has_held_back_output(&self) -> bool {
+        matches!(&self.engine, Engine::Grpc(inner) if inner.engine.queued_bytes() > 0)
+    }
+
+    /// Move the timeouts of an idle connection by `by_ms`.
+    pub fn postpone_timeouts(&mut self, by_ms: i64) {
+        self.last_active_ms = self.last_active_ms.saturating_add_signed(by_ms);
+        if let Engine::Grpc(inner) = &self.engine {
+            inner.client.last_active_ms.store(self.last_active_ms, Ordering::Relaxed);
+        }
+    }
+
+    /// The driver took output: let the engine produce more if it was waiting for space.
     pub fn output_taken(&mut self, state: &mut State) {
-        if let Engine::Grpc(side) = &mut self.engine
-            && side.engine.queued_bytes() > 0
-        {
+        if self.has_held_back_output() {
             self.drive_grpc(state);
         }
     }
 
-    /// Publications, subscriptions, listeners and watches of the connection go with it.
-    pub fn drop_what_it_held(&self, state: &mut State) {
+    /// Drop subscriptions, listeners and watches of the connection, and its publications unless the client is moving to
+    /// another node.
+    pub fn release_resources(&self, state: &mut State) {
         if self.is_grpc() {
-            state.registry.drop_publisher(&Publisher::Connection(self.id), state.now_ms);
-            state.registry.drop_subscriber(self.id);
-            state.registry.drop_watcher(self.id);
-            state.configs.drop_listener(self.id);
-            state.configs.drop_watcher(self.id);
-            state.access.forget_speaker(self.id);
+            state.stores.registry.close_connection(self.id, state.now_ms);
+            state.stores.registry.drop_subscriber(self.id);
+            state.stores.registry.drop_watcher(self.id);
+            state.stores.configs.drop_listener(self.id);
+            state.stores.configs.drop_watcher(self.id);
+            state.stores.access.forget_connection_user(self.id);
+            state.stores.clients.remove(self.id);
         }
     }
 }
 
-impl HttpSide {
+impl HttpConnection {
     fn new() -> Self {
-        Self { engine: Http1::new(), output: Vec::new(), call: 0, waits_for: WaitsFor::Nothing, has_ended: false }
+        Self {
+            engine: Http1::new(),
+            output: Vec::new(),
+            call: 0,
+            waits_for: WaitsFor::Nothing,
+            unanswered: None,
+            status: 0,
+            has_ended: false,
+        }
     }
 
     fn wants_close(&self) -> bool {
         match self.waits_for {
             WaitsFor::Nothing => self.has_ended || self.engine.wants_close(),
-            WaitsFor::Answer => false,
+            WaitsFor::Response => false,
             WaitsFor::Change => self.has_ended,
         }
     }
 
-    fn take(&mut self, outcome: HttpOutcome, state: &State) {
+    /// Count the request that was waiting. Long polls were counted when they began to wait.
+    fn finish(&mut self, state: &mut State, status: u16) {
+        self.waits_for = WaitsFor::Nothing;
+        if let Some(unanswered) = self.unanswered.take() {
+            state.metrics.finish(Some(unanswered), status);
+        }
+    }
+
+    fn take(&mut self, outcome: HttpOutcome, state: &mut State) {
         match outcome {
-            HttpOutcome::Answer(head) => {
+            HttpOutcome::Response(head) => {
+                state.metrics.finish(self.unanswered.take(), http_status(head.as_bytes()));
                 self.engine.respond_raw(&mut self.output, head.as_bytes(), &[&state.body]);
             }
-            HttpOutcome::HandedUp => self.waits_for = WaitsFor::Answer,
-            HttpOutcome::Hanging => self.waits_for = WaitsFor::Change,
-            HttpOutcome::Denied(_) => unreachable!("the router hands it up"),
+            HttpOutcome::Delegated => {
+                self.waits_for = WaitsFor::Response;
+                self.unanswered.get_or_insert_with(|| state.metrics.postpone());
+            }
+            HttpOutcome::LongPolling => {
+                self.waits_for = WaitsFor::Change;
+                state.metrics.finish(self.unanswered.take(), 200);
+            }
+            HttpOutcome::Denied(_) => unreachable!("the router delegates denied requests"),
         }
     }
 }
 
-impl GrpcSide {
+impl GrpcConnection {
     fn answer_request(&mut self, state: &mut State, call: CallId, message: &Bytes, sender: Option<Sender>) {
-        match grpc::route(state, &self.client, call, message, sender) {
-            GrpcOutcome::Answer(kind) => self.engine.reply_payload(call, kind, &[&state.body]),
-            GrpcOutcome::HandedUp => {}
-            GrpcOutcome::SenderWanted => {
-                self.held.insert(call, message.clone());
+        let outcome = grpc::route(state, &self.client, call, message, sender);
+        if let GrpcOutcome::Response(_) = outcome {
+            let unanswered = if self.unanswered.is_empty() { None } else { self.unanswered.remove(&call) };
+            state.metrics.finish(unanswered, grpc_status(&state.body));
+        } else {
+            self.unanswered.entry(call).or_insert_with(|| state.metrics.postpone());
+            grpc::add_trace_parent(state, self.engine.trace_parent(call));
+        }
+        match outcome {
+            GrpcOutcome::Response(kind) => self.reply(&mut state.damages, call, kind, &state.body),
+            GrpcOutcome::Delegated => {}
+            GrpcOutcome::SenderRequired => {
+                self.pending.insert(call, message.clone());
             }
             GrpcOutcome::Unfinished(sender) => {
-                self.held.insert(call, message.clone());
+                self.pending.insert(call, message.clone());
                 state.unfinished.push_back((self.client.connection, call, sender));
             }
-            GrpcOutcome::Denied(_) => unreachable!("the router hands it up"),
+            GrpcOutcome::Denied(_) => unreachable!("the router delegates denied requests"),
         }
+    }
+
+    fn reply(&mut self, damages: &mut Damages, call: CallId, kind: &str, body: &[u8]) {
+        let damaged = damages.damaged_body(self.client.connection, call, body);
+        self.engine.reply_payload(call, kind, &[damaged.as_deref().unwrap_or(body)]);
     }
 
     fn take_stream_message(&mut self, state: &mut State, call: CallId, message: &Bytes) {
@@ -533,30 +639,42 @@ impl GrpcSide {
         if payload.kind == "ConnectionSetupRequest" {
             self.set_up(state, call, &payload);
         } else if payload.kind.ends_with("Response") {
-            let Ok(answer) = serde_json::from_slice::<Acknowledgement<'_>>(payload.body) else { return };
-            let request_id = answer.request_id.as_deref().and_then(|id| id.parse().ok());
+            let Ok(response) = serde_json::from_slice::<Acknowledgement<'_>>(payload.body) else { return };
+            let request_id = response.request_id.as_deref().and_then(|id| id.parse().ok());
             if let Some(request_id) = request_id {
                 state.events.push(Event::PushAcknowledged {
                     connection: self.client.connection,
                     request_id,
-                    succeeded: answer.result_code == Some(200),
-                    body: if payload.kind == TELLING { Bytes::copy_from_slice(payload.body) } else { Bytes::new() },
+                    succeeded: response.result_code == Some(200),
+                    body: if payload.kind == METRICS_RESPONSE {
+                        Bytes::copy_from_slice(payload.body)
+                    } else {
+                        Bytes::new()
+                    },
                 });
             }
         }
     }
 
-    /// Registers at once: clients send their first request right after this message (protocol/grpc.md section 2).
+    /// Store the setup at once: clients send their first request right after this message (protocol/grpc.md section 2).
     fn set_up(&mut self, state: &mut State, call: CallId, payload: &Payload<'_>) {
         let setup: ConnectionSetup<'_> = serde_json::from_slice(payload.body).unwrap_or_default();
         self.stream = Some(call);
-        self.client.is_set_up = true;
-        self.client.said_ip = payload.client_ip.into();
         let labels = setup.labels.unwrap_or_default();
-        self.client.version = setup.client_version.as_deref().unwrap_or_default().into();
-        self.client.app = labels.get(APP_LABEL).and_then(Option::as_deref).unwrap_or_default().into();
-        let told = labels.iter().filter_map(|(name, value)| Some((name.as_ref(), value.as_deref()?)));
-        self.client.labels = Arc::new(Labels::new(told));
+        let pairs = labels.iter().filter_map(|(name, value)| Some((name.as_ref(), value.as_deref()?)));
+        self.client = Arc::new(Client {
+            connection: self.client.connection,
+            connection_id: self.client.connection_id.clone(),
+            is_set_up: true,
+            remote_ip: self.client.remote_ip.clone(),
+            remote_port: self.client.remote_port,
+            declared_ip: payload.client_ip.into(),
+            version: setup.client_version.as_deref().unwrap_or_default().into(),
+            app: labels.get(APP_LABEL).and_then(Option::as_deref).unwrap_or_default().into(),
+            labels: Arc::new(Labels::new(pairs)),
+            last_active_ms: AtomicU64::new(state.now_ms),
+        });
+        state.stores.clients.add(Arc::clone(&self.client));
         state.events.push(Event::ConnectionReady(ConnectionReady {
             connection: self.client.connection,
             connection_id: self.client.connection_id.to_string(),
@@ -569,7 +687,8 @@ impl GrpcSide {
                 .collect(),
         }));
         if setup.ability_table.is_some() {
-            let body = [b"{\"headers\":{},\"abilityTable\":", state.abilities.as_bytes(), b",\"module\":\"internal\"}"];
+            let body =
+                [b"{\"headers\":{},\"abilityTable\":", state.fixed.abilities.as_bytes(), b",\"module\":\"internal\"}"];
             self.engine.send_payload(call, "SetupAckRequest", &body);
         }
     }

@@ -1,23 +1,29 @@
-//! What the hub hands up: requests that need a decision, and what happened to connections.
+//! Events from the hub to Python: delegated requests and changes of connections.
 
 use bytes::Bytes;
 
 use super::{CallId, ConnectionId};
 use crate::registry::ResourceKey;
 
-/// An event for the side that decides. Requests carry the connection and call to answer by.
+/// An event for Python. Requests carry the numbers of connection and call, which the response needs.
 #[derive(Debug)]
 pub enum Event {
     Http(HttpRequest),
     Grpc(GrpcRequest),
+    /// A new HTTP or gRPC request, not routed yet. Only if the hub shows its traffic.
+    RequestShown(Box<Event>),
+    /// A user has registered or removed an instance with this HTTP request, through a route for people.
+    InstanceChanged(Box<Event>),
+    /// A push that is not sent yet. Only if the hub shows its traffic.
+    PushShown(Push),
     Persistent(PersistentInstance),
-    Misplaced(Misplaced),
+    ForwardRequired(ForwardRequired),
     LongPoll(LongPoll),
     UdpSubscribed(UdpSubscribed),
     FuzzyWatched(FuzzyWatched),
     ConnectionReady(ConnectionReady),
-    ConnectionGone(ConnectionId),
-    /// The body is that of an answer which tells something; all others are empty.
+    ConnectionClosed(ConnectionId),
+    /// A client acknowledged a push. The body is empty except for `ClientConfigMetricResponse`.
     PushAcknowledged {
         connection: ConnectionId,
         request_id: u64,
@@ -31,29 +37,29 @@ pub enum Event {
 pub struct HttpRequest {
     pub connection: ConnectionId,
     pub call: CallId,
-    /// GET for HEAD, whose answer only lacks the body.
+    /// GET for a HEAD request, whose response only omits the body.
     pub method: String,
-    /// Without the query, in the spelling that routes have (`normal_path`).
+    /// Normalized path without the query (`normal_path`).
     pub path: String,
-    /// Query first, then a form body.
+    /// Parameters of the query, then of a form body.
     pub parameters: Vec<(String, String)>,
-    /// Names of parameters that may be the rest of a content, which was sent without being encoded.
-    pub behind_content: Vec<String>,
-    /// Names in lower case.
+    /// Names of parameters that may be a part of an unencoded `content` value.
+    pub names_after_content: Vec<String>,
+    /// Names are in lower case.
     pub headers: Vec<(String, String)>,
-    /// Empty if it was a form without a file.
+    /// Empty for a form without files.
     pub body: Bytes,
-    /// A web page of another site has sent it.
+    /// Sent by a web page of another site.
     pub is_foreign: bool,
-    /// As proxies name it, else the socket's: for what is shown and logged, since anybody can claim any.
+    /// Client ip from proxy headers, else from the socket. Clients can forge it, so use it only for display and logs.
     pub client_ip: String,
-    /// The socket's: for what must not be forged.
+    /// Ip of the socket; cannot be forged.
     pub remote_ip: String,
-    /// Authentication is off, or it is known who has sent it.
+    /// Authentication is off, or the sender is authenticated.
     pub authorized: bool,
-    /// Who has sent it; `None` if authentication is off or that is not known.
+    /// The authenticated user. `None` if authentication is off or the sender is unknown.
     pub user: Option<String>,
-    /// What its sender lacks a right for, where that was found here.
+    /// The missing permission, if the core has denied the request.
     pub denied: Option<String>,
 }
 
@@ -66,17 +72,28 @@ pub struct GrpcRequest {
     pub kind: String,
     pub headers: Vec<(String, String)>,
     pub body: Bytes,
-    /// As the client names it.
+    /// Ip as reported by the client.
     pub client_ip: String,
-    /// The socket's.
+    /// Ip of the socket.
     pub remote_ip: String,
-    /// These three as in `HttpRequest`.
+    /// This and the next two fields are as in `HttpRequest`.
     pub authorized: bool,
     pub user: Option<String>,
     pub denied: Option<String>,
 }
 
-/// The API whose shape the answer must have.
+/// A request of the server to a gRPC client.
+#[derive(Debug)]
+pub struct Push {
+    pub connection: ConnectionId,
+    pub request_id: u64,
+    pub kind: String,
+    /// Namespace, group and name of the service or config that has changed. `None` for other pushes.
+    pub key: Option<(String, String, String)>,
+    pub body: Vec<u8>,
+}
+
+/// The API that determines the response format.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Api {
     V1,
@@ -94,7 +111,7 @@ impl Api {
     }
 }
 
-/// A validated registration or removal of a persistent instance, which must go through the log.
+/// A validated registration or removal of a persistent instance. It must go through the log.
 #[derive(Debug)]
 pub struct PersistentInstance {
     pub connection: ConnectionId,
@@ -104,24 +121,25 @@ pub struct PersistentInstance {
     pub namespace: String,
     pub group: String,
     pub service: String,
-    /// JSON, as `Hub::apply_persistent` takes it.
+    /// JSON for `Hub::apply_persistent`.
     pub instance: Vec<u8>,
 }
 
-/// A registration, beat or deregistration over HTTP of an address that another member of the cluster handles.
+/// A registration, beat or deregistration over HTTP of an instance address that another node owns.
 #[derive(Debug)]
-pub struct Misplaced {
+pub struct ForwardRequired {
     pub connection: ConnectionId,
     pub call: CallId,
-    /// The member that is responsible for the address.
+    /// The node that owns the address.
     pub node_id: String,
-    /// For `Hub::serve_forwarded` of that node; without what said who asks, as that is decided.
+    /// Serialized request for `Hub::serve_forwarded` of that node, without credentials because the sender is already
+    /// authorized.
     pub request: Vec<u8>,
-    /// The socket's.
+    /// Ip of the socket.
     pub remote_ip: String,
 }
 
-/// One key of a 1.x listener request; the tenant as the client sent it, which the answer must repeat.
+/// One key of a 1.x listener request. The tenant is stored as sent, because the response must repeat it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ListenKey {
     pub data_id: String,
@@ -129,29 +147,29 @@ pub struct ListenKey {
     pub tenant: Option<String>,
 }
 
-/// A 1.x listener request of which nothing has changed yet (protocol/semantics.md section 4.2).
+/// A 1.x long poll without changes so far (protocol/semantics.md section 4.2).
 #[derive(Debug)]
 pub struct LongPoll {
     pub connection: ConnectionId,
     pub call: CallId,
-    /// As proxies name it, else the socket's: gray releases may be for it.
+    /// Client ip from proxy headers, else from the socket. Gray releases select clients by it.
     pub client_ip: String,
-    /// The tag that the client has.
+    /// The client's tag.
     pub tag: Option<String>,
-    /// On whose behalf it waits; `None` if authentication is off.
+    /// The user. `None` if authentication is off.
     pub user: Option<String>,
-    /// Each with the md5 of what the client holds.
+    /// Each key with the md5 of the client's version.
     pub keys: Vec<(ListenKey, String)>,
     pub hang_ms: u64,
 }
 
-/// A list request that asked for UDP push; it has been answered already.
+/// A client subscribed to UDP pushes with a list request, which is already answered.
 #[derive(Debug)]
 pub struct UdpSubscribed {
     pub ip: String,
     pub port: u16,
     pub agent: String,
-    /// On whose behalf; `None` if authentication is off.
+    /// The user. `None` if authentication is off.
     pub user: Option<String>,
     pub namespace: String,
     pub group: String,
@@ -159,7 +177,7 @@ pub struct UdpSubscribed {
     pub clusters: String,
 }
 
-/// What can be watched by a pattern.
+/// Resources that clients can watch by a pattern.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Watchable {
     Services,
@@ -167,7 +185,7 @@ pub enum Watchable {
 }
 
 impl Watchable {
-    /// The protocol's name of the module that it belongs to.
+    /// Return the module name of the protocol.
     pub fn module(self) -> &'static str {
         match self {
             Self::Services => "naming",
@@ -176,19 +194,19 @@ impl Watchable {
     }
 }
 
-/// A connection watches a pattern now, or has said anew what it knows; it has been answered already.
+/// A connection started to watch a pattern, or reported its known keys again. The request is already answered.
 #[derive(Debug)]
 pub struct FuzzyWatched {
     pub connection: ConnectionId,
     pub of: Watchable,
     pub pattern: String,
-    /// It waits for the first list.
+    /// The client waits for the initial list.
     pub is_initial: bool,
-    /// What it does not know, and what it knows that is gone.
+    /// Keys that exist but are unknown to the client, and keys that it knows but that no longer exist.
     pub keys: Vec<ResourceKey>,
 }
 
-/// A gRPC connection has introduced itself.
+/// A gRPC connection was set up.
 #[derive(Debug)]
 pub struct ConnectionReady {
     pub connection: ConnectionId,

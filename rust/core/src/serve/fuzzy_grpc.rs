@@ -1,4 +1,4 @@
-//! Fuzzy watches over gRPC (protocol/grpc.md sections 4.1 and 5.1). What watchers are told, and when, is decided above.
+//! Fuzzy watches over gRPC (protocol/grpc.md sections 4.1 and 5.1). Python sends the notifications.
 
 use std::collections::BTreeSet;
 
@@ -31,20 +31,20 @@ struct FuzzyWatchRequest<'a> {
 }
 
 impl Watchable {
-    fn answer(self) -> &'static str {
+    fn response(self) -> &'static str {
         match self {
             Self::Services => "NamingFuzzyWatchResponse",
             Self::Configs => "ConfigFuzzyWatchResponse",
         }
     }
 
-    /// What somebody needs a right for who is to hear of it.
+    /// Return the resource that a watcher must be allowed to read.
     fn resource(self, key: KeyParts<'_>) -> Resource<'_> {
         let kind = if self == Self::Services { Kind::Naming } else { Kind::Config };
         Resource { kind, key }
     }
 
-    /// `namespace@@group@@service`, or `dataId+group+namespace` with `%2B` and `%25` for `+` and `%`.
+    /// Parse a key: `namespace@@group@@service`, or `dataId+group+namespace` with `%2B` and `%25` for `+` and `%`.
     fn read_key(self, text: &str) -> Option<ResourceKey> {
         let separator = if self == Self::Services { "@@" } else { "+" };
         let mut parts = text.splitn(3, separator);
@@ -60,24 +60,24 @@ impl Watchable {
 }
 
 impl Hub {
-    /// The connections that are told of something, in order.
+    /// Return the connections that watch a key and may read it, in ascending order.
     pub fn fuzzy_watchers(&self, of: Watchable, key: KeyParts<'_>) -> Vec<ConnectionId> {
         let mut watchers = match of {
-            Watchable::Services => self.state.registry.watchers(key),
-            Watchable::Configs => self.state.configs.watchers(key),
+            Watchable::Services => self.state.stores.registry.watchers(key),
+            Watchable::Configs => self.state.stores.configs.watchers(key),
         };
-        watchers.retain(|connection| self.state.access.may_hear(*connection, of.resource(key)));
+        watchers.retain(|connection| self.state.stores.access.may_notify(*connection, of.resource(key)));
         watchers
     }
 
-    /// Whether a connection watches a pattern, as it wrote it, and may still hear of all that is like it.
+    /// Return whether a connection watches this pattern (as sent) and may still read all matching keys.
     pub fn is_fuzzy_watching(&self, of: Watchable, id: ConnectionId, text: &str) -> bool {
         let is_watching = match of {
-            Watchable::Services => self.state.registry.is_watching(id, text),
-            Watchable::Configs => self.state.configs.is_watching(id, text),
+            Watchable::Services => self.state.stores.registry.is_watching(id, text),
+            Watchable::Configs => self.state.stores.configs.is_watching(id, text),
         };
         let pattern = FuzzyPattern::read(text, DEFAULT_NAMESPACE).filter(|_| is_watching);
-        pattern.is_some_and(|pattern| self.state.access.may_hear(id, of.resource(pattern.as_parts())))
+        pattern.is_some_and(|pattern| self.state.stores.access.may_notify(id, of.resource(pattern.as_parts())))
     }
 }
 
@@ -102,22 +102,22 @@ pub(super) fn fuzzy_watch(state: &mut State, call: &Call<'_>, of: Watchable) -> 
         }
         "CANCEL_WATCH" => {
             match of {
-                Watchable::Services => state.registry.unwatch(connection, text),
-                Watchable::Configs => state.configs.unwatch(connection, text),
+                Watchable::Services => state.stores.registry.unwatch(connection, text),
+                Watchable::Configs => state.stores.configs.unwatch(connection, text),
             };
             Ok(())
         }
-        other => Err((INVALID_PARAMETER, format!("watchType {other:?} is not known: WATCH and CANCEL_WATCH are"))),
+        other => Err((INVALID_PARAMETER, format!("watchType {other:?} is unknown; use WATCH or CANCEL_WATCH"))),
     };
     if let Err((code, message)) = refused {
-        return failure(state, of.answer(), code, &message);
+        return failure(state, of.response(), code, &message);
     }
     open_ok(&mut state.body, request.request_id.as_deref(), None);
     close_ok(&mut state.body);
-    Outcome::Answer(of.answer())
+    Outcome::Response(of.response())
 }
 
-/// False if there is more to look through before it is known what the watcher has to be told.
+/// Start or renew a watch. Return false if the scan for matching keys is not complete yet.
 fn watch(
     state: &mut State,
     connection: u64,
@@ -139,8 +139,8 @@ fn watch(
     });
     let received = keys.collect::<Result<BTreeSet<_>, _>>()?;
     let difference = match of {
-        Watchable::Services => state.registry.watch(connection, &pattern, &received),
-        Watchable::Configs => state.configs.watch(connection, &pattern, &received),
+        Watchable::Services => state.stores.registry.watch(connection, &pattern, &received),
+        Watchable::Configs => state.stores.configs.watch(connection, &pattern, &received),
     };
     let Some(difference) = difference.map_err(|error| (TOO_MANY_PATTERNS, error.to_string()))? else {
         return Ok(false);
@@ -169,7 +169,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn keys_are_read_as_clients_write_them() {
+    fn fuzzy_watch_keys_are_parsed() {
         let read = |of: Watchable, text: &str| of.read_key(text).map(|key| key.to_string());
         assert_eq!(read(Watchable::Services, "public@@g@@a@@b").as_deref(), Some("public@@g@@a@@b"));
         assert_eq!(read(Watchable::Configs, "a%2Bb%252B+g+public").as_deref(), Some("public@@g@@a+b%2B"));

@@ -1,4 +1,4 @@
-//! The gRPC router: one unary request in, one answer out or an event up (protocol/grpc.md sections 1 to 3).
+//! The gRPC router. It answers each unary request or delegates it to Python (protocol/grpc.md sections 1 to 3).
 
 use std::collections::BTreeMap;
 
@@ -6,29 +6,29 @@ use bytes::Bytes;
 use serde::Deserialize;
 
 use super::access::bearer;
-use super::answers::json_string;
 use super::event::{Event, GrpcRequest, Watchable};
+use super::responses::json_string;
 use super::rights::{Action, Denied, Resource, Sender};
 use super::text::Text;
 use super::{CallId, Client, State, Unregistered, config_grpc, fuzzy_grpc, naming_grpc};
-use crate::configs::Asker;
+use crate::configs::ClientContext;
 use crate::grpc::payload::Payload;
 
-/// What became of a request. The answer's JSON is left in `State::body`.
+/// Result of routing a request. The JSON body of a response is in `State::body`.
 #[derive(Debug)]
 pub enum Outcome {
-    /// The type of the answer.
-    Answer(&'static str),
-    HandedUp,
-    /// As `HandedUp`, to be routed again once it is known who has sent it.
-    SenderWanted,
-    /// To be routed again for this sender: there is more to be looked through than others may wait for.
+    /// The core has answered; this is the type of the response.
+    Response(&'static str),
+    Delegated,
+    /// Delegated to Python for authentication. The request is routed again when its sender is known.
+    SenderRequired,
+    /// The request needs a longer scan than one slice. It is routed again for this sender.
     Unfinished(Sender),
-    /// Its sender may not; how that is said is decided above.
+    /// The sender lacks a permission. Python builds the response.
     Denied(Denied),
 }
 
-/// Codes of protocol/grpc.md section 1.2.
+/// Error codes of protocol/grpc.md section 1.2.
 pub const INVALID_SERVER_STATUS: u32 = 300;
 pub const UNREGISTERED: u32 = 301;
 pub const INVALID_PARAMETER: u32 = 400;
@@ -44,7 +44,16 @@ pub(super) struct Call<'a> {
     pub sender: Sender,
 }
 
-/// `sender`: who has sent it, if that was found out before.
+/// Show a new request to Python before it is routed. Return false if it is malformed.
+pub(super) fn show(state: &mut State, client: &Client, call: CallId, message: &Bytes) -> bool {
+    let Ok(payload) = Payload::decode(message) else { return false };
+    let sender = state.stores.access.grpc_sender(|| token(&payload), state.now_ms);
+    let shown = Event::Grpc(describe(&Call { client, call, payload: &payload, sender }, message, None));
+    state.events.push(Event::RequestShown(Box::new(shown)));
+    true
+}
+
+/// Route one request. `sender` is known if the request was authenticated before.
 pub(super) fn route(
     state: &mut State,
     client: &Client,
@@ -55,19 +64,24 @@ pub(super) fn route(
     state.body.clear();
     let payload = match Payload::decode(message) {
         Ok(payload) => payload,
-        Err(error) => return error_response(state, FAIL, BAD_PAYLOAD, &error.to_string()),
+        Err(error) => {
+            state.metrics.begin("", "");
+            return error_response(state, FAIL, BAD_PAYLOAD, &error.to_string());
+        }
     };
-    let sender = sender.unwrap_or_else(|| state.access.sender(|| token(&payload), state.now_ms));
+    state.metrics.begin("", payload.kind);
+    let sender = sender.unwrap_or_else(|| state.stores.access.grpc_sender(|| token(&payload), state.now_ms));
     let call = Call { client, call, payload: &payload, sender };
-    if !state.ready {
+    if !state.stores.ready {
         return error_response(state, FAIL, INVALID_SERVER_STATUS, "Server is starting, try again later.");
     }
     if payload.kind == "ServerCheckRequest" {
         return server_check(state, &call);
     }
     if !client.is_set_up {
-        // A channel that has come back by itself, as after a restart, first asks whether it is alive. Go and Python take
-        // every code from 300 to 399 for a server that is starting, and Python 2.x would then never set up again.
+        // After a restart of this node, clients reconnect and first send a health check without a setup. The Go and
+        // Python clients take every code from 300 to 399 for a server that is starting, and Python 2.x would then never
+        // send its setup again. So health checks get another code.
         let is_check = payload.kind == "HealthCheckRequest";
         if !is_check && matches!(state.unregistered, Unregistered::None) {
             state.unregistered = Unregistered::From(client.remote_ip.clone());
@@ -78,22 +92,35 @@ pub(super) fn route(
     if payload.kind == "HealthCheckRequest" {
         return health_check(state, &call);
     }
-    state.access.speaks(client.connection, &call.sender);
+    if state.stores.access.is_new_connection_user(client.connection, &call.sender) {
+        state.stores.access.set_connection_user(client.connection, &call.sender);
+    }
     let mut denied = None;
     if !matches!(call.sender, Sender::Unknown) {
-        match held(state, &call) {
+        match answer_locally(state, &call) {
             Some(Outcome::Denied(reason)) => denied = Some(reason),
             Some(outcome) => return outcome,
             None => {}
         }
         state.body.clear();
     }
-    hand_up(state, &call, message, denied);
-    if matches!(call.sender, Sender::Unknown) { Outcome::SenderWanted } else { Outcome::HandedUp }
+    state.events.push(Event::Grpc(describe(&call, message, denied)));
+    if matches!(call.sender, Sender::Unknown) { Outcome::SenderRequired } else { Outcome::Delegated }
 }
 
-/// The requests that the core answers itself; `None` if it has to go up after all.
-fn held(state: &mut State, call: &Call<'_>) -> Option<Outcome> {
+/// Add the trace context of the HTTP/2 headers to the request that was just delegated, unless it has its own.
+pub(super) fn add_trace_parent(state: &mut State, trace_parent: Option<&str>) {
+    const NAME: &str = "traceparent";
+    if let Some(trace_parent) = trace_parent
+        && let Some(Event::Grpc(request)) = state.events.last_mut()
+        && !request.headers.iter().any(|(name, _)| name == NAME)
+    {
+        request.headers.push((NAME.to_owned(), trace_parent.to_owned()));
+    }
+}
+
+/// Answer a request in the core. Return `None` if it must be delegated to Python.
+fn answer_locally(state: &mut State, call: &Call<'_>) -> Option<Outcome> {
     match call.payload.kind {
         "InstanceRequest" => Some(naming_grpc::instance(state, call)),
         "BatchInstanceRequest" => Some(naming_grpc::batch_instance(state, call)),
@@ -113,10 +140,11 @@ fn token<'a>(payload: &'a Payload<'a>) -> Option<&'a str> {
     payload.header("accessToken").or_else(|| payload.header("Authorization").and_then(bearer))
 }
 
-fn hand_up(state: &mut State, call: &Call<'_>, message: &Bytes, denied: Option<Denied>) {
+/// Return the request for Python.
+fn describe(call: &Call<'_>, message: &Bytes, denied: Option<Denied>) -> GrpcRequest {
     let payload = call.payload;
     let client = call.client;
-    state.events.push(Event::Grpc(GrpcRequest {
+    GrpcRequest {
         connection: client.connection,
         call: call.call,
         connection_id: client.connection_id.to_string(),
@@ -128,27 +156,27 @@ fn hand_up(state: &mut State, call: &Call<'_>, message: &Bytes, denied: Option<D
         authorized: !matches!(call.sender, Sender::Unknown),
         user: call.sender.name().map(str::to_owned),
         denied: denied.map(|denied| denied.to_string()),
-    }));
+    }
 }
 
-/// The tag that a client has, in the headers of a request or in what it said of itself.
+/// Name of the tag in the request headers and in the labels of the setup request.
 const TAG: &str = "Vipserver-Tag";
 
 impl Call<'_> {
     /// # Errors
-    /// Its sender may not do that.
+    /// The sender lacks the permission.
     pub fn check(&self, action: Action, resource: Resource<'_>) -> Result<(), Denied> {
         self.sender.check(action, resource)
     }
 
-    /// What the rules of gray releases may look at.
-    pub fn asker(&self) -> Asker<'_> {
+    /// Return the client attributes that the rules of gray releases use.
+    pub fn client_context(&self) -> ClientContext<'_> {
         let tag = self.payload.header(TAG).or_else(|| self.client.labels.get(TAG)).filter(|tag| !tag.is_empty());
-        Asker { ip: self.client.client_ip(), tag, labels: Some(&self.client.labels) }
+        ClientContext { ip: self.client.client_ip(), tag, labels: Some(&self.client.labels) }
     }
 }
 
-/// A request of which only the id matters.
+/// A request of which only the id is used.
 #[derive(Default, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
 struct Plain<'a> {
@@ -163,17 +191,17 @@ fn server_check(state: &mut State, call: &Call<'_>) -> Outcome {
     json_string(&mut state.body, &call.client.connection_id);
     state.body.extend_from_slice(b",\"supportAbilityNegotiation\":true");
     close_ok(&mut state.body);
-    Outcome::Answer("ServerCheckResponse")
+    Outcome::Response("ServerCheckResponse")
 }
 
 fn health_check(state: &mut State, call: &Call<'_>) -> Outcome {
     let request: Plain<'_> = serde_json::from_slice(call.payload.body).unwrap_or_default();
     open_ok(&mut state.body, request.request_id.as_deref(), None);
     close_ok(&mut state.body);
-    Outcome::Answer("HealthCheckResponse")
+    Outcome::Response("HealthCheckResponse")
 }
 
-/// What a client says of itself first on its stream (protocol/grpc.md section 2).
+/// The setup request, which clients send first on their stream (protocol/grpc.md section 2).
 #[derive(Default, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
 pub(super) struct ConnectionSetup<'a> {
@@ -183,11 +211,11 @@ pub(super) struct ConnectionSetup<'a> {
     pub tenant: Option<Text<'a>>,
     #[serde(borrow)]
     pub labels: Option<BTreeMap<Text<'a>, Option<Text<'a>>>>,
-    /// Only whether it is there matters: clients that send it wait for the server's.
+    /// Only its presence matters: clients that send it wait for the server's table.
     pub ability_table: Option<serde::de::IgnoredAny>,
 }
 
-/// An answer of a client to a push. Only the result code counts: Go's `success` is not set (section 2.2).
+/// A client's response to a push. Only the result code counts, because Go does not set `success` (section 2.2).
 #[derive(Default, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
 pub(super) struct Acknowledgement<'a> {
@@ -196,7 +224,8 @@ pub(super) struct Acknowledgement<'a> {
     pub result_code: Option<u32>,
 }
 
-/// `{"resultCode":200,"errorCode":0[,"message":..][,"requestId":..]`; finish with `close_ok`.
+/// Begin a successful response: `{"resultCode":200,"errorCode":0[,"message":..][,"requestId":..]`. Finish it with
+/// `close_ok`.
 pub(super) fn open_ok(body: &mut Vec<u8>, request_id: Option<&str>, message: Option<&str>) {
     body.extend_from_slice(b"{\"resultCode\":200,\"errorCode\":0");
     if let Some(message) = message {
@@ -213,30 +242,30 @@ pub(super) fn close_ok(body: &mut Vec<u8>) {
     body.extend_from_slice(b",\"success\":true}");
 }
 
-/// A failure in the answer type of the request itself.
+/// Respond with an error in the response type of the request.
 pub(super) fn failure(state: &mut State, kind: &'static str, error_code: u32, message: &str) -> Outcome {
     write_failure(&mut state.body, FAIL, error_code, message);
-    Outcome::Answer(kind)
+    Outcome::Response(kind)
 }
 
-/// A failure outside a handler (protocol/grpc.md section 1.2, last paragraph).
+/// Respond with an error from outside a handler (protocol/grpc.md section 1.2, last paragraph).
 pub(super) fn error_response(state: &mut State, result_code: u32, error_code: u32, message: &str) -> Outcome {
     write_failure(&mut state.body, result_code, error_code, message);
-    Outcome::Answer("ErrorResponse")
+    Outcome::Response("ErrorResponse")
 }
 
-/// What a body that is no JSON of the request's type gets (protocol/answers, "malformed JSON").
-/// Reads the body of a request; `None` if it is no JSON object of this shape.
+/// Parse the body of a request. Return `None` if it is not a JSON object of this type.
 pub(super) fn read<'a, T: Deserialize<'a>>(call: &Call<'a>) -> Option<T> {
     let body = call.payload.body;
-    // serde takes an array for the fields in their order too, which the protocol does not know.
+    // serde also accepts an array with the fields in order, which the protocol does not allow.
     if body.trim_ascii_start().first() != Some(&b'{') {
         return None;
     }
-    // One look at the whole is cheaper than one at each text.
+    // One UTF-8 check of the whole body is cheaper than one per string.
     serde_json::from_str(std::str::from_utf8(body).ok()?).ok()
 }
 
+/// Respond to a body that is not valid JSON of the request's type (protocol/answers, "malformed JSON").
 pub(super) fn malformed(state: &mut State) -> Outcome {
     error_response(state, FAIL, BAD_PAYLOAD, "errCode: 101, errMsg: Nacos deserialize failed.  ")
 }

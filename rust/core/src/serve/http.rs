@@ -1,50 +1,52 @@
-//! The HTTP router: which requests the core answers from what it holds, and which it hands up.
+//! The HTTP router. It answers requests from the stores or delegates them to Python.
 //!
-//! Paths and answers: protocol/http.md sections 2, 3 and 6.1.
+//! Paths and responses: protocol/http.md sections 2, 3 and 6.1.
 
 use bytes::Bytes;
 
 use super::access::bearer;
-use super::answers::{self, Head};
 use super::event::{Event, HttpRequest};
 use super::input::InputError;
+use super::responses::{self, Head};
 use super::rights::{Action, Denied, Resource, Sender};
 use super::scalar::read_flag;
 use super::{CallId, ConnectionId, State, config_http, naming_http};
-use crate::configs::Asker;
-use crate::http1::{Params, Request, names_behind_plain, normal_path};
+use crate::configs::ClientContext;
+use crate::http1::{Params, Request, names_after_unencoded_value, normal_path};
 
-/// How much of a name is repeated in an error.
+/// Maximum number of characters of a parameter name in an error message.
 const SHOWN_CHARACTERS_MAX: usize = 40;
-const STRAY_NAME: &str = "the name of a parameter holds a blank or a line break, so it is probably the rest of a value that \
-                          was not encoded (curl: --data-urlencode 'content@FILE' or -F 'content=<FILE'), or the body is \
-                          no form and needs another Content-Type";
+const STRAY_NAME: &str = "a parameter name contains a space or a line break. Probably a value was not encoded (curl: \
+                          --data-urlencode 'content@FILE' or -F 'content=<FILE'), or the body is not a form and needs \
+                          another Content-Type";
 
-/// What became of a request.
+/// Result of routing a request.
 #[derive(Debug)]
 pub enum Outcome {
-    /// Answer now, with this head and what is in `State::body`.
-    Answer(Head),
-    /// An event was noted; the answer comes later.
-    HandedUp,
-    /// As `HandedUp`, by a client that waits for something to change, however long.
-    Hanging,
-    /// Its sender may not; how that is said is decided above.
+    /// Respond now with this head and the body in `State::body`.
+    Response(Head),
+    /// Delegated to Python, which responds later.
+    Delegated,
+    /// Delegated as a long poll: the client waits for a change.
+    LongPolling,
+    /// The sender lacks a permission. Python builds the response.
     Denied(Denied),
 }
 
-/// What was decided of a request before it is routed.
+/// Decisions about a request that were made before it is routed.
 #[derive(Debug, Clone)]
-pub(super) enum Standing {
-    /// Nothing yet.
+pub(super) enum RoutingContext {
+    /// A new request that Python must see first.
+    Unseen,
+    /// None: a new request.
     New,
-    /// Who has sent it.
-    From(Sender),
-    /// So it may, and this node handles it, whoever is responsible for the address that it is about.
-    Here,
+    /// The sender is known.
+    Authenticated(Sender),
+    /// The request is authorized, and this node handles it whichever node owns its address.
+    Local,
 }
 
-/// One request with all that a route may need.
+/// One request with everything that a route may need.
 pub(super) struct Call<'a> {
     pub connection: ConnectionId,
     pub call: CallId,
@@ -52,8 +54,8 @@ pub(super) struct Call<'a> {
     pub request: &'a Request<'a>,
     pub parameters: &'a Params<'a>,
     pub sender: Sender,
-    /// Handled by this node, whoever is responsible for the address that it is about.
-    pub is_here: bool,
+    /// This node handles the request whichever node owns its address.
+    pub is_local: bool,
 }
 
 impl<'a> Call<'a> {
@@ -62,40 +64,42 @@ impl<'a> Call<'a> {
     }
 
     /// # Errors
-    /// Its sender may not do that.
+    /// The sender lacks the permission.
     pub fn check(&self, action: Action, resource: Resource<'_>) -> Result<(), Denied> {
         self.sender.check(action, resource)
     }
 
-    /// What the rules of gray releases may look at. A tag that is asked for comes before the one that the client has.
-    pub fn asker(&self) -> Asker<'_> {
+    /// Return the client attributes that the rules of gray releases use. A tag in the request takes precedence over the
+    /// client's own tag.
+    pub fn client_context(&self) -> ClientContext<'_> {
         let tag = self.get("tag").or_else(|| self.request.header("vipserver-tag")).filter(|tag| !tag.is_empty());
-        Asker { ip: self.client_ip(), tag, labels: None }
+        ClientContext { ip: self.client_ip(), tag, labels: None }
     }
 
-    /// A word that is neither yes nor no is refused: taken for no, it would make an instance persistent, or hide it.
+    /// Read a boolean parameter. Reject other words: treating them as false would make an instance persistent or hide
+    /// it.
     pub fn flag(&self, name: &'static str, default: bool) -> Result<bool, InputError> {
         let wanted = InputError::Value { name, wanted: "true or false" };
         self.get(name).map_or(Ok(default), |text| read_flag(text).ok_or(wanted))
     }
 
-    /// Proxies name the client first (protocol/http.md section 1).
+    /// Return the client ip. Proxies put it first in the header (protocol/http.md section 1).
     pub fn client_ip(&self) -> &str {
         client_ip(self.request).unwrap_or(self.remote_ip)
     }
 }
 
-/// Answers the request or notes an event for it. The answer's body is left in `state.body`.
+/// Answer the request or push an event for Python. The response body is left in `state.body`.
 pub(super) fn route(
     state: &mut State,
     connection: ConnectionId,
     call: CallId,
     remote_ip: &str,
     request: &Request<'_>,
-    standing: Standing,
+    context: RoutingContext,
 ) -> Outcome {
     state.body.clear();
-    state.requests.http += u64::from(matches!(standing, Standing::New));
+    state.requests.http += u64::from(matches!(context, RoutingContext::New));
     let path = normal_path(request.path);
     let mut request = *request;
     request.path = &path;
@@ -103,12 +107,29 @@ pub(super) fn route(
         request.method = "GET";
     }
     let request = &request;
+    state.metrics.begin(request.method, request.path);
+    let is_unseen = matches!(context, RoutingContext::Unseen);
     let parameters = match request.params() {
         Ok(parameters) => parameters,
+        Err(_) if is_unseen => Params::default(),
         Err(error) => return refuse_parameters(state, &error.to_string()),
     };
+    let (sender, is_local) = match context {
+        RoutingContext::Unseen | RoutingContext::New => {
+            let route = (request.method, request.path);
+            (state.stores.access.http_sender(route, || token(request, &parameters), state.now_ms), false)
+        }
+        RoutingContext::Authenticated(sender) => (sender, false),
+        RoutingContext::Local => (Sender::Trusted, true),
+    };
+    let call = Call { connection, call, remote_ip, request, parameters: &parameters, sender, is_local };
+    if is_unseen {
+        let shown = Event::Http(describe(state, &call, None));
+        state.events.push(Event::RequestShown(Box::new(shown)));
+        return Outcome::Delegated;
+    }
     if changes_something(request) {
-        if state.origins.is_foreign(request) {
+        if is_foreign(state, &call) {
             return refuse_page(state, request);
         }
         if let Some(name) = parameters.stray_name() {
@@ -116,47 +137,70 @@ pub(super) fn route(
             return refuse_parameters(state, &format!("{STRAY_NAME}: {name:?}"));
         }
     }
-    let (sender, is_here) = match standing {
-        Standing::New => (state.access.sender(|| token(request, &parameters), state.now_ms), false),
-        Standing::From(sender) => (sender, false),
-        Standing::Here => (Sender::Trusted, true),
-    };
-    let call = Call { connection, call, remote_ip, request, parameters: &parameters, sender, is_here };
     let mut denied = None;
-    if !matches!(call.sender, Sender::Unknown) && state.ready && !state.retired.has(request.method, request.path) {
-        match held(state, &call) {
+    if !matches!(call.sender, Sender::Unknown)
+        && state.stores.ready
+        && !state.fixed.retired.has(request.method, request.path)
+    {
+        match answer_locally(state, &call) {
             Some(Outcome::Denied(reason)) => denied = Some(reason),
-            Some(outcome) => return outcome,
+            Some(outcome) => {
+                if is_change_by_a_person(&call, &outcome) {
+                    let request = Event::Http(describe(state, &call, None));
+                    state.events.push(Event::InstanceChanged(Box::new(request)));
+                }
+                return outcome;
+            }
             None => {}
         }
         state.body.clear();
     }
-    hand_up(state, &call, denied);
-    Outcome::HandedUp
+    let delegated = describe(state, &call, denied);
+    state.events.push(Event::Http(delegated));
+    Outcome::Delegated
 }
 
-/// Whether the method is one of those by which something is changed.
+/// Return whether the method can change data.
 fn changes_something(request: &Request<'_>) -> bool {
     !matches!(request.method, "GET" | "OPTIONS")
 }
 
+/// Return whether a web page of another site sent the request.
+fn is_foreign(state: &State, call: &Call<'_>) -> bool {
+    state.fixed.origins.is_foreign(call.request, matches!(call.sender, Sender::Trusted) && !call.is_local)
+}
+
+/// Return whether a user has registered or removed an instance through a route that applications do not use.
+fn is_change_by_a_person(call: &Call<'_>, outcome: &Outcome) -> bool {
+    let is_accepted = match outcome {
+        Outcome::Response(head) => head.as_bytes().starts_with(b"HTTP/1.1 200 "),
+        Outcome::Delegated => true,
+        _ => false,
+    };
+    let path = call.request.path;
+    is_accepted
+        && changes_something(call.request)
+        && (path.starts_with("/nacos/v3/admin/") || path.starts_with("/nacos/v3/console/"))
+        && call.sender.name().is_some()
+}
+
 fn refuse_parameters(state: &mut State, why: &str) -> Outcome {
     state.body.extend_from_slice(why.as_bytes());
-    Outcome::Answer(answers::BAD_REQUEST_TEXT)
+    Outcome::Response(responses::BAD_REQUEST_TEXT)
 }
 
 fn refuse_page(state: &mut State, request: &Request<'_>) -> Outcome {
-    let origin = request.header("origin").unwrap_or("of another site");
+    let origin = request.header("origin").unwrap_or("unknown origin");
     let message = format!(
-        "A web page ({origin}) must not change anything here. If this page is yours, allow its origin with \
-         --allowed-origins."
+        "Web pages of another site ({origin}) must not change data of this server. If you trust this page, allow its \
+         origin with --allowed-origins."
     );
-    answers::error_page(&mut state.body, 403, "Forbidden", &message, request.path, state.now_ms);
-    Outcome::Answer(answers::FORBIDDEN_JSON)
+    responses::error_page(&mut state.body, 403, "Forbidden", &message, request.path, state.now_ms);
+    Outcome::Response(responses::FORBIDDEN_JSON)
 }
 
-/// The requests that the core answers itself; `None` if it has to go up after all.
-fn held(state: &mut State, call: &Call<'_>) -> Option<Outcome> {
+/// Answer a request in the core. Return `None` if it must be delegated to Python.
+fn answer_locally(state: &mut State, call: &Call<'_>) -> Option<Outcome> {
     let path = call.request.path.strip_prefix("/nacos/")?;
     match (call.request.method, path) {
         ("GET", "v1/ns/instance/list") => Some(naming_http::list_v1(state, call)),
@@ -166,12 +210,12 @@ fn held(state: &mut State, call: &Call<'_>) -> Option<Outcome> {
         ("GET", "v1/cs/configs") => config_http::get_v1(state, call),
         ("POST", "v1/cs/configs/listener") => Some(config_http::listen(state, call)),
         ("GET", "v3/client/cs/config") => config_http::get_v3(state, call),
-        _ => of_address(state, call),
+        _ => route_instance_request(state, call),
     }
 }
 
-/// Those by which an address publishes itself; `None` if it is none of them.
-pub(super) fn of_address(state: &mut State, call: &Call<'_>) -> Option<Outcome> {
+/// Handle registrations, beats and deregistrations of instances over HTTP. Return `None` for any other request.
+pub(super) fn route_instance_request(state: &mut State, call: &Call<'_>) -> Option<Outcome> {
     let path = call.request.path.strip_prefix("/nacos/")?;
     match (call.request.method, path) {
         ("PUT", "v1/ns/instance/beat" | "v2/ns/instance/beat") => Some(naming_http::beat(state, call)),
@@ -179,9 +223,11 @@ pub(super) fn of_address(state: &mut State, call: &Call<'_>) -> Option<Outcome> 
         ("DELETE", "v1/ns/instance") => Some(naming_http::deregister_v1(state, call)),
         ("POST", "v2/ns/instance") => Some(naming_http::register_v2(state, call)),
         ("DELETE", "v2/ns/instance") => Some(naming_http::deregister_v3(state, call)),
-        // The administrator's differ by who may use them, not by what they do.
+        // The admin routes differ from the client routes only in the required permission.
         ("POST", "v3/client/ns/instance" | "v3/admin/ns/instance") => Some(naming_http::register_v3(state, call)),
-        ("DELETE", "v3/client/ns/instance" | "v3/admin/ns/instance") => Some(naming_http::deregister_v3(state, call)),
+        ("DELETE", "v3/client/ns/instance" | "v3/admin/ns/instance" | "v3/console/ns/instance") => {
+            Some(naming_http::deregister_v3(state, call))
+        }
         _ => None,
     }
 }
@@ -191,34 +237,35 @@ fn token<'a>(request: &Request<'a>, parameters: &'a Params<'a>) -> Option<&'a st
     request.header("accesstoken").or_else(parameter).or_else(|| request.header("authorization").and_then(bearer))
 }
 
-fn hand_up(state: &mut State, call: &Call<'_>, denied: Option<Denied>) {
+/// Return the request for Python.
+fn describe(state: &State, call: &Call<'_>, denied: Option<Denied>) -> HttpRequest {
     let request = call.request;
-    state.events.push(Event::Http(HttpRequest {
+    HttpRequest {
         connection: call.connection,
         call: call.call,
         method: request.method.to_owned(),
         path: request.path.to_owned(),
         parameters: call.parameters.iter().map(|(name, value)| (name.to_owned(), value.to_owned())).collect(),
-        behind_content: if changes_something(request) { behind_content(request) } else { Vec::new() },
+        names_after_content: if changes_something(request) { names_after_content(request) } else { Vec::new() },
         headers: request
             .headers()
             .map(|(name, value)| (name.to_ascii_lowercase(), String::from_utf8_lossy(value).into_owned()))
             .collect(),
         body: if call.parameters.has_other_body() { Bytes::copy_from_slice(request.body) } else { Bytes::new() },
-        is_foreign: state.origins.is_foreign(request),
+        is_foreign: is_foreign(state, call),
         client_ip: call.client_ip().to_owned(),
         remote_ip: call.remote_ip.to_owned(),
         authorized: !matches!(call.sender, Sender::Unknown),
         user: call.sender.name().map(str::to_owned),
         denied: denied.map(|denied| denied.to_string()),
-    }));
+    }
 }
 
-/// Names of the parameters behind a content that was sent as it is, in the query or in the form.
-fn behind_content(request: &Request<'_>) -> Vec<String> {
-    let mut names = names_behind_plain(request.query.as_bytes(), "content");
+/// Return the names of parameters that follow an unencoded `content` value, in the query or in the form.
+fn names_after_content(request: &Request<'_>) -> Vec<String> {
+    let mut names = names_after_unencoded_value(request.query.as_bytes(), "content");
     if request.is_form() {
-        names.extend(names_behind_plain(request.body, "content"));
+        names.extend(names_after_unencoded_value(request.body, "content"));
     }
     names
 }

@@ -1,7 +1,7 @@
-//! What clients send about instances and services: reading it, filling in defaults, and refusing what is wrong.
+//! Parsing and validation of instances and service names, including defaults.
 //!
-//! This is the only place where naming parameters are checked, whichever API they came by. Rules and defaults:
-//! protocol/semantics.md sections 1 and 4, protocol/grpc.md section 5.
+//! All naming parameters are checked here, whichever API they come from. Rules and defaults: protocol/semantics.md
+//! sections 1 and 4, protocol/grpc.md section 5.
 
 use std::collections::BTreeMap;
 
@@ -16,7 +16,7 @@ pub const DEFAULT_NAMESPACE: &str = "public";
 pub const DEFAULT_GROUP: &str = "DEFAULT_GROUP";
 pub const DEFAULT_CLUSTER: &str = "DEFAULT";
 
-/// Why an instance or the name of a service is refused.
+/// Reason for rejecting an instance or a service name.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum InputError {
     #[error("Param '{0}' is required.")]
@@ -42,13 +42,13 @@ pub enum InputError {
 }
 
 impl InputError {
-    /// Whether the existing server finds this in its parameter filter, which answers before any handler runs.
-    pub fn found_by_filter(&self) -> bool {
+    /// Return whether Nacos detects this error in its parameter filter, which runs before all handlers.
+    pub fn is_filter_error(&self) -> bool {
         matches!(self, InputError::TooLong { .. } | InputError::Characters(_) | InputError::Port)
     }
 }
 
-/// An instance as JSON gives it over gRPC, in commands of the log, and in-process.
+/// An instance in JSON, as received over gRPC, from commands of the log, and in-process.
 #[derive(Debug, Default, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
 pub struct InstanceInput<'a> {
@@ -74,23 +74,22 @@ pub struct InstanceInput<'a> {
     pub metadata: Option<MetadataInput<'a>>,
 }
 
-/// Metadata as clients send it; a null value counts as none.
+/// Metadata as sent by clients. A null value means no value.
 pub type MetadataInput<'a> = BTreeMap<Text<'a>, Option<Text<'a>>>;
 
-/// How an instance id is made when the client gave none: each API of the existing server has its own way
-/// (protocol/answers).
+/// How to build an instance id if the client sent none. It differs between the APIs of Nacos (protocol/answers).
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum IdStyle {
     /// `ip#port#cluster#<service name as the client wrote it into the instance>`
     AsSent,
     /// `ip#port#cluster#group@@service`
     Grouped,
-    /// The v3 client API makes none.
+    /// No id (v3 client API).
     Absent,
 }
 
 impl InstanceInput<'_> {
-    /// Checks the instance and fills in what is missing.
+    /// Validate the instance and fill in defaults.
     pub fn into_instance(
         self,
         service: &ServiceName<'_>,
@@ -141,7 +140,7 @@ impl InstanceInput<'_> {
 }
 
 impl InstanceInput<'_> {
-    /// The instance id as the HTTP v1 API makes it.
+    /// Build the instance id of the HTTP v1 API.
     pub fn grouped_id(&self, service: &ServiceName<'_>) -> String {
         let cluster = self.cluster_name.as_deref().filter(|name| !name.is_empty()).unwrap_or(DEFAULT_CLUSTER);
         let ip = self.ip.as_deref().unwrap_or("");
@@ -149,7 +148,7 @@ impl InstanceInput<'_> {
     }
 }
 
-/// Namespace, group and bare name of a service, defaults filled in.
+/// Namespace, group and name of a service, with defaults filled in.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct ServiceName<'a> {
     pub namespace: &'a str,
@@ -158,11 +157,12 @@ pub struct ServiceName<'a> {
 }
 
 impl<'a> ServiceName<'a> {
-    /// `name` may be `group@@name`, which wins over `group`. Blank namespace and group mean the defaults.
+    /// Parse and check a service name. A group in `name` (`group@@name`) takes precedence over `group`. Blank namespace
+    /// and group mean the defaults.
     pub fn new(namespace: &'a str, group: &'a str, name: &'a str) -> Result<Self, InputError> {
         let namespace = or_default(namespace, DEFAULT_NAMESPACE);
         let name = name.trim();
-        // Looking for one character is much faster, and few names have any.
+        // Searching for one character is much faster, and few names contain it.
         let grouped = if name.contains('@') { name.split_once("@@") } else { None };
         let (group, name) = match grouped {
             Some((group, name)) => (group, name),
@@ -179,7 +179,7 @@ impl<'a> ServiceName<'a> {
         check_length("serviceName", name, limits::SERVICE_NAME_CHARACTERS_MAX)?;
         if name.starts_with('@')
             || (name.contains('@') && name.contains("@@"))
-            || name.chars().any(is_unfit_for_service)
+            || name.chars().any(is_forbidden_in_service)
         {
             return Err(InputError::Characters("serviceName"));
         }
@@ -191,7 +191,7 @@ impl<'a> ServiceName<'a> {
     }
 }
 
-/// Reads metadata as 1.x clients send it: a JSON object, or `k=v,k2=v2`.
+/// Parse metadata of 1.x clients: a JSON object, or `k=v,k2=v2`.
 pub fn parse_metadata(text: &str) -> Result<Option<MetadataInput<'_>>, InputError> {
     let text = text.trim();
     if text.is_empty() {
@@ -218,27 +218,53 @@ pub fn parse_metadata(text: &str) -> Result<Option<MetadataInput<'_>>, InputErro
     Ok(Some(metadata))
 }
 
-/// A comma list of cluster names; empty means all.
+/// Check a comma-separated list of cluster names; empty means all.
 pub fn check_clusters(clusters: &str) -> Result<(), InputError> {
     check_length("clusters", clusters, limits::CLUSTERS_CHARACTERS_MAX)?;
     clusters.split(',').filter(|name| !name.is_empty()).try_for_each(check_cluster)
 }
 
 pub fn check_namespace(namespace: &str) -> Result<(), InputError> {
-    check_name_characters("namespaceId/tenant", namespace, limits::NAMESPACE_CHARACTERS_MAX, |c| {
-        c.is_ascii_alphanumeric() || matches!(c, '_' | '-')
-    })
+    check_name_characters("namespaceId/tenant", namespace, limits::NAMESPACE_CHARACTERS_MAX, is_namespace_character)
+}
+
+/// Check the key of a config like the parameter filter of Nacos, which accepts an empty group and data id.
+///
+/// An error contains the text of Nacos and a sentence with the wrong value.
+pub fn check_config_key((namespace, group, data_id): (&str, &str, &str)) -> Result<(), (InputError, String)> {
+    check_namespace(namespace)
+        .map_err(|error| explain(error, namespace, is_namespace_character, "letters A-Z and a-z, digits, - and _"))?;
+    for (parameter, name, max) in
+        [("dataId", data_id, limits::DATA_ID_CHARACTERS_MAX), ("group", group, limits::GROUP_CHARACTERS_MAX)]
+    {
+        if !name.is_empty() {
+            check_name_characters(parameter, name, max, is_key_character)
+                .map_err(|error| explain(error, name, is_key_character, "letters A-Z and a-z, digits and - _ . :"))?;
+        }
+    }
+    Ok(())
+}
+
+fn explain(error: InputError, name: &str, is_allowed: fn(char) -> bool, allowed: &str) -> (InputError, String) {
+    let detail = match name.chars().find(|c| !is_allowed(*c)) {
+        _ if matches!(error, InputError::TooLong { .. }) => format!("It has {} characters.", name.chars().count()),
+        Some(wrong) => {
+            format!("'{}' contains '{}'; allowed are {allowed}", name.escape_debug(), wrong.escape_debug())
+        }
+        None => format!("It is empty; allowed are {allowed}"),
+    };
+    (error, detail)
 }
 
 pub(super) fn check_cluster(cluster: &str) -> Result<(), InputError> {
-    // The underscore is accepted as 1.x clients expect it (protocol/lessons.md line 7).
+    // The underscore is allowed because 1.x clients use it (protocol/lessons.md line 7).
     check_name_characters("cluster", cluster, limits::CLUSTER_CHARACTERS_MAX, |c| {
         c.is_ascii_alphanumeric() || matches!(c, '_' | '-')
     })
 }
 
 pub(super) fn check_ip(ip: &str) -> Result<(), InputError> {
-    // A host name is as good as an address here, as in the existing server.
+    // Host names are allowed too, as in Nacos.
     check_name_characters("ip", ip, limits::IP_CHARACTERS_MAX, |c| {
         c.is_ascii_alphanumeric() || matches!(c, '.' | ':' | '-' | '_' | '%' | '[' | ']')
     })
@@ -267,20 +293,24 @@ fn check_name_characters(
     name: &'static str,
     value: &str,
     max: usize,
-    fits: impl Fn(char) -> bool,
+    is_allowed: impl Fn(char) -> bool,
 ) -> Result<(), InputError> {
     check_length(name, value, max)?;
-    if value.is_empty() || !value.chars().all(fits) {
+    if value.is_empty() || !value.chars().all(is_allowed) {
         return Err(InputError::Characters(name));
     }
     Ok(())
+}
+
+fn is_namespace_character(c: char) -> bool {
+    c.is_ascii_alphanumeric() || matches!(c, '_' | '-')
 }
 
 fn is_key_character(c: char) -> bool {
     c.is_ascii_alphanumeric() || matches!(c, '_' | '-' | ':' | '.')
 }
 
-fn is_unfit_for_service(c: char) -> bool {
+fn is_forbidden_in_service(c: char) -> bool {
     c.is_whitespace() || c.is_control() || ('\u{4e00}'..='\u{9fa5}').contains(&c)
 }
 
@@ -302,7 +332,7 @@ mod tests {
     }
 
     #[test]
-    fn defaults_are_filled_in() {
+    fn instance_defaults_are_filled_in() {
         let instance = read(r#"{"ip":"10.0.0.1","port":80}"#).expect("valid");
         assert_eq!((instance.weight, instance.healthy, instance.enabled), (1.0, true, true));
         assert_eq!(instance.instance_id.as_deref(), Some("10.0.0.1#80#DEFAULT#orders"));
@@ -310,7 +340,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_wrong_is_named() {
+    fn invalid_instance_is_rejected_with_the_reason() {
         assert_eq!(read(r#"{"port":80}"#).unwrap_err(), InputError::Missing("ip"));
         assert_eq!(read(r#"{"ip":"1.1.1.1","port":70000}"#).unwrap_err(), InputError::Port);
         assert_eq!(read(r#"{"ip":"1.1.1.1","port":-1}"#).unwrap_err(), InputError::Port);
@@ -327,17 +357,17 @@ mod tests {
     }
 
     #[test]
-    fn a_grouped_name_wins_over_the_group() {
+    fn group_in_the_name_takes_precedence() {
         let name = ServiceName::new("", "other", "mine@@orders").expect("valid");
         assert_eq!((name.group, name.name), ("mine", "orders"));
         assert_eq!(ServiceName::new("", "", "@@orders").unwrap_err(), InputError::Missing("groupName"));
         assert_eq!(ServiceName::new("", "", "a b").unwrap_err(), InputError::Characters("serviceName"));
         assert_eq!(ServiceName::new("a/b", "", "x").unwrap_err(), InputError::Characters("namespaceId/tenant"));
-        assert!(ServiceName::new("", "", "providers:com.example.Api:1.0:").is_ok(), "Dubbo names hold colons");
+        assert!(ServiceName::new("", "", "providers:com.example.Api:1.0:").is_ok(), "Dubbo names contain colons");
     }
 
     #[test]
-    fn metadata_comes_as_json_or_as_pairs() {
+    fn metadata_is_parsed_from_json_or_pairs() {
         let json = parse_metadata(r#"{"a":"1","n":2}"#).expect("json").expect("some");
         assert_eq!(json["n"].as_deref(), Some("2"));
         let pairs = parse_metadata("a=1,b=2").expect("pairs").expect("some");

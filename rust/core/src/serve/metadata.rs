@@ -1,12 +1,12 @@
-//! Changes of metadata as commands of the log hold them. They are checked before they are proposed and again when they
-//! are applied, by the same rules.
+//! Metadata changes as commands of the log. The same rules check them before they are proposed and when they are
+//! applied.
 
 use super::input::{InputError, ServiceName, check_cluster, check_ip, check_length, check_metadata};
 use super::{ApplyError, Hub};
 use crate::limits;
 use crate::registry::{ClusterRecord, HealthChecker, InstanceName, MetadataChange, Pairs, Selector, ServiceFields};
 
-/// Reads a change and checks it.
+/// Parse and check a metadata change.
 fn read(json: &[u8]) -> Result<MetadataChange, ApplyError> {
     let change: MetadataChange = serde_json::from_slice(json).map_err(ApplyError::Change)?;
     check(&change)?;
@@ -76,14 +76,14 @@ fn check_pairs(pairs: &Pairs) -> Result<(), InputError> {
 }
 
 impl Hub {
-    /// Refuses beforehand what `change_metadata` would refuse for its form.
+    /// Check the format of a metadata change before it is proposed, by the rules of `change_metadata`.
     pub fn check_metadata_change(change: &[u8]) -> Result<(), ApplyError> {
         read(change).map(drop)
     }
 
-    /// Applies a command of the log: one change of what belongs to a service (JSON).
+    /// Apply a command of the log: change the metadata of a service, its clusters or its instances (JSON).
     pub fn change_metadata(&mut self, service: &ServiceName<'_>, change: &[u8], now_ms: u64) -> Result<(), ApplyError> {
-        Ok(self.state.registry.change_metadata(service.key(), read(change)?, now_ms)?)
+        Ok(self.state.stores.registry.change_metadata(service.key(), read(change)?, now_ms)?)
     }
 }
 
@@ -96,7 +96,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_wrong_is_named() {
+    fn invalid_metadata_change_is_rejected_with_the_reason() {
         let update = |more: &str| {
             format!(
                 r#"{{"change":"instance.update","instance":{{"ip":"10.0.0.1","port":80,"clusterName":"c"}}{more}}}"#
@@ -127,7 +127,7 @@ mod tests {
     const MYSQL: &str = r#"{"type":"MYSQL","user":"u","pwd":"p","cmd":"select 1"}"#;
 
     #[test]
-    fn a_health_checker_is_tcp_http_mysql_or_none() {
+    fn health_checker_type_is_tcp_http_mysql_or_none() {
         let cluster = |checker: &str| {
             format!(
                 r#"{{"change":"cluster.update","clusterName":"c","cluster":{{"healthChecker":{checker},

@@ -1,116 +1,156 @@
-//! The hub: client connections, the router, and the stores that answers come from. Sans-IO: bytes in, bytes and
-//! events out. The reactor, or a task for each stream, moves the bytes.
+//! The hub: client connections, the request router and the stores. Sans-IO: the caller passes received bytes in and
+//! takes output bytes and events out. The reactor, or one task per stream, does the I/O.
 
 mod access;
-mod answers;
 mod clients;
 mod config_grpc;
 mod config_http;
 mod config_list;
 mod connection;
+#[cfg(feature = "tls")]
+mod encryption;
+#[cfg(not(feature = "tls"))]
+#[path = "no_encryption.rs"]
+mod encryption;
+mod errors;
 mod event;
 mod forwarded;
 mod fuzzy_grpc;
 mod grpc;
 mod http;
 mod input;
+#[cfg(test)]
+mod limits_tests;
 mod metadata;
+mod metrics;
 mod naming_grpc;
 mod naming_http;
 mod origins;
 mod push;
-mod retired;
+mod responses;
 mod rights;
-#[cfg(test)]
-mod room_tests;
+mod route_set;
 mod scalar;
 mod snapshot;
 mod snowflake;
+mod stores;
 #[cfg(test)]
 mod tests;
 mod text;
+mod traffic;
 
-pub use clients::{ClientSummary, PublishedRow, PublisherRow, SubscribedRow, Subscriber};
-pub use config_list::{Shown, found_list};
-pub use connection::{Client, Owner};
+pub use clients::{Client, ClientRow, ClientSummary, PublishedRow, PublisherRow, SubscribedRow, Subscriber};
+pub use config_list::{ListFormat, to_json_list};
+pub use connection::Owner;
+#[cfg(feature = "tls")]
+pub use encryption::TlsFailure;
+pub use errors::{ApplyError, Refusal};
 pub use event::{
-    Api, ConnectionReady, Event, FuzzyWatched, GrpcRequest, HttpRequest, ListenKey, LongPoll, Misplaced,
-    PersistentInstance, UdpSubscribed, Watchable,
+    Api, ConnectionReady, Event, ForwardRequired, FuzzyWatched, GrpcRequest, HttpRequest, ListenKey, LongPoll,
+    PersistentInstance, Push, UdpSubscribed, Watchable,
 };
 pub use forwarded::ForwardError;
-pub use input::{IdStyle, InputError, InstanceInput, ServiceName, parse_metadata};
+pub use input::{IdStyle, InputError, InstanceInput, ServiceName, check_config_key, parse_metadata};
+pub use metrics::{BOUNDS, LockWaits, Metrics, Route, Series, SlowRequest};
 pub use rights::{Action, Denied, Grant, GrantError, Kind, Resource};
 pub use scalar::read_flag;
 pub use snapshot::{DecodedSnapshot, Frozen, SnapshotError};
+pub use traffic::Damage;
 
 use slab::Slab;
 use std::collections::VecDeque;
+use std::sync::Arc;
 
-use crate::configs::{Asker, Configs, KeyParts};
-
+use crate::configs::{ClientContext, Configs, KeyParts};
 use crate::grpc::GrpcEvent;
 use crate::limits;
-use crate::registry::{ChangeRefused, Pace, Publisher, Registry, RegistryError};
-use access::Access;
+use crate::registry::{Beat, ClientTiming, KeyParts as RegistryKey, Publisher, Registry, View};
 use connection::Connection;
+use encryption::Encryption;
 use origins::Origins;
-use retired::Retired;
 use rights::Sender;
+use route_set::RouteSet;
+use stores::{Lease, Stores, Totals};
 
-/// A connection; never used again within a process.
+/// Number of a connection; never reused within a process.
 pub type ConnectionId = u64;
-/// Which request of a connection.
+/// Number of a request within its connection.
 pub type CallId = u32;
 
-/// What the hub is told once.
+/// Settings of a hub. They never change.
 #[derive(Debug, Clone)]
 pub struct HubSettings {
     /// Keys the digests; the same on every node of a cluster.
     pub digest_key: [u8; 16],
     /// The server's `abilityTable`, as JSON.
     pub abilities: String,
-    /// Every request but health and login needs a token that was allowed.
+    /// Whether every request except health checks and login needs a valid token.
     pub require_tokens: bool,
-    /// List requests may subscribe to UDP pushes.
+    /// Method and path of the HTTP routes of applications. If they are given, neither these routes nor gRPC requests
+    /// need a token.
+    pub application_routes: Option<Vec<(String, String)>>,
+    /// Whether list requests may subscribe to UDP pushes.
     pub udp_push: bool,
-    /// Method and path of what is handed up even where the answer is held.
+    /// Method and path of retired routes, which are always delegated to Python.
     pub retired: Vec<(String, String)>,
-    /// Origins of web pages that may change something, as browsers write them.
+    /// Origins of web pages that may send changes, in the form of the `Origin` header.
     pub allowed_origins: Vec<String>,
+    /// Show every request and push to Python first, for tests of clients.
+    pub shows_traffic: bool,
 }
 
-/// What requests are answered from, apart from the connections themselves.
+/// Settings that never change.
 #[derive(Debug)]
-pub struct State {
-    pub registry: Registry,
-    pub configs: Configs,
-    access: Access,
-    events: Vec<Event>,
+struct Fixed {
+    /// The server's `abilityTable`, as JSON.
     abilities: String,
     udp_push: bool,
-    retired: Retired,
+    /// Routes of old APIs that are disabled on this node. Python builds the response.
+    retired: RouteSet,
     origins: Origins,
-    ready: bool,
-    light_beat: bool,
-    /// The kind of instances that are registered over HTTP without a word of it.
-    ephemeral_default: bool,
+}
+
+/// State that all connections of a hub share: stores, settings and reused buffers.
+#[derive(Debug)]
+pub struct State {
+    stores: Lease,
+    fixed: Arc<Fixed>,
+    #[cfg_attr(not(feature = "tls"), expect(dead_code, reason = "only encryption uses it"))]
+    encryption: Encryption,
+    events: Vec<Event>,
+    shows_traffic: bool,
+    damages: traffic::Damages,
     requests: Requests,
-    /// Wall time of the call being served.
+    metrics: Metrics,
+    /// Wall-clock time of the current call.
     now_ms: u64,
     last_request_id: u64,
-    snowflakes: snowflake::Snowflakes,
-    last_date: answers::LastDate,
-    clock: answers::Clock,
-    /// The body of the answer being made, and the events of the engine being driven: kept for their memory.
+    date_cache: responses::HttpDateCache,
+    date_header: responses::DateHeader,
+    /// Reused buffers: the body of the current response and the events of the current gRPC engine.
     body: Vec<u8>,
     grpc_events: Vec<GrpcEvent>,
-    /// Where the first request came from over a connection that its client has not set up; taken once.
+    /// Address of the first client that sent a request before its connection setup; reported once.
     unregistered: Unregistered,
-    /// Requests of gRPC that take longer than others may wait: one turn each until they are answered.
+    /// gRPC requests with long scans. `resume_pending` runs one slice of one request at a time.
     unfinished: VecDeque<(ConnectionId, CallId, Sender)>,
 }
 
-/// Whether requests came over connections that their clients had not set up.
+impl State {
+    /// Append the ServiceInfo of a service to the body. Lists are rendered once and then only copied.
+    fn write_service_info(&mut self, key: RegistryKey<'_>, view: &View<'_>) {
+        if !self.stores.registry.write_cached_service_info(key, view, self.now_ms, &mut self.body) {
+            self.stores.registry.write_service_info(key, view, self.now_ms, &mut self.body);
+        }
+    }
+
+    fn beat(&mut self, ip: &str, port: u16, key: RegistryKey<'_>) -> Beat {
+        let unchanged = self.stores.registry.beat_unchanged(ip, port, key, self.now_ms);
+        unchanged.unwrap_or_else(|| self.stores.registry.beat(ip, port, key, self.now_ms))
+    }
+}
+
+/// Whether a client sent a request before its connection setup.
 #[derive(Debug)]
 enum Unregistered {
     None,
@@ -118,96 +158,87 @@ enum Unregistered {
     Reported,
 }
 
-/// How many requests came since the start.
+/// Number of requests since the start.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Requests {
     pub http: u64,
     pub grpc: u64,
 }
 
-/// Why a naming request is refused.
-#[derive(Debug, thiserror::Error)]
-pub enum Refusal {
-    #[error(transparent)]
-    Input(#[from] InputError),
-    #[error(transparent)]
-    Registry(#[from] RegistryError),
-    #[error(transparent)]
-    Denied(#[from] Denied),
-}
-
-/// Why an instance could not be registered in-process or from the log.
-#[derive(Debug, thiserror::Error)]
-pub enum ApplyError {
-    #[error("an instance must be a JSON object: {0}")]
-    Json(#[from] serde_json::Error),
-    #[error(transparent)]
-    Refused(#[from] Refusal),
-    #[error("a change of metadata must be a JSON object as commands have it: {0}")]
-    Change(serde_json::Error),
-    #[error(transparent)]
-    ChangeRefused(#[from] ChangeRefused),
-}
-
-impl From<InputError> for ApplyError {
-    fn from(error: InputError) -> Self {
-        Refusal::from(error).into()
-    }
-}
-
-impl From<RegistryError> for ApplyError {
-    fn from(error: RegistryError) -> Self {
-        Refusal::from(error).into()
-    }
-}
-
-/// See the module's documentation.
+/// Connections, router and stores of one node; see the module documentation. With several threads, each has its own hub
+/// and connections, and all share the stores.
 #[derive(Debug)]
 pub struct Hub {
     state: State,
+    /// Distinguishes the hubs of a node; a part of all their connection numbers.
+    number: u32,
     connections: Slab<Connection>,
     generation: u32,
-    /// What all connections have sent that is not answered yet, and how much that may be.
-    input_bytes: usize,
+    /// Numbers of all hubs of the node, and their limits.
+    totals: Arc<Totals>,
     input_bytes_max: usize,
     connections_count_max: usize,
-    /// Connections that have output to write or want to be closed, by driver.
+    /// Connections with output to write or waiting to be closed, one list per driver.
     dirty_reactor: Vec<ConnectionId>,
     dirty_streams: Vec<ConnectionId>,
 }
 
-/// No slot of the slab: publishers inside the process have no connection.
+/// Slot number of in-process publishers. They have no connection, so the slab never uses this slot.
 const LOCAL_SLOT: u32 = u32::MAX;
+/// The upper bits of a slot number are the number of the hub.
+const HUB_SHIFT: u32 = 27;
+pub const HUBS_COUNT_MAX: usize = 1 << (u32::BITS - HUB_SHIFT - 1);
+
+/// Return the number of the hub that a connection belongs to. In-process publishers belong to the first one.
+pub fn hub_number(id: ConnectionId) -> usize {
+    let slot = id as u32;
+    if slot == LOCAL_SLOT { 0 } else { (slot >> HUB_SHIFT) as usize }
+}
 
 impl Hub {
     pub fn new(settings: HubSettings) -> Self {
+        let lease = Lease::alone(Stores::new(&settings));
+        let fixed = Fixed {
+            abilities: settings.abilities,
+            udp_push: settings.udp_push,
+            retired: RouteSet::new(settings.retired),
+            origins: Origins::new(settings.allowed_origins),
+        };
+        Self::with_stores(0, lease, fixed.into(), Arc::default(), settings.shows_traffic)
+    }
+
+    /// Return one more hub with the same stores, for the connections of another thread. From now on, each use of a hub
+    /// must be between `begin` and `end`.
+    pub fn share(&mut self, number: usize) -> Self {
+        assert!((1..HUBS_COUNT_MAX).contains(&number), "at most {HUBS_COUNT_MAX} hubs share the stores");
+        let (lease, fixed, totals) = (self.state.stores.share(), self.state.fixed.clone(), self.totals.clone());
+        Self::with_stores(number as u32, lease, fixed, totals, self.state.shows_traffic)
+    }
+
+    fn with_stores(number: u32, stores: Lease, fixed: Arc<Fixed>, totals: Arc<Totals>, shows_traffic: bool) -> Self {
         Self {
             state: State {
-                registry: Registry::new(settings.digest_key),
-                configs: Configs::new(settings.digest_key),
-                access: Access::new(settings.require_tokens),
+                stores,
+                fixed,
+                encryption: Encryption::default(),
                 events: Vec::new(),
-                abilities: settings.abilities,
-                udp_push: settings.udp_push,
-                retired: Retired::new(settings.retired),
-                origins: Origins::new(settings.allowed_origins, !settings.require_tokens),
-                ready: false,
-                light_beat: true,
-                ephemeral_default: true,
+                shows_traffic,
+                damages: traffic::Damages::default(),
                 requests: Requests::default(),
+                metrics: Metrics::default(),
                 now_ms: 0,
                 last_request_id: 0,
-                snowflakes: snowflake::Snowflakes::default(),
-                last_date: answers::LastDate::default(),
-                clock: answers::Clock::default(),
+                date_cache: responses::HttpDateCache::default(),
+                date_header: responses::DateHeader::default(),
                 body: Vec::new(),
                 grpc_events: Vec::new(),
                 unregistered: Unregistered::None,
                 unfinished: VecDeque::new(),
             },
+            number,
             connections: Slab::new(),
             generation: 0,
-            input_bytes: 0,
+            totals,
             input_bytes_max: limits::INPUT_BYTES_MAX,
             connections_count_max: limits::CONNECTIONS_COUNT_MAX,
             dirty_reactor: Vec::new(),
@@ -215,28 +246,44 @@ impl Hub {
         }
     }
 
+    /// Allow the use of the stores until `end`. Other hubs can read them at the same time.
+    pub fn begin(&mut self) {
+        self.state.stores.begin();
+    }
+
+    /// Let other hubs change the stores. The next request begins again.
+    pub fn pause(&mut self) {
+        self.state.stores.end();
+    }
+
+    /// End the use of the stores. Return whether they may have changed since the last call.
+    pub fn end(&mut self) -> bool {
+        self.state.stores.end();
+        self.state.stores.take_changed()
+    }
+
     // --- connections -----------------------------------------------------------------------------------------------
 
-    /// Lowers the limits of connections and of unfinished requests to what the system allows.
+    /// Lower the limits for open connections and for unanswered input. Values above the built-in limits have no effect.
     pub fn set_limits(&mut self, connections_count: usize, input_bytes: usize) {
         self.connections_count_max = connections_count.min(limits::CONNECTIONS_COUNT_MAX);
         self.input_bytes_max = input_bytes.min(limits::INPUT_BYTES_MAX);
     }
 
-    /// A new connection, or `None` if there are too many.
+    /// Register a new connection. Return `None` if the connection limit is reached.
     pub fn open(&mut self, owner: Owner, remote: (&str, u16), grpc_only: bool, now_ms: u64) -> Option<ConnectionId> {
-        if self.connections.len() >= self.connections_count_max {
+        if !self.totals.open(self.connections_count_max) {
             return None;
         }
         self.state.now_ms = now_ms;
         let generation = self.next_generation();
         let entry = self.connections.vacant_entry();
-        let id = generation << 32 | entry.key() as u64;
+        let id = generation << 32 | u64::from(self.number << HUB_SHIFT) | entry.key() as u64;
         entry.insert(Connection::new(id, owner, remote, grpc_only, now_ms));
         Some(id)
     }
 
-    /// A publisher inside the process.
+    /// Create an in-process publisher; `close` ends it.
     pub fn open_local(&mut self) -> ConnectionId {
         self.next_generation() << 32 | u64::from(LOCAL_SLOT)
     }
@@ -246,56 +293,60 @@ impl Hub {
         u64::from(self.generation)
     }
 
-    /// Takes bytes that came; answers and events follow from them.
+    /// Process received bytes. This produces output and events.
     pub fn feed(&mut self, id: ConnectionId, bytes: &[u8], now_ms: u64) {
         self.state.now_ms = now_ms;
         self.with(id, |connection, state| connection.feed(bytes, state));
-        if self.input_bytes > self.input_bytes_max {
-            self.with(id, Connection::give_up_large);
+        if self.totals.input_bytes() > self.input_bytes_max {
+            self.with(id, Connection::close_if_over_budget);
         }
         if self.owner(id) == Some(Owner::Streams) {
-            while self.carry_on(now_ms) {}
+            while self.resume_pending(now_ms) {}
         }
     }
 
-    /// Carries on with one request that takes longer than others may wait. True if there is more to be done.
-    pub fn carry_on(&mut self, now_ms: u64) -> bool {
+    /// Run the next slice of one long gRPC request. Return true if such requests are left.
+    pub fn resume_pending(&mut self, now_ms: u64) -> bool {
         if let Some((id, call, sender)) = self.state.unfinished.pop_front() {
-            self.proceed_from(id, call, sender, now_ms);
+            self.proceed_from(id, call, Some(sender), now_ms);
         }
         !self.state.unfinished.is_empty()
     }
 
-    /// The peer will send no more.
+    /// Handle the end of the peer's input.
     pub fn end_of_input(&mut self, id: ConnectionId, now_ms: u64) {
         self.state.now_ms = now_ms;
         self.with(id, Connection::end_of_input);
     }
 
-    /// Ends a connection once its output is written. What it published goes now.
+    /// Release the publications, subscriptions and listeners of a connection at once, and close it after its output is
+    /// written. Also ends an in-process publisher.
     pub fn close(&mut self, id: ConnectionId) {
         self.with(id, |connection, state| {
             connection.close(state);
-            connection.drop_what_it_held(state);
+            connection.release_resources(state);
         });
         if id & u64::from(u32::MAX) == u64::from(LOCAL_SLOT) {
-            self.state.registry.drop_publisher(&Publisher::Connection(id), self.state.now_ms);
+            self.state.stores.registry.drop_publisher(&Publisher::Connection(id), self.state.now_ms);
         }
     }
 
-    /// The driver has closed the connection: forgets it and all that depended on it.
+    /// Forget a connection that its driver has closed, and release its resources.
     pub fn closed(&mut self, id: ConnectionId, now_ms: u64) {
         self.state.now_ms = now_ms;
         let Some(slot) = self.slot(id) else { return };
+        self.state.stores.begin();
         let connection = self.connections.remove(slot);
-        self.input_bytes -= connection.counted_bytes;
-        connection.drop_what_it_held(&mut self.state);
-        if connection.is_grpc() || connection.is_hanging() {
-            self.state.events.push(Event::ConnectionGone(id));
+        self.totals.close();
+        self.totals.set_input(connection.counted_bytes, 0);
+        connection.release_resources(&mut self.state);
+        self.state.damages.forget(id);
+        if connection.is_grpc() || connection.is_long_polling() {
+            self.state.events.push(Event::ConnectionClosed(id));
         }
     }
 
-    /// Output waiting to be written; the driver drains it and calls `output_taken`.
+    /// Return the output buffer. The driver drains it and then calls `output_taken`.
     pub fn output(&mut self, id: ConnectionId) -> Option<&mut Vec<u8>> {
         let slot = self.slot(id)?;
         self.connections[slot].is_dirty = false;
@@ -303,18 +354,21 @@ impl Hub {
     }
 
     pub fn output_taken(&mut self, id: ConnectionId) {
-        self.with(id, Connection::output_taken);
+        if self.slot(id).is_some_and(|slot| self.connections[slot].has_held_back_output()) {
+            self.with(id, Connection::output_taken);
+        }
     }
 
-    /// A part of the output was taken: its peer still reads.
+    /// Note that the peer took a part of the output, so it still reads.
     pub fn some_output_taken(&mut self, id: ConnectionId, now_ms: u64) {
         if let Some(slot) = self.slot(id) {
             self.connections[slot].output_since_ms = now_ms;
         }
     }
 
-    /// Reading more from it must wait until its output has been written. What waits for HTTP/2 flow control does not
-    /// count: only reading brings the peer's window updates. `is_stuck` bounds it.
+    /// Return whether the driver must pause reading: a request is being processed, or much output is unwritten. Data
+    /// held back by HTTP/2 flow control does not count, because only reading brings the peer's window updates;
+    /// `is_stuck` limits that data.
     pub fn is_congested(&mut self, id: ConnectionId) -> bool {
         self.slot(id).is_some_and(|slot| {
             let connection = &mut self.connections[slot];
@@ -322,22 +376,22 @@ impl Hub {
         })
     }
 
-    /// Its client waits for a change: once it will send no more, it need not be answered.
-    pub fn is_hanging(&self, id: ConnectionId) -> bool {
-        self.slot(id).is_some_and(|slot| self.connections[slot].is_hanging())
+    /// Return whether the client waits in a long poll. It needs no response once it closes its side.
+    pub fn is_long_polling(&self, id: ConnectionId) -> bool {
+        self.slot(id).is_some_and(|slot| self.connections[slot].is_long_polling())
     }
 
-    /// So much output is waiting that the peer must have stopped reading.
+    /// Return whether so much output is queued that the peer must have stopped reading.
     pub fn is_stuck(&mut self, id: ConnectionId) -> bool {
         self.slot(id).is_some_and(|slot| self.connections[slot].queued_bytes() > limits::OUTPUT_BYTES_MAX)
     }
 
-    /// To be closed once its output is written. A connection that is not known wants it too.
+    /// Return whether to close the connection after its output is written. True for an unknown connection.
     pub fn wants_close(&self, id: ConnectionId) -> bool {
         self.slot(id).is_none_or(|slot| self.connections[slot].wants_close())
     }
 
-    /// The peer may still be sending a request that was refused.
+    /// Return whether the peer may still be sending a rejected request.
     pub fn was_refused(&self, id: ConnectionId) -> bool {
         self.slot(id).is_some_and(|slot| self.connections[slot].was_refused())
     }
@@ -354,7 +408,7 @@ impl Hub {
         std::mem::take(&mut self.state.events)
     }
 
-    /// The address that the first request over a connection without a set-up came from; once, and then never again.
+    /// Return the address of the first client that sent a request before its connection setup. Reported only once.
     pub fn take_unregistered(&mut self) -> Option<Box<str>> {
         match std::mem::replace(&mut self.state.unregistered, Unregistered::Reported) {
             Unregistered::From(address) => Some(address),
@@ -369,19 +423,38 @@ impl Hub {
         self.state.requests
     }
 
-    /// What clients are told from now on: whether they may leave out the instance in a beat, and how often to come.
-    pub fn set_pace(&mut self, light_beat: bool, ephemeral_default: bool, pace: Pace) {
-        self.state.light_beat = light_beat;
-        self.state.ephemeral_default = ephemeral_default;
-        self.state.registry.set_pace(pace);
+    /// Return the counts and durations of requests.
+    pub fn metrics(&self) -> &Metrics {
+        &self.state.metrics
     }
 
-    /// The wall clock was set forward by `by_ms`, or back if negative. Whatever waits or is idle, waits as long as before. To
-    /// be called before any other method is given the new time.
+    pub fn lock_waits(&self) -> &Arc<LockWaits> {
+        &self.state.stores.waits
+    }
+
+    pub fn metrics_mut(&mut self) -> &mut Metrics {
+        &mut self.state.metrics
+    }
+
+    /// Set the timing for clients, whether beats may omit the instance (light beats), and whether instances registered
+    /// over HTTP are ephemeral by default.
+    pub fn set_client_timing(&mut self, light_beat: bool, ephemeral_default: bool, timing: ClientTiming) {
+        self.state.stores.light_beat = light_beat;
+        self.state.stores.ephemeral_default = ephemeral_default;
+        self.state.stores.registry.set_client_timing(timing);
+    }
+
+    /// Move all deadlines after the wall clock was set forward by `by_ms` (back if negative). Call this before passing
+    /// the new time to any other method.
     pub fn clock_stepped(&mut self, by_ms: i64) {
-        self.state.registry.clock_stepped(by_ms);
+        self.state.stores.registry.clock_stepped(by_ms);
+        self.postpone_timeouts(by_ms);
+    }
+
+    /// Move the timeouts of idle connections by `by_ms`.
+    pub fn postpone_timeouts(&mut self, by_ms: i64) {
         for (_, connection) in &mut self.connections {
-            connection.last_active_ms = connection.last_active_ms.saturating_add_signed(by_ms);
+            connection.postpone_timeouts(by_ms);
             connection.output_since_ms = connection.output_since_ms.saturating_add_signed(by_ms);
         }
     }
@@ -390,11 +463,15 @@ impl Hub {
         self.connections.len()
     }
 
+    pub fn tls_connection_count(&self) -> usize {
+        self.connections.iter().filter(|(_, connection)| connection.tls.is_some()).count()
+    }
+
     pub fn owner(&self, id: ConnectionId) -> Option<Owner> {
         self.slot(id).map(|slot| self.connections[slot].owner)
     }
 
-    /// gRPC connections that were set up and have sent nothing for that long.
+    /// Return the gRPC connections that were set up and have sent nothing for `idle_ms`.
     pub fn idle_connections(&self, now_ms: u64, idle_ms: u64) -> Vec<ConnectionId> {
         let is_idle = |connection: &Connection| {
             connection.client().is_some() && now_ms.saturating_sub(connection.last_active_ms) >= idle_ms
@@ -402,13 +479,9 @@ impl Hub {
         self.connections.iter().filter(|(_, connection)| is_idle(connection)).map(|(_, c)| c.id).collect()
     }
 
-    /// gRPC connections that were set up, with the ids that their clients know them by.
-    pub fn clients(&self) -> impl Iterator<Item = &Client> {
-        self.connections.iter().filter_map(|(_, connection)| connection.client())
-    }
-
-    /// Closes connections other than set-up gRPC ones that have done nothing for that long: idle keep-alive, half a
-    /// request, or nothing at all. Gives how many. The time begins with the answer to a request, however long that took.
+    /// Close connections that were inactive for `quiet_ms`, except gRPC connections that were set up. This covers idle
+    /// keep-alive, partial requests and silent connections. The processing time of a request does not count. Return the
+    /// number of closed connections.
     pub fn close_quiet_connections(&mut self, now_ms: u64, quiet_ms: u64) -> usize {
         self.state.now_ms = now_ms;
         for (_, connection) in self.connections.iter_mut().filter(|(_, connection)| connection.is_waiting()) {
@@ -423,8 +496,8 @@ impl Hub {
         quiet.len()
     }
 
-    /// Lets go of connections whose output has been waiting for that long and whose peers took none of it, and of that
-    /// output: also of those that are to be closed behind it. Gives how many.
+    /// Close connections whose peer took none of the waiting output for `stall_ms`, and discard that output. This
+    /// includes connections that are already closing. Return their number.
     pub fn drop_stalled_connections(&mut self, now_ms: u64, stall_ms: u64) -> usize {
         let mut stalled = Vec::new();
         for (_, connection) in &mut self.connections {
@@ -434,28 +507,24 @@ impl Hub {
             }
         }
         for id in &stalled {
-            self.with(*id, |connection, _| {
-                connection.output().clear();
-                connection.is_closing = true;
-                connection.is_dirty = false;
-            });
+            self.abort(*id);
         }
         stalled.len()
     }
 
-    // --- answers ----------------------------------------------------------------------------------------------------
+    // --- responses --------------------------------------------------------------------------------------------------
 
     pub fn reply_http(&mut self, id: ConnectionId, call: CallId, status: u16, headers: &[(&str, &str)], body: &[u8]) {
         self.with(id, |connection, state| connection.reply_http(state, call, status, headers, body));
     }
 
-    /// Begins an answer that comes in parts: `continue_http` follows. False if nobody waits for it.
+    /// Begin a response in parts; `continue_http` sends them. Return false if the request is no longer waiting.
     pub fn begin_http(&mut self, id: ConnectionId, call: CallId, status: u16, headers: &[(&str, &str)]) -> bool {
         self.with(id, |connection, _| connection.begin_http(call, status, headers)).unwrap_or(false)
     }
 
-    /// The next part of it, or its end; how many bytes of output wait then, which is for the caller to bound. `None` if
-    /// nobody waits for it any more.
+    /// Send the next part of the response, or end it with `None`. Return the number of unwritten output bytes, which
+    /// the caller must limit, or `None` if the request is no longer waiting.
     pub fn continue_http(&mut self, id: ConnectionId, call: CallId, part: Option<&[u8]>) -> Option<usize> {
         self.with(id, |connection, state| connection.continue_http(state, call, part)).flatten()
     }
@@ -464,54 +533,55 @@ impl Hub {
         self.with(id, |connection, state| connection.reply_grpc(state, call, kind, body));
     }
 
-    /// Answers a query for a config in the shape of the v1 or the v3 client API; false if the client gets nothing.
+    /// Respond to a config query in the format of the v1 or the v3 client API. If no version of the config is for this
+    /// client, send nothing and return false.
     pub fn reply_config(
         &mut self,
         id: ConnectionId,
         call: CallId,
         key: KeyParts<'_>,
-        (by_tag, who): (bool, Asker<'_>),
+        (by_tag, client): (bool, ClientContext<'_>),
         v3: bool,
     ) -> bool {
         let state = &mut self.state;
         state.body.clear();
         let head = if v3 {
-            config_http::write_v3(state, key, by_tag, || who)
+            config_http::write_v3(state, key, by_tag, || client)
         } else {
-            config_http::write_v1(state, key, by_tag, || who)
+            config_http::write_v1(state, key, by_tag, || client)
         };
         let Some(head) = head else { return false };
         self.with(id, |connection, state| connection.reply_http_head(state, call, &head));
         true
     }
 
-    /// Answers a hanging 1.x listener; no keys means that nothing has changed.
+    /// Respond to a long poll of a 1.x client. An empty `changed` means that nothing has changed.
     pub fn reply_long_poll(&mut self, id: ConnectionId, call: CallId, changed: &[ListenKey]) {
         self.state.body.clear();
         config_http::write_keys(&mut self.state.body, changed.iter());
-        let head = if changed.is_empty() { answers::OK_CONFIG } else { answers::OK_LISTENER };
+        let head = if changed.is_empty() { responses::OK_CONFIG } else { responses::OK_LISTENER };
         self.with(id, |connection, state| connection.reply_http_head(state, call, &head));
     }
 
     // --- stores -----------------------------------------------------------------------------------------------------
 
     pub fn registry(&self) -> &Registry {
-        &self.state.registry
+        &self.state.stores.registry
     }
 
     pub fn registry_mut(&mut self) -> &mut Registry {
-        &mut self.state.registry
+        &mut self.state.stores.registry
     }
 
     pub fn configs(&self) -> &Configs {
-        &self.state.configs
+        &self.state.stores.configs
     }
 
     pub fn configs_mut(&mut self) -> &mut Configs {
-        &mut self.state.configs
+        &mut self.state.stores.configs
     }
 
-    /// Registers the instances (a JSON array) of a publisher inside the process.
+    /// Replace the instances that an in-process publisher has in a service (a JSON array).
     pub fn register(
         &mut self,
         publisher: ConnectionId,
@@ -525,19 +595,19 @@ impl Hub {
             .map(|input| input.into_instance(service, true, IdStyle::AsSent))
             .collect::<Result<Vec<_>, _>>()?;
         let publisher = Publisher::Connection(publisher);
-        Ok(self.state.registry.publish(&publisher, service.key(), instances, now_ms)?)
+        Ok(self.state.stores.registry.publish(&publisher, service.key(), instances, now_ms)?)
     }
 
-    /// Refuses beforehand what `apply_persistent` would refuse.
+    /// Check a persistent instance before it is proposed, by the rules of `apply_persistent`.
     ///
     /// # Errors
-    /// The instance is wrong.
+    /// The instance is invalid.
     pub fn check_persistent(service: &ServiceName<'_>, instance: &[u8]) -> Result<(), ApplyError> {
         let input: InstanceInput<'_> = serde_json::from_slice(instance)?;
         Ok(input.into_instance(service, false, IdStyle::AsSent).map(drop)?)
     }
 
-    /// Applies a command of the log: registers or removes a persistent instance (JSON).
+    /// Apply a command of the log: register or remove a persistent instance (JSON).
     pub fn apply_persistent(
         &mut self,
         register: bool,
@@ -549,35 +619,48 @@ impl Hub {
         let instance = input.into_instance(service, false, IdStyle::AsSent)?;
         let publisher = Publisher::address(&instance.ip, instance.port, false);
         if register {
-            self.state.registry.publish(&publisher, service.key(), vec![instance], now_ms)?;
+            self.state.stores.registry.publish(&publisher, service.key(), vec![instance], now_ms)?;
         } else {
-            self.state.registry.withdraw(&publisher, service.key(), now_ms);
+            self.state.stores.registry.withdraw(&publisher, service.key(), now_ms);
         }
         Ok(())
     }
 
-    /// While not ready, gRPC answers that the server is starting, and HTTP requests all go up.
+    /// Set whether the node is ready. Until then gRPC requests fail with "server is starting", and HTTP requests are
+    /// delegated to Python.
     pub fn set_ready(&mut self, ready: bool) {
-        self.state.ready = ready;
+        self.state.stores.ready = ready;
     }
 
-    // --- inside -----------------------------------------------------------------------------------------------------
+    // --- private ---------------------------------------------------------------------------------------------------
+
+    /// Return whether a connection belongs to this hub.
+    fn owns(&self, id: ConnectionId) -> bool {
+        hub_number(id) == self.number as usize
+    }
 
     fn slot(&self, id: ConnectionId) -> Option<usize> {
-        let slot = (id & u64::from(u32::MAX)) as usize;
+        let slot = (id & u64::from(u32::MAX >> (u32::BITS - HUB_SHIFT))) as usize;
         self.connections.get(slot).filter(|connection| connection.id == id).map(|_| slot)
     }
 
-    /// Does something with a connection and notes it for its driver if that left output or its end.
+    /// Run `action` on a connection. Mark the connection as dirty for its driver if it has output or wants to close.
     fn with<T>(&mut self, id: ConnectionId, action: impl FnOnce(&mut Connection, &mut State) -> T) -> Option<T> {
         let slot = self.slot(id)?;
+        self.state.stores.begin();
         let connection = &mut self.connections[slot];
+        let output_bytes = connection.plain_output().len();
         if connection.output().is_empty() {
             connection.output_since_ms = self.state.now_ms;
         }
         let result = action(connection, &mut self.state);
+        self.state.stores.relax();
+        if self.state.shows_traffic {
+            connection.damage_output(output_bytes, &mut self.state.damages);
+        }
+        connection.encrypt();
         let input_bytes = connection.input_bytes();
-        self.input_bytes = self.input_bytes + input_bytes - connection.counted_bytes;
+        self.totals.set_input(connection.counted_bytes, input_bytes);
         connection.counted_bytes = input_bytes;
         if !connection.is_dirty && (!connection.output().is_empty() || connection.wants_close()) {
             connection.is_dirty = true;

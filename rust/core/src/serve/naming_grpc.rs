@@ -1,15 +1,16 @@
-//! The naming requests over gRPC (protocol/grpc.md section 5). An ephemeral publication belongs to its connection.
+//! Naming requests over gRPC (protocol/grpc.md section 5). An ephemeral instance belongs to the connection that
+//! registered it.
 
 use serde::Deserialize;
 
-use super::answers::json_string;
 use super::event::{Api, Event, PersistentInstance};
 use super::grpc::{
     BAD_PAYLOAD, Call, INVALID_PARAMETER, Outcome, close_ok, error_response, failure, malformed, open_ok, read,
 };
 use super::input::{IdStyle, InputError, InstanceInput, ServiceName, check_clusters};
+use super::responses::json_string;
 use super::rights::{ANY, Action, Kind, Resource};
-use super::snowflake::give_id;
+use super::snowflake::assign_id;
 use super::text::Text;
 use super::{Refusal, State};
 use crate::limits;
@@ -19,7 +20,7 @@ const REGISTER: &str = "registerInstance";
 const DEREGISTER: &str = "deregisterInstance";
 const BATCH_REGISTER: &str = "batchRegisterInstance";
 
-/// The fields that naming requests share, and those of single kinds, which the others leave out.
+/// Fields of all naming requests. Each request type uses only some of them.
 #[derive(Default, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
 struct NamingRequest<'a> {
@@ -48,7 +49,7 @@ struct NamingRequest<'a> {
 }
 
 impl<'a> NamingRequest<'a> {
-    /// The service that is named, if the sender may do that with it.
+    /// Return the requested service if the sender has the permission.
     fn service(&'a self, call: &Call<'_>, action: Action) -> Result<ServiceName<'a>, Refusal> {
         let service = ServiceName::new(
             self.namespace.as_deref().unwrap_or(""),
@@ -61,7 +62,7 @@ impl<'a> NamingRequest<'a> {
 }
 
 pub(super) fn instance(state: &mut State, call: &Call<'_>) -> Outcome {
-    const ANSWER: &str = "InstanceResponse";
+    const RESPONSE: &str = "InstanceResponse";
     let Some(mut request) = read::<NamingRequest<'_>>(call) else {
         return malformed(state);
     };
@@ -72,23 +73,23 @@ pub(super) fn instance(state: &mut State, call: &Call<'_>) -> Outcome {
         match request.kind.as_deref().unwrap_or("") {
             REGISTER => {
                 let mut input = input.ok_or(InputError::Missing("instance"))?;
-                give_id(state, &mut input, &service);
+                assign_id(state, &mut input, &service);
                 let instance = input.into_instance(&service, true, IdStyle::AsSent)?;
-                state.registry.publish(&publisher, service.key(), vec![instance], state.now_ms)?;
+                state.stores.registry.publish(&publisher, service.key(), vec![instance], state.now_ms)?;
                 Ok(REGISTER)
             }
             DEREGISTER => {
-                state.registry.withdraw(&publisher, service.key(), state.now_ms);
+                state.stores.registry.withdraw(&publisher, service.key(), state.now_ms);
                 Ok(DEREGISTER)
             }
             other => Err(InputError::RequestType(other.to_owned()).into()),
         }
     })();
-    finish(state, &request, ANSWER, done)
+    finish(state, &request, RESPONSE, done)
 }
 
 pub(super) fn batch_instance(state: &mut State, call: &Call<'_>) -> Outcome {
-    const ANSWER: &str = "BatchInstanceResponse";
+    const RESPONSE: &str = "BatchInstanceResponse";
     let Some(mut request) = read::<NamingRequest<'_>>(call) else {
         return malformed(state);
     };
@@ -105,25 +106,26 @@ pub(super) fn batch_instance(state: &mut State, call: &Call<'_>) -> Outcome {
         let instances = inputs
             .into_iter()
             .map(|mut input| {
-                give_id(state, &mut input, &service);
+                assign_id(state, &mut input, &service);
                 input.into_instance(&service, true, IdStyle::AsSent)
             })
             .collect::<Result<Vec<_>, _>>()?;
         let publisher = Publisher::Connection(call.client.connection);
         if instances.is_empty() {
-            // What clients send after the last of a batch was taken out: nothing of theirs keeps the service any more.
-            state.registry.withdraw(&publisher, service.key(), state.now_ms);
+            // Clients send an empty batch after they removed its last instance. Then this connection publishes nothing
+            // in the service any more.
+            state.stores.registry.withdraw(&publisher, service.key(), state.now_ms);
         } else {
-            state.registry.publish(&publisher, service.key(), instances, state.now_ms)?;
+            state.stores.registry.publish(&publisher, service.key(), instances, state.now_ms)?;
         }
         Ok(BATCH_REGISTER)
     })();
-    finish(state, &request, ANSWER, done)
+    finish(state, &request, RESPONSE, done)
 }
 
-/// Persistent instances go through the log: what is wrong with them is said here, the rest is decided above.
+/// Validate a persistent instance and delegate it to Python, because it must go through the log.
 pub(super) fn persistent_instance(state: &mut State, call: &Call<'_>) -> Outcome {
-    const ANSWER: &str = "InstanceResponse";
+    const RESPONSE: &str = "InstanceResponse";
     let Some(mut request) = read::<NamingRequest<'_>>(call) else {
         return malformed(state);
     };
@@ -137,12 +139,12 @@ pub(super) fn persistent_instance(state: &mut State, call: &Call<'_>) -> Outcome
         };
         let mut input = input.ok_or(InputError::Missing("instance"))?;
         if register {
-            give_id(state, &mut input, &service);
+            assign_id(state, &mut input, &service);
         }
         let instance = serde_json::to_vec(&input).expect("writing to memory cannot fail");
         input.into_instance(&service, false, IdStyle::AsSent)?;
         if register {
-            state.registry.check_kind(service.key(), false)?;
+            state.stores.registry.check_kind(service.key(), false)?;
         }
         Ok(PersistentInstance {
             connection: call.client.connection,
@@ -158,14 +160,14 @@ pub(super) fn persistent_instance(state: &mut State, call: &Call<'_>) -> Outcome
     match checked {
         Ok(event) => {
             state.events.push(Event::Persistent(event));
-            Outcome::HandedUp
+            Outcome::Delegated
         }
-        Err(refusal) => refuse(state, ANSWER, refusal),
+        Err(refusal) => refuse(state, RESPONSE, refusal),
     }
 }
 
 pub(super) fn subscribe_service(state: &mut State, call: &Call<'_>) -> Outcome {
-    const ANSWER: &str = "SubscribeServiceResponse";
+    const RESPONSE: &str = "SubscribeServiceResponse";
     let Some(request) = read::<NamingRequest<'_>>(call) else {
         return malformed(state);
     };
@@ -173,24 +175,24 @@ pub(super) fn subscribe_service(state: &mut State, call: &Call<'_>) -> Outcome {
     let service = match request.service(call, Action::Read).and_then(|service| Ok((service, check_clusters(clusters)?)))
     {
         Ok((service, ())) => service,
-        Err(refusal) => return refuse(state, ANSWER, refusal),
+        Err(refusal) => return refuse(state, RESPONSE, refusal),
     };
     let connection = call.client.connection;
     if request.subscribe {
-        state.registry.subscribe(connection, service.key(), clusters);
+        state.stores.registry.subscribe(connection, service.key(), clusters);
     } else {
-        state.registry.unsubscribe(connection, service.key());
+        state.stores.registry.unsubscribe(connection, service.key());
     }
     open_ok(&mut state.body, request.request_id.as_deref(), Some("success"));
     state.body.extend_from_slice(b",\"serviceInfo\":");
     let view = View { clusters, healthy_only: false, grouped_name: false };
-    state.registry.write_service_info(service.key(), &view, state.now_ms, &mut state.body);
+    state.write_service_info(service.key(), &view);
     close_ok(&mut state.body);
-    Outcome::Answer(ANSWER)
+    Outcome::Response(RESPONSE)
 }
 
 pub(super) fn service_query(state: &mut State, call: &Call<'_>) -> Outcome {
-    const ANSWER: &str = "QueryServiceResponse";
+    const RESPONSE: &str = "QueryServiceResponse";
     let Some(request) = read::<NamingRequest<'_>>(call) else {
         return malformed(state);
     };
@@ -198,26 +200,26 @@ pub(super) fn service_query(state: &mut State, call: &Call<'_>) -> Outcome {
     let service = match request.service(call, Action::Read).and_then(|service| Ok((service, check_clusters(clusters)?)))
     {
         Ok((service, ())) => service,
-        Err(refusal) => return refuse(state, ANSWER, refusal),
+        Err(refusal) => return refuse(state, RESPONSE, refusal),
     };
     open_ok(&mut state.body, request.request_id.as_deref(), None);
     state.body.extend_from_slice(b",\"serviceInfo\":");
     let view = View { clusters, healthy_only: request.healthy_only, grouped_name: false };
-    state.registry.write_service_info(service.key(), &view, state.now_ms, &mut state.body);
+    state.write_service_info(service.key(), &view);
     close_ok(&mut state.body);
-    Outcome::Answer(ANSWER)
+    Outcome::Response(RESPONSE)
 }
 
 pub(super) fn service_list(state: &mut State, call: &Call<'_>) -> Outcome {
-    const ANSWER: &str = "ServiceListResponse";
+    const RESPONSE: &str = "ServiceListResponse";
     let Some(request) = read::<NamingRequest<'_>>(call) else {
         return malformed(state);
     };
     let namespace = request.namespace.as_deref().unwrap_or("");
-    // Any name stands in for the service: only namespace and group are asked for.
+    // The service name is a placeholder: only namespace and group are used.
     let scope = match ServiceName::new(namespace, request.group_name.as_deref().unwrap_or(""), "any") {
         Ok(scope) => scope,
-        Err(error) => return refuse(state, ANSWER, error.into()),
+        Err(error) => return refuse(state, RESPONSE, error.into()),
     };
     if let Err(denied) =
         call.check(Action::Read, Resource { kind: Kind::Naming, key: (scope.namespace, scope.group, ANY) })
@@ -225,7 +227,7 @@ pub(super) fn service_list(state: &mut State, call: &Call<'_>) -> Outcome {
         return Outcome::Denied(denied);
     }
     let page_size = request.page_size.clamp(0, limits::SERVICE_PAGE_COUNT_MAX as i64) as usize;
-    let (count, names) = state.registry.list_services(scope.namespace, scope.group, request.page_no, page_size);
+    let (count, names) = state.stores.registry.list_services(scope.namespace, scope.group, request.page_no, page_size);
     open_ok(&mut state.body, request.request_id.as_deref(), None);
     let body = &mut state.body;
     body.extend_from_slice(b",\"count\":");
@@ -233,13 +235,13 @@ pub(super) fn service_list(state: &mut State, call: &Call<'_>) -> Outcome {
     body.extend_from_slice(b",\"serviceNames\":");
     serde_json::to_writer(&mut *body, &names).expect("writing to memory cannot fail");
     close_ok(body);
-    Outcome::Answer(ANSWER)
+    Outcome::Response(RESPONSE)
 }
 
 fn finish(
     state: &mut State,
     request: &NamingRequest<'_>,
-    answer: &'static str,
+    response: &'static str,
     done: Result<&'static str, Refusal>,
 ) -> Outcome {
     match done {
@@ -248,21 +250,22 @@ fn finish(
             state.body.extend_from_slice(b",\"type\":");
             json_string(&mut state.body, kind);
             close_ok(&mut state.body);
-            Outcome::Answer(answer)
+            Outcome::Response(response)
         }
-        Err(refusal) => refuse(state, answer, refusal),
+        Err(refusal) => refuse(state, response, refusal),
     }
 }
 
-/// The shapes that protocol/answers shows: parameters in the answer's own type, the rest as `ErrorResponse`.
-fn refuse(state: &mut State, answer: &'static str, refusal: Refusal) -> Outcome {
+/// Respond with an error in the formats of protocol/answers: parameter errors in the response type of the request,
+/// others as `ErrorResponse`.
+fn refuse(state: &mut State, response: &'static str, refusal: Refusal) -> Outcome {
     match refusal {
         Refusal::Denied(denied) => Outcome::Denied(denied),
         Refusal::Input(error @ InputError::RequestType(_)) => {
             error_response(state, INVALID_PARAMETER, INVALID_PARAMETER, &error.to_string())
         }
-        Refusal::Input(error @ InputError::Metadata(_)) => failure(state, answer, BAD_PAYLOAD, &error.to_string()),
-        Refusal::Input(error) => failure(state, answer, INVALID_PARAMETER, &format!("Param check invalid:{error}")),
+        Refusal::Input(error @ InputError::Metadata(_)) => failure(state, response, BAD_PAYLOAD, &error.to_string()),
+        Refusal::Input(error) => failure(state, response, INVALID_PARAMETER, &format!("Param check invalid:{error}")),
         Refusal::Registry(error) => {
             let message = format!("errCode: 400, errMsg: {error} ");
             error_response(state, INVALID_PARAMETER, INVALID_PARAMETER, &message)

@@ -1,14 +1,14 @@
-//! The naming requests of the v1 and v3 client APIs that the core answers (protocol/http.md sections 2 and 6.1).
+//! Naming requests of the v1, v2 and v3 APIs that the core answers (protocol/http.md sections 2 and 6.1).
 
 use serde::Deserialize;
 
-use super::answers::{self, Head};
 use super::event::{Api, Event, PersistentInstance, UdpSubscribed};
-use super::forwarded::is_misplaced;
+use super::forwarded::forward_to_owner;
 use super::http::{Call, Outcome};
 use super::input::{IdStyle, InputError, InstanceInput, MetadataInput, ServiceName, check_clusters, parse_metadata};
+use super::responses::{self, Head};
 use super::rights::{ANY, Action, Kind, Resource};
-use super::snowflake::give_id;
+use super::snowflake::assign_id;
 use super::text::Text;
 use super::{Refusal, State, scalar};
 use crate::limits;
@@ -17,45 +17,47 @@ use crate::registry::{Beat, Publisher, View};
 const BEAT_INTERVAL_MS: u64 = 5_000;
 
 pub fn list_v1(state: &mut State, call: &Call<'_>) -> Outcome {
-    let answered = (|| {
+    let result = (|| {
         let service = service(call, Action::Read)?;
         let clusters = call.get("clusters").unwrap_or("");
         check_clusters(clusters)?;
         let view = View { clusters, healthy_only: call.flag("healthyOnly", false)?, grouped_name: true };
-        state.registry.write_service_info(service.key(), &view, state.now_ms, &mut state.body);
+        state.write_service_info(service.key(), &view);
         note_udp_subscriber(state, call, &service, clusters);
-        Ok(answers::OK_JSON)
+        Ok(responses::OK_JSON)
     })();
-    finish(state, call, Api::V1, answered)
+    finish(state, call, Api::V1, result)
 }
 
-/// What v1 answers, as a result.
+/// Respond like v1, wrapped in a result object.
 pub fn list_v2(state: &mut State, call: &Call<'_>) -> Outcome {
-    let answered = (|| {
+    let result = (|| {
         let service = service(call, Action::Read)?;
         let clusters = call.get("clusterName").or_else(|| call.get("clusters")).unwrap_or("");
         check_clusters(clusters)?;
         let view = View { clusters, healthy_only: call.flag("healthyOnly", false)?, grouped_name: true };
         state.body.extend_from_slice(b"{\"code\":0,\"message\":\"success\",\"data\":");
-        state.registry.write_service_info(service.key(), &view, state.now_ms, &mut state.body);
+        state.write_service_info(service.key(), &view);
         state.body.push(b'}');
-        Ok(answers::OK_JSON)
+        Ok(responses::OK_JSON)
     })();
-    finish(state, call, Api::V3, answered)
+    finish(state, call, Api::V3, result)
 }
 
 pub fn list_v3(state: &mut State, call: &Call<'_>) -> Outcome {
-    let answered = (|| {
+    let result = (|| {
         let service = service(call, Action::Read)?;
         let clusters = call.get("clusterName").unwrap_or("");
         check_clusters(clusters)?;
         let view = View { clusters, healthy_only: false, grouped_name: true };
         state.body.extend_from_slice(b"{\"code\":0,\"message\":\"success\",\"data\":");
-        state.registry.write_instances(service.key(), &view, state.now_ms, &mut state.body);
+        if !state.stores.registry.write_cached_instances(service.key(), &view, state.now_ms, &mut state.body) {
+            state.stores.registry.write_instances(service.key(), &view, state.now_ms, &mut state.body);
+        }
         state.body.push(b'}');
-        Ok(answers::OK_JSON)
+        Ok(responses::OK_JSON)
     })();
-    finish(state, call, Api::V3, answered)
+    finish(state, call, Api::V3, result)
 }
 
 pub fn register_v1(state: &mut State, call: &Call<'_>) -> Outcome {
@@ -72,19 +74,19 @@ pub fn register_v3(state: &mut State, call: &Call<'_>) -> Outcome {
         Ok(false) => return register(state, call, Api::V3),
         Err(error) => return finish(state, call, Api::V3, Err(error.into())),
     }
-    let answered = (|| {
+    let result = (|| {
         let service = service(call, Action::Write)?;
         let (ip, port) = address(call)?;
-        if is_misplaced(state, call, ip, port) {
+        if forward_to_owner(state, call, ip, port) {
             return Ok(None);
         }
-        match state.registry.beat(ip, port, service.key(), state.now_ms) {
-            Beat::Known { .. } => answers::result(&mut state.body, 0, "success", Some("ok")),
-            Beat::Unknown => answers::result(&mut state.body, 21003, "instance not found", None),
+        match state.beat(ip, port, service.key()) {
+            Beat::Known { .. } => responses::result(&mut state.body, 0, "success", Some("ok")),
+            Beat::Unknown => responses::result(&mut state.body, 21003, "instance not found", None),
         }
-        Ok(Some(answers::OK_JSON))
+        Ok(Some(responses::OK_JSON))
     })();
-    finish_here(state, call, Api::V3, answered)
+    finish_or_delegate(state, call, Api::V3, result)
 }
 
 pub fn deregister_v1(state: &mut State, call: &Call<'_>) -> Outcome {
@@ -96,26 +98,26 @@ pub fn deregister_v3(state: &mut State, call: &Call<'_>) -> Outcome {
 }
 
 pub fn service_list(state: &mut State, call: &Call<'_>) -> Outcome {
-    let answered = (|| {
+    let result = (|| {
         let page_no = whole_number(call, "pageNo")?;
         let page_size = whole_number(call, "pageSize")?.clamp(0, limits::SERVICE_PAGE_COUNT_MAX as i64) as usize;
-        // Any name stands in for the service: only namespace and group are asked for.
+        // The service name is a placeholder: only namespace and group are used.
         let scope =
             ServiceName::new(call.get("namespaceId").unwrap_or(""), call.get("groupName").unwrap_or(""), "any")?;
         call.check(Action::Read, Resource { kind: Kind::Naming, key: (scope.namespace, scope.group, ANY) })?;
-        let (count, names) = state.registry.list_services(scope.namespace, scope.group, page_no, page_size);
+        let (count, names) = state.stores.registry.list_services(scope.namespace, scope.group, page_no, page_size);
         let body = &mut state.body;
         body.extend_from_slice(b"{\"count\":");
         body.extend_from_slice(itoa::Buffer::new().format(count).as_bytes());
         body.extend_from_slice(b",\"doms\":");
         serde_json::to_writer(&mut *body, &names).expect("writing to memory cannot fail");
         body.push(b'}');
-        Ok(answers::OK_JSON)
+        Ok(responses::OK_JSON)
     })();
-    finish(state, call, Api::V1, answered)
+    finish(state, call, Api::V1, result)
 }
 
-/// What 1.x clients put into the `beat` parameter.
+/// JSON of the `beat` parameter of 1.x clients.
 #[derive(Deserialize)]
 #[serde(rename_all = "camelCase")]
 struct BeatInput<'a> {
@@ -131,9 +133,9 @@ struct BeatInput<'a> {
     metadata: Option<MetadataInput<'a>>,
 }
 
-/// A 1.x heartbeat; one that tells all about the instance registers it if it is unknown.
+/// Handle a heartbeat of a 1.x client. A full beat, which describes the instance, registers it if it is unknown.
 pub fn beat(state: &mut State, call: &Call<'_>) -> Outcome {
-    let answered = (|| {
+    let result = (|| {
         let service = service(call, Action::Write)?;
         let full = match call.get("beat") {
             None => None,
@@ -146,10 +148,10 @@ pub fn beat(state: &mut State, call: &Call<'_>) -> Outcome {
             None => address(call)?,
             Some(beat) => (&*beat.ip, u16::try_from(beat.port).map_err(|_| InputError::Port)?),
         };
-        if is_misplaced(state, call, ip, port) {
+        if forward_to_owner(state, call, ip, port) {
             return Ok(None);
         }
-        let known = state.registry.beat(ip, port, service.key(), state.now_ms);
+        let known = state.beat(ip, port, service.key());
         let (interval_ms, code) = match (known, full) {
             (Beat::Known { interval_ms }, _) => (interval_ms, 10200),
             (Beat::Unknown, None) => (BEAT_INTERVAL_MS, 20404),
@@ -161,10 +163,10 @@ pub fn beat(state: &mut State, call: &Call<'_>) -> Outcome {
         body.extend_from_slice(b",\"code\":");
         body.extend_from_slice(itoa::Buffer::new().format(code).as_bytes());
         body.extend_from_slice(b",\"lightBeatEnabled\":");
-        body.extend_from_slice(if state.light_beat { b"true}" } else { b"false}" });
-        Ok(Some(answers::OK_JSON))
+        body.extend_from_slice(if state.stores.light_beat { b"true}" } else { b"false}" });
+        Ok(Some(responses::OK_JSON))
     })();
-    finish_here(state, call, Api::V1, answered)
+    finish_or_delegate(state, call, Api::V1, result)
 }
 
 fn publish_beat(state: &mut State, service: &ServiceName<'_>, beat: BeatInput<'_>) -> Result<u64, Refusal> {
@@ -176,58 +178,58 @@ fn publish_beat(state: &mut State, service: &ServiceName<'_>, beat: BeatInput<'_
         metadata: beat.metadata,
         ..InstanceInput::default()
     };
-    give_id(state, &mut input, service);
+    assign_id(state, &mut input, service);
     let instance = input.into_instance(service, true, IdStyle::Grouped)?;
     let publisher = Publisher::address(&instance.ip, instance.port, true);
     let (ip, port) = (instance.ip.clone(), instance.port);
-    state.registry.publish(&publisher, service.key(), vec![instance], state.now_ms)?;
-    match state.registry.beat(&ip, port, service.key(), state.now_ms) {
+    state.stores.registry.publish(&publisher, service.key(), vec![instance], state.now_ms)?;
+    match state.stores.registry.beat(&ip, port, service.key(), state.now_ms) {
         Beat::Known { interval_ms } => Ok(interval_ms),
         Beat::Unknown => Ok(BEAT_INTERVAL_MS),
     }
 }
 
 fn register(state: &mut State, call: &Call<'_>, api: Api) -> Outcome {
-    let answered = (|| {
+    let result = (|| {
         let service = service(call, Action::Write)?;
         let mut input = instance_input(call)?;
         let ephemeral = is_ephemeral(state, call, &service, input.ip.as_deref(), input.port)?;
-        give_id(state, &mut input, &service);
+        assign_id(state, &mut input, &service);
         if !ephemeral {
-            return hand_up_persistent(state, call, api, &service, input, true);
+            return delegate_persistent(state, call, api, &service, input, true);
         }
         let style = if api == Api::V3 { IdStyle::Absent } else { IdStyle::Grouped };
         let instance = input.into_instance(&service, true, style)?;
-        if is_misplaced(state, call, &instance.ip, instance.port) {
+        if forward_to_owner(state, call, &instance.ip, instance.port) {
             return Ok(None);
         }
         let publisher = Publisher::address(&instance.ip, instance.port, true);
-        state.registry.publish(&publisher, service.key(), vec![instance], state.now_ms)?;
+        state.stores.registry.publish(&publisher, service.key(), vec![instance], state.now_ms)?;
         Ok(Some(()))
     })();
-    acknowledge(state, call, api, answered)
+    acknowledge(state, call, api, result)
 }
 
 fn deregister(state: &mut State, call: &Call<'_>, api: Api) -> Outcome {
-    let answered = (|| {
+    let result = (|| {
         let service = service(call, Action::Write)?;
         let (ip, port) = address(call)?;
         if !is_ephemeral(state, call, &service, Some(ip), port.into())? {
             let input = InstanceInput { ip: Some(ip.into()), port: i64::from(port), ..InstanceInput::default() };
-            return hand_up_persistent(state, call, api, &service, input, false);
+            return delegate_persistent(state, call, api, &service, input, false);
         }
-        if is_misplaced(state, call, ip, port) {
+        if forward_to_owner(state, call, ip, port) {
             return Ok(None);
         }
         let publisher = Publisher::address(ip, port, true);
-        state.registry.withdraw(&publisher, service.key(), state.now_ms);
+        state.stores.registry.withdraw(&publisher, service.key(), state.now_ms);
         Ok(Some(()))
     })();
-    acknowledge(state, call, api, answered)
+    acknowledge(state, call, api, result)
 }
 
-/// Persistent instances go through the log, so they are decided above; what is wrong with them is said here.
-fn hand_up_persistent(
+/// Validate a persistent instance and delegate it to Python, because it must go through the log.
+fn delegate_persistent(
     state: &mut State,
     call: &Call<'_>,
     api: Api,
@@ -241,7 +243,7 @@ fn hand_up_persistent(
     let instance = serde_json::to_vec(&input).expect("writing to memory cannot fail");
     input.into_instance(service, false, IdStyle::AsSent)?;
     if register {
-        state.registry.check_kind(service.key(), false)?;
+        state.stores.registry.check_kind(service.key(), false)?;
     }
     state.events.push(Event::Persistent(PersistentInstance {
         connection: call.connection,
@@ -256,7 +258,8 @@ fn hand_up_persistent(
     Ok(None)
 }
 
-/// Whether a request is about an ephemeral instance. One that does not say so means the instance that is there.
+/// Return whether a request refers to an ephemeral instance. Without an `ephemeral` parameter, the type of the existing
+/// instance counts.
 fn is_ephemeral(
     state: &State,
     call: &Call<'_>,
@@ -264,13 +267,14 @@ fn is_ephemeral(
     ip: Option<&str>,
     port: i64,
 ) -> Result<bool, InputError> {
-    let is_persistent =
-        |ip: &str| u16::try_from(port).is_ok_and(|port| state.registry.has_persistent(service.key(), ip.trim(), port));
-    let default = state.ephemeral_default && !ip.is_some_and(is_persistent);
+    let is_persistent = |ip: &str| {
+        u16::try_from(port).is_ok_and(|port| state.stores.registry.has_persistent(service.key(), ip.trim(), port))
+    };
+    let default = state.stores.ephemeral_default && !ip.is_some_and(is_persistent);
     call.flag("ephemeral", default)
 }
 
-/// The service that a request names, if its sender may do that with it.
+/// Return the requested service if the sender has the permission.
 fn service<'a>(call: &'a Call<'_>, action: Action) -> Result<ServiceName<'a>, Refusal> {
     let name = call.get("serviceName").ok_or(InputError::Missing("serviceName"))?;
     let service = ServiceName::new(call.get("namespaceId").unwrap_or(""), call.get("groupName").unwrap_or(""), name)?;
@@ -314,19 +318,21 @@ fn instance_input<'a>(call: &'a Call<'_>) -> Result<InstanceInput<'a>, InputErro
     })
 }
 
-/// 1.x clients ask for UDP push with the list request; which kinds may is in protocol/semantics.md section 3.
+/// Push an event if a list request subscribes to UDP pushes. The clients that support it are listed in
+/// protocol/semantics.md section 3.
 fn note_udp_subscriber(state: &mut State, call: &Call<'_>, service: &ServiceName<'_>, clusters: &str) {
     let Some(port) = call.get("udpPort").and_then(|port| port.parse::<u16>().ok()).filter(|port| *port > 0) else {
         return;
     };
-    if !state.udp_push {
+    if !state.fixed.udp_push {
         return;
     }
-    // Java names its kind in User-Agent and has the bare version in Client-Version; others name it there.
+    // The Java client sends its type in User-Agent and only the version in Client-Version. Other clients send the type
+    // in Client-Version.
     let mut agents = ["user-agent", "client-version"].into_iter().filter_map(|name| call.request.header(name));
-    let Some(agent) = agents.find(|agent| takes_udp_push(agent)) else { return };
+    let Some(agent) = agents.find(|agent| supports_udp_push(agent)) else { return };
     state.events.push(Event::UdpSubscribed(UdpSubscribed {
-        // The socket's address: a client must not be able to send pushes to somebody else.
+        // Use the socket's address, so that a client cannot direct pushes to another host.
         ip: call.remote_ip.to_owned(),
         port,
         agent: agent.to_owned(),
@@ -338,7 +344,7 @@ fn note_udp_subscriber(state: &mut State, call: &Call<'_>, service: &ServiceName
     }));
 }
 
-fn takes_udp_push(agent: &str) -> bool {
+fn supports_udp_push(agent: &str) -> bool {
     const KINDS: [(&str, [u32; 3]); 5] = [
         ("Nacos-Java-Client", [0, 1, 0]),
         ("Nacos-Go-Client", [0, 1, 0]),
@@ -354,31 +360,31 @@ fn takes_udp_push(agent: &str) -> bool {
     })
 }
 
-/// `ok` in the shape of the API, nothing when the request went up, or the refusal.
-fn acknowledge(state: &mut State, call: &Call<'_>, api: Api, answered: Result<Option<()>, Refusal>) -> Outcome {
-    let answered = answered.map(|done| {
+/// Respond with `ok` in the format of the API, or with an error. `Ok(None)` means that the request was delegated.
+fn acknowledge(state: &mut State, call: &Call<'_>, api: Api, result: Result<Option<()>, Refusal>) -> Outcome {
+    let result = result.map(|done| {
         done.map(|()| {
             if api == Api::V3 {
-                answers::result(&mut state.body, 0, "success", Some("ok"));
-                return answers::OK_JSON;
+                responses::result(&mut state.body, 0, "success", Some("ok"));
+                return responses::OK_JSON;
             }
             state.body.extend_from_slice(b"ok");
-            answers::OK_TEXT
+            responses::OK_TEXT
         })
     });
-    finish_here(state, call, api, answered)
+    finish_or_delegate(state, call, api, result)
 }
 
-/// As `finish`; nothing when the request went up.
-fn finish_here(state: &mut State, call: &Call<'_>, api: Api, answered: Result<Option<Head>, Refusal>) -> Outcome {
-    match answered.transpose() {
-        Some(answered) => finish(state, call, api, answered),
-        None => Outcome::HandedUp,
+/// Like `finish`. `Ok(None)` means that the request was delegated.
+fn finish_or_delegate(state: &mut State, call: &Call<'_>, api: Api, result: Result<Option<Head>, Refusal>) -> Outcome {
+    match result.transpose() {
+        Some(result) => finish(state, call, api, result),
+        None => Outcome::Delegated,
     }
 }
 
-fn finish(state: &mut State, call: &Call<'_>, api: Api, answered: Result<Head, Refusal>) -> Outcome {
-    answered.map(Outcome::Answer).unwrap_or_else(|refusal| {
+fn finish(state: &mut State, call: &Call<'_>, api: Api, result: Result<Head, Refusal>) -> Outcome {
+    result.map(Outcome::Response).unwrap_or_else(|refusal| {
         state.body.clear();
         refuse(state, call, api, refusal)
     })
@@ -387,29 +393,29 @@ fn finish(state: &mut State, call: &Call<'_>, api: Api, answered: Result<Head, R
 fn refuse(state: &mut State, call: &Call<'_>, api: Api, refusal: Refusal) -> Outcome {
     let now_ms = state.now_ms;
     let body = &mut state.body;
-    Outcome::Answer(match (refusal, api) {
+    Outcome::Response(match (refusal, api) {
         (Refusal::Denied(denied), _) => return Outcome::Denied(denied),
-        (Refusal::Input(error), _) if error.found_by_filter() => {
+        (Refusal::Input(error), _) if error.is_filter_error() => {
             body.extend_from_slice(format!("{error}\r\n").as_bytes());
-            answers::BAD_REQUEST_FILTER
+            responses::BAD_REQUEST_FILTER
         }
         (Refusal::Input(error @ InputError::Metadata(_)), Api::V1 | Api::Grpc) => {
             let message = format!("Server failed, caused: ErrCode:400, ErrMsg:{error};caused: {error};");
-            answers::error_page(body, 500, "Internal Server Error", &message, call.request.path, now_ms);
-            answers::SERVER_ERROR_JSON
+            responses::error_page(body, 500, "Internal Server Error", &message, call.request.path, now_ms);
+            responses::SERVER_ERROR_JSON
         }
         (Refusal::Input(error), Api::V1 | Api::Grpc) => {
             body.extend_from_slice(error.to_string().as_bytes());
-            answers::BAD_REQUEST_TEXT
+            responses::BAD_REQUEST_TEXT
         }
         (Refusal::Registry(error), Api::V1 | Api::Grpc) => {
             body.extend_from_slice(format!("errCode: 400, errMsg: {error} ").as_bytes());
-            answers::BAD_REQUEST_TEXT
+            responses::BAD_REQUEST_TEXT
         }
         (Refusal::Input(InputError::Missing(name)), Api::V3) => {
             let data = format!("Required parameter '{name}' type String is not present");
-            answers::result(body, 10000, "parameter missing", Some(&data));
-            answers::BAD_REQUEST_JSON
+            responses::result(body, 10000, "parameter missing", Some(&data));
+            responses::BAD_REQUEST_JSON
         }
         (Refusal::Input(error), Api::V3) => {
             let code = match error {
@@ -417,26 +423,26 @@ fn refuse(state: &mut State, call: &Call<'_>, api: Api, refusal: Refusal) -> Out
                 InputError::Metadata(_) => 21002,
                 _ => 20002,
             };
-            answers::result(body, code, "parameter validate error", Some(&error.to_string()));
-            answers::BAD_REQUEST_JSON
+            responses::result(body, code, "parameter validate error", Some(&error.to_string()));
+            responses::BAD_REQUEST_JSON
         }
         (Refusal::Registry(error), Api::V3) => {
-            answers::result(body, 21004, "instance error", Some(&format!("errCode: 400, errMsg: {error} ")));
-            answers::BAD_REQUEST_JSON
+            responses::result(body, 21004, "instance error", Some(&format!("errCode: 400, errMsg: {error} ")));
+            responses::BAD_REQUEST_JSON
         }
     })
 }
 
 #[cfg(test)]
 mod tests {
-    use super::takes_udp_push;
+    use super::supports_udp_push;
 
     #[test]
-    fn only_clients_that_understand_udp_push_get_it() {
-        assert!(takes_udp_push("Nacos-Java-Client:v1.4.7"));
-        assert!(takes_udp_push("Nacos-Go-Client:v1.0.1"));
-        assert!(takes_udp_push("Nacos-CSharp-Client:v0.9.0"));
-        assert!(!takes_udp_push("Nacos-CSharp-Client:v0.8.0"));
-        assert!(!takes_udp_push("curl/8.0"));
+    fn only_supported_clients_get_udp_push() {
+        assert!(supports_udp_push("Nacos-Java-Client:v1.4.7"));
+        assert!(supports_udp_push("Nacos-Go-Client:v1.0.1"));
+        assert!(supports_udp_push("Nacos-CSharp-Client:v0.9.0"));
+        assert!(!supports_udp_push("Nacos-CSharp-Client:v0.8.0"));
+        assert!(!supports_udp_push("curl/8.0"));
     }
 }

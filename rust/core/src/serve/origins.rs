@@ -1,28 +1,29 @@
-//! Which web pages may change something here. Browsers let any page send requests, also to addresses that only the
-//! operator reaches, and add basic authentication by themselves; they only keep the answer from the page.
+//! Cross-site request protection. Browsers let any web page send requests, even to addresses that only the operator can
+//! reach, and add basic authentication themselves. They only hide the response from the page.
 
 use std::net::IpAddr;
 
 use crate::http1::Request;
 
-/// Ends of names that no public DNS answers for, so that nobody can point one of them at this node.
-const PRIVATE_ENDS: [&str; 7] = [".localhost", ".local", ".internal", ".lan", ".home.arpa", ".test", ".svc"];
+/// Name suffixes that public DNS never resolves, so that an attacker cannot point such a name at this node.
+const PRIVATE_SUFFIXES: [&str; 7] = [".localhost", ".local", ".internal", ".lan", ".home.arpa", ".test", ".svc"];
 
-/// The origins of pages that may change something, beside those that this node itself serves.
+/// Origins of web pages that may send changes, in addition to the pages that this node serves.
 #[derive(Debug)]
 pub struct Origins {
     allowed: Vec<String>,
-    /// Whoever reaches the node may do everything: then the name that a page calls it by counts, too.
-    is_open: bool,
 }
 
 impl Origins {
-    pub fn new(allowed: Vec<String>, is_open: bool) -> Self {
-        Self { allowed, is_open }
+    pub fn new(allowed: Vec<String>) -> Self {
+        Self { allowed }
     }
 
-    /// Whether a page of another site has sent the request.
-    pub fn is_foreign(&self, request: &Request<'_>) -> bool {
+    /// Return whether a web page of another site sent the request.
+    ///
+    /// `needs_no_token`: the request is accepted without authentication. Then the host name in it must also be safe from
+    /// DNS rebinding.
+    pub fn is_foreign(&self, request: &Request<'_>, needs_no_token: bool) -> bool {
         if !request.is_from_page() {
             return false;
         }
@@ -31,7 +32,8 @@ impl Origins {
             return false;
         }
         let is_own = match request.header("sec-fetch-site") {
-            // The browser knows, whatever a proxy has made of Host. Another port of the same host is `same-site`.
+            // The browser sets this header, so it is correct even if a proxy changed `Host`. Another port of the same
+            // host is `same-site`.
             Some(site) => matches!(site, "same-origin" | "none"),
             None => {
                 let hosts = ["host", "x-forwarded-host"].map(|name| request.header(name));
@@ -39,17 +41,17 @@ impl Origins {
                 origin.is_some() && hosts.contains(&origin)
             }
         };
-        !is_own || (self.is_open && is_rebound(origin, request.header("host").unwrap_or_default()))
+        !is_own || (needs_no_token && is_rebound(origin, request.header("host").unwrap_or_default()))
     }
 }
 
-/// Host and port of an origin.
+/// Return host and port of an origin.
 fn host_of(origin: &str) -> Option<&str> {
     origin.split_once("://").map(|(_, host)| host)
 }
 
-/// Whether a page may have been loaded from somebody else under a name that now stands for this node (DNS rebinding).
-/// Over TLS it cannot: there the certificate of a proxy vouches for the name.
+/// Return whether a page may have been loaded from another server under a name that now resolves to this node (DNS
+/// rebinding). This cannot happen over TLS, because the certificate of a proxy confirms the name.
 fn is_rebound(origin: Option<&str>, host: &str) -> bool {
     if origin.is_some_and(|origin| origin.starts_with("https://")) {
         return false;
@@ -60,7 +62,7 @@ fn is_rebound(origin: Option<&str>, host: &str) -> bool {
         _ => host,
     };
     let name = name.trim_start_matches('[').trim_end_matches([']', '.']).to_ascii_lowercase();
-    let is_private = !name.contains('.') || PRIVATE_ENDS.iter().any(|end| name.ends_with(end));
+    let is_private = !name.contains('.') || PRIVATE_SUFFIXES.iter().any(|end| name.ends_with(end));
     !is_private && name.parse::<IpAddr>().is_err()
 }
 
@@ -69,16 +71,16 @@ mod tests {
     use super::*;
     use crate::http1::{Http1, Step};
 
-    fn is_foreign(origins: &Origins, headers: &str) -> bool {
+    fn is_foreign(origins: &Origins, headers: &str, needs_no_token: bool) -> bool {
         let mut connection = Http1::new();
         connection.feed(format!("POST / HTTP/1.1\r\n{headers}\r\n").as_bytes());
         assert_eq!(connection.poll(&mut Vec::new()), Step::Ready, "{headers}");
-        origins.is_foreign(&connection.request())
+        origins.is_foreign(&connection.request(), needs_no_token)
     }
 
     #[test]
-    fn a_page_of_another_site_is_foreign() {
-        let origins = Origins::new(vec!["https://nacos.example.com".to_owned()], true);
+    fn request_from_another_site_is_foreign() {
+        let origins = Origins::new(vec!["https://nacos.example.com".to_owned()]);
         for (headers, expected) in [
             ("Host: 10.0.0.1:8848\r\n", false),
             ("Host: 10.0.0.1:8848\r\nOrigin: http://10.0.0.1:8848\r\n", false),
@@ -97,22 +99,22 @@ mod tests {
             ("Host: backend\r\nOrigin: https://NACOS.example.com\r\n", false),
             ("Host: backend\r\nOrigin: https://nacos.example.com.evil.example\r\n", true),
         ] {
-            assert_eq!(is_foreign(&origins, headers), expected, "{headers}");
+            assert_eq!(is_foreign(&origins, headers, true), expected, "{headers}");
         }
     }
 
     #[test]
-    fn an_open_node_is_not_changed_under_a_name_that_anybody_can_point_at_it() {
+    fn public_host_name_without_authentication_is_foreign() {
         let page = |host: &str| format!("Host: {host}\r\nOrigin: http://{host}\r\n");
-        let (open, guarded) = (Origins::new(Vec::new(), true), Origins::new(Vec::new(), false));
+        let origins = Origins::new(Vec::new());
         for host in ["evil.example:8848", "evil.example.:8848", "127.0.0.1.evil.example", "local.example"] {
-            assert!(is_foreign(&open, &page(host)), "{host}");
-            assert!(!is_foreign(&guarded, &page(host)), "a page has no token there: {host}");
+            assert!(is_foreign(&origins, &page(host), true), "{host}");
+            assert!(!is_foreign(&origins, &page(host), false), "pages have no token: {host}");
         }
         for host in ["127.0.0.1:8848", "[::1]:8848", "localhost:8848", "nacos:8848", "nacos.internal", "::1"] {
-            assert!(!is_foreign(&open, &page(host)), "{host}");
+            assert!(!is_foreign(&origins, &page(host), true), "{host}");
         }
-        let allowed = Origins::new(vec!["http://nacos.example.com:8848".to_owned()], true);
-        assert!(!is_foreign(&allowed, &page("nacos.example.com:8848")));
+        let allowed = Origins::new(vec!["http://nacos.example.com:8848".to_owned()]);
+        assert!(!is_foreign(&allowed, &page("nacos.example.com:8848"), true));
     }
 }

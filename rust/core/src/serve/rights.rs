@@ -1,5 +1,5 @@
-//! What a user may do: grants, and whether one of them covers what a request is about (protocol/semantics.md section 6).
-//! Who has which is decided above; that one covers something is found out here alone.
+//! Permissions: grants, and whether one of them covers a request (protocol/semantics.md section 6). Python manages the
+//! grants; only this module evaluates them.
 
 use std::fmt;
 use std::sync::Arc;
@@ -8,7 +8,7 @@ use super::input::DEFAULT_NAMESPACE;
 use crate::configs::Pattern;
 use crate::registry::KeyParts;
 
-/// Stands for any text within its part of a pattern.
+/// Wildcard for any text within a part of a pattern.
 pub const ANY: &str = "*";
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -18,7 +18,7 @@ pub enum Action {
 }
 
 impl Action {
-    /// As grants have it.
+    /// Return the letter used in grants.
     pub fn letter(self) -> &'static str {
         match self {
             Action::Read => "r",
@@ -42,8 +42,8 @@ impl Kind {
     }
 }
 
-/// What a request is about. `*` in group or name asks for all that it may stand for: the `*` of a pattern alone is like
-/// it, and that is like the rest, too.
+/// Resource of a request. `*` in group or name means all groups or names: only a pattern that matches every text
+/// matches it.
 #[derive(Debug, Clone, Copy)]
 pub struct Resource<'a> {
     pub kind: Kind,
@@ -58,7 +58,7 @@ impl fmt::Display for Resource<'_> {
     }
 }
 
-/// Why a grant cannot be used.
+/// Reason for rejecting a grant.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum GrantError {
     #[error("action '{0}' is none of r, w and rw")]
@@ -69,33 +69,33 @@ pub enum GrantError {
     Resource(String),
 }
 
-/// The right to do something with all that is like a pattern.
+/// Permission for an action on all resources that match a pattern.
 #[derive(Debug)]
 pub struct Grant {
     reads: bool,
     writes: bool,
-    /// `None`: both.
+    /// `None` means both.
     kind: Option<Kind>,
-    /// Namespace, group and name; `None`: any.
+    /// Patterns of namespace, group and name; `None` means any.
     parts: [Option<Pattern>; 3],
 }
 
 impl Grant {
-    /// `action`: r, w or rw; `resource`: `namespace:group:type/name`, each with `*` for any text.
+    /// Parse a grant. `action` is r, w or rw. `resource` is `namespace:group:type/name`, with `*` for any text.
     ///
     /// # Errors
-    /// Says which of the two cannot be read.
+    /// The error names the invalid argument.
     pub fn read(action: &str, resource: &str) -> Result<Self, GrantError> {
         if !matches!(action, "r" | "w" | "rw") {
             return Err(GrantError::Action(action.to_owned()));
         }
         let refused = || GrantError::Resource(resource.to_owned());
-        // A `*` at the end stands for all parts that are missing: `*:*` is everything.
+        // A `*` at the end also stands for all missing parts: `*:*` means everything.
         let missing_count =
             if resource.ends_with(ANY) { 2usize.saturating_sub(resource.matches(':').count()) } else { 0 };
         let whole = format!("{resource}{}", ":*".repeat(missing_count));
         let (namespace, rest) = whole.split_once(':').ok_or_else(refused)?;
-        // Groups and names may have colons, too: the group ends where a type follows.
+        // Groups and names may contain colons. The group ends before the first valid `type/name`.
         let ends = rest.match_indices(':').map(|(at, _)| (&rest[..at], &rest[at + 1..]));
         let (group, (kind, name)) =
             ends.filter_map(|(group, rest)| Some((group, read_name(rest)?))).next().ok_or_else(refused)?;
@@ -107,23 +107,26 @@ impl Grant {
         Ok(Self { reads: action.contains('r'), writes: action.contains('w'), kind, parts })
     }
 
-    fn covers(&self, action: Action, resource: &Resource<'_>) -> bool {
+    fn allows(&self, action: Action, kind: Kind) -> bool {
         let is_allowed = match action {
             Action::Read => self.reads,
             Action::Write => self.writes,
         };
+        is_allowed && self.kind.is_none_or(|own| own == kind)
+    }
+
+    fn covers(&self, action: Action, resource: &Resource<'_>) -> bool {
         let (namespace, group, name) = resource.key;
-        is_allowed
-            && self.kind.is_none_or(|kind| kind == resource.kind)
+        self.allows(action, resource.kind)
             && self
                 .parts
                 .iter()
                 .zip([namespace, group, name])
-                .all(|(pattern, text)| pattern.as_ref().is_none_or(|pattern| pattern.is_met_by(text.as_bytes())))
+                .all(|(pattern, text)| pattern.as_ref().is_none_or(|pattern| pattern.is_match(text.as_bytes())))
     }
 }
 
-/// `type/name`, or `*` for everything; `None` if it is neither.
+/// Parse `type/name`, or `*` for everything. Return `None` for any other text.
 fn read_name(text: &str) -> Option<(Option<Kind>, &str)> {
     match text.split_once('/') {
         None => (text == ANY).then_some((None, ANY)),
@@ -135,29 +138,29 @@ fn read_name(text: &str) -> Option<(Option<Kind>, &str)> {
     }
 }
 
-/// What several users may alike.
+/// A set of permissions that several users can share.
 #[derive(Debug)]
 pub struct Role {
     pub name: Box<str>,
     pub grants: Vec<Grant>,
 }
 
-/// A user with its rights.
+/// A user with its permissions.
 #[derive(Debug, Clone)]
 pub struct User {
     pub name: Box<str>,
-    /// `None`: it may do everything, as the administrator.
+    /// `None` means full access (administrator).
     pub roles: Option<Vec<Arc<Role>>>,
 }
 
 impl User {
-    /// `None`: it needs none.
+    /// Return all grants of the user, or `None` if it has full access.
     fn grants(&self) -> Option<impl Iterator<Item = &Grant>> {
         self.roles.as_ref().map(|roles| roles.iter().flat_map(|role| &role.grants))
     }
 }
 
-/// A user may not do what it asks for.
+/// The user lacks the permission for a request.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("Code: 403, Message: authorization failed! User '{user}' needs the right '{action}' on {resource}.")]
 pub struct Denied {
@@ -166,19 +169,19 @@ pub struct Denied {
     resource: String,
 }
 
-/// On whose behalf something is done.
+/// Sender of a request.
 #[derive(Debug, Clone)]
 pub enum Sender {
-    /// Has not said who it is, or that is still to be decided: may nothing.
+    /// Not authenticated, or not yet: has no permissions.
     Unknown,
-    /// Authentication is off, or another node has decided.
+    /// Authentication is off, or another node has authorized the request.
     Trusted,
     User(Arc<User>),
 }
 
 impl Sender {
     /// # Errors
-    /// Says which right is missing.
+    /// The sender lacks the permission; the error names it.
     pub fn check(&self, action: Action, resource: Resource<'_>) -> Result<(), Denied> {
         let user = match self {
             Sender::Trusted => return Ok(()),
@@ -193,19 +196,21 @@ impl Sender {
         Err(Denied { user: user.to_owned(), action: action.letter(), resource: resource.to_string() })
     }
 
-    /// Whether it may do anything at all in a namespace.
-    pub fn has_rights_in(&self, namespace: &str) -> bool {
+    /// Return whether the sender has any permission in a namespace. `only`: for this action on this kind of resources.
+    pub fn has_rights_in(&self, namespace: &str, only: Option<(Action, Kind)>) -> bool {
         match self {
             Sender::Unknown => false,
             Sender::Trusted => true,
-            Sender::User(user) => user.grants().is_none_or(|grants| {
-                let mut namespaces = grants.map(|grant| &grant.parts[0]);
-                namespaces.any(|part| part.as_ref().is_none_or(|part| part.is_met_by(namespace.as_bytes())))
+            Sender::User(user) => user.grants().is_none_or(|mut grants| {
+                grants.any(|grant| {
+                    only.is_none_or(|(action, kind)| grant.allows(action, kind))
+                        && grant.parts[0].as_ref().is_none_or(|part| part.is_match(namespace.as_bytes()))
+                })
             }),
         }
     }
 
-    /// The name of the user; `None` if it is no user.
+    /// Return the user name; `None` if the sender is not a user.
     pub fn name(&self) -> Option<&str> {
         match self {
             Sender::User(user) => Some(&user.name),
@@ -224,7 +229,7 @@ mod tests {
     }
 
     #[test]
-    fn a_pattern_covers_what_is_like_each_of_its_parts() {
+    fn grant_covers_a_resource_if_all_parts_match() {
         for (pattern, config, service) in [
             ("dev:*:*", true, true),
             ("*:*:*", true, true),
@@ -241,22 +246,22 @@ mod tests {
             assert_eq!(covers(pattern, Kind::Config, key), config, "{pattern}");
             assert_eq!(covers(pattern, Kind::Naming, key), service, "{pattern}");
         }
-        assert!(covers(":*:*", Kind::Config, ("public", "g", "a")), "no namespace is the default one");
+        assert!(covers(":*:*", Kind::Config, ("public", "g", "a")), "a blank namespace means the default");
     }
 
     #[test]
-    fn colons_in_a_group_or_a_name_do_not_move_the_parts() {
+    fn grant_with_colons_in_group_or_name_is_parsed() {
         let dubbo = ("dev", "pay", "providers:com.example.Api:1.0:");
         assert!(covers("dev:pay:naming/providers:com.example.Api:1.0:", Kind::Naming, dubbo));
         assert!(covers("dev:pay:naming/providers:*", Kind::Naming, dubbo));
         let other = ("dev", "pay:secret", "a");
-        assert!(!covers("dev:pay:*", Kind::Config, other), "another group, that only begins alike");
+        assert!(!covers("dev:pay:*", Kind::Config, other), "another group with the same prefix");
         assert!(covers("dev:pay:secret:*", Kind::Config, other));
         assert!(covers("dev:pay:secret:config/a", Kind::Config, other));
     }
 
     #[test]
-    fn a_star_at_the_end_stands_for_the_parts_that_are_missing() {
+    fn trailing_star_stands_for_missing_parts() {
         let key = ("dev", "pay", "orders");
         for (pattern, expected) in [
             ("*", true),
@@ -273,7 +278,7 @@ mod tests {
     }
 
     #[test]
-    fn what_cannot_be_read_is_named() {
+    fn invalid_grant_is_rejected_with_the_reason() {
         for resource in ["", "dev", "dev:g", "dev::*", "dev:g:", "dev:g:config", "dev:g:config/", "console/users"] {
             assert_eq!(Grant::read("r", resource).unwrap_err(), GrantError::Resource(resource.to_owned()));
         }
@@ -283,7 +288,7 @@ mod tests {
     }
 
     #[test]
-    fn each_action_needs_its_own_right_and_a_refusal_says_which() {
+    fn action_without_its_permission_is_denied() {
         let sender = |action: &str| {
             let role = Role { name: "dev".into(), grants: vec![Grant::read(action, "dev:*:*").expect("a grant")] };
             Sender::User(Arc::new(User { name: "ann".into(), roles: Some(vec![Arc::new(role)]) }))
@@ -298,10 +303,28 @@ mod tests {
         assert!(Sender::Unknown.check(Action::Read, resource).is_err());
     }
 
+    #[test]
+    fn rights_in_a_namespace_depend_on_action_and_kind() {
+        let grants = ["dev:pay:config/a", "test:*:*"].map(|resource| Grant::read("r", resource).expect("a grant"));
+        let roles = Some(vec![Arc::new(Role { name: "dev".into(), grants: grants.into() })]);
+        let sender = Sender::User(Arc::new(User { name: "ann".into(), roles }));
+        for (namespace, only, expected) in [
+            ("dev", None, true),
+            ("dev", Some((Action::Read, Kind::Config)), true),
+            ("dev", Some((Action::Read, Kind::Naming)), false),
+            ("dev", Some((Action::Write, Kind::Config)), false),
+            ("test", Some((Action::Read, Kind::Naming)), true),
+            ("public", None, false),
+        ] {
+            assert_eq!(sender.has_rights_in(namespace, only), expected, "{namespace} {only:?}");
+        }
+    }
+
     proptest! {
-        /// Lists, searches and fuzzy watches are asked for by a pattern: who may have that may have all that is like it.
+        /// Lists, searches and fuzzy watches request a pattern. A user who may read the pattern must be allowed to read
+        /// every match.
         #[test]
-        fn who_may_have_what_is_like_a_pattern_may_have_each_of_it(
+        fn permission_for_a_pattern_covers_every_match(
             grant in "[ab*]{1,4}:[ab*]{1,4}:(config/[ab*]{1,4}|[*])",
             group in "[ab*]{1,4}",
             name in "[ab*]{1,4}",

@@ -1,5 +1,5 @@
-//! Texts, numbers and flags in the place of one another: scripts write `"port":"8080"` and `healthy=yes`, and the existing
-//! server takes them.
+//! Lenient parsing of strings, numbers and booleans: scripts send `"port":"8080"` and `healthy=yes`, and Nacos accepts
+//! them.
 
 use std::borrow::Cow;
 use std::fmt;
@@ -7,7 +7,7 @@ use std::fmt;
 use serde::de::{Deserialize, Deserializer, Error, Unexpected, Visitor};
 use serde_json::Number;
 
-/// What JSON has where one value is wanted, whatever kind it is of.
+/// A single JSON value of any type.
 pub(super) enum Scalar<'a> {
     Null,
     Flag(bool),
@@ -15,7 +15,7 @@ pub(super) enum Scalar<'a> {
     Text(Cow<'a, str>),
 }
 
-/// A flag as a text; none if it is neither of both.
+/// Parse a boolean word. Return `None` for any other text.
 pub fn read_flag(text: &str) -> Option<bool> {
     const WORDS: [(&str, bool); 12] = [
         ("true", true),
@@ -35,7 +35,7 @@ pub fn read_flag(text: &str) -> Option<bool> {
     WORDS.iter().find(|(word, _)| text.eq_ignore_ascii_case(word)).map(|(_, flag)| *flag)
 }
 
-/// For `deserialize_with`: a number; null is none.
+/// For `deserialize_with`: read an optional number; null means none.
 pub(super) fn number<'de, D: Deserializer<'de>>(from: D) -> Result<Option<f64>, D::Error> {
     match Scalar::deserialize(from)? {
         Scalar::Null => Ok(None),
@@ -45,23 +45,23 @@ pub(super) fn number<'de, D: Deserializer<'de>>(from: D) -> Result<Option<f64>, 
     }
 }
 
-/// For `deserialize_with`: a whole number.
+/// For `deserialize_with`: read an integer.
 pub(super) fn whole_number<'de, D: Deserializer<'de>>(from: D) -> Result<i64, D::Error> {
     let found = number(from)?;
-    // What is too large for an integer is too large for all that is read with this, so that it may stop at the largest.
+    // The cast limits large values to the largest integer, which is too large for all fields read with this function.
     found.filter(|number| number.fract() == 0.0).map(|number| number as i64).ok_or_else(|| {
         let unexpected = found.map_or(Unexpected::Unit, Unexpected::Float);
-        refused(unexpected, "a whole number")
+        refused(unexpected, "an integer")
     })
 }
 
-/// For `deserialize_with`: a flag; null is none.
+/// For `deserialize_with`: read an optional boolean; null means none.
 pub(super) fn flag<'de, D: Deserializer<'de>>(from: D) -> Result<Option<bool>, D::Error> {
     match Scalar::deserialize(from)? {
         Scalar::Null => Ok(None),
         Scalar::Flag(flag) => Ok(Some(flag)),
-        Scalar::Text(text) => read_flag(&text).map(Some).ok_or_else(|| refused(Unexpected::Str(&text), "a flag")),
-        Scalar::Number(_) => Err(refused(Unexpected::Other("number"), "a flag")),
+        Scalar::Text(text) => read_flag(&text).map(Some).ok_or_else(|| refused(Unexpected::Str(&text), "a boolean")),
+        Scalar::Number(_) => Err(refused(Unexpected::Other("number"), "a boolean")),
     }
 }
 
@@ -81,7 +81,7 @@ impl<'de> Visitor<'de> for AnyScalar {
     type Value = Scalar<'de>;
 
     fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("a text, a number or a flag")
+        f.write_str("a string, a number or a boolean")
     }
 
     fn visit_unit<E>(self) -> Result<Self::Value, E> {
@@ -132,7 +132,7 @@ mod tests {
     }
 
     #[test]
-    fn numbers_and_flags_may_come_as_texts() {
+    fn numbers_and_booleans_are_read_from_strings() {
         let expected = Some(Fields { port: 80, weight: Some(2.5), healthy: Some(true) });
         assert_eq!(read(r#"{"port":80,"weight":2.5,"healthy":true}"#), expected);
         assert_eq!(read(r#"{"port":"80","weight":" 2.5","healthy":"True"}"#), expected);
@@ -141,7 +141,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_neither_is_refused() {
+    fn invalid_numbers_and_booleans_are_rejected() {
         for port in ["null", "\"\"", "\"http\"", "80.5", "true", "[80]"] {
             assert_eq!(read(&format!(r#"{{"port":{port}}}"#)), None, "{port}");
         }
@@ -151,7 +151,7 @@ mod tests {
     }
 
     #[test]
-    fn a_flag_is_one_of_few_words() {
+    fn boolean_words_are_case_insensitive() {
         for (words, expected) in [
             (["true", "TRUE", " t ", "Yes", "y", "on", "1"], Some(true)),
             (["false", "False", "f", "no", "N", "off", "0"], Some(false)),

@@ -1,24 +1,25 @@
-//! A snapshot of what the log has applied to the stores: configs with their history, persistent instances, naming metadata.
+//! Snapshots of the state that the log has produced: configs with their history, persistent instances, and naming
+//! metadata.
 
 use super::Hub;
 use crate::configs::{DecodedConfigs, FrozenConfigs, Replaced};
 use crate::registry::DecodedMetadata;
 
-/// Why a snapshot cannot be restored.
+/// Reason for rejecting a snapshot.
 #[derive(Debug, thiserror::Error)]
 pub enum SnapshotError {
-    #[error("the snapshot ends too early: {0}")]
+    #[error("the snapshot is truncated in the section: {0}")]
     Short(&'static str),
-    #[error("the configs of the snapshot: {0}")]
+    #[error("invalid configs in the snapshot: {0}")]
     Configs(String),
-    #[error("the persistent instances of the snapshot: {0}")]
+    #[error("invalid persistent instances in the snapshot: {0}")]
     Instances(String),
-    #[error("the naming metadata of the snapshot: {0}")]
+    #[error("invalid naming metadata in the snapshot: {0}")]
     Metadata(String),
 }
 
-/// What the log has applied to the stores, as it was at one moment. It shares the configs with the stores, which
-/// replace what they change; persistent instances and metadata are few, so they are written down at once.
+/// The state produced by the log at one moment. Configs are shared with the store, which copies them on write.
+/// Persistent instances and metadata are few, so they are encoded at once.
 #[derive(Debug)]
 pub struct Frozen {
     configs: FrozenConfigs,
@@ -27,10 +28,11 @@ pub struct Frozen {
 }
 
 impl Frozen {
-    /// Three sections, each with its length in 8 bytes (little-endian) before it: configs, persistent instances, metadata.
-    /// The third was added later.
+    /// Encode the state as three sections: configs, persistent instances, metadata. Each follows its length in 8 bytes
+    /// (little-endian). Older snapshots have no third section.
     pub fn encode(&self) -> Vec<u8> {
-        let mut out = Vec::with_capacity(self.configs.bytes_about() + self.instances.len() + self.metadata.len() + 24);
+        let mut out =
+            Vec::with_capacity(self.configs.estimated_bytes() + self.instances.len() + self.metadata.len() + 24);
         out.extend_from_slice(&[0; 8]);
         self.configs.encode(&mut out);
         let length = (out.len() - 8) as u64;
@@ -43,7 +45,7 @@ impl Frozen {
     }
 }
 
-/// A snapshot that was read, to be put into the stores.
+/// A decoded snapshot that is not in the stores yet.
 #[derive(Debug)]
 pub struct DecodedSnapshot<'a> {
     configs: DecodedConfigs<'a>,
@@ -52,7 +54,7 @@ pub struct DecodedSnapshot<'a> {
 }
 
 impl<'a> DecodedSnapshot<'a> {
-    /// Does what takes long of a restoration, so that the hub is not needed meanwhile.
+    /// Decode a snapshot. This is the slow part of a restoration, and it does not need the hub.
     pub fn decode(data: &'a [u8]) -> Result<Self, SnapshotError> {
         let (configs, rest) = section(data, "configs")?;
         let (instances, rest) = section(rest, "persistent instances")?;
@@ -64,22 +66,22 @@ impl<'a> DecodedSnapshot<'a> {
 }
 
 impl Hub {
-    /// A view of what the log has applied that stays as it is while the stores change.
+    /// Return the state produced by the log. Later changes of the stores do not affect it.
     pub fn freeze(&self) -> Frozen {
         let mut instances = Vec::new();
-        self.state.registry.encode_persistent(&mut instances);
+        self.state.stores.registry.encode_persistent(&mut instances);
         let mut metadata = Vec::new();
-        self.state.registry.encode_metadata(&mut metadata);
-        Frozen { configs: self.state.configs.freeze(), instances, metadata }
+        self.state.stores.registry.encode_metadata(&mut metadata);
+        Frozen { configs: self.state.stores.configs.freeze(), instances, metadata }
     }
 
-    /// Replaces configs, persistent instances and metadata by those of the snapshot. After an error nothing has changed.
+    /// Replace configs, persistent instances and metadata by those of the snapshot. On an error nothing has changed.
     pub fn restore_snapshot(&mut self, snapshot: DecodedSnapshot<'_>, now_ms: u64) -> Result<Replaced, SnapshotError> {
         self.state.now_ms = now_ms;
-        let restored = self.state.registry.restore_persistent(snapshot.instances, now_ms);
+        let restored = self.state.stores.registry.restore_persistent(snapshot.instances, now_ms);
         restored.map_err(|error| SnapshotError::Instances(error.to_string()))?;
-        self.state.registry.restore_metadata(snapshot.metadata, now_ms);
-        Ok(self.state.configs.replace(snapshot.configs))
+        self.state.stores.registry.restore_metadata(snapshot.metadata, now_ms);
+        Ok(self.state.stores.configs.replace(snapshot.configs))
     }
 }
 

@@ -1,4 +1,4 @@
-//! Text in request JSON.
+//! Strings in request JSON.
 
 use std::borrow::{Borrow, Cow};
 use std::ops::Deref;
@@ -8,10 +8,10 @@ use serde::de::{Deserialize, Deserializer, Error, Unexpected};
 
 use super::scalar::Scalar;
 
-/// A text that borrows from the request wherever it has no escapes.
+/// A string that borrows from the request unless it contains escapes.
 ///
-/// serde borrows for a `Cow` only where that is the type of a whole field: inside an `Option` or a map each would be
-/// copied. A number or a flag is taken for its text, as in the existing server: metadata often holds some.
+/// serde only borrows for a `Cow` that is the type of a whole field; inside an `Option` or a map it would copy. Numbers
+/// and booleans are accepted as strings, as in Nacos, because metadata often contains them.
 #[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(transparent)]
 pub struct Text<'a>(Cow<'a, str>);
@@ -22,7 +22,7 @@ impl<'de: 'a, 'a> Deserialize<'de> for Text<'a> {
             Scalar::Text(text) => Ok(Self(text)),
             Scalar::Number(number) => Ok(number.to_string().into()),
             Scalar::Flag(flag) => Ok(flag.to_string().into()),
-            Scalar::Null => Err(D::Error::invalid_type(Unexpected::Unit, &"a text")),
+            Scalar::Null => Err(D::Error::invalid_type(Unexpected::Unit, &"a string")),
         }
     }
 }
@@ -41,7 +41,7 @@ impl Deref for Text<'_> {
     }
 }
 
-/// Maps that are keyed by a text are searched by any string.
+/// Allows lookups by `&str` in maps with `Text` keys.
 impl Borrow<str> for Text<'_> {
     fn borrow(&self) -> &str {
         self
@@ -67,7 +67,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_text_without_escapes_is_not_copied() {
+    fn string_without_escapes_is_borrowed() {
         let texts: Vec<Option<Text<'_>>> = serde_json::from_str(r#"["plain", "a\nb", null]"#).unwrap();
         let is_borrowed: Vec<_> = texts.iter().flatten().map(|text| matches!(text.0, Cow::Borrowed(_))).collect();
         assert_eq!(is_borrowed, [true, false]);
@@ -75,7 +75,7 @@ mod tests {
     }
 
     #[test]
-    fn numbers_and_flags_are_taken_for_texts() {
+    fn numbers_and_booleans_are_accepted_as_strings() {
         let pairs: BTreeMap<Text<'_>, Option<Text<'_>>> =
             serde_json::from_str(r#"{"a":5,"b":2.50,"c":true,"d":null,"e":"x","f":-1}"#).unwrap();
         let found: Vec<_> = pairs.values().map(|value| value.as_deref()).collect();

@@ -1,4 +1,4 @@
-//! One call as the client's connection sees it.
+//! The state of one call on the client.
 
 use crate::grpc::Method;
 use crate::grpc::flow::CallWindow;
@@ -9,19 +9,19 @@ use std::collections::VecDeque;
 #[derive(Debug)]
 pub(super) struct Call {
     pub(super) method: Method,
-    /// The server has been told of it.
+    /// The request headers were sent.
     pub(super) is_open: bool,
-    /// The headers of the answer have arrived.
+    /// The response headers have arrived.
     pub(super) is_answered: bool,
-    /// No message follows those that wait.
+    /// The last message is in the outbox.
     pub(super) is_last_queued: bool,
-    /// The end of our side is written.
+    /// The end of the client's side was sent.
     pub(super) is_half_closed: bool,
-    /// Received and not yet granted to the server again.
+    /// Received bytes for which no window update was sent yet.
     pub(super) unacknowledged_bytes: u32,
     pub(super) window: CallWindow,
     pub(super) reader: MessageReader,
-    /// Messages with their prefix that are not written yet.
+    /// Messages with their prefix that are not sent yet.
     pub(super) outbox: VecDeque<Bytes>,
 }
 

@@ -1,20 +1,21 @@
-//! The headers of a call, spelled out without any table (RFC 7541, sending side).
+//! Encodes request headers without a table (sending side of HPACK, RFC 7541).
 
 use crate::grpc::Method;
 
-/// "Dynamic table size is 0 from here on" (RFC 7541 section 6.3).
+/// Sets the size of the dynamic table to 0 (RFC 7541 section 6.3).
 const NO_TABLE: u8 = 0x20;
-/// `:method POST` and `:scheme http` of the static table.
+/// `:method POST` and `:scheme http` in the static table.
 const METHOD_AND_SCHEME: [u8; 2] = [0x83, 0x86];
-/// Literals without indexing, their names in the static table: 1 and 4, and with a second byte 31 and 58.
+/// Literals without indexing. Their names are entries 1, 4, 31 and 58 in the static table; the last two need a second
+/// byte.
 const AUTHORITY: &[u8] = &[1];
 const PATH: &[u8] = &[4];
 const CONTENT_TYPE: &[u8] = &[0x0f, 31 - 15];
 const USER_AGENT: &[u8] = &[0x0f, 58 - 15];
-/// A literal without indexing whose name is spelled out.
+/// A literal without indexing that includes its name.
 const TE: &[u8] = b"\x00\x02te";
 
-/// The header block of a call. The first one of a connection says that no table is used.
+/// Return the header block of a call. The first block of a connection also disables the dynamic table.
 pub(super) fn block(method: Method, authority: &str, is_first: bool) -> Vec<u8> {
     let mut out = Vec::with_capacity(160 + authority.len());
     if is_first {
@@ -34,7 +35,8 @@ pub(super) fn block(method: Method, authority: &str, is_first: bool) -> Vec<u8> 
     out
 }
 
-/// A text without Huffman coding: its length with a 7-bit prefix (RFC 7541 sections 5.1 and 5.2), and itself.
+/// Write a string without Huffman coding: its length with a 7-bit prefix, then its bytes (RFC 7541 sections 5.1 and
+/// 5.2).
 fn string(text: &str, out: &mut Vec<u8>) {
     match text.len().checked_sub(0x7f) {
         None => out.push(text.len() as u8),

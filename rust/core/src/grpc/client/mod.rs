@@ -1,8 +1,9 @@
-//! The gRPC client side of one HTTP/2 connection as a value: calls and received bytes in, messages and bytes out.
+//! The client side of one gRPC connection, without I/O. Calls and received bytes go in, messages and bytes to send come
+//! out.
 //!
-//! It shares frames, message prefixes and Huffman texts with the server's engine. It keeps no header table on either
-//! side: the server is told to use none, and requests are spelled out. That costs some hundred bytes a call and saves all
-//! the state; a client makes few calls, and waits for pushes the rest of the time.
+//! It shares frames, message prefixes and the Huffman decoder with the server side. No header tables are used: the
+//! settings disable the server's table, and requests contain all headers in full. This costs a few hundred bytes per
+//! call, but needs no state. It is a good trade, because a client makes few calls and otherwise waits for pushes.
 
 mod call;
 mod head;
@@ -26,66 +27,65 @@ use call::Call;
 use hashbrown::HashMap;
 use std::collections::VecDeque;
 
-/// The last call that a connection can have (RFC 9113 section 5.1.1).
+/// The highest call id of a connection (RFC 9113 section 5.1.1).
 const CALL_MAX: CallId = 0x7fff_ffff;
 
-/// What [`GrpcClient::poll`] saw, in the order in which it happened.
+/// An event that [`GrpcClient::poll`] returns, in the order in which the events happened.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum ClientEvent {
-    /// A whole message from the server.
+    /// A complete message from the server.
     Message {
-        /// The call it belongs to.
         call: CallId,
         /// The message without its gRPC prefix.
         message: Bytes,
     },
-    /// A call is over, after its last message. Not reported for one that was cancelled, nor beside `Closed`.
+    /// A call has ended, after its last message. This event is not sent for cancelled calls, nor together with
+    /// `Closed`.
     Ended {
-        /// The call.
         call: CallId,
-        /// How: what the server said, or what it did instead.
+        /// The status from the server, or a status that describes the error.
         status: Status,
     },
-    /// The server takes no new calls on this connection; those that it has accepted go on.
+    /// The server accepts no new calls on this connection. Calls that it has accepted continue.
     GoingAway {
-        /// What the server said about it; often empty.
+        /// The reason from the server; often empty.
         reason: String,
     },
-    /// The connection ended, and every call with it. The last event; flush the output and close.
+    /// The connection and all its calls have ended. This is the last event. Write the remaining output, then close.
     Closed {
-        /// What went wrong; none for an orderly end.
+        /// The error, or none after a normal end.
         reason: Option<String>,
     },
 }
 
-/// One gRPC connection, seen from the client.
+/// The client side of one gRPC connection.
 #[derive(Debug)]
 pub struct GrpcClient {
-    /// `:authority` of every request.
+    /// `:authority` of all requests.
     authority: Box<str>,
-    /// The server's first SETTINGS have arrived: it speaks HTTP/2.
-    is_met: bool,
+    /// The first SETTINGS frame of the server has arrived, so it supports HTTP/2.
+    has_server_settings: bool,
     is_going_away: bool,
     is_closed: bool,
-    /// The beginning of a frame whose end has not arrived.
+    /// The start of an incomplete frame.
     input: Vec<u8>,
     output: Vec<u8>,
     events: Vec<ClientEvent>,
     calls: HashMap<CallId, Call, foldhash::fast::FixedState>,
     header_blocks: HeaderBlocks,
     next_call: CallId,
-    /// Calls that the server has not been told of, since it has as many as it wants, in the order of their numbers.
+    /// Calls that wait because the server's limit of open calls is reached, in order of their ids.
     unopened: VecDeque<CallId>,
     open_count: u32,
     open_max: u32,
-    /// Received and not yet granted to the server again.
+    /// Received bytes for which no window update was sent yet.
     unacknowledged_bytes: u32,
     windows: SendWindows,
 }
 
 impl GrpcClient {
-    /// A connection that has received nothing yet. What it begins with is in the output. `authority` is the server's
-    /// `host:port`.
+    /// Create a connection that has received nothing yet. Its output already contains the first bytes to send.
+    /// `authority` is the `host:port` of the server.
     pub fn new(authority: &str) -> Self {
         let mut output = PREFACE.to_vec();
         let settings = [
@@ -98,7 +98,7 @@ impl GrpcClient {
         write_window_update(&mut output, 0, GRPC_CONNECTION_WINDOW_BYTES - WINDOW_INITIAL);
         Self {
             authority: authority.into(),
-            is_met: false,
+            has_server_settings: false,
             is_going_away: false,
             is_closed: false,
             input: Vec::new(),
@@ -109,52 +109,52 @@ impl GrpcClient {
             next_call: 1,
             unopened: VecDeque::new(),
             open_count: 0,
-            // As many as we like, until the server says otherwise (RFC 9113 section 6.5.2).
+            // There is no limit until the server sets one (RFC 9113 section 6.5.2).
             open_max: u32::MAX,
             unacknowledged_bytes: 0,
             windows: SendWindows::default(),
         }
     }
 
-    /// Makes a [`Method::Request`] call. None: the connection takes no more.
+    /// Start a [`Method::Request`] call. Return None if the connection accepts no more calls.
     pub fn call(&mut self, message: Bytes) -> Option<CallId> {
         let id = self.open(Method::Request)?;
         self.write_message(id, &message, true);
         Some(id)
     }
 
-    /// Opens a [`Method::BiRequestStream`]. None: the connection takes no more.
+    /// Open a [`Method::BiRequestStream`]. Return None if the connection accepts no more calls.
     pub fn open_stream(&mut self) -> Option<CallId> {
         self.open(Method::BiRequestStream)
     }
 
-    /// Sends one more message on a stream. Dropped when the stream is over, or our side of it.
+    /// Send one more message on a stream. Does nothing if the stream or the client's side of it has ended.
     pub fn send(&mut self, call: CallId, message: Bytes) {
         self.write_message(call, &message, false);
     }
 
-    /// Forgets a call, and tells the server that its answer is not wanted any more.
+    /// Remove a call and tell the server that no response is needed.
     pub fn cancel(&mut self, call: CallId) {
         if let Some(found) = self.remove(call) {
             if found.is_open {
                 write_reset(&mut self.output, call, Code::Cancel);
             }
-            self.open_more();
+            self.open_waiting_calls();
         }
     }
 
-    /// Appends what happened since the last call. To be called after each [`feed`](Self::feed).
+    /// Append all events since the last call to `events`. Call this after each [`feed`](Self::feed).
     pub fn poll(&mut self, events: &mut Vec<ClientEvent>) {
         events.append(&mut self.events);
     }
 
-    /// The server will send no more. Call [`poll`](Self::poll) afterwards.
+    /// Handle the end of the server's output. Call [`poll`](Self::poll) afterwards.
     pub fn closed_by_peer(&mut self) {
         if !self.is_closed {
             let reason = if !self.input.is_empty() || self.header_blocks.is_inside() {
                 Some("the connection ended inside a frame".to_owned())
-            } else if !self.is_met {
-                Some("the server closed the connection before it had said anything".to_owned())
+            } else if !self.has_server_settings {
+                Some("the server closed the connection without sending anything".to_owned())
             } else {
                 None
             };
@@ -162,7 +162,7 @@ impl GrpcClient {
         }
     }
 
-    /// Takes the bytes to write to the server.
+    /// Take the bytes to write to the server.
     pub fn take_output(&mut self) -> Vec<u8> {
         let output = std::mem::take(&mut self.output);
         if output.capacity() <= GRPC_OUTPUT_IDLE_BYTES_MAX {
@@ -171,12 +171,12 @@ impl GrpcClient {
         output
     }
 
-    /// Whether the connection has ended: nothing more will come of it but what is in the output.
+    /// Return whether the connection has ended. Only the remaining output has to be written.
     pub fn is_closed(&self) -> bool {
         self.is_closed
     }
 
-    /// How many calls are open, those that the server does not know of yet included.
+    /// Return the number of open calls, including calls that wait for the server's limit.
     pub fn calls_count(&self) -> usize {
         self.calls.len()
     }
@@ -189,11 +189,11 @@ impl GrpcClient {
         self.next_call += 2;
         self.calls.insert(id, Call::new(method));
         self.unopened.push_back(id);
-        self.open_more();
+        self.open_waiting_calls();
         Some(id)
     }
 
-    /// A rule is broken that the connection does not survive.
+    /// End the connection because of a protocol error.
     fn fail(&mut self, error: ConnectionError) {
         write_go_away(&mut self.output, 0, error);
         self.close(Some(error.reason.to_owned()));
@@ -210,7 +210,7 @@ impl GrpcClient {
         self.events.push(ClientEvent::Closed { reason });
     }
 
-    /// Takes a call off the books.
+    /// Remove a call and update the number of open calls.
     fn remove(&mut self, id: CallId) -> Option<Call> {
         let call = self.calls.remove(&id)?;
         if call.is_open {
@@ -222,13 +222,13 @@ impl GrpcClient {
         Some(call)
     }
 
-    /// A call is over; what the server still wants of it, it does not get.
+    /// End a call. If the client's side is still open, reset the call on the server.
     fn end(&mut self, id: CallId, status: Status) {
         let Some(call) = self.remove(id) else { return };
         if call.is_open && !call.is_half_closed {
             write_reset(&mut self.output, id, Code::Cancel);
         }
         self.events.push(ClientEvent::Ended { call: id, status });
-        self.open_more();
+        self.open_waiting_calls();
     }
 }

@@ -1,4 +1,4 @@
-//! What the server sends: bytes into frames, frames into messages and ends of calls.
+//! Receiving side of the client: splits bytes into frames, and turns frames into messages and ends of calls.
 
 use super::{ClientEvent, GrpcClient};
 use crate::grpc::frame::{
@@ -12,7 +12,7 @@ use crate::grpc::{CallId, Status};
 use crate::limits::{GRPC_CONNECTION_WINDOW_BYTES, GRPC_STREAM_WINDOW_BYTES};
 
 impl GrpcClient {
-    /// Takes received bytes. Call [`poll`](Self::poll) afterwards.
+    /// Process received bytes. Call [`poll`](Self::poll) afterwards.
     pub fn feed(&mut self, bytes: &[u8]) {
         if self.is_closed {
             return;
@@ -31,11 +31,11 @@ impl GrpcClient {
         }
     }
 
-    /// Handles every whole frame; how many bytes that took.
+    /// Process all complete frames. Return the number of used bytes.
     fn frames(&mut self, bytes: &[u8]) -> Result<usize, ConnectionError> {
         let mut used = 0;
         while let Some(head) = FrameHead::read(&bytes[used..]) {
-            if !self.is_met && (head.kind != kind::SETTINGS || head.has(flag::ACK)) {
+            if !self.has_server_settings && (head.kind != kind::SETTINGS || head.has(flag::ACK)) {
                 return Err(ConnectionError::protocol("the server does not speak HTTP/2"));
             }
             if head.len > PAYLOAD_BYTES_MAX {
@@ -43,7 +43,7 @@ impl GrpcClient {
             }
             let start = used + HEAD_BYTES;
             let Some(payload) = bytes.get(start..start + head.len) else { break };
-            self.is_met = true;
+            self.has_server_settings = true;
             self.frame(&head, payload)?;
             used = start + head.len;
         }
@@ -61,9 +61,8 @@ impl GrpcClient {
             kind::SETTINGS => self.settings(head, payload),
             kind::PING => answer_ping(&mut self.output, head, payload),
             kind::GOAWAY => self.go_away(payload),
-            kind::PUSH_PROMISE => Err(ConnectionError::protocol("the server may not push")),
-            // PRIORITY is a client's frame and says nothing any more; unknown types are to be ignored (RFC 9113
-            // section 4.1).
+            kind::PUSH_PROMISE => Err(ConnectionError::protocol("the server must not send PUSH_PROMISE")),
+            // Only clients send PRIORITY, which is deprecated. Unknown types must be ignored (RFC 9113 section 4.1).
             _ => Ok(()),
         }
     }
@@ -76,13 +75,13 @@ impl GrpcClient {
                 setting::INITIAL_WINDOW_SIZE => {
                     self.windows.set_initial(value)?;
                 }
-                // Requests use no header table, and frames of the size that every server takes.
+                // Other settings do not matter: requests use no header table, and all frames have the default size.
                 _ => {}
             }
         }
         write_head(&mut self.output, 0, kind::SETTINGS, flag::ACK, 0);
         self.pump_all();
-        self.open_more();
+        self.open_waiting_calls();
         Ok(())
     }
 
@@ -92,7 +91,7 @@ impl GrpcClient {
             self.pump_waiting();
             return Ok(());
         }
-        self.check_begun(call)?;
+        self.check_opened(call)?;
         let Some(found) = self.calls.get_mut(&call) else { return Ok(()) };
         if !self.windows.open_call(&mut found.window, increment) {
             self.end(call, Status::new(Status::INTERNAL, "the call's window is too large"));
@@ -102,19 +101,20 @@ impl GrpcClient {
         Ok(())
     }
 
-    /// A frame may come late, after the call has ended, but not before it began.
-    fn check_begun(&self, call: CallId) -> Result<(), ConnectionError> {
+    /// Check that the call was opened at some time. Frames may arrive after the call has ended, but not before it was
+    /// opened.
+    fn check_opened(&self, call: CallId) -> Result<(), ConnectionError> {
         let is_unopened = self.calls.get(&call).is_some_and(|call| !call.is_open);
-        if call % 2 == 0 || call >= self.next_call || is_unopened {
-            return Err(ConnectionError::protocol("a frame for a call that was never made"));
+        if call.is_multiple_of(2) || call >= self.next_call || is_unopened {
+            return Err(ConnectionError::protocol("received a frame for a call that was never opened"));
         }
         Ok(())
     }
 
     fn reset(&mut self, call: CallId, code: u32) -> Result<(), ConnectionError> {
-        self.check_begun(call)?;
+        self.check_opened(call)?;
         if let Some(found) = self.calls.get_mut(&call) {
-            // The server wants no more of it, not even our reset.
+            // The server has ended the call completely, so it needs no reset from the client.
             found.is_half_closed = true;
             let status = if code == Code::RefusedStream as u32 {
                 Status::new(Status::UNAVAILABLE, "the server refused the call")
@@ -150,7 +150,7 @@ impl GrpcClient {
     }
 
     fn headers(&mut self, head: &FrameHead, payload: &[u8]) -> Result<(), ConnectionError> {
-        self.check_begun(head.stream)?;
+        self.check_opened(head.stream)?;
         match self.header_blocks.headers(head, payload)? {
             Some(block) => self.header_block(&block),
             None => Ok(()),
@@ -171,7 +171,7 @@ impl GrpcClient {
         let Some(call) = self.calls.get_mut(&id) else { return Ok(()) };
         if !call.is_answered {
             if head.http_status.is_some_and(|status| (100..200).contains(&status)) && !ends_stream {
-                return Ok(()); // informational; the answer follows
+                return Ok(()); // informational; the final response follows
             }
             if let Some(status) = head.refusal() {
                 self.end(id, status);
@@ -180,16 +180,16 @@ impl GrpcClient {
             call.is_answered = true;
         }
         if ends_stream {
-            let is_cut = call.reader.partial_bytes() > 0;
-            self.end(id, head.into_status(is_cut));
+            let is_truncated = call.reader.partial_bytes() > 0;
+            self.end(id, head.into_status(is_truncated));
         }
         Ok(())
     }
 
     fn data(&mut self, head: &FrameHead, payload: &[u8]) -> Result<(), ConnectionError> {
         let id = head.stream;
-        self.check_begun(id)?;
-        // Padding counts, and so does data for a call that has ended (RFC 9113 section 6.9).
+        self.check_opened(id)?;
+        // Padding counts as well, and so does data for a call that has ended (RFC 9113 section 6.9).
         let len = payload.len() as u32;
         self.unacknowledged_bytes += len;
         if self.unacknowledged_bytes > GRPC_CONNECTION_WINDOW_BYTES / 2 {
@@ -198,7 +198,7 @@ impl GrpcClient {
         let mut data = unpadded(head, payload)?;
         let Some(call) = self.calls.get_mut(&id) else { return Ok(()) };
         if !call.is_answered {
-            self.end(id, Status::new(Status::INTERNAL, "a message came before the headers of the answer"));
+            self.end(id, Status::new(Status::INTERNAL, "a message arrived before the response headers"));
             return Ok(());
         }
         let ends_stream = head.has(flag::END_STREAM);
@@ -217,7 +217,7 @@ impl GrpcClient {
             }
         }
         if ends_stream {
-            self.end(id, Status::new(Status::INTERNAL, "the answer ended without a status"));
+            self.end(id, Status::new(Status::INTERNAL, "the response ended without a status"));
         }
         Ok(())
     }

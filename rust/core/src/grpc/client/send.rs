@@ -1,4 +1,4 @@
-//! What the client sends: calls as far as the server takes more of them, messages as far as its windows allow.
+//! Sending side of the client: opens calls within the server's limit, and sends messages as the server's windows allow.
 
 use super::{GrpcClient, head};
 use crate::grpc::CallId;
@@ -7,14 +7,14 @@ use crate::grpc::message::{PREFIX_BYTES, prefix};
 use bytes::{Buf, Bytes};
 
 impl GrpcClient {
-    /// Tells the server of calls that wait, as many as it takes.
-    pub(super) fn open_more(&mut self) {
+    /// Open waiting calls until the server's limit is reached.
+    pub(super) fn open_waiting_calls(&mut self) {
         while self.open_count < self.open_max {
             let Some(id) = self.unopened.pop_front() else { return };
             let Some(call) = self.calls.get_mut(&id) else { continue };
             call.is_open = true;
             self.open_count += 1;
-            // The authority fits: `host:port` is far shorter than a frame.
+            // The block fits into one frame, because `host:port` is much shorter than a frame.
             let block = head::block(call.method, &self.authority, id == 1);
             write_head(&mut self.output, block.len(), kind::HEADERS, flag::END_HEADERS, id);
             self.output.extend_from_slice(&block);
@@ -35,7 +35,7 @@ impl GrpcClient {
         self.pump(id);
     }
 
-    /// Writes what a call has waiting, as far as the windows allow.
+    /// Write the waiting messages of a call as far as the windows allow.
     pub(super) fn pump(&mut self, id: CallId) {
         let Some(call) = self.calls.get_mut(&id).filter(|call| call.is_open) else { return };
         while let Some(message) = call.outbox.front_mut() {
@@ -54,17 +54,17 @@ impl GrpcClient {
         }
     }
 
-    /// The connection's window has opened: whoever waits for it goes on, in the order of waiting.
+    /// Continue the calls that wait for the connection's window, in order of arrival.
     pub(super) fn pump_waiting(&mut self) {
         while let Some(id) = self.windows.next_waiting() {
             if let Some(call) = self.calls.get_mut(&id) {
-                call.window.go_on();
+                call.window.leave_queue();
             }
             self.pump(id);
         }
     }
 
-    /// Every call's window has grown.
+    /// Continue all waiting calls after the initial window has grown.
     pub(super) fn pump_all(&mut self) {
         let mut blocked: Vec<CallId> =
             self.calls.iter().filter(|(_, call)| !call.outbox.is_empty()).map(|(id, _)| *id).collect();

@@ -1,4 +1,5 @@
-//! The client's engine against the server's and against the `h2` crate's server, in memory, whole or in pieces.
+//! Tests the client with the server of this crate and with the server of the `h2` crate, in memory. Input arrives
+//! complete or in pieces.
 
 use super::super::tests::raw;
 use super::{ClientEvent, GrpcClient};
@@ -8,12 +9,12 @@ use crate::grpc::{CallId, Grpc, GrpcEvent, Method, Status};
 use bytes::Bytes;
 use proptest::prelude::*;
 
-/// A client and a server; what one writes the other reads.
+/// A client and a server that exchange bytes.
 struct Pair {
     client: GrpcClient,
     server: Grpc,
     piece_bytes: usize,
-    /// Everything that the client was fed.
+    /// All bytes that the client has received.
     recorded: Vec<u8>,
 }
 
@@ -27,9 +28,9 @@ impl Pair {
         }
     }
 
-    /// Moves bytes both ways until neither side has any left. What the client saw.
+    /// Exchange bytes until neither side has output left. Return the events of the client.
     fn run(&mut self, mut on_event: impl FnMut(&mut Grpc, &GrpcEvent)) -> Vec<ClientEvent> {
-        let (mut seen, mut events) = (Vec::new(), Vec::new());
+        let (mut client_events, mut events) = (Vec::new(), Vec::new());
         loop {
             let sent = self.client.take_output();
             for piece in sent.chunks(self.piece_bytes) {
@@ -37,20 +38,20 @@ impl Pair {
                 self.server.poll(&mut events);
                 events.drain(..).for_each(|event| on_event(&mut self.server, &event));
             }
-            let answered = std::mem::take(self.server.output());
-            self.recorded.extend_from_slice(&answered);
-            for piece in answered.chunks(self.piece_bytes) {
+            let response = std::mem::take(self.server.output());
+            self.recorded.extend_from_slice(&response);
+            for piece in response.chunks(self.piece_bytes) {
                 self.client.feed(piece);
-                self.client.poll(&mut seen);
+                self.client.poll(&mut client_events);
             }
-            if sent.is_empty() && answered.is_empty() {
-                return seen;
+            if sent.is_empty() && response.is_empty() {
+                return client_events;
             }
         }
     }
 }
 
-/// Answers every message with itself.
+/// Answer each message with the same message.
 fn echo(server: &mut Grpc, event: &GrpcEvent) {
     match event {
         GrpcEvent::Message { call, method: Method::Request, message } => server.reply(*call, message.clone()),
@@ -71,15 +72,15 @@ fn ended(call: CallId, code: u8, text: &'static str) -> ClientEvent {
     ClientEvent::Ended { call, status: Status::new(code, text) }
 }
 
-/// A client that has met a server, which is written by hand from here on.
-fn met() -> GrpcClient {
+/// Return a client that has received the server's settings. The test writes all other frames.
+fn connected() -> GrpcClient {
     let mut client = GrpcClient::new("a:1");
     client.feed(&raw::frame(kind::SETTINGS, 0, 0, &[]));
     client.take_output();
     client
 }
 
-fn fed(client: &mut GrpcClient, bytes: &[u8]) -> Vec<ClientEvent> {
+fn feed(client: &mut GrpcClient, bytes: &[u8]) -> Vec<ClientEvent> {
     let mut events = Vec::new();
     client.feed(bytes);
     client.poll(&mut events);
@@ -90,14 +91,14 @@ fn head(call: CallId, flags: u8, headers: &[(&str, &str)]) -> Vec<u8> {
     raw::frame(kind::HEADERS, flags | flag::END_HEADERS, call, &raw::block(headers))
 }
 
-const ANSWERED: [(&str, &str); 2] = [(":status", "200"), ("content-type", "application/grpc")];
+const RESPONSE_HEADERS: [(&str, &str); 2] = [(":status", "200"), ("content-type", "application/grpc")];
 
 fn closed(reason: &str) -> ClientEvent {
     ClientEvent::Closed { reason: Some(reason.to_owned()) }
 }
 
 #[test]
-fn calls_are_answered_while_the_stream_stays_open() {
+fn calls_beside_open_stream_are_answered() {
     let mut pair = Pair::new();
     let stream = pair.client.open_stream().unwrap();
     pair.client.send(stream, Bytes::from_static(b"set-up"));
@@ -108,7 +109,7 @@ fn calls_are_answered_while_the_stream_stays_open() {
     assert_eq!(pair.client.calls_count(), 1);
 }
 
-/// How much of what a client sends first is payload of DATA frames, which windows are about.
+/// Return the number of DATA payload bytes in the first output of a client. Only these count for flow control.
 fn data_bytes(output: &[u8]) -> usize {
     let mut rest = output.strip_prefix(PREFACE).unwrap();
     let mut sum = 0;
@@ -120,14 +121,14 @@ fn data_bytes(output: &[u8]) -> usize {
 }
 
 #[test]
-fn large_messages_wait_for_windows_both_ways_and_arrive_whole() {
+fn messages_larger_than_windows_arrive_complete() {
     let mut pair = Pair::new();
     let large: Vec<u8> = (0..3_000_000u32).map(|n| n as u8).collect();
     let stream = pair.client.open_stream().unwrap();
     pair.client.send(stream, Bytes::from(large.clone()));
     let calls: Vec<_> = (0..3).map(|_| pair.client.call(Bytes::from(large.clone())).unwrap()).collect();
     let at_once = pair.client.take_output();
-    assert_eq!(data_bytes(&at_once), 65_535, "the window that every server begins with, and no byte more");
+    assert_eq!(data_bytes(&at_once), 65_535, "only the initial window is used");
     pair.server.feed(&at_once);
     let seen = pair.run(echo);
     let whole = seen.iter().filter(|event| matches!(event, ClientEvent::Message { message, .. } if *message == large));
@@ -138,7 +139,7 @@ fn large_messages_wait_for_windows_both_ways_and_arrive_whole() {
 }
 
 #[test]
-fn payload_with_headers_is_what_the_server_reads() {
+fn payload_with_headers_is_decoded_by_server() {
     let encoded = payload::encode_request("ConfigQueryRequest", [("accessToken", "abc"), ("app", "x")], b"{}");
     let read = Payload::decode(&encoded).unwrap();
     assert_eq!((read.kind, read.body), ("ConfigQueryRequest", &b"{}"[..]));
@@ -146,7 +147,7 @@ fn payload_with_headers_is_what_the_server_reads() {
 }
 
 #[test]
-fn statuses_of_the_server_are_told_with_their_text() {
+fn server_status_is_reported_with_its_text() {
     let mut pair = Pair::new();
     let call = pair.client.call(Bytes::from_static(b"x")).unwrap();
     let stream = pair.client.open_stream().unwrap();
@@ -162,34 +163,34 @@ fn statuses_of_the_server_are_told_with_their_text() {
 }
 
 #[test]
-fn a_server_that_goes_away_answers_what_it_has_and_takes_nothing_new() {
+fn go_away_finishes_accepted_calls_and_refuses_new_ones() {
     let mut pair = Pair::new();
     let call = pair.client.call(Bytes::from_static(b"x")).unwrap();
-    let mut held = Vec::new();
-    assert_eq!(pair.run(|_, event| held.push(event.clone())), []);
+    let mut server_events = Vec::new();
+    assert_eq!(pair.run(|_, event| server_events.push(event.clone())), []);
     pair.server.go_away();
     assert_eq!(pair.run(echo), [ClientEvent::GoingAway { reason: String::new() }]);
     assert_eq!(pair.client.call(Bytes::new()), None);
     assert_eq!(pair.client.open_stream(), None);
-    echo(&mut pair.server, &held[0]);
+    echo(&mut pair.server, &server_events[0]);
     assert_eq!(pair.run(echo), [message(call, b"x"), ok(call)]);
 }
 
 #[test]
-fn calls_that_a_leaving_server_has_not_seen_are_told_apart() {
-    let mut client = met();
+fn go_away_ends_calls_after_last_stream_id() {
+    let mut client = connected();
     for _ in 0..3 {
         client.call(Bytes::new());
     }
     let payload = [&3u32.to_be_bytes()[..], &11u32.to_be_bytes(), b"too many pings"].concat();
-    let seen = fed(&mut client, &raw::frame(kind::GOAWAY, 0, 0, &payload));
+    let seen = feed(&mut client, &raw::frame(kind::GOAWAY, 0, 0, &payload));
     let reason = "too many pings".to_owned();
     assert_eq!(seen, [ended(5, 14, "the server is going away"), ClientEvent::GoingAway { reason }]);
     assert_eq!(client.calls_count(), 2);
 }
 
 #[test]
-fn no_more_calls_are_open_than_the_server_allows() {
+fn calls_above_server_limit_wait() {
     let mut client = GrpcClient::new("a:1");
     client.feed(&raw::setting(setting::MAX_CONCURRENT_STREAMS, 2));
     client.take_output();
@@ -197,13 +198,13 @@ fn no_more_calls_are_open_than_the_server_allows() {
     let opened = |client: &mut GrpcClient| frames(client).iter().filter(|frame| frame.0 == kind::HEADERS).count();
     assert_eq!(opened(&mut client), 2);
     client.cancel(calls[2]);
-    let trailers = [&ANSWERED[..], &[("grpc-status", "0")]].concat();
-    assert_eq!(fed(&mut client, &head(1, flag::END_STREAM, &trailers)), [ok(1)]);
+    let trailers = [&RESPONSE_HEADERS[..], &[("grpc-status", "0")]].concat();
+    assert_eq!(feed(&mut client, &head(1, flag::END_STREAM, &trailers)), [ok(1)]);
     assert_eq!(opened(&mut client), 1);
     assert_eq!(client.calls_count(), 2);
-    // What the server was never told of cannot be answered.
+    // The server cannot answer a call that was not opened yet.
     let call = client.call(Bytes::new()).unwrap();
-    assert!(matches!(fed(&mut client, &head(call, 0, &ANSWERED))[..], [ClientEvent::Closed { .. }]));
+    assert!(matches!(feed(&mut client, &head(call, 0, &RESPONSE_HEADERS))[..], [ClientEvent::Closed { .. }]));
 }
 
 fn frames(client: &mut GrpcClient) -> Vec<(u8, u32)> {
@@ -218,19 +219,19 @@ fn frames(client: &mut GrpcClient) -> Vec<(u8, u32)> {
 }
 
 #[test]
-fn a_cancelled_call_is_reset_and_its_late_answer_ignored() {
-    let mut client = met();
+fn cancelled_call_is_reset_and_late_response_ignored() {
+    let mut client = connected();
     let call = client.call(Bytes::new()).unwrap();
     client.take_output();
     client.cancel(call);
     assert_eq!(frames(&mut client), [(kind::RST_STREAM, call)]);
-    assert_eq!(fed(&mut client, &head(call, 0, &ANSWERED)), []);
-    assert_eq!(fed(&mut client, &raw::frame(kind::DATA, 0, call, b"\0\0\0\0\x01x")), []);
+    assert_eq!(feed(&mut client, &head(call, 0, &RESPONSE_HEADERS)), []);
+    assert_eq!(feed(&mut client, &raw::frame(kind::DATA, 0, call, b"\0\0\0\0\x01x")), []);
 }
 
 #[test]
 fn pings_are_answered() {
-    let mut client = met();
+    let mut client = connected();
     client.feed(&raw::frame(kind::PING, 0, 0, b"12345678"));
     assert_eq!(client.take_output(), raw::frame(kind::PING, flag::ACK, 0, b"12345678"));
     client.feed(&raw::frame(kind::PING, flag::ACK, 0, b"12345678"));
@@ -238,93 +239,94 @@ fn pings_are_answered() {
 }
 
 #[test]
-fn what_is_no_grpc_is_told_with_what_it_is() {
+fn response_without_grpc_is_described() {
     let cases: [(&[(&str, &str)], &str); 4] = [
-        (&[(":status", "404")], "the server answers with HTTP status 404"),
-        (&[(":status", "200"), ("content-type", "text/html")], "the server answers something else than gRPC"),
-        (&[("content-type", "application/grpc")], "the server answers without an HTTP status"),
-        (&[(":status", "503"), ("grpc-status", "0")], "the server answers with HTTP status 503"),
+        (&[(":status", "404")], "the server responded with HTTP status 404"),
+        (&[(":status", "200"), ("content-type", "text/html")], "the response is not gRPC"),
+        (&[("content-type", "application/grpc")], "the response has no HTTP status"),
+        (&[(":status", "503"), ("grpc-status", "0")], "the server responded with HTTP status 503"),
     ];
     for (headers, text) in cases {
-        let mut client = met();
+        let mut client = connected();
         let call = client.call(Bytes::new()).unwrap();
-        assert_eq!(fed(&mut client, &head(call, flag::END_STREAM, headers)), [ended(call, 14, text)]);
+        assert_eq!(feed(&mut client, &head(call, flag::END_STREAM, headers)), [ended(call, 14, text)]);
     }
     for greeting in [&b"HTTP/1.1 400 Bad Request\r\n\r\n"[..], b"SSH-2.0-OpenSSH_9.6"] {
         let reason = "the server does not speak HTTP/2";
-        assert_eq!(fed(&mut GrpcClient::new("a:1"), greeting), [closed(reason)]);
+        assert_eq!(feed(&mut GrpcClient::new("a:1"), greeting), [closed(reason)]);
     }
 }
 
 #[test]
-fn broken_answers_end_their_call_and_no_other() {
-    let cut = [head(1, 0, &ANSWERED), raw::frame(kind::DATA, 0, 1, b"\0\0\0\0\x05ha")].concat();
+fn invalid_response_ends_only_its_call() {
+    let truncated = [head(1, 0, &RESPONSE_HEADERS), raw::frame(kind::DATA, 0, 1, b"\0\0\0\0\x05ha")].concat();
     let done = head(1, flag::END_STREAM, &[("grpc-status", "0")]);
     let cases: [(Vec<u8>, u8, &str); 6] = [
-        ([cut.as_slice(), &done].concat(), 13, "the answer ended inside a message"),
-        (head(1, flag::END_STREAM, &ANSWERED), 13, "the answer ended without a status"),
+        ([truncated.as_slice(), &done].concat(), 13, "the response ended inside a message"),
+        (head(1, flag::END_STREAM, &RESPONSE_HEADERS), 13, "the response ended without a status"),
         (
-            [head(1, 0, &ANSWERED), raw::frame(kind::DATA, flag::END_STREAM, 1, b"")].concat(),
+            [head(1, 0, &RESPONSE_HEADERS), raw::frame(kind::DATA, flag::END_STREAM, 1, b"")].concat(),
             13,
-            "the answer ended without a status",
+            "the response ended without a status",
         ),
-        (raw::frame(kind::DATA, 0, 1, b"x"), 13, "a message came before the headers of the answer"),
+        (raw::frame(kind::DATA, 0, 1, b"x"), 13, "a message arrived before the response headers"),
         (raw::number(kind::RST_STREAM, 1, 7), 14, "the server refused the call"),
         (raw::number(kind::RST_STREAM, 1, 2), 13, "the server reset the call with HTTP/2 error code 2"),
     ];
     for (bytes, code, text) in cases {
-        let mut client = met();
+        let mut client = connected();
         let (call, other) = (client.call(Bytes::new()).unwrap(), client.call(Bytes::new()).unwrap());
-        assert_eq!(fed(&mut client, &bytes), [ended(call, code, text)]);
-        let answer = [&ANSWERED[..], &[("grpc-status", "0")]].concat();
-        assert_eq!(fed(&mut client, &head(other, flag::END_STREAM, &answer)), [ok(other)]);
+        assert_eq!(feed(&mut client, &bytes), [ended(call, code, text)]);
+        let answer = [&RESPONSE_HEADERS[..], &[("grpc-status", "0")]].concat();
+        assert_eq!(feed(&mut client, &head(other, flag::END_STREAM, &answer)), [ok(other)]);
     }
 }
 
 #[test]
-fn broken_frames_end_the_connection_with_a_reason() {
+fn invalid_frame_closes_connection_with_reason() {
     let cases: [(Vec<u8>, &str); 6] = [
-        (raw::frame(kind::PUSH_PROMISE, 0, 1, b""), "the server may not push"),
-        (raw::frame(kind::DATA, 0, 9, b""), "a frame for a call that was never made"),
-        (raw::number(kind::WINDOW_UPDATE, 0, 0), "a window update of nothing"),
+        (raw::frame(kind::PUSH_PROMISE, 0, 1, b""), "the server must not send PUSH_PROMISE"),
+        (raw::frame(kind::DATA, 0, 9, b""), "received a frame for a call that was never opened"),
+        (raw::number(kind::WINDOW_UPDATE, 0, 0), "the increment of a window update is 0"),
         (raw::number(kind::WINDOW_UPDATE, 0, 0x7fff_ffff), "the connection's window is too large"),
         (raw::frame(kind::HEADERS, flag::END_HEADERS, 1, &[0xff]), "the response headers cannot be decoded"),
-        (raw::frame(kind::CONTINUATION, 0, 1, b""), "CONTINUATION of nothing"),
+        (raw::frame(kind::CONTINUATION, 0, 1, b""), "received CONTINUATION without HEADERS"),
     ];
     for (bytes, reason) in cases {
-        let mut client = met();
+        let mut client = connected();
         client.call(Bytes::new());
-        assert_eq!(fed(&mut client, &bytes), [closed(reason)]);
+        assert_eq!(feed(&mut client, &bytes), [closed(reason)]);
         assert!(client.is_closed());
-        assert_eq!(fed(&mut client, &bytes), []);
+        assert_eq!(feed(&mut client, &bytes), []);
     }
 }
 
 #[test]
-fn the_end_of_a_connection_is_told_once() {
-    let mut client = met();
+fn connection_end_is_reported_once() {
+    let mut client = connected();
     client.feed(b"\0");
     client.closed_by_peer();
     client.closed_by_peer();
-    assert_eq!(fed(&mut client, b"x"), [closed("the connection ended inside a frame")]);
+    assert_eq!(feed(&mut client, b"x"), [closed("the connection ended inside a frame")]);
     let mut silent = GrpcClient::new("a:1");
     silent.closed_by_peer();
-    assert_eq!(fed(&mut silent, b""), [closed("the server closed the connection before it had said anything")]);
+    assert_eq!(feed(&mut silent, b""), [closed("the server closed the connection without sending anything")]);
 }
 
 #[test]
-fn long_authorities_are_spelled_with_a_longer_length() {
+fn authority_longer_than_127_bytes_is_encoded() {
     let mut pair = Pair::new();
     pair.client = GrpcClient::new(&format!("{}:9848", "a".repeat(250)));
     let call = pair.client.call(Bytes::from_static(b"x")).unwrap();
     assert_eq!(pair.run(echo), [message(call, b"x"), ok(call)]);
 }
 
-/// What a server said in a conversation with a stream, large and small messages, and refusals.
+/// Run a conversation with a stream, messages of several sizes and refused calls. Return the bytes from the server and
+/// the events of the client.
 fn conversation(piece_bytes: usize) -> (Vec<u8>, Vec<ClientEvent>) {
     let mut pair = Pair::new();
     pair.piece_bytes = piece_bytes;
-    let seen = talk(&mut pair.client);
+    let seen = start_calls(&mut pair.client);
     assert_eq!(seen, 8);
     let events = pair.run(|server, event| match event {
         GrpcEvent::Message { call: 5, .. } => server.finish(5, Status::new(3, "no")),
@@ -333,18 +335,18 @@ fn conversation(piece_bytes: usize) -> (Vec<u8>, Vec<ClientEvent>) {
     (pair.recorded, events)
 }
 
-fn talk(client: &mut GrpcClient) -> usize {
+fn start_calls(client: &mut GrpcClient) -> usize {
     let stream = client.open_stream().unwrap();
     client.send(stream, Bytes::from_static(b"set-up"));
     (0..7).filter_map(|n| client.call(Bytes::from(vec![n; 1 << (n * 2)]))).count() + 1
 }
 
 #[test]
-fn an_answer_byte_by_byte_gives_the_same_events() {
+fn response_byte_by_byte_gives_same_events() {
     let (recorded, whole) = conversation(1 << 20);
     assert_eq!(whole.len(), 1 + 7 * 2 - 1);
     let mut client = GrpcClient::new("a:1");
-    talk(&mut client);
+    start_calls(&mut client);
     let mut seen = Vec::new();
     for byte in &recorded {
         client.feed(std::slice::from_ref(byte));
@@ -358,13 +360,13 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(64))]
 
     #[test]
-    fn an_answer_in_any_pieces_gives_the_same_events(cuts in prop::collection::vec(any::<prop::sample::Index>(), 0..60)) {
+    fn response_in_random_pieces_gives_same_events(cuts in prop::collection::vec(any::<prop::sample::Index>(), 0..60)) {
         let (recorded, whole) = conversation(1 << 20);
         let mut at: Vec<usize> = cuts.iter().map(|cut| cut.index(recorded.len() + 1)).collect();
         at.extend([0, recorded.len()]);
         at.sort_unstable();
         let mut client = GrpcClient::new("a:1");
-        talk(&mut client);
+        start_calls(&mut client);
         let mut seen = Vec::new();
         for pair in at.windows(2) {
             client.feed(&recorded[pair[0]..pair[1]]);
@@ -374,7 +376,7 @@ proptest! {
     }
 
     #[test]
-    fn an_answer_damaged_never_panics(
+    fn damaged_response_never_panics(
         changes in prop::collection::vec((any::<prop::sample::Index>(), any::<u8>()), 1..40),
         piece_bytes in 1usize..2000,
     ) {
@@ -384,7 +386,7 @@ proptest! {
             damaged[at.index(len)] = byte;
         }
         let mut client = GrpcClient::new("a:1");
-        talk(&mut client);
+        start_calls(&mut client);
         for piece in damaged.chunks(piece_bytes) {
             client.feed(piece);
             prop_assert!(client.input.len() < frame::HEAD_BYTES + frame::PAYLOAD_BYTES_MAX);
@@ -392,12 +394,12 @@ proptest! {
     }
 
     #[test]
-    fn frames_of_random_content_never_panic(
+    fn random_frames_never_panic(
         frames in prop::collection::vec(
             (0u8..11, any::<u8>(), 0u32..20, prop::collection::vec(any::<u8>(), 0..40)), 0..60),
     ) {
-        let mut client = met();
-        talk(&mut client);
+        let mut client = connected();
+        start_calls(&mut client);
         for (kind, flags, call, payload) in frames {
             client.feed(&raw::frame(kind, flags, call, &payload));
             client.call(Bytes::from_static(b"x"));
@@ -406,13 +408,13 @@ proptest! {
     }
 
     #[test]
-    fn any_bytes_are_read_or_refused(bytes in prop::collection::vec(any::<u8>(), 0..300)) {
-        fed(&mut GrpcClient::new("a:1"), &bytes);
-        fed(&mut met(), &bytes);
+    fn random_bytes_never_panic(bytes in prop::collection::vec(any::<u8>(), 0..300)) {
+        feed(&mut GrpcClient::new("a:1"), &bytes);
+        feed(&mut connected(), &bytes);
     }
 }
 
-/// The general implementation, as a server: an independent reader of what this client writes.
+/// Tests the client with the server of the `h2` crate, an independent implementation.
 mod h2_server {
     use super::*;
     use std::future::Future;
@@ -454,7 +456,7 @@ mod h2_server {
     }
 
     #[test]
-    fn reads_the_calls_and_its_answers_are_read() {
+    fn h2_server_and_client_understand_each_other() {
         let memory = Memory::default();
         let mut client = GrpcClient::new("127.0.0.1:9848");
         let mut context = Context::from_waker(Waker::noop());

@@ -1,9 +1,9 @@
-//! What a header field means to this server. The texts themselves are not needed, so the table keeps the meaning.
+//! The meaning of header fields for this server. The table stores the meaning, because the text is not needed.
 
 use crate::grpc::Method;
 use std::sync::LazyLock;
 
-/// A header's name, as far as it matters here.
+/// The name of a header, as far as the server uses it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Name {
     Method,
@@ -12,13 +12,14 @@ pub(super) enum Name {
     Path,
     ContentType,
     Te,
-    /// Not allowed in an HTTP/2 request: unknown pseudo-headers, upper case, and what concerns an HTTP/1.1 connection
-    /// (RFC 9113 sections 8.2 and 8.3).
+    TraceParent,
+    /// Not allowed in an HTTP/2 request: unknown pseudo-headers, upper case letters, and headers about an HTTP/1.1
+    /// connection (RFC 9113 sections 8.2 and 8.3).
     Forbidden,
     Other,
 }
 
-/// A name with its value.
+/// A header with its value.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Field {
     Method { is_post: bool },
@@ -39,6 +40,7 @@ impl Name {
             b":path" => Self::Path,
             b"content-type" => Self::ContentType,
             b"te" => Self::Te,
+            b"traceparent" => Self::TraceParent,
             b"connection" | b"keep-alive" | b"proxy-connection" | b"transfer-encoding" | b"upgrade" => Self::Forbidden,
             [] | [b':', ..] => Self::Forbidden,
             _ if text.iter().any(|byte| byte.is_ascii_uppercase() || *byte <= b' ' || *byte >= 0x7f) => Self::Forbidden,
@@ -46,7 +48,7 @@ impl Name {
         }
     }
 
-    /// The field that this name and a value make.
+    /// Combine the name with a value.
     pub(super) fn with(self, value: &[u8]) -> Field {
         match self {
             Self::Method => Field::Method { is_post: value == b"POST" },
@@ -56,12 +58,12 @@ impl Name {
             Self::ContentType => Field::ContentType { is_grpc: value.starts_with(b"application/grpc") },
             Self::Te if value != b"trailers" => Field::Forbidden,
             Self::Forbidden => Field::Forbidden,
-            Self::Te | Self::Other => Field::Other,
+            Self::Te | Self::TraceParent | Self::Other => Field::Other,
         }
     }
 }
 
-/// One entry of the static or the dynamic table.
+/// An entry in the static or the dynamic table.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Entry {
     pub(super) field: Field,
@@ -73,7 +75,7 @@ pub(super) struct Entry {
 
 pub(super) const STATIC_COUNT: usize = 61;
 
-/// The static table (RFC 7541 appendix A), from index 1 on.
+/// The static table (RFC 7541 appendix A). Its first index is 1.
 pub(super) static STATIC: LazyLock<[Entry; STATIC_COUNT]> = LazyLock::new(|| {
     STATIC_TEXTS.map(|(text, value)| {
         let name = Name::of(text.as_bytes());

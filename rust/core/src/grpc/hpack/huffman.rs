@@ -1,11 +1,11 @@
 //! The Huffman code of HPACK (RFC 7541 section 5.2 and appendix B).
 //!
-//! The code is canonical: within one length, codes grow with the symbol. So the lengths alone define it, and the
-//! tables below are worked out from them at compile time.
+//! The code is canonical: codes of the same length increase with the symbol. So the lengths define the whole code, and
+//! the tables below are computed from them at compile time.
 
 use super::HpackError;
 
-/// The end-of-string symbol, which must not occur.
+/// The end-of-string symbol. It must not occur in a string.
 const END: usize = 256;
 const LEN_MIN: usize = 5;
 const LEN_MAX: usize = 30;
@@ -28,9 +28,9 @@ const LENGTHS: [u8; 257] = [
 struct Tables {
     /// Symbols in the order of their codes.
     symbols: [u16; 257],
-    /// For each length, what to subtract from a code to get its place in `symbols`.
+    /// For each length: subtract this from a code to get its position in `symbols`.
     offsets: [u32; LEN_MAX + 1],
-    /// For each length, the first code that is longer, aligned to the left of 32 bits.
+    /// For each length: the first code that is longer, left-aligned in 32 bits.
     limits: [u64; LEN_MAX + 1],
 }
 
@@ -55,8 +55,8 @@ const TABLES: Tables = {
     tables
 };
 
-/// Decodes into `out`, which may be shorter than the text: the rest is checked and counted, not kept. The length of
-/// the whole text.
+/// Decode into `out` and return the length of the whole text. If `out` is too short, the rest is validated but not
+/// stored.
 pub(super) fn decode(input: &[u8], out: &mut [u8]) -> Result<usize, HpackError> {
     let mut bytes = input.iter();
     let (mut bits, mut bits_count, mut len) = (0u64, 0usize, 0usize);
@@ -69,7 +69,7 @@ pub(super) fn decode(input: &[u8], out: &mut [u8]) -> Result<usize, HpackError> 
         let window = (bits >> 32) as u32;
         let code_len = (LEN_MIN..LEN_MAX).find(|&len| u64::from(window) < TABLES.limits[len]).unwrap_or(LEN_MAX);
         if code_len > bits_count {
-            // What is left is padding: fewer than 8 bits, all ones.
+            // The remaining bits are padding: fewer than 8, all ones.
             let is_padding = bits_count < 8 && bits.leading_ones() as usize == bits_count;
             return if is_padding { Ok(len) } else { Err(HpackError) };
         }

@@ -1,9 +1,9 @@
-//! Header compression, receiving side (RFC 7541), reduced to what this server asks of a request. What the client asks
-//! of a response is in `response`.
+//! Receiving side of HPACK (RFC 7541), reduced to the headers that this server uses. The client's part is in
+//! `response`.
 //!
-//! Every header must be decoded, because it may enter the table that later requests refer to. But only a handful are
-//! ever looked at, so the table keeps what each entry means instead of its text: twelve bytes an entry, no allocation
-//! a header, and a repeated request is decoded by looking up a few bytes.
+//! Every header must be decoded, because it may enter the table that later requests refer to. But only a few headers
+//! are used, so the table stores the meaning of each entry instead of its text. An entry takes twelve bytes and no
+//! allocation, and decoding a repeated request takes only a few table look-ups.
 
 mod field;
 mod huffman;
@@ -17,18 +17,23 @@ use field::{Entry, Field, Name, STATIC, STATIC_COUNT};
 pub(super) use response::ResponseHead;
 use std::collections::VecDeque;
 
-/// The header block cannot be decoded; the connection is lost, for both tables may differ now.
+/// The header block cannot be decoded. This ends the connection, because the tables of both sides may now differ.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct HpackError;
 
-/// What the header block of one request says.
+/// Version, trace id, span id and flags in hexadecimal digits, separated by `-`.
+pub(super) type TraceParent = [u8; 55];
+
+/// The decoded header block of a request.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub(super) struct RequestHead {
-    /// The method called; none if there is no such path.
+    /// The method of the call, or none if the path is unknown.
     pub(super) method: Option<Method>,
     pub(super) is_post: bool,
     pub(super) is_grpc: bool,
-    /// The block breaks a rule of RFC 9113 section 8: its stream is reset.
+    /// The header `traceparent` (W3C Trace Context). Only a literal value counts, because each request has another one.
+    pub(super) trace_parent: Option<TraceParent>,
+    /// The block violates RFC 9113 section 8, so the stream is reset.
     is_malformed: bool,
     has_method: bool,
     has_scheme: bool,
@@ -68,18 +73,18 @@ impl RequestHead {
         self.has_regular |= !is_pseudo;
     }
 
-    /// Whether this may open a request.
+    /// Return whether these headers can open a request.
     pub(super) fn is_request(&self) -> bool {
         !self.is_malformed && self.has_method && self.has_scheme && self.has_path
     }
 
-    /// Whether this may end one: no pseudo-headers.
+    /// Return whether these headers can end a request as trailers: they have no pseudo-headers.
     pub(super) fn is_trailers(&self) -> bool {
         !self.is_malformed && !self.has_method && !self.has_scheme && !self.has_path
     }
 }
 
-/// The decoding side of one connection.
+/// The header decoder of one connection.
 #[derive(Debug)]
 pub(super) struct Decoder {
     /// Newest first.
@@ -93,14 +98,14 @@ impl Decoder {
         Self { entries: VecDeque::new(), bytes: 0, bytes_max: GRPC_HEADER_TABLE_BYTES_MAX }
     }
 
-    /// Bytes of the table as RFC 7541 section 4.1 counts them.
+    /// Return the size of the table as defined in RFC 7541 section 4.1.
     #[cfg(test)]
     pub(super) fn table_bytes(&self) -> usize {
         assert_eq!(self.bytes, self.entries.iter().map(|entry| entry.size as usize).sum::<usize>());
         self.bytes
     }
 
-    /// Decodes one whole header block.
+    /// Decode a complete header block.
     pub(super) fn decode(&mut self, block: &[u8]) -> Result<RequestHead, HpackError> {
         let mut head = RequestHead::default();
         let mut input = Input(block);
@@ -119,7 +124,7 @@ impl Decoder {
                 continue;
             } else {
                 let is_kept = first & 0x40 != 0;
-                let entry = self.literal(&mut input, if is_kept { 6 } else { 4 })?;
+                let entry = self.literal(&mut input, if is_kept { 6 } else { 4 }, &mut head.trace_parent)?;
                 head.note(entry.field);
                 if is_kept {
                     self.insert(entry);
@@ -130,17 +135,25 @@ impl Decoder {
         Ok(head)
     }
 
-    fn literal(&self, input: &mut Input<'_>, prefix_bits: u32) -> Result<Entry, HpackError> {
-        let mut kept = [0; KEPT_BYTES];
+    fn literal(
+        &self,
+        input: &mut Input<'_>,
+        prefix_bits: u32,
+        trace_parent: &mut Option<TraceParent>,
+    ) -> Result<Entry, HpackError> {
+        let mut buffer = [0; DECODED_BYTES_MAX];
         let index = input.integer(prefix_bits)?;
         let (name, name_len) = if index == 0 {
-            let (text, len) = input.string(&mut kept)?;
+            let (text, len) = input.string(&mut buffer)?;
             (Name::of(text), len as u32)
         } else {
             let entry = self.entry(index)?;
             (entry.name, entry.name_len)
         };
-        let (value, value_len) = input.string(&mut kept)?;
+        let (value, value_len) = input.string(&mut buffer)?;
+        if name == Name::TraceParent {
+            *trace_parent = value.try_into().ok();
+        }
         Ok(Entry { field: name.with(value), name, name_len, size: name_len + value_len as u32 + 32 })
     }
 
@@ -155,14 +168,14 @@ impl Decoder {
 
     fn insert(&mut self, entry: Entry) {
         self.evict(entry.size as usize);
-        // An entry larger than the table empties it and is not kept (RFC 7541 section 4.4).
+        // An entry that is larger than the table empties it and is not stored (RFC 7541 section 4.4).
         if entry.size as usize <= self.bytes_max {
             self.bytes += entry.size as usize;
             self.entries.push_front(entry);
         }
     }
 
-    /// Makes room for an entry of that size.
+    /// Evict entries until there is space for `wanted` bytes.
     fn evict(&mut self, wanted: usize) {
         while self.bytes + wanted > self.bytes_max {
             let Some(entry) = self.entries.pop_back() else { break };
@@ -171,10 +184,10 @@ impl Decoder {
     }
 }
 
-/// As much of a Huffman-coded text as is kept for looking at: longer than every name and value that matters.
-const KEPT_BYTES: usize = 64;
+/// Maximum number of stored bytes of a Huffman-coded string. All names and values that matter are shorter.
+const DECODED_BYTES_MAX: usize = 64;
 
-/// What is left of a header block.
+/// The unread rest of a header block.
 struct Input<'a>(&'a [u8]);
 
 impl<'a> Input<'a> {
@@ -184,7 +197,8 @@ impl<'a> Input<'a> {
         Ok(byte)
     }
 
-    /// An integer that begins in the low bits of the next byte (RFC 7541 section 5.1); at most 28 bits beyond them.
+    /// Read an integer that starts in the low bits of the next byte (RFC 7541 section 5.1). At most 28 more bits may
+    /// follow.
     fn integer(&mut self, prefix_bits: u32) -> Result<usize, HpackError> {
         let mask = (1usize << prefix_bits) - 1;
         let mut value = usize::from(self.byte()?) & mask;
@@ -201,8 +215,9 @@ impl<'a> Input<'a> {
         Err(HpackError)
     }
 
-    /// A text, or as much of it as fits in `kept` if it is Huffman-coded, and its whole length.
-    fn string<'b>(&mut self, kept: &'b mut [u8]) -> Result<(&'b [u8], usize), HpackError>
+    /// Read a string and return it with its length. A Huffman-coded string is decoded into `kept` and cut if it is
+    /// longer.
+    fn string<'b>(&mut self, buffer: &'b mut [u8]) -> Result<(&'b [u8], usize), HpackError>
     where
         'a: 'b,
     {
@@ -213,7 +228,7 @@ impl<'a> Input<'a> {
         if !is_coded {
             return Ok((text, len));
         }
-        let len = huffman::decode(text, kept)?;
-        Ok((&kept[..len.min(kept.len())], len))
+        let len = huffman::decode(text, buffer)?;
+        Ok((&buffer[..len.min(buffer.len())], len))
     }
 }

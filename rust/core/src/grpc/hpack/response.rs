@@ -1,4 +1,4 @@
-//! The headers of a response, from a server that was told to use no table (SETTINGS_HEADER_TABLE_SIZE = 0).
+//! Decodes response headers. The client disables the server's header table with SETTINGS_HEADER_TABLE_SIZE = 0.
 
 use super::field::{STATIC_COUNT, STATIC_TEXTS};
 use super::{HpackError, Input};
@@ -6,10 +6,10 @@ use crate::grpc::Status;
 use crate::limits::GRPC_STATUS_MESSAGE_BYTES_MAX;
 use percent_encoding::percent_decode;
 
-/// As much of a Huffman-coded name as is looked at.
+/// Maximum number of stored bytes of a Huffman-coded name.
 const NAME_BYTES: usize = 32;
 
-/// What the header block of a response, or its trailers, says about the call.
+/// The decoded header block of a response, or its trailers.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub(in crate::grpc) struct ResponseHead {
     pub(in crate::grpc) http_status: Option<u16>,
@@ -19,11 +19,11 @@ pub(in crate::grpc) struct ResponseHead {
 }
 
 impl ResponseHead {
-    /// Reads one whole header block.
+    /// Decode a complete header block.
     pub(in crate::grpc) fn decode(block: &[u8]) -> Result<Self, HpackError> {
         let mut head = Self::default();
         let mut input = Input(block);
-        let (mut name_room, mut value_room) = ([0; NAME_BYTES], [0; GRPC_STATUS_MESSAGE_BYTES_MAX]);
+        let (mut name_buffer, mut value_buffer) = ([0; NAME_BYTES], [0; GRPC_STATUS_MESSAGE_BYTES_MAX]);
         while let Some(&first) = input.0.first() {
             if first & 0x80 != 0 {
                 let (name, value) = entry(input.integer(7)?)?;
@@ -35,11 +35,12 @@ impl ResponseHead {
             } else {
                 let index = input.integer(if first & 0x40 != 0 { 6 } else { 4 })?;
                 let name = match index {
-                    0 => input.string(&mut name_room)?.0,
+                    0 => input.string(&mut name_buffer)?.0,
                     _ => entry(index)?.0.as_bytes(),
                 };
-                // In a table without room nothing is kept (RFC 7541 section 4.4).
-                let (value, _) = input.string(&mut value_room)?;
+                // A table of size 0 stores no entries, so literals with indexing need no special handling (RFC 7541
+                // section 4.4).
+                let (value, _) = input.string(&mut value_buffer)?;
                 head.note(name, value);
             }
         }
@@ -51,7 +52,7 @@ impl ResponseHead {
         match name {
             b":status" => self.http_status = text().and_then(|text| text.parse().ok()),
             b"content-type" => self.is_grpc = value.starts_with(b"application/grpc"),
-            // Codes that no u8 holds are not known anyway.
+            // All known codes fit into a u8.
             b"grpc-status" => {
                 self.grpc_status = Some(text().and_then(|text| text.parse().ok()).unwrap_or(Status::UNKNOWN));
             }
@@ -60,22 +61,22 @@ impl ResponseHead {
         }
     }
 
-    /// Why this is not the beginning of a gRPC answer; none if it is.
+    /// Return an error status if this is not the start of a gRPC response.
     pub(in crate::grpc) fn refusal(&self) -> Option<Status> {
         let message = match self.http_status {
             Some(200) if self.is_grpc || self.grpc_status.is_some() => return None,
-            Some(200) => "the server answers something else than gRPC".to_owned(),
-            Some(status) => format!("the server answers with HTTP status {status}"),
-            None => "the server answers without an HTTP status".to_owned(),
+            Some(200) => "the response is not gRPC".to_owned(),
+            Some(status) => format!("the server responded with HTTP status {status}"),
+            None => "the response has no HTTP status".to_owned(),
         };
         Some(Status { code: Status::UNAVAILABLE, message: message.into() })
     }
 
-    /// How the call ended. `is_cut`: its last message was not whole.
-    pub(in crate::grpc) fn into_status(self, is_cut: bool) -> Status {
+    /// Return the final status of the call. `is_truncated` means that its last message is incomplete.
+    pub(in crate::grpc) fn into_status(self, is_truncated: bool) -> Status {
         match self.grpc_status {
-            None => Status::new(Status::INTERNAL, "the answer ended without a status"),
-            Some(0) if is_cut => Status::new(Status::INTERNAL, "the answer ended inside a message"),
+            None => Status::new(Status::INTERNAL, "the response ended without a status"),
+            Some(0) if is_truncated => Status::new(Status::INTERNAL, "the response ended inside a message"),
             Some(0) => Status::OK,
             Some(code) => Status { code, message: self.grpc_message.into() },
         }

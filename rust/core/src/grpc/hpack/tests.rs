@@ -1,5 +1,5 @@
-//! The examples of RFC 7541 appendix C, and the refusals. That the table evicts as a real encoder expects is tested
-//! with the `h2` crate's client beside the engine.
+//! The examples from RFC 7541 appendix C, and invalid blocks. Tests with the client of the `h2` crate check that the
+//! table evicts entries like a real encoder expects.
 
 use super::*;
 
@@ -13,7 +13,7 @@ fn decode(blocks: &[&[u8]]) -> Result<(RequestHead, Decoder), HpackError> {
 }
 
 #[test]
-fn huffman_examples_of_the_rfc_are_decoded() {
+fn huffman_rfc_examples_are_decoded() {
     let cases: [(&[u8], &[u8]); 3] = [
         (&[0xf1, 0xe3, 0xc2, 0xe5, 0xf2, 0x3a, 0x6b, 0xa0, 0xab, 0x90, 0xf4, 0xff], b"www.example.com"),
         (&[0x25, 0xa8, 0x49, 0xe9, 0x5b, 0xb8, 0xe8, 0xb4, 0xbf], b"custom-value"),
@@ -27,23 +27,23 @@ fn huffman_examples_of_the_rfc_are_decoded() {
 }
 
 #[test]
-fn huffman_text_longer_than_the_room_is_counted() {
+fn huffman_text_longer_than_buffer_is_counted() {
     let mut out = [0; 3];
-    // Five zeros are the symbol "0", eight of them in five bytes.
+    // Five zero bits encode the symbol "0", so five bytes encode eight of them.
     assert_eq!(huffman::decode(&[0; 5], &mut out), Ok(8));
     assert_eq!(out, *b"000");
 }
 
 #[test]
-fn huffman_text_with_wrong_padding_or_end_is_refused() {
-    // A padding of zeros; a whole byte of padding; the end-of-string symbol.
+fn huffman_text_with_invalid_padding_is_refused() {
+    // Padding of zeros, padding of a whole byte, and the end-of-string symbol.
     for coded in [&[0x07, 0xfe][..], &[0x25, 0xff, 0xff], &[0xff, 0xff, 0xff, 0xff]] {
         assert_eq!(huffman::decode(coded, &mut [0; 64]), Err(HpackError), "{coded:x?}");
     }
 }
 
 #[test]
-fn request_examples_of_the_rfc_fill_the_table() {
+fn request_rfc_examples_fill_the_table() {
     // RFC 7541 C.4: with Huffman coding, three requests on one connection.
     let blocks: [&[u8]; 3] = [
         &[0x82, 0x86, 0x84, 0x41, 0x8c, 0xf1, 0xe3, 0xc2, 0xe5, 0xf2, 0x3a, 0x6b, 0xa0, 0xab, 0x90, 0xf4, 0xff],
@@ -61,8 +61,8 @@ fn request_examples_of_the_rfc_fill_the_table() {
 }
 
 #[test]
-fn literal_named_by_the_table_is_understood() {
-    // ":path: /" of the static table named, then the same name from the dynamic table.
+fn literal_with_name_from_table_is_decoded() {
+    // The name of ":path: /" in the static table, then the same name from the dynamic table.
     let first = [&b"\x83\x86\x44\x10"[..], b"/Request/request", b"\x5f\x10application/grpc"].concat();
     let second = [&b"\x83\x86\x7f\x00\x01/\x5f\x10application/json"[..]].concat();
     let third = [&b"\x83\x86\x7f\x02\x20/BiRequestStream/requestBiStream"[..]].concat();
@@ -75,7 +75,7 @@ fn literal_named_by_the_table_is_understood() {
 }
 
 #[test]
-fn table_resized_by_the_client_evicts_and_grows_again() {
+fn table_resize_by_client_evicts_entries() {
     let entry = b"\x40\x01a\x01b";
     let (_, mut decoder) = decode(&[&entry.repeat(10)]).unwrap();
     assert_eq!(decoder.table_bytes(), 340);
@@ -83,33 +83,46 @@ fn table_resized_by_the_client_evicts_and_grows_again() {
     assert_eq!(decoder.table_bytes(), 68);
     decoder.decode(&[&[0x20, 0x3f, 0xe1, 0x1f][..], entry].concat()).unwrap();
     assert_eq!(decoder.table_bytes(), 34);
-    // One larger than the table empties it.
+    // An entry larger than the table empties it.
     let value = vec![b'x'; 4096];
     decoder.decode(&[&b"\x40\x01a\x7f\x81\x1f"[..], &value].concat()).unwrap();
     assert_eq!(decoder.table_bytes(), 0);
 }
 
 #[test]
-fn table_evicts_the_oldest() {
+fn table_full_evicts_oldest_entries() {
     let entries: Vec<u8> = (0..200u8).flat_map(|n| [0x40, 1, b'a', 1, n]).collect();
     let (_, decoder) = decode(&[&entries]).unwrap();
     assert_eq!((decoder.entries.len(), decoder.table_bytes()), (4096 / 34, 4096 / 34 * 34));
 }
 
 #[test]
-fn blocks_against_the_rules_are_refused() {
+fn invalid_blocks_are_refused() {
     let cases: [&[u8]; 9] = [
         &[0x80],                                     // index 0
         &[0xbe],                                     // an index beyond the tables
         &[0x7f, 0],                                  // a name beyond the tables
-        &[0x40, 5, b'a'],                            // a text cut short
+        &[0x40, 5, b'a'],                            // a truncated text
         &[0x40],                                     // a literal without a text
         &[0x3f, 0xe2, 0x1f],                         // a table larger than granted
-        &[0x83, 0x20],                               // a resize behind a field
+        &[0x83, 0x20],                               // a resize after a field
         &[0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff], // an integer without end
         &[0x40, 0x81, 0x00, 0],                      // Huffman padding of zeros
     ];
     for block in cases {
         assert!(decode(&[block]).is_err(), "{block:x?}");
     }
+}
+
+#[test]
+fn trace_parent_is_kept_if_it_has_the_right_length() {
+    let value = b"00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01";
+    let first = [&[0x40, 11][..], b"traceparent", &[55], value].concat();
+    let (head, _) = decode(&[&first]).unwrap();
+    assert_eq!(head.trace_parent.as_ref(), Some(value));
+    let by_indexed_name = [&[0x7e, 55][..], value].concat();
+    let (head, _) = decode(&[&first, &by_indexed_name]).unwrap();
+    assert_eq!(head.trace_parent.as_ref(), Some(value));
+    let (head, _) = decode(&[&[&[0x40, 11][..], b"traceparent", &[2], b"00"].concat()]).unwrap();
+    assert_eq!(head.trace_parent, None);
 }

@@ -1,4 +1,4 @@
-//! A client of the `h2` crate, polled by hand over memory.
+//! A client of the `h2` crate that is polled manually and exchanges bytes in memory.
 
 use crate::grpc::{Grpc, GrpcEvent};
 use bytes::Bytes;
@@ -51,19 +51,19 @@ impl AsyncWrite for Memory {
     }
 }
 
-/// How a call ended, as the client saw it.
+/// The result of a call, as the client received it.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(super) struct Outcome {
     pub(super) http_status: u16,
     pub(super) grpc_status: Option<u8>,
     pub(super) grpc_message: Option<String>,
-    /// All messages without their prefixes, one after another.
+    /// All messages without their prefixes, joined.
     pub(super) messages: Vec<u8>,
 }
 
 struct Exchange {
     send: SendStream<Bytes>,
-    /// Bytes that wait for window, and whether they end the client's side.
+    /// Bytes that wait for the send window, and whether they are the last ones.
     unsent: (Bytes, bool),
     response: Option<ResponseFuture>,
     body: Option<RecvStream>,
@@ -72,16 +72,16 @@ struct Exchange {
     is_done: bool,
 }
 
-/// The client and the server that it talks to.
+/// The client, and the server that it is connected to.
 pub(super) struct Client {
     pub(super) server: Grpc,
     memory: Memory,
     connection: Connection<Memory, Bytes>,
     requests: SendRequest<Bytes>,
     exchanges: Vec<Exchange>,
-    /// The largest piece that the server is fed at once.
+    /// Maximum number of bytes that the server receives at once.
     pub(super) piece_bytes: usize,
-    /// Everything that the server was fed.
+    /// All bytes that the server has received.
     pub(super) recorded: Vec<u8>,
 }
 
@@ -157,7 +157,7 @@ impl Client {
         self.request("POST", path, "application/grpc")
     }
 
-    /// A whole unary call.
+    /// Make a unary call with one message.
     pub(super) fn call(&mut self, path: &str, message: &[u8]) -> usize {
         let call = self.open(path);
         self.send(call, message, true);
@@ -179,7 +179,7 @@ impl Client {
         self.exchanges[call].send.send_reset(Reason::CANCEL);
     }
 
-    /// Moves bytes both ways until neither side has any left.
+    /// Exchange bytes until neither side has output left.
     pub(super) fn run(&mut self, mut on_event: impl FnMut(&mut Grpc, &GrpcEvent)) {
         let mut context = Context::from_waker(Waker::noop());
         let mut events = Vec::new();
@@ -209,12 +209,12 @@ impl Client {
         }
     }
 
-    /// What has arrived on a stream so far.
+    /// Return all messages that have arrived on a stream so far.
     pub(super) fn received(&self, call: usize) -> Vec<u8> {
         unframed(&self.exchanges[call].raw)
     }
 
-    /// 0 until the headers of the answer are there.
+    /// Return the HTTP status, or 0 while the response headers are missing.
     pub(super) fn http_status(&self, call: usize) -> u16 {
         self.exchanges[call].outcome.http_status
     }

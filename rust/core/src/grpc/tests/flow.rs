@@ -1,4 +1,4 @@
-//! Flow control both ways, and the compressed headers under a changing table.
+//! Flow control in both directions, and header compression while the table size changes.
 
 use super::client::Client;
 use super::raw::{data_of, feed, frame, number, open_stream, opened, setting, unary, written};
@@ -14,7 +14,7 @@ fn open_stream_after_settings(server: &mut Grpc) {
 }
 
 #[test]
-fn answer_waits_for_the_windows_of_a_small_client() {
+fn response_waits_for_small_client_windows() {
     let mut builder = h2::client::Builder::new();
     builder.initial_window_size(10).initial_connection_window_size(70_000);
     let mut client = Client::with(builder);
@@ -28,13 +28,14 @@ fn answer_waits_for_the_windows_of_a_small_client() {
 }
 
 #[test]
-fn answer_is_held_until_the_window_opens_and_no_longer() {
+fn response_is_sent_when_window_opens() {
     let mut server = opened();
     feed(&mut server, &[setting(id::INITIAL_WINDOW_SIZE, 4), unary(1)].concat());
     server.reply(1, Bytes::from_static(b"0123456789"));
     assert_eq!(data_of(&written(&mut server), 1), b"\0\0\0\0");
     assert_eq!(server.queued_bytes(), 11);
-    // A smaller initial window takes back what was granted: the window is negative now (RFC 9113 section 6.9.2).
+    // A smaller initial window also reduces the window of open calls, here to a negative value (RFC 9113 section
+    // 6.9.2).
     feed(&mut server, &[setting(id::INITIAL_WINDOW_SIZE, 0), number(kind::WINDOW_UPDATE, 1, 4)].concat());
     assert_eq!(data_of(&written(&mut server), 1), b"");
     feed(&mut server, &number(kind::WINDOW_UPDATE, 1, 2));
@@ -47,7 +48,7 @@ fn answer_is_held_until_the_window_opens_and_no_longer() {
 }
 
 #[test]
-fn messages_use_up_the_window_of_their_call() {
+fn messages_beyond_call_window_are_queued() {
     let mut server = opened();
     feed(&mut server, &setting(id::INITIAL_WINDOW_SIZE, 16));
     open_stream_after_settings(&mut server);
@@ -59,7 +60,7 @@ fn messages_use_up_the_window_of_their_call() {
 }
 
 #[test]
-fn answers_that_wait_for_the_connection_go_out_in_order() {
+fn responses_waiting_for_connection_are_sent_in_order() {
     let mut server = opened();
     feed(&mut server, &[setting(id::INITIAL_WINDOW_SIZE, 1 << 20), unary(1), unary(3), unary(5)].concat());
     server.reply(1, vec![1; WINDOW_INITIAL as usize - 5].into());
@@ -77,7 +78,7 @@ fn answers_that_wait_for_the_connection_go_out_in_order() {
 }
 
 #[test]
-fn messages_behind_a_waiting_one_keep_their_order_and_the_status_comes_last() {
+fn queued_messages_are_sent_in_order_before_status() {
     let mut server = opened();
     feed(&mut server, &setting(id::INITIAL_WINDOW_SIZE, 0));
     open_stream_after_settings(&mut server);
@@ -95,7 +96,7 @@ fn messages_behind_a_waiting_one_keep_their_order_and_the_status_comes_last() {
 }
 
 #[test]
-fn call_reset_while_its_answer_waits_is_not_reported_again() {
+fn call_reset_after_reply_is_not_reported() {
     let mut server = opened();
     feed(&mut server, &[setting(id::INITIAL_WINDOW_SIZE, 0), unary(1)].concat());
     server.reply(1, Bytes::from_static(b"answer"));
@@ -104,7 +105,7 @@ fn call_reset_while_its_answer_waits_is_not_reported_again() {
 }
 
 #[test]
-fn window_of_a_call_beyond_the_largest_resets_it() {
+fn call_window_above_maximum_resets_call() {
     let mut server = opened();
     open_stream(&mut server, 1);
     let events = feed(&mut server, &number(kind::WINDOW_UPDATE, 1, 0x7fff_ffff));
@@ -113,7 +114,7 @@ fn window_of_a_call_beyond_the_largest_resets_it() {
 }
 
 #[test]
-fn client_is_granted_what_it_has_used() {
+fn client_gets_window_updates_for_used_bytes() {
     let mut server = opened();
     open_stream(&mut server, 1);
     let data = frame(kind::DATA, 0, 1, &[&[0, 0, 0, 0x3f, 0xfb][..], &[0; 16_379]].concat());
@@ -132,7 +133,7 @@ fn client_is_granted_what_it_has_used() {
 }
 
 #[test]
-fn client_without_a_header_table_is_sent_plain_headers() {
+fn client_without_header_table_gets_plain_headers() {
     let mut builder = h2::client::Builder::new();
     builder.header_table_size(0);
     let mut client = Client::with(builder);
@@ -144,7 +145,7 @@ fn client_without_a_header_table_is_sent_plain_headers() {
 }
 
 #[test]
-fn header_table_taken_away_in_mid_connection_is_followed() {
+fn header_table_disabled_later_is_no_longer_used() {
     let mut server = opened();
     feed(&mut server, &unary(1));
     server.reply(1, Bytes::new());
@@ -160,7 +161,7 @@ fn header_table_taken_away_in_mid_connection_is_followed() {
 }
 
 #[test]
-fn header_table_evicts_as_the_client_expects() {
+fn header_table_evicts_like_the_client() {
     let mut client = Client::new();
     for round in 0..200usize {
         let extra: Vec<_> = (0..round % 7)

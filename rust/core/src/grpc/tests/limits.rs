@@ -1,4 +1,4 @@
-//! What ends a connection or a call: every rule, every limit, and what the peer is told.
+//! All errors and limits that end a connection or a call, and the reasons that the client receives.
 
 use super::raw::{
     Frame, REQUEST, block, feed, frame, number, open_stream, opened, opening, setting, stream, unary, written,
@@ -12,7 +12,8 @@ use crate::limits::{
 };
 use bytes::Bytes;
 
-/// The connection ends with that code, is told why, and takes nothing more.
+/// Check that the input ends the connection with this code, that the client gets the reason, and that later input is
+/// ignored.
 fn assert_fails(mut server: Grpc, input: &[u8], code: Code) {
     let events = feed(&mut server, input);
     let Some(GrpcEvent::Closed { reason: Some(reason) }) = events.last() else { panic!("{events:?}") };
@@ -29,14 +30,14 @@ fn reset(stream: u32, code: Code) -> Frame {
 }
 
 #[test]
-fn peer_of_another_protocol_is_turned_away_at_its_first_bytes() {
+fn client_without_http2_is_refused_at_first_bytes() {
     assert_fails(Grpc::new(), b"GET / HTT", Code::Protocol);
     assert_fails(Grpc::new(), &[frame::PREFACE, &unary(1)].concat(), Code::Protocol);
     assert_fails(Grpc::new(), &[frame::PREFACE, &frame(kind::SETTINGS, flag::ACK, 0, &[])].concat(), Code::Protocol);
 }
 
 #[test]
-fn frames_against_the_protocol_end_the_connection() {
+fn invalid_frames_end_connection() {
     let headers = |flags: u8, stream, block: &[u8]| frame(kind::HEADERS, flags, stream, block);
     let cases = [
         (vec![0, 0x40, 1, kind::DATA, 0, 0, 0, 0, 1], Code::FrameSize),
@@ -75,7 +76,7 @@ fn frames_against_the_protocol_end_the_connection() {
 }
 
 #[test]
-fn request_headers_against_the_protocol_reset_the_call_alone() {
+fn invalid_request_headers_reset_only_their_call() {
     let without = |left_out: usize| {
         let kept: Vec<_> =
             REQUEST.iter().enumerate().filter(|(at, _)| *at != left_out).map(|(_, pair)| *pair).collect();
@@ -105,7 +106,7 @@ fn request_headers_against_the_protocol_reset_the_call_alone() {
 }
 
 #[test]
-fn header_block_without_end_is_cut_by_bytes_and_by_frames() {
+fn endless_header_block_ends_connection() {
     let begin = frame(kind::HEADERS, 0, 1, b"");
     let piece = frame(kind::CONTINUATION, 0, 1, &[b'x'; 4096]);
     assert_eq!(feed(&mut opened(), &[begin.clone(), piece.repeat(GRPC_HEADERS_BYTES_MAX / 4096)].concat()), []);
@@ -116,7 +117,7 @@ fn header_block_without_end_is_cut_by_bytes_and_by_frames() {
 }
 
 #[test]
-fn header_block_in_pieces_with_padding_and_priority_opens_a_call() {
+fn header_block_with_padding_and_continuation_is_joined() {
     let block = block(&REQUEST);
     let (first, second) = block.split_at(30);
     let padded = [&[3][..], &[0; 5], first, &[0; 3]].concat();
@@ -130,20 +131,20 @@ fn header_block_in_pieces_with_padding_and_priority_opens_a_call() {
 }
 
 #[test]
-fn calls_beyond_the_limit_are_refused_and_the_others_go_on() {
+fn calls_above_limit_are_refused() {
     let mut server = opened();
-    let most = GRPC_STREAMS_COUNT_MAX;
-    let opened: Vec<u8> = (0..most).flat_map(|n| stream(n * 2 + 1)).collect();
-    assert_eq!(feed(&mut server, &opened).len(), most as usize);
-    assert_eq!(written(&mut server).len(), most as usize);
-    assert_eq!(feed(&mut server, &unary(most * 2 + 1)), []);
-    assert_eq!(written(&mut server), [reset(most * 2 + 1, Code::RefusedStream)]);
+    let limit = GRPC_STREAMS_COUNT_MAX;
+    let opened: Vec<u8> = (0..limit).flat_map(|n| stream(n * 2 + 1)).collect();
+    assert_eq!(feed(&mut server, &opened).len(), limit as usize);
+    assert_eq!(written(&mut server).len(), limit as usize);
+    assert_eq!(feed(&mut server, &unary(limit * 2 + 1)), []);
+    assert_eq!(written(&mut server), [reset(limit * 2 + 1, Code::RefusedStream)]);
     server.finish(1, Status::OK);
-    assert_eq!(feed(&mut server, &unary(most * 2 + 3)).len(), 1);
+    assert_eq!(feed(&mut server, &unary(limit * 2 + 3)).len(), 1);
 }
 
 #[test]
-fn calls_reset_without_end_cost_the_connection_and_answered_ones_make_up_for_them() {
+fn reset_calls_above_limit_end_connection() {
     let opened_and_reset = |n: u32| [unary(n * 2 + 1), number(kind::RST_STREAM, n * 2 + 1, 8)].concat();
     let mut server = opened();
     for n in 0..GRPC_RESETS_COUNT_MAX {
@@ -161,7 +162,7 @@ fn calls_reset_without_end_cost_the_connection_and_answered_ones_make_up_for_the
 }
 
 #[test]
-fn calls_that_the_server_must_reset_count_as_well() {
+fn malformed_calls_count_as_reset() {
     let malformed: Vec<u8> = (0..=GRPC_RESETS_COUNT_MAX)
         .flat_map(|n| frame(kind::HEADERS, flag::END_HEADERS, n * 2 + 1, &block(&REQUEST[..2])))
         .collect();
@@ -169,7 +170,7 @@ fn calls_that_the_server_must_reset_count_as_well() {
 }
 
 #[test]
-fn calls_that_fail_by_the_rules_are_answered_without_end() {
+fn calls_with_error_status_do_not_count_as_reset() {
     let mut server = opened();
     let mut headers = REQUEST;
     headers[2].1 = "/grpc.health.v1.Health/Check";
@@ -183,7 +184,7 @@ fn calls_that_fail_by_the_rules_are_answered_without_end() {
 }
 
 #[test]
-fn call_refused_while_the_client_still_sends_is_stopped() {
+fn call_refused_during_upload_is_reset() {
     let mut server = opened();
     feed(&mut server, &frame(kind::HEADERS, flag::END_HEADERS, 1, &block(&REQUEST[..3])));
     let frames = written(&mut server);
@@ -192,7 +193,7 @@ fn call_refused_while_the_client_still_sends_is_stopped() {
 }
 
 #[test]
-fn message_over_the_limit_is_refused_at_its_prefix() {
+fn message_above_limit_is_refused_at_its_prefix() {
     let mut client = Client::new();
     let call = client.open(UNARY);
     let claimed = (GRPC_MESSAGE_BYTES_MAX as u32 + 1).to_be_bytes();
@@ -203,7 +204,7 @@ fn message_over_the_limit_is_refused_at_its_prefix() {
 }
 
 #[test]
-fn message_of_the_largest_size_is_taken() {
+fn message_of_maximum_size_is_accepted() {
     let mut client = Client::new();
     let call = client.call(UNARY, &vec![1; GRPC_MESSAGE_BYTES_MAX]);
     let mut len = 0;
@@ -217,7 +218,7 @@ fn message_of_the_largest_size_is_taken() {
 }
 
 #[test]
-fn unfinished_messages_of_many_calls_are_bounded_together() {
+fn incomplete_messages_of_all_calls_share_one_limit() {
     let mut client = Client::new();
     let calls: Vec<_> = (0..4).map(|_| client.open(STREAM)).collect();
     let claimed = (GRPC_MESSAGE_BYTES_MAX as u32).to_be_bytes();
@@ -233,7 +234,7 @@ fn unfinished_messages_of_many_calls_are_bounded_together() {
 }
 
 #[test]
-fn frames_that_come_late_for_an_ended_call_are_ignored() {
+fn late_frames_for_ended_call_are_ignored() {
     let mut server = opened();
     open_stream(&mut server, 1);
     server.finish(1, Status::OK);
@@ -253,7 +254,7 @@ fn frames_that_come_late_for_an_ended_call_are_ignored() {
 }
 
 #[test]
-fn call_broken_after_its_end_or_by_its_trailers_is_reset() {
+fn data_after_end_or_invalid_trailers_reset_call() {
     let data = frame(kind::DATA, 0, 1, b"more");
     let mut server = opened();
     feed(&mut server, &unary(1));
@@ -271,7 +272,7 @@ fn call_broken_after_its_end_or_by_its_trailers_is_reset() {
 }
 
 #[test]
-fn trailers_of_the_client_end_its_side() {
+fn client_trailers_close_its_side() {
     let mut server = opened();
     open_stream(&mut server, 1);
     let trailers = frame(kind::HEADERS, flag::END_HEADERS | flag::END_STREAM, 1, &block(&[("x", "y")]));
@@ -279,7 +280,7 @@ fn trailers_of_the_client_end_its_side() {
 }
 
 #[test]
-fn stream_broken_by_its_message_is_gone_and_told_why() {
+fn stream_with_invalid_message_ends_with_status() {
     let mut server = opened();
     open_stream(&mut server, 1);
     assert_eq!(feed(&mut server, &frame(kind::DATA, 0, 1, b"\x01\0\0\0\0")), [GrpcEvent::Gone { call: 1 }]);
@@ -299,7 +300,7 @@ fn ping_and_settings_are_acknowledged() {
 }
 
 #[test]
-fn connection_cut_inside_a_frame_says_so() {
+fn connection_closed_inside_frame_reports_reason() {
     let mut server = opened();
     feed(&mut server, &unary(1)[..20]);
     server.closed_by_peer();
@@ -308,7 +309,7 @@ fn connection_cut_inside_a_frame_says_so() {
 }
 
 #[test]
-fn call_after_go_away_is_not_looked_at() {
+fn call_after_go_away_is_ignored() {
     let mut server = opened();
     open_stream(&mut server, 1);
     server.go_away();

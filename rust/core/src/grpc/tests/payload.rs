@@ -1,9 +1,9 @@
-//! The Nacos envelope.
+//! The `Payload` message of Nacos.
 
 use crate::grpc::payload::{Payload, PayloadError, encode, encode_parts};
 use proptest::prelude::*;
 
-/// Field `number` of wire type 2.
+/// Encode a field of wire type 2.
 fn field(number: u8, content: &[u8]) -> Vec<u8> {
     let mut out = vec![number << 3 | 2];
     let mut len = content.len();
@@ -17,14 +17,14 @@ fn field(number: u8, content: &[u8]) -> Vec<u8> {
 }
 
 #[test]
-fn payload_of_a_client_is_read_whole() {
+fn payload_from_client_is_decoded() {
     let header = |name: &[u8], value: &[u8]| field(7, &[field(1, name), field(2, value)].concat());
     let metadata = [
         field(3, b"InstanceRequest"),
         header(b"accessToken", b"secret"),
         header(b"app", b""),
         field(8, b"10.0.0.1"),
-        // Unknown: a string, a varint, 8 and 4 fixed bytes.
+        // Unknown fields: a string, a varint, 8 and 4 fixed bytes.
         field(15, b"later"),
         vec![0x08, 0xff, 0x01],
         vec![0x09, 1, 2, 3, 4, 5, 6, 7, 8],
@@ -40,19 +40,19 @@ fn payload_of_a_client_is_read_whole() {
 }
 
 #[test]
-fn payload_empty_has_empty_parts() {
+fn payload_without_bytes_has_empty_parts() {
     assert_eq!(Payload::decode(b"").unwrap(), Payload::default());
 }
 
 #[test]
-fn payload_written_is_byte_for_byte_what_protobuf_writes() {
+fn payload_encoding_equals_protobuf() {
     let expected = [field(2, &field(3, b"Kind")), field(3, &field(2, &[b'x'; 300]))].concat();
     assert_eq!(encode("Kind", &[b'x'; 300]), expected);
     assert_eq!(encode_parts("Kind", &[&[b'x'; 100], b"", &[b'x'; 200]]), expected);
 }
 
 #[test]
-fn payload_damaged_is_refused() {
+fn payload_with_invalid_bytes_is_refused() {
     let cases: [(&[u8], PayloadError); 8] = [
         (&[0x12], PayloadError::Truncated),
         (&[0x12, 5, 1], PayloadError::Truncated),
@@ -70,7 +70,7 @@ fn payload_damaged_is_refused() {
 
 proptest! {
     #[test]
-    fn payload_written_is_read_back(kind in "[A-Za-z]{0,200}", body in prop::collection::vec(any::<u8>(), 0..70_000)) {
+    fn payload_round_trips(kind in "[A-Za-z]{0,200}", body in prop::collection::vec(any::<u8>(), 0..70_000)) {
         let bytes = encode(&kind, &body);
         let payload = Payload::decode(&bytes).unwrap();
         prop_assert_eq!((payload.kind, payload.body), (kind.as_str(), body.as_slice()));

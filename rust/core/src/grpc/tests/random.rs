@@ -1,4 +1,5 @@
-//! Any bytes in any pieces: the same events for the same bytes, no panic, no buffer beyond its limit.
+//! Random input in random pieces: the same bytes give the same events, nothing panics, and all buffers stay within
+//! their limits.
 
 use super::client::Client;
 use super::raw::{frame, opening};
@@ -8,7 +9,7 @@ use crate::grpc::{Grpc, GrpcEvent};
 use proptest::prelude::*;
 use std::sync::LazyLock;
 
-/// What a real client sent in a conversation with streams, large and small messages, resets and pings.
+/// The bytes that a real client sends in a conversation with streams, messages of several sizes, resets and pings.
 static CONVERSATION: LazyLock<Vec<u8>> = LazyLock::new(|| {
     let mut client = Client::new();
     let stream = client.open(STREAM);
@@ -25,7 +26,7 @@ static CONVERSATION: LazyLock<Vec<u8>> = LazyLock::new(|| {
     client.recorded
 });
 
-/// Feeds the pieces, answers everything, and checks the engine's books after each.
+/// Feed the pieces to a server, answer all messages, and check the server's counters after each piece.
 fn serve<'a>(pieces: impl Iterator<Item = &'a [u8]>) -> Vec<GrpcEvent> {
     let mut server = Grpc::new();
     let mut seen = Vec::new();
@@ -53,7 +54,7 @@ fn split<'a>(bytes: &'a [u8], cuts: &'a [prop::sample::Index]) -> impl Iterator<
 }
 
 #[test]
-fn conversation_byte_by_byte_gives_the_same_events() {
+fn conversation_byte_by_byte_gives_same_events() {
     let whole = serve(std::iter::once(CONVERSATION.as_slice()));
     assert!(whole.len() >= 4 * 4 + 2, "{}", whole.len());
     assert_eq!(serve(CONVERSATION.chunks(1)), whole);
@@ -63,19 +64,19 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(64))]
 
     #[test]
-    fn conversation_in_any_pieces_gives_the_same_events(cuts in prop::collection::vec(any::<prop::sample::Index>(), 0..60)) {
+    fn conversation_in_random_pieces_gives_same_events(cuts in prop::collection::vec(any::<prop::sample::Index>(), 0..60)) {
         let whole = serve(std::iter::once(CONVERSATION.as_slice()));
         prop_assert_eq!(serve(split(&CONVERSATION, &cuts)), whole);
     }
 
     #[test]
-    fn conversation_damaged_never_panics(
+    fn damaged_conversation_never_panics(
         changes in prop::collection::vec((any::<prop::sample::Index>(), any::<u8>()), 1..40),
         cuts in prop::collection::vec(any::<prop::sample::Index>(), 0..20),
         len in any::<prop::sample::Index>(),
     ) {
         let mut damaged = CONVERSATION.clone();
-        // Most of the bytes are message bodies; the interesting ones are in front.
+        // Most bytes are message bodies. The frames worth damaging are at the start.
         for (at, byte) in changes {
             let at = at.index(damaged.len().min(2000)).max(24);
             damaged[at] = byte;
@@ -85,7 +86,7 @@ proptest! {
     }
 
     #[test]
-    fn frames_of_random_content_never_panic(
+    fn random_frames_never_panic(
         frames in prop::collection::vec(
             (0u8..11, any::<u8>(), 0u32..12, prop::collection::vec(any::<u8>(), 0..40)), 0..60),
     ) {
@@ -97,7 +98,7 @@ proptest! {
     }
 
     #[test]
-    fn calls_with_random_frames_between_never_panic(
+    fn random_frames_between_calls_never_panic(
         frames in prop::collection::vec((any::<bool>(), 0usize..9, 0u32..9, 0u32..100_000), 0..80),
     ) {
         let mut input = opening();
@@ -120,7 +121,7 @@ proptest! {
     }
 
     #[test]
-    fn header_blocks_of_random_bytes_never_panic(
+    fn random_header_blocks_never_panic(
         blocks in prop::collection::vec(prop::collection::vec(any::<u8>(), 0..100), 0..20),
     ) {
         let mut decoder = crate::grpc::hpack::Decoder::new();

@@ -1,9 +1,9 @@
-//! A peer that writes frames by hand, right or wrong.
+//! Functions that build valid and invalid frames and parse the frames of the server.
 
 use crate::grpc::frame::{self, FrameHead, HEAD_BYTES, flag, kind};
 use crate::grpc::{Grpc, GrpcEvent};
 
-/// One frame that the server wrote.
+/// A frame that the server has sent.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(in crate::grpc) struct Frame {
     pub(in crate::grpc) kind: u8,
@@ -19,12 +19,12 @@ pub(in crate::grpc) fn frame(kind: u8, flags: u8, stream: u32, payload: &[u8]) -
     out
 }
 
-/// What every client begins with.
+/// Return the first bytes that every client sends.
 pub(in crate::grpc) fn opening() -> Vec<u8> {
     [frame::PREFACE, &frame(kind::SETTINGS, 0, 0, &[])].concat()
 }
 
-/// A header block in literals that enter no table.
+/// Return a header block of literals without indexing.
 pub(in crate::grpc) fn block(headers: &[(&str, &str)]) -> Vec<u8> {
     let mut block = Vec::new();
     for (name, value) in headers {
@@ -40,13 +40,13 @@ pub(in crate::grpc) fn block(headers: &[(&str, &str)]) -> Vec<u8> {
 pub(in crate::grpc) const REQUEST: [(&str, &str); 4] =
     [(":method", "POST"), (":scheme", "http"), (":path", "/Request/request"), ("content-type", "application/grpc")];
 
-/// A whole unary call with a message of one byte.
+/// Return a complete unary call with a message of one byte.
 pub(in crate::grpc) fn unary(stream: u32) -> Vec<u8> {
     let headers = frame(kind::HEADERS, flag::END_HEADERS, stream, &block(&REQUEST));
     [headers, frame(kind::DATA, flag::END_STREAM, stream, b"\0\0\0\0\x01x")].concat()
 }
 
-/// A stream that has been opened and has said one byte.
+/// Return the start of a stream with a message of one byte.
 pub(in crate::grpc) fn stream(stream: u32) -> Vec<u8> {
     let mut headers = REQUEST;
     headers[2].1 = "/BiRequestStream/requestBiStream";
@@ -54,7 +54,7 @@ pub(in crate::grpc) fn stream(stream: u32) -> Vec<u8> {
     [headers, frame(kind::DATA, 0, stream, b"\0\0\0\0\x01x")].concat()
 }
 
-/// Opens such a stream; the answer's headers come at once.
+/// Open a stream and check that the response headers arrive at once.
 pub(in crate::grpc) fn open_stream(server: &mut Grpc, id: u32) {
     let events = feed(server, &stream(id));
     assert!(matches!(events[..], [GrpcEvent::Message { call, .. }] if call == id), "{events:?}");
@@ -70,7 +70,7 @@ pub(in crate::grpc) fn number(kind: u8, stream: u32, number: u32) -> Vec<u8> {
     frame(kind, 0, stream, &number.to_be_bytes())
 }
 
-/// A server that has met a well-behaved client so far.
+/// Return a server that has received the preface and the settings of a client.
 pub(in crate::grpc) fn opened() -> Grpc {
     let mut server = Grpc::new();
     assert_eq!(feed(&mut server, &opening()), []);
@@ -85,7 +85,7 @@ pub(in crate::grpc) fn feed(server: &mut Grpc, bytes: &[u8]) -> Vec<GrpcEvent> {
     events
 }
 
-/// Takes the output, as frames.
+/// Take the output as frames.
 pub(in crate::grpc) fn written(server: &mut Grpc) -> Vec<Frame> {
     let output = std::mem::take(server.output());
     let mut rest = output.as_slice();
@@ -99,7 +99,7 @@ pub(in crate::grpc) fn written(server: &mut Grpc) -> Vec<Frame> {
     frames
 }
 
-/// Data bytes that the server wrote on a stream.
+/// Return the DATA payload that the server has sent on a stream.
 pub(in crate::grpc) fn data_of(frames: &[Frame], stream: u32) -> Vec<u8> {
     frames
         .iter()

@@ -1,12 +1,12 @@
-//! Forms of several parts, and names that are the rest of a value.
+//! Multipart forms, and parameter names that are parts of an unencoded value.
 
-use crate::http1::{Http1, ParamsError, Step, names_behind_plain};
+use crate::http1::{Http1, ParamsError, Step, names_after_unencoded_value};
 use crate::limits::PARAMS_COUNT_MAX;
 use proptest::prelude::*;
 
 const TYPE: &str = "multipart/form-data; boundary=mark";
 
-/// The parameters, and whether the body holds more than them.
+/// Return the parameters, and whether the body has more than parameters.
 fn read(content_type: &str, body: &[u8]) -> Result<(Vec<(String, String)>, bool), ParamsError> {
     let mut connection = Http1::new();
     let head = format!("POST /?q=1 HTTP/1.1\r\nHost: h\r\nContent-Type: {content_type}\r\nContent-Length: ");
@@ -23,7 +23,7 @@ fn part(head: &str, value: &str) -> String {
 }
 
 #[test]
-fn parts_are_parameters_whatever_tool_wrote_them() {
+fn multipart_form_from_any_tool_is_parsed() {
     let quoted = part("name=\"dataId\"", "a&b=%41+");
     let bare = part("name=group", "");
     let from_file = part("name=\"content\"; filename=\"name=x.yaml\"\r\nContent-Type: text/plain", "a: 1\r\n--mar\r\n");
@@ -36,7 +36,7 @@ fn parts_are_parameters_whatever_tool_wrote_them() {
 }
 
 #[test]
-fn an_uploaded_file_stays_in_the_body_and_may_be_no_text() {
+fn uploaded_file_is_not_a_parameter() {
     let mut body = part("name=\"policy\"", "SKIP").into_bytes();
     body.extend_from_slice(
         b"--mark\r\nContent-Disposition: form-data; name=\"file\"; filename=\"x\"\r\n\r\n\xff\0\r\n--mark--",
@@ -47,7 +47,7 @@ fn an_uploaded_file_stays_in_the_body_and_may_be_no_text() {
 }
 
 #[test]
-fn a_form_that_cannot_be_read_is_an_error() {
+fn invalid_multipart_form_is_refused() {
     let whole = format!("{}--mark--", part("name=a", "1"));
     for (content_type, body, error) in [
         ("multipart/form-data", whole.as_str(), ParamsError::Boundary),
@@ -60,12 +60,12 @@ fn a_form_that_cannot_be_read_is_an_error() {
     let binary = [part("name=a", "").trim_end().as_bytes(), b"\r\n\r\n\xff\r\n--mark--"].concat();
     assert_eq!(read(TYPE, &binary), Err(ParamsError::Utf8));
     let many = format!("{}--mark--", part("name=a", "1").repeat(PARAMS_COUNT_MAX));
-    assert_eq!(read(TYPE, many.as_bytes()), Err(ParamsError::Count), "the query has one, too");
+    assert_eq!(read(TYPE, many.as_bytes()), Err(ParamsError::Count), "the query has one parameter as well");
 }
 
 #[test]
-fn only_names_behind_a_value_that_was_not_encoded_may_be_its_rest() {
-    let behind = |text: &str| names_behind_plain(text.as_bytes(), "content");
+fn names_behind_plain_returns_names_after_unencoded_value() {
+    let behind = |text: &str| names_after_unencoded_value(text.as_bytes(), "content");
     assert_eq!(behind("dataId=a&content=u: x?a=1&b=2&c%20d&e"), ["b", "c d", "e"]);
     assert_eq!(behind("content=a=1&b=2"), ["b"]);
     for encoded in
@@ -77,7 +77,7 @@ fn only_names_behind_a_value_that_was_not_encoded_may_be_its_rest() {
 
 proptest! {
     #[test]
-    fn any_bytes_as_parts_never_panic(body in prop::collection::vec(prop::sample::select(&b"-\r\nmark: ;=\"x"[..]), 0..200)) {
+    fn random_multipart_bytes_never_panic(body in prop::collection::vec(prop::sample::select(&b"-\r\nmark: ;=\"x"[..]), 0..200)) {
         let _ = read(TYPE, &body);
         let _ = read(TYPE, &[b"--mark\r\n", &body[..], b"\r\n--mark--"].concat());
     }

@@ -10,7 +10,7 @@ fn pairs(query: &str, form: &str) -> Vec<(String, String)> {
 }
 
 #[test]
-fn params_of_query_and_form_are_merged_query_first() {
+fn params_merge_query_before_form() {
     let params = Params::parse("a=1&b=2", Some(b"a=3&c=4")).unwrap();
     assert_eq!(
         (params.get("a"), params.get("b"), params.get("c"), params.get("d")),
@@ -21,14 +21,14 @@ fn params_of_query_and_form_are_merged_query_first() {
 }
 
 #[test]
-fn params_are_decoded() {
+fn params_with_escapes_are_decoded() {
     let decoded = pairs("&&a=b=c&d&=e&f=%41%2b+%E4%BD%a0", "x+y=%25&");
     let expected = [("a", "b=c"), ("d", ""), ("", "e"), ("f", "A+ 你"), ("x y", "%")];
     assert_eq!(decoded, expected.map(|(name, value)| (name.to_owned(), value.to_owned())));
 }
 
 #[test]
-fn params_that_cannot_be_decoded_are_errors() {
+fn params_with_invalid_encoding_are_refused() {
     for text in ["a=%", "a=%4", "a=%4g", "%zz=1"] {
         assert_eq!(Params::parse(text, None).unwrap_err(), ParamsError::Escape, "{text}");
     }
@@ -40,7 +40,7 @@ fn params_that_cannot_be_decoded_are_errors() {
 }
 
 #[test]
-fn params_of_a_request_read_its_body_only_if_it_is_a_form() {
+fn params_include_body_only_if_it_is_a_form() {
     let cases = [
         ("application/x-www-form-urlencoded", Some("2")),
         ("APPLICATION/X-WWW-FORM-URLENCODED ;charset=GBK", Some("2")),
@@ -64,7 +64,7 @@ fn params_of_a_request_read_its_body_only_if_it_is_a_form() {
 
 proptest! {
     #[test]
-    fn params_encoded_are_read_back(values in prop::collection::vec((".{0,20}", ".{0,20}"), 0..8)) {
+    fn params_round_trip(values in prop::collection::vec((".{0,20}", ".{0,20}"), 0..8)) {
         use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
         let encode = |text: &str| utf8_percent_encode(text, NON_ALPHANUMERIC).to_string();
         let text: Vec<String> = values.iter().map(|(name, value)| format!("{}={}", encode(name), encode(value))).collect();
@@ -72,7 +72,7 @@ proptest! {
     }
 
     #[test]
-    fn params_of_random_bytes_never_panic(query in ".{0,60}", form in prop::collection::vec(any::<u8>(), 0..60)) {
+    fn random_params_never_panic(query in ".{0,60}", form in prop::collection::vec(any::<u8>(), 0..60)) {
         let _ = Params::parse(&query, Some(&form));
     }
 }

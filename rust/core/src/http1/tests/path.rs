@@ -1,9 +1,9 @@
-//! Spellings of paths.
+//! Normalization of paths.
 
 use crate::http1::normal_path;
 
 #[test]
-fn odd_spellings_of_a_path_become_the_normal_one() {
+fn path_spellings_are_normalized() {
     for path in ["/nacos/v1", "/nacos/v1/", "//nacos///v1//", "/%6eacos/v%31", "/nacos/%761/"] {
         assert_eq!(normal_path(path), "/nacos/v1", "{path}");
     }
@@ -11,7 +11,7 @@ fn odd_spellings_of_a_path_become_the_normal_one() {
 }
 
 #[test]
-fn escapes_that_mean_something_and_dots_stay() {
+fn path_reserved_escapes_and_dots_stay() {
     for path in [
         "/a%2fb",
         "/a%2Fb",

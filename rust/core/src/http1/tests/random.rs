@@ -1,9 +1,10 @@
-//! Any bytes in any pieces: the same requests for the same bytes, no panic, no buffer beyond its limit.
+//! Random input in random pieces: the same bytes give the same requests, nothing panics, and all buffers stay within
+//! their limits.
 
 use super::serve;
 use proptest::prelude::*;
 
-/// A request as clients make them, with a body of either framing.
+/// Return a valid request, with or without a body, with a length or chunked.
 fn any_request() -> impl Strategy<Value = Vec<u8>> {
     let body = prop::collection::vec(any::<u8>(), 0..300);
     ("[A-Z]{1,7}", "/[a-z%?=&]{0,40}", "[ -~]{0,30}", body, 0usize..4).prop_map(
@@ -39,7 +40,7 @@ fn split<'a>(bytes: &'a [u8], cuts: &[prop::sample::Index]) -> Vec<&'a [u8]> {
 
 proptest! {
     #[test]
-    fn requests_in_any_pieces_are_the_same(
+    fn requests_in_random_pieces_are_the_same(
         requests in prop::collection::vec(any_request(), 1..5),
         cuts in prop::collection::vec(any::<prop::sample::Index>(), 0..30),
     ) {
@@ -52,7 +53,7 @@ proptest! {
     }
 
     #[test]
-    fn requests_damaged_never_panic_and_are_the_same_in_pieces(
+    fn damaged_requests_in_pieces_are_the_same(
         requests in prop::collection::vec(any_request(), 1..4),
         changes in prop::collection::vec((any::<prop::sample::Index>(), prop::sample::select(&b"\r\n :;,0\0\xff"[..])), 0..6),
         cuts in prop::collection::vec(any::<prop::sample::Index>(), 0..30),

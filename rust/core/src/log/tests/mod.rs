@@ -1,4 +1,4 @@
-//! The log against a dumb model of it, on a disk that does its worst.
+//! Compares the log with a simple model, on a disk that injects faults.
 
 mod crash;
 mod model;

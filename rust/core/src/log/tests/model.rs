@@ -1,10 +1,10 @@
-//! What a log should hold: a list of entries. It also knows every state that a crash may leave.
+//! A model of the log: a list of entries, and all states that a crash may leave.
 
-use crate::log::{Appending, HardState, Log, LogError, Reading, SnapshotId};
+use crate::log::{AppendResult, HardState, Log, LogError, ReadResult, SnapshotId};
 
 pub type Entry = (u64, Vec<u8>);
 
-/// The state after one record of the stream: entries behind a base, and the hard state.
+/// The state after one record of the stream: the base, the entries after it and the hard state.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct State {
     pub base: (u64, u64),
@@ -36,29 +36,29 @@ impl State {
         }
     }
 
-    fn start_over_behind(&mut self, snapshot: SnapshotId) {
+    fn reset_to(&mut self, snapshot: SnapshotId) {
         if snapshot.index > self.base.0 && self.term_at(snapshot.index) != Some(snapshot.term) {
             self.cut_to(snapshot.index, snapshot.term);
         }
     }
 }
 
-/// The model of a log, with the states that its stream of records went through since the last that is durable.
+/// The model of a log, with all states since the last durable one.
 #[derive(Clone, Debug, Default)]
 pub struct Model {
     pub now: State,
     pub committed: u64,
-    /// What the mark of the group under way says of it, and the mark of the last that was acknowledged.
-    commit_taken: u64,
+    /// The commit index in the mark that is being written, and in the last acknowledged mark.
+    commit_in_flight: u64,
     pub commit_synced: u64,
     pub snapshot: SnapshotId,
     pub data: Vec<u8>,
-    /// The snapshot that was being saved when something went wrong: it may stand.
+    /// The snapshot that was being saved when a fault occurred. It may be valid.
     pub attempted: Option<(SnapshotId, Vec<u8>)>,
-    /// States since (and with) the last acknowledged one; what is recovered is one of them.
+    /// All states since the last acknowledged one (included). Recovery must return one of them.
     possible: Vec<State>,
-    /// How many of them the sync that is under way covers.
-    taken: usize,
+    /// How many of these states the sync in flight covers.
+    in_flight: usize,
 }
 
 impl Model {
@@ -77,11 +77,12 @@ impl Model {
         }
     }
 
-    /// None: to be refused, as it would replace committed entries or let the terms go back.
-    pub fn try_append(&mut self, prev_index: u64, prev_term: u64, entries: &[Entry]) -> Option<Appending> {
+    /// Return None if the log must refuse the entries, because they would replace committed entries or decrease the
+    /// term.
+    pub fn try_append(&mut self, prev_index: u64, prev_term: u64, entries: &[Entry]) -> Option<AppendResult> {
         let last_index = self.now.last_index();
         if prev_index > last_index {
-            return Some(Appending::TooShort { last_index });
+            return Some(AppendResult::TooShort { last_index });
         }
         if let Some(term) = self.now.term_at(prev_index).filter(|term| *term != prev_term) {
             if prev_index <= self.committed {
@@ -89,11 +90,11 @@ impl Model {
             }
             let first = |index: &u64| self.now.term_at(*index) == Some(term);
             let first_index = (self.now.base.0 + 1..=prev_index).find(first).unwrap_or(prev_index);
-            return Some(Appending::Conflict { term, first_index, last_index });
+            return Some(AppendResult::Conflict { term, first_index, last_index });
         }
-        let there = |index: u64, term| index <= self.now.base.0 || self.now.term_at(index) == Some(term);
+        let exists = |index: u64, term| index <= self.now.base.0 || self.now.term_at(index) == Some(term);
         let numbered = (prev_index + 1..).zip(entries);
-        let new: Vec<(u64, &Entry)> = numbered.skip_while(|(index, entry)| there(*index, entry.0)).collect();
+        let new: Vec<(u64, &Entry)> = numbered.skip_while(|(index, entry)| exists(*index, entry.0)).collect();
         if let Some((index, entry)) = new.first() {
             let before = self.now.term_at(index - 1).expect("the entry before is there");
             if entry.0 < before || (*index <= last_index && *index <= self.committed) {
@@ -108,7 +109,7 @@ impl Model {
             self.now.entries.push(entry.clone());
             self.record();
         }
-        Some(Appending::Appended { last_index: prev_index + entries.len() as u64 })
+        Some(AppendResult::Appended { last_index: prev_index + entries.len() as u64 })
     }
 
     pub fn set_hard_state(&mut self, hard: HardState) {
@@ -116,33 +117,33 @@ impl Model {
         self.record();
     }
 
-    /// From here on recovery may find less committed than was written down.
+    /// Accept that recovery loses the commit index.
     pub fn forget_marks(&mut self) {
-        (self.commit_taken, self.commit_synced) = (0, 0);
+        (self.commit_in_flight, self.commit_synced) = (0, 0);
     }
 
-    /// Whether more is committed than any mark says that was handed out to be written.
+    /// Return whether the commit index is higher than in any mark that was written or is being written.
     pub fn is_commit_unmarked(&self) -> bool {
-        self.committed > self.commit_taken
+        self.committed > self.commit_in_flight
     }
 
     pub fn begin_sync(&mut self, has_mark: bool) {
         if has_mark {
-            self.commit_taken = self.committed;
+            self.commit_in_flight = self.committed;
         }
-        self.taken = self.possible.len() - 1;
+        self.in_flight = self.possible.len() - 1;
     }
 
     pub fn complete_sync(&mut self) {
-        self.possible.drain(..self.taken);
-        self.commit_synced = self.commit_taken;
+        self.possible.drain(..self.in_flight);
+        self.commit_synced = self.commit_in_flight;
     }
 
     pub fn save_snapshot(&mut self, id: SnapshotId, data: Vec<u8>) {
         (self.snapshot, self.data, self.attempted) = (id, data, None);
         self.committed = self.committed.max(id.index);
         let before = self.now.clone();
-        self.now.start_over_behind(id);
+        self.now.reset_to(id);
         if self.now != before {
             self.record();
         }
@@ -155,7 +156,8 @@ impl Model {
         }
     }
 
-    /// Checks that what was recovered is one of the possible states, and goes on from it: it is durable now.
+    /// Check that the recovered log is one of the possible states, and continue from there. The recovered state is
+    /// durable.
     pub fn check_recovered(&mut self, log: &mut Log) {
         let found = log.snapshot();
         if found != self.snapshot {
@@ -170,17 +172,17 @@ impl Model {
         let lowest = self.commit_synced.max(found.index);
         assert!(
             log.committed() >= lowest,
-            "a mark that was acknowledged is forgotten: {} of {lowest}",
+            "recovered commit index {} is below the acknowledged {lowest}",
             log.committed()
         );
         assert!(log.committed() <= self.committed, "{} was never declared committed", log.committed());
         assert!(log.committed() <= log.last_index());
         self.committed = log.committed();
-        (self.commit_taken, self.commit_synced) = (self.committed, self.committed);
-        let recovered = read_state(log).expect("what was recovered can be read");
+        (self.commit_in_flight, self.commit_synced) = (self.committed, self.committed);
+        let recovered = read_state(log).expect("the recovered log is readable");
         let matches = |possible: &&State| {
             let mut expected = (*possible).clone();
-            expected.start_over_behind(found);
+            expected.reset_to(found);
             same(&expected, &recovered)
         };
         let fits = self.possible.iter().any(|possible| matches(&possible));
@@ -190,7 +192,8 @@ impl Model {
     }
 }
 
-/// Whether two states agree wherever both have entries, and end alike. Entries that were compacted away may be back.
+/// Return whether two states have the same end and the same entries in the range that both cover. Compacted entries may
+/// reappear after a restart.
 fn same(expected: &State, recovered: &State) -> bool {
     let base = expected.base.0.max(recovered.base.0);
     let tail = |state: &State| state.entries[(base - state.base.0).min(state.entries.len() as u64) as usize..].to_vec();
@@ -199,16 +202,16 @@ fn same(expected: &State, recovered: &State) -> bool {
         && tail(expected) == tail(recovered)
 }
 
-/// Everything that a log holds, read back through its public face. None when the disk fails.
+/// Read the whole state of a log through its public methods. Return None if the disk fails.
 pub fn read_state(log: &mut Log) -> Option<State> {
     let mut entries = Vec::new();
     let mut next = log.first_index();
     while next <= log.last_index() {
         let slice = match log.slice(next, log.last_index(), 700) {
-            Ok(Reading::Ready(slice)) => slice,
-            Ok(Reading::OnDisk(reading)) => match reading.read() {
+            Ok(ReadResult::Ready(slice)) => slice,
+            Ok(ReadResult::OnDisk(reading)) => match reading.read() {
                 Err(LogError::Io { .. }) => return None,
-                slice => slice.expect("what is on the disk is sound"),
+                slice => slice.expect("the disk is not damaged"),
             },
             Err(LogError::Io { .. } | LogError::Failed { .. }) => return None,
             Err(error) => panic!("{error}"),

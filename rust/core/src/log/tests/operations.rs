@@ -1,11 +1,11 @@
-//! Random operations, drawn from a seed and what the log holds, applied to a log and to its model alike.
+//! Random operations that are applied to both the log and its model.
 
 use proptest::prelude::*;
 
 use super::model::{Entry, Model, read_state};
 use crate::log::{HardState, Log, LogError, Options, SimulatedDisk, SnapshotId, Writer};
 
-/// One operation; the numbers are turned into something that makes sense where the log stands.
+/// One operation. Its numbers are relative to the current state of the log, so that every operation makes sense.
 #[derive(Clone, Debug)]
 pub enum Operation {
     Append { term_step: u64, sizes: Vec<u16> },
@@ -22,7 +22,7 @@ pub enum Operation {
 
 pub fn operations(count_max: usize) -> impl Strategy<Value = Vec<Operation>> {
     let sizes = || prop::collection::vec(0..900u16, 1..5);
-    let one = prop_oneof![
+    let encode_entry = prop_oneof![
         4 => (0..2u64, sizes()).prop_map(|(term_step, sizes)| Operation::Append { term_step, sizes }),
         3 => (0..6u64, 0..2u64, sizes()).prop_map(|(back, term_step, sizes)| Operation::TryAppend { back, term_step, sizes }),
         2 => (0..2u64, 0..3u8).prop_map(|(term_step, vote)| Operation::HardState { term_step, vote }),
@@ -34,48 +34,49 @@ pub fn operations(count_max: usize) -> impl Strategy<Value = Vec<Operation>> {
         1 => (0..4u64).prop_map(|ahead| Operation::Snapshot { ahead }),
         1 => (0..4u64).prop_map(|back| Operation::Compact { back }),
     ];
-    prop::collection::vec(one, 1..count_max)
+    prop::collection::vec(encode_entry, 1..count_max)
 }
 
-/// Small segments and almost no cache, so that few operations reach every path.
+/// Small segments and almost no cache, so that a few operations reach all code paths.
 pub fn options() -> Options {
     Options { segment_bytes: 6000, salt: 0x5eed, cache_bytes: 2000, zero_ahead_bytes: 1500 }
 }
 
-/// A log on a simulated disk, and what it should hold.
+/// A log on a simulated disk, and its model.
 #[derive(Debug)]
-pub struct Bench {
+pub struct Harness {
     pub disk: SimulatedDisk,
     pub log: Log,
     writer: Writer,
     work: Option<crate::log::Work>,
     pub model: Model,
-    /// Grows, so that no two payloads are alike.
+    /// A counter that makes every payload unique.
     counter: u64,
 }
 
-impl Bench {
+impl Harness {
     pub fn new(disk: SimulatedDisk) -> Result<Self, LogError> {
         let (log, writer) = Log::open(disk.attach(), options())?;
         Ok(Self { disk, log, writer, work: None, model: Model::new(), counter: 0 })
     }
 
-    /// Opens the log again, after a crash or a clean end, and checks what it holds.
+    /// Open the log again after a crash or a clean end, and check its contents.
     pub fn reopen(self) -> Self {
         let Self { disk, log, model, counter, .. } = self;
         drop(log);
-        let (log, writer) = Log::open(disk.attach(), options()).expect("no damage, so it opens");
-        let mut bench = Self { disk, log, writer, work: None, model, counter };
-        bench.model.check_recovered(&mut bench.log);
-        bench
+        let (log, writer) = Log::open(disk.attach(), options()).expect("an undamaged log opens");
+        let mut harness = Self { disk, log, writer, work: None, model, counter };
+        harness.model.check_recovered(&mut harness.log);
+        harness
     }
 
-    /// Runs operations until one fails; says whether all went through.
+    /// Run operations until one fails. Return whether all succeeded.
     pub fn run(&mut self, operations: &[Operation]) -> bool {
         operations.iter().all(|operation| self.apply(operation).is_ok() && self.check_contents())
     }
 
-    /// Reads everything back: from what is pending, from memory, and from segments. False when the disk has failed.
+    /// Compare all entries with the model. They come from pending records, the cache and segments. Return false if the
+    /// disk has failed.
     fn check_contents(&mut self) -> bool {
         let found = read_state(&mut self.log);
         found.is_some_and(|found| {
@@ -84,7 +85,7 @@ impl Bench {
         })
     }
 
-    /// An error means that the log has failed for good.
+    /// Apply one operation. An error means that the log has failed permanently.
     pub fn apply(&mut self, operation: &Operation) -> Result<(), LogError> {
         match operation {
             Operation::Append { term_step, sizes } => self.append(*term_step, sizes),
@@ -125,8 +126,8 @@ impl Bench {
     fn payload(&mut self, size: u16) -> Vec<u8> {
         self.counter += 1;
         let bytes = self.counter.to_le_bytes().map(|byte| byte.wrapping_mul(31) | 1);
-        // Some payloads are all zeros: blank sectors must not be taken for torn ones, nor the other way round.
-        let fill = |at: usize| if size % 5 == 0 { 0 } else { bytes[at % 8] };
+        // Some payloads are all zeros, to test that recovery distinguishes blank sectors from torn ones.
+        let fill = |at: usize| if size.is_multiple_of(5) { 0 } else { bytes[at % 8] };
         let mut payload: Vec<u8> = (0..usize::from(size)).map(fill).collect();
         let head = [&[0xa5, 0x5a], &self.counter.to_le_bytes()[..]].concat();
         let length = payload.len().min(head.len());
@@ -150,13 +151,15 @@ impl Bench {
         let prev_term = self.log.term_at(prev_index).unwrap_or(unknown);
         let mut entries: Vec<Entry> = Vec::new();
         for (at, size) in sizes.iter().enumerate() {
-            // Up to the middle what is there already, then (with a step) something else.
+            // The first half repeats existing entries. The second half may differ from them if `term_step` is set.
             let index = prev_index + 1 + at as u64;
             let last = entries.last().map_or(prev_term.max(1), |entry| entry.0);
             let same = self.log.term_at(index).filter(|_| at < sizes.len() / 2);
-            entries.push((same.unwrap_or(last + term_step), self.payload(*size)));
+            // The terms of entries before the snapshot are unknown. Those of a leader never decrease.
+            let step = if index < self.log.snapshot().index { 0 } else { term_step };
+            entries.push((same.unwrap_or(last + step), self.payload(*size)));
         }
-        // With a wrong term now and then.
+        // `back == 5` tests a wrong previous term.
         let prev_term = if back == 5 { prev_term.saturating_sub(1) } else { prev_term };
         let borrowed: Vec<(u64, &[u8])> = entries.iter().map(|(term, payload)| (*term, payload.as_slice())).collect();
         let expected = self.model.try_append(prev_index, prev_term, &entries);
@@ -195,7 +198,7 @@ impl Bench {
     fn complete_sync(&mut self) -> Result<(), LogError> {
         let Some(work) = self.work.take() else { return Ok(()) };
         let result = self.writer.perform(&work);
-        if result.as_ref().is_err_and(LogError::is_no_room) {
+        if result.as_ref().is_err_and(LogError::is_disk_full) {
             self.log.complete_sync(result);
             assert!(self.log.full().is_some());
             self.work = Some(work);
@@ -220,11 +223,12 @@ impl Bench {
         assert!(matches!(self.log.append(u64::MAX, &[b"x"]), Err(LogError::Failed { .. })));
         assert!(matches!(self.log.set_hard_state(u64::MAX, ""), Err(LogError::Failed { .. })));
         assert!(matches!(self.log.slice(1, 1, 1), Err(LogError::Failed { .. })));
-        assert_eq!(self.disk.operations(), operations, "nothing is written or synced again");
+        assert_eq!(self.disk.operations(), operations, "a failed log does not write or sync");
     }
 
     fn save_snapshot(&mut self, ahead: u64) -> Result<(), LogError> {
-        // Mostly of what is committed here; with 3 ahead of everything, as a leader sends it.
+        // Usually snapshot the committed entries. `ahead == 3` simulates a snapshot from a leader that is ahead of this
+        // log.
         let id = match ahead {
             3 => SnapshotId { index: self.log.last_index() + 2, term: self.log.last_term() + 1 },
             _ => SnapshotId {
@@ -239,11 +243,11 @@ impl Bench {
         self.model.attempted = Some((id, data.clone()));
         let work = self.log.begin_snapshot(id)?;
         let result = work.perform(&data);
-        let harmless = result.as_ref().err().is_none_or(|failure| failure.harmless);
+        let is_previous_intact = result.as_ref().err().is_none_or(|failure| failure.is_previous_intact);
         let result = self.log.complete_snapshot(&work, &data, result);
         if result.is_ok() {
             self.model.save_snapshot(id, data);
-        } else if harmless && self.log.check().is_ok() {
+        } else if is_previous_intact && self.log.check().is_ok() {
             self.model.attempted = None;
             return Ok(());
         }

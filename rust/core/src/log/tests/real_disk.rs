@@ -1,10 +1,10 @@
-//! What the real folder does in ways of its own: many parts in one call, and room asked for in advance.
+//! Features of the real disk that the simulated one lacks: writes of many parts in one call, and reserved space.
 
 use std::path::PathBuf;
 
 use crate::log::{Disk, RealDisk};
 
-/// A folder that is removed at the end.
+/// A temporary folder that is removed on drop.
 struct Folder(PathBuf);
 
 impl Folder {
@@ -21,11 +21,11 @@ impl Drop for Folder {
 }
 
 #[test]
-fn parts_are_written_one_behind_the_other_however_many_they_are() {
+fn write_parts_above_system_limit_writes_all_in_order() {
     let folder = Folder::new("parts");
     let disk = RealDisk::new(&folder.0, false).expect("a folder");
     let file = disk.open("file", true).expect("a file");
-    // More than the system takes at once, empty ones at every place that matters.
+    // More parts than one system call accepts, some of them empty.
     let parts: Vec<Vec<u8>> = (0..3_000_u32).map(|number| vec![number as u8; (number % 5) as usize]).collect();
     let borrowed: Vec<&[u8]> = parts.iter().map(|part| &part[..]).collect();
     file.write_parts_at(&borrowed, 7).expect("written");
@@ -35,11 +35,11 @@ fn parts_are_written_one_behind_the_other_however_many_they_are() {
     file.read_at(&mut found, 0).expect("read");
     assert_eq!(found[..7], [0; 7]);
     assert_eq!(found[7..], expected);
-    file.write_parts_at(&[&[], &[]], 0).expect("nothing is nothing to complain of");
+    file.write_parts_at(&[&[], &[]], 0).expect("empty parts are valid");
 }
 
 #[test]
-fn room_that_is_reserved_changes_neither_length_nor_contents() {
+fn reserve_keeps_length_and_contents() {
     let folder = Folder::new("reserve");
     let disk = RealDisk::new(&folder.0, false).expect("a folder");
     let file = disk.open("file", true).expect("a file");

@@ -1,4 +1,4 @@
-//! Records: what is written is read back, and nothing else is taken for one.
+//! The record format: valid records round-trip, and all other bytes are refused.
 
 use proptest::prelude::*;
 
@@ -9,7 +9,7 @@ use crate::log::record::{
 
 const PLACE: Place = Place { salt: 77, position: 4096 };
 
-fn one(payload: &[u8]) -> Vec<u8> {
+fn encode_entry(payload: &[u8]) -> Vec<u8> {
     let mut bytes = Vec::new();
     encode(&mut bytes, Kind::Entry, 9, 3, payload);
     fill_checksums(&mut bytes, PLACE.salt, PLACE.position);
@@ -18,8 +18,8 @@ fn one(payload: &[u8]) -> Vec<u8> {
 
 proptest! {
     #[test]
-    fn a_record_is_read_back(payload in prop::collection::vec(any::<u8>(), 0..2000), rest in prop::collection::vec(any::<u8>(), 0..50)) {
-        let mut bytes = one(&payload);
+    fn record_round_trips(payload in prop::collection::vec(any::<u8>(), 0..2000), rest in prop::collection::vec(any::<u8>(), 0..50)) {
+        let mut bytes = encode_entry(&payload);
         prop_assert_eq!(bytes.len(), record_bytes(payload.len()));
         prop_assert_eq!(bytes.len() % RECORD_ALIGN_BYTES, 0);
         bytes.extend(&rest);
@@ -29,18 +29,18 @@ proptest! {
     }
 
     #[test]
-    fn a_flipped_bit_makes_it_invalid(payload in prop::collection::vec(any::<u8>(), 0..300), at in any::<prop::sample::Index>()) {
-        let mut bytes = one(&payload);
+    fn record_with_flipped_bit_is_invalid(payload in prop::collection::vec(any::<u8>(), 0..300), at in any::<prop::sample::Index>()) {
+        let mut bytes = encode_entry(&payload);
         let bit = at.index(bytes.len() * 8);
         bytes[bit / 8] ^= 1 << (bit % 8);
         prop_assert!(decode(&bytes, PLACE).is_err());
     }
 
     #[test]
-    fn elsewhere_it_is_no_record(payload in prop::collection::vec(any::<u8>(), 0..300), position in 0..100u64, salt in 0..3u64) {
+    fn record_at_other_position_or_log_is_invalid(payload in prop::collection::vec(any::<u8>(), 0..300), position in 0..100u64, salt in 0..3u64) {
         let place = Place { salt: 76 + salt, position: 4096 + position * 8 };
         prop_assume!(place != PLACE);
-        prop_assert!(matches!(decode(&one(&payload), place), Err(Defect::Invalid(_))));
+        prop_assert!(matches!(decode(&encode_entry(&payload), place), Err(Defect::Invalid(_))));
     }
 
     #[test]
@@ -49,7 +49,7 @@ proptest! {
     }
 
     #[test]
-    fn blank_sectors_are_counted_alike_in_pieces(
+    fn blank_sectors_in_pieces_have_same_count(
         blanks in prop::collection::vec((any::<bool>(), 1..1500usize), 1..8),
         offset in 0..2000u64,
         cuts in prop::collection::vec(any::<prop::sample::Index>(), 0..4),
@@ -70,19 +70,19 @@ proptest! {
 }
 
 #[test]
-fn zeros_are_blank_and_a_beginning_is_short() {
+fn decode_zeros_is_blank_and_partial_record_is_short() {
     assert_eq!(decode(&[0; 100], PLACE), Err(Defect::Blank));
     assert_eq!(decode(&[], PLACE), Err(Defect::Blank));
-    let whole = one(&[1; 100]);
+    let whole = encode_entry(&[1; 100]);
     assert_eq!(decode(&whole[..50], PLACE), Err(Defect::Short { needed: whole.len() }));
     assert!(matches!(decode(&whole[..20], PLACE), Err(Defect::Short { .. })));
 }
 
 #[test]
-fn marks_are_found_among_other_records() {
-    let mut bytes = one(&[7; 33]);
+fn mark_candidates_between_records_finds_marks() {
+    let mut bytes = encode_entry(&[7; 33]);
     let at = bytes.len();
     encode(&mut bytes, Kind::Mark, 0, 0, &[]);
-    bytes.extend(one(&[8; 5]));
+    bytes.extend(encode_entry(&[8; 5]));
     assert_eq!(mark_candidates(&bytes).collect::<Vec<_>>(), [at]);
 }

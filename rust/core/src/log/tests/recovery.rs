@@ -1,4 +1,4 @@
-//! Torn or damaged: the cases that recovery must tell apart, one by one.
+//! Recovery must distinguish torn writes from damage. One test for each case.
 
 use std::sync::Arc;
 
@@ -12,7 +12,8 @@ fn options() -> Options {
     Options { zero_ahead_bytes: 0, ..Options::default() }
 }
 
-/// A log of two groups that were synced: two entries of "1", then two of "2", the last of which starts with a sector.
+/// Return a log with two synced groups: two entries of "1", then two of "2". The last entry starts at a sector
+/// boundary.
 fn written() -> (SimulatedDisk, Arc<dyn DiskFile>, Vec<u8>) {
     written_on(SimulatedDisk::new(0))
 }
@@ -42,16 +43,16 @@ fn damaged_offset(disk: &SimulatedDisk) -> u64 {
 }
 
 #[test]
-fn an_undamaged_log_opens_without_a_report() {
+fn undamaged_log_opens_without_report() {
     let (disk, ..) = written();
-    let log = open(&disk).expect("sound");
+    let log = open(&disk).expect("undamaged");
     assert_eq!((log.last_index(), log.recovery_report()), (4, None));
 }
 
 #[test]
-fn a_missing_sector_of_the_last_group_is_torn() {
+fn blank_sector_in_last_group_is_a_torn_write() {
     let (disk, file, bytes) = written();
-    let second = bytes.iter().position(|byte| *byte == b'2').expect("there");
+    let second = bytes.iter().position(|byte| *byte == b'2').expect("exists");
     let sector = second.next_multiple_of(SECTOR_BYTES) as u64;
     file.write_at(&[0; SECTOR_BYTES], sector).expect("written");
     let mut log = open(&disk).expect("a torn write is cut");
@@ -63,12 +64,12 @@ fn a_missing_sector_of_the_last_group_is_torn() {
 }
 
 #[test]
-fn a_repair_may_be_cut_short_anywhere() {
+fn interrupted_repair_can_be_repeated() {
     for seed in 0..300 {
         let (disk, file, bytes) = written_on(SimulatedDisk::new(seed));
-        let third = bytes.iter().position(|byte| *byte == b'2').expect("there");
+        let third = bytes.iter().position(|byte| *byte == b'2').expect("exists");
         let fourth = third + 1336;
-        assert_eq!(fourth % SECTOR_BYTES, 0, "so that the mark that a repair writes fills the sector that is missing");
+        assert_eq!(fourth % SECTOR_BYTES, 0, "the mark of the repair must fill the missing sector");
         file.write_at(&[0; SECTOR_BYTES], fourth as u64).expect("written");
         file.sync().expect("synced");
         for stop in 5..16 {
@@ -82,48 +83,48 @@ fn a_repair_may_be_cut_short_anywhere() {
 }
 
 #[test]
-fn what_is_kept_of_a_torn_group_is_guarded_from_then_on() {
+fn rest_of_torn_group_is_protected_after_repair() {
     let (disk, file, bytes) = written();
-    let last = bytes.iter().rposition(|byte| *byte == b'2').expect("there") - 600;
+    let last = bytes.iter().rposition(|byte| *byte == b'2').expect("exists") - 600;
     file.write_at(&[0; SECTOR_BYTES], (last / SECTOR_BYTES * SECTOR_BYTES) as u64).expect("written");
     assert_eq!(open(&disk).expect("a torn write is cut").last_index(), 3);
-    let third = bytes.iter().position(|byte| *byte == b'2').expect("there");
+    let third = bytes.iter().position(|byte| *byte == b'2').expect("exists");
     disk.flip_bit(SEGMENT, third + 9, 0);
     assert_eq!(damaged_offset(&disk), third as u64 - 24);
 }
 
 #[test]
-fn damage_in_an_earlier_group_is_not_excused_by_a_torn_last_one() {
+fn damage_before_torn_group_is_refused() {
     let (disk, file, bytes) = written();
-    let second = bytes.iter().position(|byte| *byte == b'2').expect("there");
+    let second = bytes.iter().position(|byte| *byte == b'2').expect("exists");
     file.write_at(&[0; SECTOR_BYTES], second.next_multiple_of(SECTOR_BYTES) as u64).expect("written");
-    let first = bytes.iter().position(|byte| *byte == b'1').expect("there");
+    let first = bytes.iter().position(|byte| *byte == b'1').expect("exists");
     disk.flip_bit(SEGMENT, first + 9, 0);
     assert_eq!(damaged_offset(&disk), first as u64 - 24);
 }
 
 #[test]
-fn a_flipped_bit_of_the_last_group_is_damage() {
+fn flipped_bit_in_last_group_is_damage() {
     let (disk, _, bytes) = written();
-    let second = bytes.iter().position(|byte| *byte == b'2').expect("there");
+    let second = bytes.iter().position(|byte| *byte == b'2').expect("exists");
     disk.flip_bit(SEGMENT, second + 700, 3);
     assert_eq!(damaged_offset(&disk), second as u64 - 24);
 }
 
 #[test]
-fn a_blank_sector_of_an_earlier_group_is_damage() {
+fn blank_sector_in_earlier_group_is_damage() {
     let (disk, file, bytes) = written();
-    let first = bytes.iter().position(|byte| *byte == b'1').expect("there");
+    let first = bytes.iter().position(|byte| *byte == b'1').expect("exists");
     file.write_at(&[0; 300], first as u64).expect("written");
     assert_eq!(damaged_offset(&disk), first as u64 - 24);
 }
 
 #[test]
-fn a_flipped_bit_of_a_group_with_sectors_that_were_always_blank_is_damage() {
+fn flipped_bit_in_group_with_zero_payload_is_damage() {
     let (disk, ..) = written();
-    let (mut log, mut writer) = Log::open(disk.attach(), options()).expect("sound");
+    let (mut log, mut writer) = Log::open(disk.attach(), options()).expect("undamaged");
     log.append(1, &[&[0; 2000], b"and some text"]).expect("appended");
-    let work = log.begin_sync().expect("there is work");
+    let work = log.begin_sync().expect("exists is work");
     log.complete_sync(writer.perform(&work));
     drop((log, writer));
     let (_, length) = disk.files()[0].clone();
@@ -132,7 +133,7 @@ fn a_flipped_bit_of_a_group_with_sectors_that_were_always_blank_is_damage() {
 }
 
 #[test]
-fn whatever_stands_behind_the_last_mark_is_cut() {
+fn bytes_after_last_mark_are_cut() {
     for garbage in [&b"not a record at all"[..], &[1; 3000], &[0, 0, 0, 0, 0, 0, 0, 0, 1]] {
         let (disk, file, bytes) = written();
         file.write_at(garbage, bytes.len() as u64).expect("written");
@@ -145,34 +146,34 @@ fn whatever_stands_behind_the_last_mark_is_cut() {
 }
 
 #[test]
-fn zeros_behind_the_last_mark_are_nothing() {
+fn zeros_after_last_mark_are_ignored() {
     let (disk, file, bytes) = written();
     file.write_at(&[0; 3000], bytes.len() as u64).expect("written");
-    assert_eq!(open(&disk).expect("sound").recovery_report(), None);
+    assert_eq!(open(&disk).expect("undamaged").recovery_report(), None);
 }
 
 #[test]
-fn a_header_that_is_blank_or_gone_is_damage_once_there_are_records() {
+fn blank_header_before_records_is_damage() {
     let (disk, file, _) = written();
     file.write_at(&[0; SECTOR_BYTES], 0).expect("written");
     assert_eq!(damaged_offset(&disk), 0);
 }
 
 #[test]
-fn two_logs_never_share_a_disk() {
+fn second_log_on_same_disk_is_locked_out() {
     let (disk, ..) = written();
-    let log = open(&disk).expect("free");
+    let log = open(&disk).expect("not locked");
     assert!(matches!(open(&disk), Err(LogError::Locked { .. })));
     drop(log);
-    open(&disk).expect("free again");
+    open(&disk).expect("unlocked again");
 }
 
 #[test]
-fn marks_of_the_first_logs_say_nothing_of_the_commit_and_are_marks_all_the_same() {
+fn old_marks_without_commit_index_are_accepted() {
     use crate::log::record::{Kind, Place, decode, encode, fill_checksums};
 
     let (disk, file, bytes) = written();
-    // The same log as it was written before marks had a payload.
+    // Write the same log in the old format, in which marks had no payload.
     let (mut old, mut at, mut group) = (bytes[..SECTOR_BYTES].to_vec(), SECTOR_BYTES, 0u64);
     while at < bytes.len() {
         let position = (at - SECTOR_BYTES) as u64;
@@ -189,10 +190,10 @@ fn marks_of_the_first_logs_say_nothing_of_the_commit_and_are_marks_all_the_same(
     }
     file.set_length(0).expect("cut");
     file.write_at(&old, 0).expect("written");
-    let log = open(&disk).expect("sound");
+    let log = open(&disk).expect("undamaged");
     assert_eq!((log.last_index(), log.committed(), log.recovery_report()), (4, 0, None));
     drop(log);
-    // The mark proves that the group before it was synced: damage there is no torn write.
+    // The mark proves that the group before it was synced, so damage in it is not a torn write.
     let first = old.iter().position(|byte| *byte == b'1').expect("there");
     disk.flip_bit(SEGMENT, first, 0);
     damaged_offset(&disk);

@@ -1,4 +1,4 @@
-//! The writer's thread: groups, the descriptor, and what happens to those who wait when a sync fails.
+//! The writer thread: group commit, the descriptor, and failures while callers wait.
 
 use std::any::Any;
 use std::io;
@@ -11,7 +11,7 @@ use crate::log::{Disk, DiskFile, Faults, LogError, Options, SharedLog, Simulated
 
 const SOON: Duration = Duration::from_secs(20);
 
-/// A disk whose syncs wait until they are let through.
+/// A disk whose syncs block while the gate is closed.
 #[derive(Clone, Debug)]
 struct GatedDisk {
     disk: Arc<dyn Disk>,
@@ -106,7 +106,7 @@ fn is_readable(log: &SharedLog) -> bool {
 }
 
 #[test]
-fn what_gathers_during_a_sync_is_one_group() {
+fn appends_during_sync_form_one_group() {
     let gate = Arc::new(Gate::default());
     let disk = GatedDisk { disk: SimulatedDisk::new(0).attach(), gate: Arc::clone(&gate) };
     let log = SharedLog::start(Arc::new(disk.clone()), Options::default()).expect("opens");
@@ -128,9 +128,9 @@ fn what_gathers_during_a_sync_is_one_group() {
 }
 
 #[test]
-fn the_descriptor_is_readable_until_polled() {
+fn descriptor_stays_readable_until_poll() {
     let log = SharedLog::start(SimulatedDisk::new(0).attach(), Options::default()).expect("opens");
-    assert!(is_readable(&log), "what happened before somebody looked is told as well");
+    assert!(is_readable(&log), "earlier syncs count as well");
     log.poll().expect("fine");
     assert!(!is_readable(&log));
     append(&log, b"a");
@@ -143,7 +143,7 @@ fn the_descriptor_is_readable_until_polled() {
 }
 
 #[test]
-fn a_failed_sync_wakes_everybody_and_is_final() {
+fn failed_sync_wakes_waiters_and_stops_log() {
     let disk = SimulatedDisk::new(0);
     let log = SharedLog::start(disk.attach(), Options::default()).expect("opens");
     log.fileno().expect("made");
@@ -161,14 +161,14 @@ fn a_failed_sync_wakes_everybody_and_is_final() {
 }
 
 #[test]
-fn an_empty_batch_is_nothing_to_wait_for() {
+fn sync_after_empty_append_returns_at_once() {
     let log = SharedLog::start(SimulatedDisk::new(0).attach(), Options::default()).expect("opens");
     assert_eq!(log.with(|log| log.append(1, &[])).expect("open").expect("appended"), 0);
     log.sync(SOON).expect("nothing to sync");
 }
 
 #[test]
-fn closing_syncs_what_is_left() {
+fn close_syncs_pending_entries() {
     let disk = SimulatedDisk::new(0);
     let log = SharedLog::start(disk.attach(), Options::default()).expect("opens");
     append(&log, b"a");
@@ -177,18 +177,18 @@ fn closing_syncs_what_is_left() {
     assert!(matches!(log.poll(), Err(LogError::Closed)));
     disk.cut_power();
     let log = SharedLog::start(disk.attach(), Options::default()).expect("opens again");
-    let slice: Slice = log.gather(1, 1, 10).expect("there");
+    let slice: Slice = log.gather(1, 1, 10).expect("exists");
     assert_eq!(slice.iter().next(), Some((1, 1, &b"a"[..])));
 }
 
 #[test]
-fn group_on_full_disk_is_written_once_there_is_room() {
+fn group_on_full_disk_is_written_after_space_is_freed() {
     let disk = SimulatedDisk::new(0);
     let log = SharedLog::start(disk.attach(), Options::default()).expect("opens");
     disk.set_faults(Faults { capacity_bytes: Some(1000), ..Faults::default() });
     append(&log, &[1; 600]);
     assert!(matches!(log.sync(SOON), Err(LogError::Full { .. })));
-    assert_eq!(log.poll().expect("a full disk fails no log").index, 0);
+    assert_eq!(log.poll().expect("a full disk does not fail the log").index, 0);
     append(&log, b"more");
     disk.set_faults(Faults::default());
     while log.with(|log| log.full().is_some()).expect("open") {
@@ -199,31 +199,31 @@ fn group_on_full_disk_is_written_once_there_is_room() {
 }
 
 #[test]
-fn log_with_full_disk_can_be_closed() {
+fn log_with_full_disk_closes() {
     let disk = SimulatedDisk::new(0);
     let log = SharedLog::start(disk.attach(), Options::default()).expect("opens");
     disk.set_faults(Faults { capacity_bytes: Some(1000), ..Faults::default() });
     append(&log, &[1; 600]);
     assert!(matches!(log.sync(SOON), Err(LogError::Full { .. })));
-    log.close().expect("nobody was told that the group is durable");
+    log.close().expect("the group was never reported as durable");
     disk.set_faults(Faults::default());
     let log = SharedLog::start(disk.attach(), Options::default()).expect("opens again");
     assert_eq!(log.with(|log| log.last_index()).expect("open"), 0);
 }
 
 #[test]
-fn follower_with_full_disk_refuses_entries_once_much_waits() {
+fn follower_with_full_disk_limits_pending_entries() {
     let disk = SimulatedDisk::new(0);
     let log = SharedLog::by_hand(disk.attach(), Options::default()).expect("opens");
     disk.set_faults(Faults { capacity_bytes: Some(1000), ..Faults::default() });
     let entry = vec![1; 1024 * 1024];
     let send = |index| log.with(|log| log.try_append(index, u64::from(index > 0), &[(1, &entry)])).expect("open");
-    send(0).expect("nothing waits");
+    send(0).expect("no entries are pending");
     assert!(matches!(log.sync(SOON), Err(LogError::Full { .. })));
     let refused = (1..64).find(|index| send(*index).is_err()).expect("memory is bounded");
     assert_eq!(refused, LOG_FULL_BYTES_MAX / entry.len() as u64);
     assert!(matches!(send(refused), Err(LogError::Full { .. })));
     disk.set_faults(Faults::default());
-    log.sync(SOON).expect("there is room");
-    send(refused).expect("taken");
+    log.sync(SOON).expect("there is space");
+    send(refused).expect("accepted");
 }

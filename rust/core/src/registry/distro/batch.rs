@@ -1,4 +1,5 @@
-//! Records and removals as bytes and back: a table of the holders named, then one after the other.
+//! Encodes and decodes batches of records and removals. A batch begins with a table of the owners that its records
+//! refer to.
 
 use super::super::binary::{Content, Reader, SnapshotError, Write};
 use super::super::key::KeyParts;
@@ -9,49 +10,49 @@ use super::super::publishers::Publishers;
 use super::super::services::Services;
 use super::super::snapshot::{INSTANCE_BYTES_MIN, decode_instance, encode_instance};
 use super::Distro;
-use super::holders::HolderName;
+use super::owners::OwnerName;
 use super::removals::{PublisherId, Removal};
-use crate::limits::{BATCH_INSTANCES_COUNT_MAX, DISTRO_HOLDERS_COUNT_MAX, DISTRO_NODE_ID_BYTES_MAX};
+use crate::limits::{BATCH_INSTANCES_COUNT_MAX, DISTRO_NODE_ID_BYTES_MAX, DISTRO_OWNERS_COUNT_MAX};
 use std::sync::Arc;
 
 const REMOVED: u8 = 1;
 const ADDRESS: u8 = 2;
-/// The fewest bytes that a holder and a record take.
-const HOLDER_BYTES_MIN: usize = 4 + 8;
+/// Minimum size of an encoded owner and of an encoded record.
+const OWNER_BYTES_MIN: usize = 4 + 8;
 const RECORD_BYTES_MIN: usize = 1 + 2 + 4 + 8 + 8 + 3 * 4 + 4 + 2;
 
-/// A batch that is being written.
+/// A batch under construction.
 #[derive(Debug, Default)]
 pub(super) struct Batch {
-    holders: Vec<Arc<HolderName>>,
+    owners: Vec<Arc<OwnerName>>,
     count: usize,
     records: Vec<u8>,
 }
 
 impl Batch {
-    /// Whether another record may follow: the first one always may.
+    /// Return whether the batch has room for another record. An empty batch always has.
     pub(super) fn is_below(&self, bytes_max: usize) -> bool {
-        self.count == 0 || (self.records.len() < bytes_max && self.holders.len() < DISTRO_HOLDERS_COUNT_MAX)
+        self.count == 0 || (self.records.len() < bytes_max && self.owners.len() < DISTRO_OWNERS_COUNT_MAX)
     }
 
     pub(super) fn is_empty(&self) -> bool {
         self.count == 0
     }
 
-    fn holder(&mut self, name: &Arc<HolderName>) -> u16 {
-        let known = self.holders.iter().position(|known| known == name);
+    fn owner(&mut self, name: &Arc<OwnerName>) -> u16 {
+        let known = self.owners.iter().position(|known| known == name);
         let at = known.unwrap_or_else(|| {
-            self.holders.push(name.clone());
-            self.holders.len() - 1
+            self.owners.push(name.clone());
+            self.owners.len() - 1
         });
-        u16::try_from(at).expect("a batch is ended before it names so many")
+        u16::try_from(at).expect("a batch has at most DISTRO_OWNERS_COUNT_MAX owners")
     }
 
-    fn head(&mut self, flags: u8, holder: &Arc<HolderName>, (epoch, revision, published_ms): (u32, u64, u64)) {
-        let holder = self.holder(holder);
+    fn head(&mut self, flags: u8, owner: &Arc<OwnerName>, (epoch, revision, published_ms): (u32, u64, u64)) {
+        let owner = self.owner(owner);
         self.count += 1;
         self.records.put_u8(flags);
-        self.records.put_u16(holder);
+        self.records.put_u16(owner);
         self.records.put_u32(epoch);
         self.records.put_u64(revision);
         self.records.put_u64(published_ms);
@@ -63,7 +64,7 @@ impl Batch {
         }
     }
 
-    /// Appends a publication as it is now.
+    /// Append the current state of a publication.
     pub(super) fn record(
         &mut self,
         publications: &Links<Publication>,
@@ -74,10 +75,10 @@ impl Batch {
     ) {
         let stamp = distro.stamps[link as usize];
         let publication = publications.get(link);
-        let publisher = &publishers.get(publication.holder).publisher;
+        let publisher = &publishers.get(publication.owner).publisher;
         let flags = if matches!(publisher, Publisher::Address { .. }) { ADDRESS } else { 0 };
         let version = (stamp.epoch, stamp.revision, stamp.published_ms);
-        self.head(flags, &distro.holders.get(stamp.holder).name, version);
+        self.head(flags, &distro.owners.get(stamp.owner).name, version);
         self.key(services.get(publication.subject).key.parts());
         match publisher {
             Publisher::Connection(number) | Publisher::Remote { number, .. } => self.records.put_u64(*number),
@@ -93,10 +94,9 @@ impl Batch {
         }
     }
 
-    /// Appends a removal.
     pub(super) fn removal(&mut self, removal: &Removal) {
         let flags = if matches!(removal.publisher, PublisherId::Address(..)) { ADDRESS } else { 0 };
-        self.head(flags | REMOVED, &removal.holder, (removal.epoch, removal.revision, removal.silent_ms));
+        self.head(flags | REMOVED, &removal.owner, (removal.epoch, removal.revision, removal.last_seen_ms));
         self.key(removal.service.parts());
         match &removal.publisher {
             PublisherId::Connection(number) => self.records.put_u64(*number),
@@ -108,12 +108,12 @@ impl Batch {
     }
 
     pub(super) fn finish(self) -> Vec<u8> {
-        let mut out = Vec::with_capacity(self.records.len() + 64 * (1 + self.holders.len()));
+        let mut out = Vec::with_capacity(self.records.len() + 64 * (1 + self.owners.len()));
         out.extend_from_slice(&Content::Publications.header());
-        out.put_count(self.holders.len());
-        for holder in &self.holders {
-            out.put_bytes(holder.node_id.as_bytes());
-            out.put_u64(holder.boot);
+        out.put_count(self.owners.len());
+        for owner in &self.owners {
+            out.put_bytes(owner.node_id.as_bytes());
+            out.put_u64(owner.incarnation);
         }
         out.put_count(self.count);
         out.extend_from_slice(&self.records);
@@ -121,52 +121,52 @@ impl Batch {
     }
 }
 
-/// The publisher of a record that was read.
+/// The publisher of a decoded record.
 #[derive(Debug, Clone, Copy)]
-pub(super) enum Publishing<'a> {
+pub(super) enum DecodedPublisher<'a> {
     Connection(u64),
     Address(&'a str, u16),
 }
 
-/// A record or removal that was read.
+/// A decoded record or removal.
 #[derive(Debug)]
 pub(super) struct Record<'a> {
-    /// Its place among the holders of the batch.
-    pub(super) holder: usize,
+    /// Index in the owner table of the batch.
+    pub(super) owner: usize,
     pub(super) epoch: u32,
     pub(super) revision: u64,
-    /// Of a removal: `Removal::silent_ms`.
+    /// For a removal: `Removal::last_seen_ms`.
     pub(super) published_ms: u64,
     pub(super) key: KeyParts<'a>,
-    pub(super) publisher: Publishing<'a>,
-    /// None if it was removed.
+    pub(super) publisher: DecodedPublisher<'a>,
+    /// `None` for a removal.
     pub(super) instances: Option<Vec<Instance>>,
 }
 
-/// A batch that was read.
+/// A decoded batch.
 #[derive(Debug)]
 pub(super) struct Decoded<'a> {
-    pub(super) holders: Vec<(&'a str, u64)>,
+    pub(super) owners: Vec<(&'a str, u64)>,
     pub(super) records: Vec<Record<'a>>,
 }
 
 pub(super) fn decode(bytes: &[u8]) -> Result<Decoded<'_>, SnapshotError> {
     let mut reader = Reader::new(bytes, Content::Publications)?;
-    let count = reader.count(HOLDER_BYTES_MIN)?;
-    if count > DISTRO_HOLDERS_COUNT_MAX {
-        return Err(reader.invalid("count of holders"));
+    let count = reader.count(OWNER_BYTES_MIN)?;
+    if count > DISTRO_OWNERS_COUNT_MAX {
+        return Err(reader.invalid("number of owners"));
     }
-    let holders = (0..count).map(|_| decode_holder(&mut reader)).collect::<Result<Vec<_>, _>>()?;
+    let owners = (0..count).map(|_| decode_owner(&mut reader)).collect::<Result<Vec<_>, _>>()?;
     let count = reader.count(RECORD_BYTES_MIN)?;
     let mut records = Vec::new();
     for _ in 0..count {
-        records.push(decode_record(&mut reader, holders.len())?);
+        records.push(decode_record(&mut reader, owners.len())?);
     }
     reader.finish()?;
-    Ok(Decoded { holders, records })
+    Ok(Decoded { owners, records })
 }
 
-fn decode_holder<'a>(reader: &mut Reader<'a>) -> Result<(&'a str, u64), SnapshotError> {
+fn decode_owner<'a>(reader: &mut Reader<'a>) -> Result<(&'a str, u64), SnapshotError> {
     let node_id = reader.text("node id")?;
     if node_id.len() > DISTRO_NODE_ID_BYTES_MAX {
         return Err(reader.invalid("node id"));
@@ -174,14 +174,14 @@ fn decode_holder<'a>(reader: &mut Reader<'a>) -> Result<(&'a str, u64), Snapshot
     Ok((node_id, reader.u64()?))
 }
 
-fn decode_record<'a>(reader: &mut Reader<'a>, holders_count: usize) -> Result<Record<'a>, SnapshotError> {
+fn decode_record<'a>(reader: &mut Reader<'a>, owners_count: usize) -> Result<Record<'a>, SnapshotError> {
     let flags = reader.u8()?;
     if flags & !(REMOVED | ADDRESS) != 0 {
         return Err(reader.invalid("flags"));
     }
-    let holder = usize::from(reader.u16()?);
-    if holder >= holders_count {
-        return Err(reader.invalid("holder"));
+    let owner = usize::from(reader.u16()?);
+    if owner >= owners_count {
+        return Err(reader.invalid("owner"));
     }
     let (epoch, revision, published_ms) = (reader.u32()?, reader.u64()?, reader.u64()?);
     if revision == 0 {
@@ -189,18 +189,18 @@ fn decode_record<'a>(reader: &mut Reader<'a>, holders_count: usize) -> Result<Re
     }
     let key = (reader.text("namespace")?, reader.text("group")?, reader.text("service name")?);
     let publisher = if flags & ADDRESS != 0 {
-        Publishing::Address(reader.text("address")?, reader.u16()?)
+        DecodedPublisher::Address(reader.text("address")?, reader.u16()?)
     } else {
-        Publishing::Connection(reader.u64()?)
+        DecodedPublisher::Connection(reader.u64()?)
     };
     let instances = if flags & REMOVED == 0 {
         let count = reader.count(INSTANCE_BYTES_MIN)?;
         if count > BATCH_INSTANCES_COUNT_MAX {
-            return Err(reader.invalid("count of instances"));
+            return Err(reader.invalid("number of instances"));
         }
         Some((0..count).map(|_| decode_instance(reader)).collect::<Result<_, _>>()?)
     } else {
         None
     };
-    Ok(Record { holder, epoch, revision, published_ms, key, publisher, instances })
+    Ok(Record { owner, epoch, revision, published_ms, key, publisher, instances })
 }

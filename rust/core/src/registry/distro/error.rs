@@ -1,30 +1,28 @@
-//! Why something about replicated publications cannot be done.
+//! Errors of the replication of publications.
 
 use super::super::binary::SnapshotError;
-use crate::limits::{DISTRO_HOLDERS_COUNT_MAX, DISTRO_NODE_ID_BYTES_MAX};
+use crate::limits::{DISTRO_NODE_ID_BYTES_MAX, DISTRO_OWNERS_COUNT_MAX};
 
-/// Nothing has changed where this is the answer.
+/// Why an operation failed. The registry is unchanged.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum DistroError {
-    /// Bytes of another node that are not what they should be.
+    /// Invalid data from another node.
     #[error("what another node sent cannot be read: {0}")]
     Unreadable(#[from] SnapshotError),
-    /// More runs of nodes than one cluster can have.
-    #[error("publications of more than {DISTRO_HOLDERS_COUNT_MAX} runs of nodes are not kept")]
-    TooManyHolders,
-    /// The id of a node is too long.
-    #[error("the id of a node has at most {DISTRO_NODE_ID_BYTES_MAX} bytes, this one has {0}")]
+    /// The batch would exceed the maximum number of owners.
+    #[error("too many owners of publications, the limit is {DISTRO_OWNERS_COUNT_MAX} incarnations of nodes")]
+    TooManyOwners,
+    #[error("the node id has {0} bytes, the limit is {DISTRO_NODE_ID_BYTES_MAX}")]
     NodeIdTooLong(usize),
-    /// Publications are replicated from the first one on, or not at all.
-    #[error("publications are replicated already, or some were made before that")]
+    /// Replication must start before the first ephemeral publication.
+    #[error("replication can start only once and before the first ephemeral publication")]
     TooLate,
-    /// Replication was not begun.
-    #[error("this node replicates no publications")]
+    /// Replication was not started.
+    #[error("the replication of publications is not started")]
     NotOpen,
-    /// No such place in the tree of digests.
-    #[error("there is no leaf or node {0} in the tree of digests")]
+    #[error("there is no leaf or node {0} in the digest tree")]
     NoSuchPlace(usize),
-    /// A cursor that was not given out.
-    #[error("a cursor has 4 bytes, or none at the beginning, this one has {0}")]
+    /// The cursor is not from an earlier call.
+    #[error("a cursor has 4 bytes, or none for the first page, got {0}")]
     Cursor(usize),
 }

@@ -1,152 +1,160 @@
-//! What nodes of a cluster tell each other of ephemeral publications.
+//! Replicates ephemeral publications between the nodes of a cluster.
 //!
-//! A **record** is one publication: what one publisher has in one service. It belongs to one **holder**, which is one run
-//! of a node (its id, and a number that rises with every start), and only that node changes it. The record of a
-//! connection never changes its holder; that of an address that beats is taken over by another node with a higher epoch.
-//! Records are ordered by their **version**, and of two the newer one counts, in whatever order they arrive. A **removal**
-//! is remembered for a while with its version, so that what it removed does not come back with a message that was late.
+//! A **record** is the publication of one publisher in one service. It belongs to one **owner**: an incarnation of a
+//! node, which is the node's id and a number that increases with every start. Only the owner changes the record. The
+//! record of a connection never changes its owner. The record of an address with heartbeats can be taken over by
+//! another node, which increases the epoch of the record. Each record has a **version**, and the newer version wins,
+//! whatever the order of arrival. A **removal** is kept for a while with its version, so that a late message does not
+//! restore the removed record.
 //!
-//! Each holder's records have a digest, the sum of a keyed hash of each, in a tree of two levels below it, so that two
-//! nodes find what they differ in with little traffic. What was removed is no part of it.
+//! The records of each owner have a digest: a tree of sums of keyed hashes with two levels below the root. It lets two
+//! nodes find their differences with little traffic. Removals are not part of the digest.
 //!
-//! A node that stands alone keeps records too, so that it can save them and find them again after a restart. It compares
-//! them with nobody, so it computes no digests, and it looks for duplicates only while records of an earlier run exist.
+//! A standalone node also keeps records, so that it can save them and restore them after a restart. It computes no
+//! digests, because no other node compares them. It checks for duplicate instances only while it has records of an
+//! earlier incarnation.
 
 mod apply;
 mod batch;
-mod claims;
+mod differences;
 mod error;
 mod hash;
-mod holders;
-mod narrow;
+mod instance_index;
+mod moves;
 mod outgoing;
+mod owners;
 mod ownership;
 mod record;
 mod removals;
 mod rules;
 mod tree;
-mod view;
+mod visibility;
 
 pub use apply::Applied;
+pub use differences::Differences;
 pub use error::DistroError;
-pub use narrow::Differences;
-pub use ownership::{HolderView, PublisherName, PublisherView};
-pub(super) use record::{Before, Cause, Shift};
-pub(super) use removals::SAID_SO;
-pub(super) use view::visible;
+pub use ownership::{OwnerView, PublisherName, PublisherView};
+pub(super) use record::{BeforeChange, Cause, DigestChange};
+pub(super) use removals::EXPLICIT_REMOVAL;
+pub(super) use visibility::visible;
 
 use super::Registry;
-use claims::Claims;
 use foldhash::fast::FixedState;
 use hashbrown::HashSet;
-use holders::{Holders, OWN};
+use instance_index::InstanceIndex;
+use moves::Moves;
 use outgoing::Changes;
+use owners::{Owners, THIS_NODE};
 use record::Stamp;
 use removals::Removals;
 
-/// What a node of a cluster knows of records beside the publications themselves.
+/// The replication state of the publications.
 #[derive(Debug)]
 pub(super) struct Distro {
-    holders: Holders,
-    /// By publication; without a revision where there is none, or one that is no record.
+    owners: Owners,
+    /// By publication. The revision is 0 if the publication does not exist or is not a record.
     stamps: Vec<Stamp>,
     removals: Removals,
-    /// Own changes that nobody has taken yet.
+    /// Changes of this node's records that the caller has not taken yet.
     changes: Changes,
-    claims: Claims,
-    /// The entries (publication and position in it) that a newer publication of the same address hides.
+    instance_index: InstanceIndex,
+    /// Entries (publication and index) that are hidden by a newer publication of the same instance.
     hidden: HashSet<(u32, u32), FixedState>,
+    moves: Moves,
     /// This node is about to stop.
-    has_left: bool,
-    /// No other node will ever compare its records with these.
-    is_alone: bool,
+    is_stopping: bool,
+    /// No other node compares records with this one.
+    is_standalone: bool,
 }
 
 impl Registry {
-    /// From now on this node tells others of its publications, as the holder of this name.
+    /// Start the replication of ephemeral publications. This node owns its records under the given id and incarnation.
     ///
     /// # Errors
-    /// If it does so already, if there are ephemeral publishers, or if the node's id is too long.
-    pub fn distro_open(&mut self, node_id: &str, boot: u64) -> Result<(), DistroError> {
-        self.open_records(node_id, boot, false)
+    /// If replication has started already, if there are ephemeral publishers, or if the id is too long.
+    pub fn distro_open(&mut self, node_id: &str, incarnation: u64) -> Result<(), DistroError> {
+        self.open_records(node_id, incarnation, false)
     }
 
-    /// As `distro_open`, for a node that stands alone: it notes changes of its records, and no digests.
+    /// Start to record changes on a standalone node. This is like `distro_open`, but without digests.
     ///
     /// # Errors
-    /// As of `distro_open`.
-    pub fn distro_open_alone(&mut self, node_id: &str, boot: u64) -> Result<(), DistroError> {
-        self.open_records(node_id, boot, true)
+    /// The same as `distro_open`.
+    pub fn distro_open_standalone(&mut self, node_id: &str, incarnation: u64) -> Result<(), DistroError> {
+        self.open_records(node_id, incarnation, true)
     }
 
-    fn open_records(&mut self, node_id: &str, boot: u64, is_alone: bool) -> Result<(), DistroError> {
+    fn open_records(&mut self, node_id: &str, incarnation: u64, is_standalone: bool) -> Result<(), DistroError> {
         let [connections, addresses, _] = self.publishers.counts;
         if self.distro.is_some() || connections + addresses > 0 {
             return Err(DistroError::TooLate);
         }
         self.distro = Some(Box::new(Distro {
-            holders: Holders::new(node_id, boot, &mut self.digester)?,
+            owners: Owners::new(node_id, incarnation, &mut self.digester)?,
             stamps: Vec::new(),
             removals: Removals::default(),
             changes: Changes::default(),
-            claims: Claims::new(self.names),
+            instance_index: InstanceIndex::new(self.names),
             hidden: HashSet::default(),
-            has_left: false,
-            is_alone,
+            moves: Moves::default(),
+            is_stopping: false,
+            is_standalone,
         }));
         Ok(())
     }
 
-    /// This node is about to stop: what its connections take with them is noted no more, because their clients go
-    /// elsewhere, and other nodes keep the records until these have had the time.
-    pub fn distro_leave(&mut self) {
+    /// Stop recording changes because this node is about to stop. Its connections will close, but other nodes must keep
+    /// their records until the clients have connected to another node.
+    pub fn distro_prepare_stop(&mut self) {
         if let Some(distro) = &mut self.distro {
-            distro.has_left = true;
+            distro.is_stopping = true;
         }
     }
 }
 
 impl Distro {
-    /// The stamp of a publication that is a record.
+    /// Return the stamp of a publication, or `None` if it is not a record.
     fn stamp(&self, link: u32) -> Option<&Stamp> {
         self.stamps.get(link as usize).filter(|stamp| stamp.revision != 0)
     }
 
-    /// Of the node whose run a holder is.
-    pub(super) fn node_id_of(&self, holder: u32) -> &str {
-        &self.holders.get(holder).name.node_id
+    /// Return the node id of an owner.
+    pub(super) fn node_id_of(&self, owner: u32) -> &str {
+        &self.owners.get(owner).name.node_id
     }
 
-    /// The publications that are records of a holder.
-    fn links_of(&self, holder: u32) -> impl Iterator<Item = u32> {
+    /// Return the publications that are records of an owner.
+    fn links_of(&self, owner: u32) -> impl Iterator<Item = u32> {
         let stamps = self.stamps.iter().enumerate();
-        let of_holder = stamps.filter(move |(_, stamp)| stamp.revision != 0 && stamp.holder == holder);
-        of_holder.map(|(link, _)| super::links::id(link))
+        let of_owner = stamps.filter(move |(_, stamp)| stamp.revision != 0 && stamp.owner == owner);
+        of_owner.map(|(link, _)| super::links::id(link))
     }
 
-    /// Whether every record is this run's, and stays so: then no two of them can be the same instance twice.
-    fn has_no_rivals(&self) -> bool {
-        self.is_alone && self.holders.count() == 1
+    /// Return whether all records belong to this incarnation and no other owner can appear. Then two records never
+    /// contain the same instance of different owners.
+    fn has_single_owner(&self) -> bool {
+        self.is_standalone && self.owners.count() == 1
     }
 
-    /// The wall clock was set by so much.
+    /// Adjust times after the wall clock was set forward by `by_ms`, or back if negative.
     pub(super) fn clock_stepped(&mut self, by_ms: i64) {
-        self.removals.shift(by_ms);
+        self.removals.clock_stepped(by_ms);
+        self.moves.clock_stepped(by_ms);
     }
 
-    /// Gives memory back after most records have gone.
+    /// Release memory after most records were removed.
     pub(super) fn shrink(&mut self) {
         let used = self.stamps.iter().rposition(|stamp| stamp.revision != 0).map_or(0, |last| last + 1);
         if super::links::is_sparse(used, self.stamps.capacity()) {
             self.stamps.truncate(used);
             self.stamps.shrink_to_fit();
         }
-        self.claims.shrink();
+        self.instance_index.shrink();
     }
 
-    /// Whether a publication is a record of this node.
+    /// Return whether a publication is a record of this node.
     fn is_own(&self, link: u32) -> bool {
-        self.stamp(link).is_some_and(|stamp| stamp.holder == OWN)
+        self.stamp(link).is_some_and(|stamp| stamp.owner == THIS_NODE)
     }
 }
 

@@ -1,22 +1,23 @@
-//! What other nodes are to be told: own changes, and everything for a node that starts.
+//! Records to send to other nodes: changes of this node, and all records for a node that starts.
 
 use super::super::Registry;
 use super::super::digest::Digest;
 use super::batch::Batch;
 use super::error::DistroError;
-use super::holders::OWN;
+use super::owners::THIS_NODE;
 use std::collections::BTreeMap;
 
-/// A change of this node's own records.
+/// A change of one of this node's records.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Change {
-    /// A publication that is there.
+    /// A new or changed publication.
     Record(u32),
-    /// The key of one that was removed.
+    /// The key of a removed record.
     Removal(Digest),
 }
 
-/// Changes by revision. A record that changes again takes its place at the end, so there is one for each at most.
+/// Changes by revision. Another change of the same record replaces the earlier one, so each record appears at most
+/// once.
 #[derive(Debug, Default)]
 pub(super) struct Changes(BTreeMap<u64, Change>);
 
@@ -31,8 +32,9 @@ impl Changes {
 }
 
 impl Registry {
-    /// Own records and removals that changed since this was last called, the oldest change first, each as it is now:
-    /// about `bytes_max` of them, at least one. None if there is nothing.
+    /// Return a batch of this node's records and removals that changed since the last call, in the order of their last
+    /// change and with their current state. The batch contains at least one change and about `bytes_max` bytes. Return
+    /// `None` if there are no changes.
     pub fn distro_take_changes(&mut self, bytes_max: usize) -> Option<Vec<u8>> {
         let distro = self.distro.as_deref_mut()?;
         let mut taken = Vec::new();
@@ -50,11 +52,12 @@ impl Registry {
         (!taken.is_empty()).then(|| batch.finish())
     }
 
-    /// Records of all holders for a node that starts, about `bytes_max` of them, at least one, with the cursor after
-    /// which to go on: empty at the beginning and at the end. What changes meanwhile is told by its holder.
+    /// Return a page of the records of all owners for a node that starts, with at least one record and about
+    /// `bytes_max` bytes. Also return the cursor for the next page. The cursor is empty at the start and at the end.
+    /// Owners send later changes separately.
     ///
     /// # Errors
-    /// `Cursor` if it is none that was given out.
+    /// `Cursor` if `after` is not a returned cursor.
     pub fn distro_load(&self, after: &[u8], bytes_max: usize) -> Result<(Vec<u8>, Vec<u8>), DistroError> {
         let distro = self.distro.as_deref().ok_or(DistroError::NotOpen)?;
         let begin = match after {
@@ -74,11 +77,11 @@ impl Registry {
         Ok((batch.finish(), Vec::new()))
     }
 
-    /// Forgets own removals up to a revision that all live members are known to have seen, and those of other holders
-    /// that are old. Returns how many.
+    /// Forget this node's removals up to a revision that all live members have received, and old removals of other
+    /// owners. Return how many were forgotten.
     pub fn distro_forget_removals(&mut self, now_ms: u64, up_to_revision: u64) -> usize {
         let Some(distro) = &mut self.distro else { return 0 };
-        let own = distro.holders.get(OWN).name.clone();
+        let own = distro.owners.get(THIS_NODE).name.clone();
         distro.removals.forget(&own, up_to_revision, now_ms)
     }
 }

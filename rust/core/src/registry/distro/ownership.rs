@@ -1,83 +1,86 @@
-//! Whose the records are: holders with their figures, taking over addresses, forgetting holders that are gone for good.
+//! Lists owners and their records, adopts addresses of other owners, and removes owners that do not return.
 
 use super::super::Registry;
-use super::super::deadlines::NOWHERE;
+use super::super::deadlines::{Deadline, NO_SLOT};
 use super::super::key::KeyParts;
 use super::super::model::Publisher;
-use super::holders::OWN;
+use super::owners::THIS_NODE;
 
-/// One run of a node and what is known of it here.
+/// An owner as this node knows it.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct HolderView {
-    /// The node.
+pub struct OwnerView {
     pub node_id: Box<str>,
-    /// Which of its runs; later ones are greater.
-    pub boot: u64,
-    /// How many publications it holds.
+    /// The incarnation of the node; later ones are greater.
+    pub incarnation: u64,
+    /// Number of its publications.
     pub records: usize,
-    /// How many instances these have.
+    /// Number of instances in these publications.
     pub instances: usize,
-    /// The sum over its records; equal on nodes that know the same of it.
+    /// The sum over its records. It is equal on nodes that have the same records of this owner.
     pub digest: u128,
-    /// Of this node: the last that was given to a change. Of others: the newest that was seen.
+    /// For this node: the revision of the last change. For others: the highest known revision.
     pub revision: u64,
-    /// Wall time here when something of it last changed; 0 if nothing has.
+    /// Wall time of the last change on this node; 0 if there was none.
     pub changed_ms: u64,
 }
 
-/// A publisher as all nodes name it.
+/// A publisher, identified in the same way on all nodes.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum PublisherName {
-    /// A connection to the holder, by the id that it has there.
+    /// A connection, by its id on the owner.
     Connection(u64),
-    /// An address that beats.
+    /// An address that sends heartbeats.
     Address(Box<str>, u16),
 }
 
-/// An ephemeral publication of a service: whose it is, and why it is there.
+/// An ephemeral publication of a service with its owner and version.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct PublisherView {
-    /// The node that holds it; empty on a node that is alone.
+    /// The owner; empty without replication.
     pub node_id: Box<str>,
-    /// Which run of that node.
-    pub boot: u64,
-    /// Who published.
+    /// The incarnation of the owner.
+    pub incarnation: u64,
     pub publisher: PublisherName,
-    /// How often the record was taken over.
+    /// How often another node took over the record.
     pub epoch: u32,
-    /// Which change of its holder made it what it is; 0 on a node that is alone.
+    /// The owner's revision at the last change of the record; 0 without replication.
     pub revision: u64,
-    /// Wall time of the registration; none on a node that is alone.
+    /// Wall time of the registration; `None` without replication.
     pub published_ms: Option<u64>,
-    /// Wall time of the last beat, where this node times them.
+    /// Wall time of the last heartbeat; `None` if this node does not track the heartbeats.
     pub last_beat_ms: Option<u64>,
-    /// How many instances it has.
+    /// This node took over the heartbeats and has received none yet: `last_beat_ms` is the time of the takeover.
+    pub is_adopted: bool,
+    /// Wall time at which the instances become unhealthy and at which they are removed without another heartbeat.
+    /// `None` if this node does not track the heartbeats, or if the instances stay without them.
+    pub deadlines_ms: Option<(u64, u64)>,
+    /// Number of its instances.
     pub instances: usize,
-    /// How many of these are not shown because a newer publication of another holder has them too.
+    /// Number of its instances that are hidden by a newer publication of another owner.
     pub hidden: usize,
 }
 
 impl Registry {
-    /// This node's run, then those of other nodes in the order of their ids.
-    pub fn distro_holders(&self) -> Vec<HolderView> {
-        let holders = self.distro.as_deref().map(|distro| distro.holders.in_order()).unwrap_or_default();
-        let view = |holder: &super::holders::Holder| HolderView {
-            node_id: holder.name.node_id.clone(),
-            boot: holder.name.boot,
-            records: holder.records,
-            instances: holder.instances,
-            digest: holder.tree.root().to_u128(),
-            revision: holder.revision,
-            changed_ms: holder.changed_ms,
+    /// Return this node, then the other owners sorted by node id.
+    pub fn distro_owners(&self) -> Vec<OwnerView> {
+        let owners = self.distro.as_deref().map(|distro| distro.owners.in_order()).unwrap_or_default();
+        let view = |owner: &super::owners::Owner| OwnerView {
+            node_id: owner.name.node_id.clone(),
+            incarnation: owner.name.incarnation,
+            records: owner.records,
+            instances: owner.instances,
+            digest: owner.tree.root().to_u128(),
+            revision: owner.revision,
+            changed_ms: owner.changed_ms,
         };
-        holders.into_iter().map(view).collect()
+        owners.into_iter().map(view).collect()
     }
 
-    /// Makes this node the holder of those addresses of another holder that it is responsible for, and returns how many
-    /// records that were. Their beats are timed from now, so that nobody expires because of the move.
-    pub fn distro_adopt(&mut self, holder: (&str, u64), now_ms: u64) -> usize {
-        let links = self.links_of_other(holder);
-        let is_to_adopt = |link: &u32| match &self.publishers.get(self.publications.get(*link).holder).publisher {
+    /// Take over the addresses of another owner that this node is responsible for. Return the number of records. Their
+    /// heartbeat timeouts start now, so that no instance expires because of the takeover.
+    pub fn distro_adopt(&mut self, owner: (&str, u64), now_ms: u64) -> usize {
+        let links = self.links_of_other(owner);
+        let is_to_adopt = |link: &u32| match &self.publishers.get(self.publications.get(*link).owner).publisher {
             Publisher::Address { ip, port, .. } => self.is_responsible(ip, *port),
             Publisher::Connection(_) | Publisher::Remote { .. } => false,
         };
@@ -85,59 +88,64 @@ impl Registry {
         for link in &adopted {
             self.take_over(*link, now_ms);
             self.schedule_beat(*link, now_ms);
+            let slot = self.publications.get(*link).value.beat;
+            self.beats.replace(slot, Deadline { is_adopted: true, ..self.beats.get(slot) });
         }
         adopted.len()
     }
 
-    /// Drops what connections to another holder published, because it is gone for good, and forgets the holder once
-    /// nothing of it is left. Returns how many records were dropped. `with_addresses`: what nobody has adopted goes, too,
-    /// as whoever is responsible for it may know that it was removed, or not know of it.
+    /// Remove the connections' publications of an owner that does not return, and remove the owner if it has no other
+    /// records. Return the number of removed records.
     ///
-    /// They are not remembered as removed: if the holder turns out to live, all of it comes back from there.
-    pub fn distro_drop(&mut self, holder: (&str, u64), with_addresses: bool, now_ms: u64) -> usize {
-        let links = self.links_of_other(holder);
+    /// `with_addresses`: also remove addresses that no node has adopted. The responsible node may know that they were
+    /// removed, or it may not know them at all.
+    ///
+    /// The records are not remembered as removed. If the owner is still alive, it sends all of them again.
+    pub fn distro_drop(&mut self, owner: (&str, u64), with_addresses: bool, now_ms: u64) -> usize {
+        let links = self.links_of_other(owner);
         let is_remote = |link: &u32| {
-            let publisher = &self.publishers.get(self.publications.get(*link).holder).publisher;
+            let publisher = &self.publishers.get(self.publications.get(*link).owner).publisher;
             with_addresses || matches!(publisher, Publisher::Remote { .. })
         };
         let dropped: Vec<u32> = links.into_iter().filter(is_remote).collect();
-        self.discard_all(&dropped, now_ms);
+        self.discard_publications(&dropped, now_ms);
         if let Some(distro) = &mut self.distro
-            && let Some(slot) = distro.holders.find(holder).filter(|slot| *slot != OWN)
-            && distro.holders.get(slot).records == 0
+            && let Some(slot) = distro.owners.find(owner).filter(|slot| *slot != THIS_NODE)
+            && distro.owners.get(slot).records == 0
         {
-            distro.holders.remove(slot);
-            if distro.has_no_rivals() {
-                distro.claims.clear();
+            distro.owners.remove(slot);
+            if distro.has_single_owner() {
+                distro.instance_index.clear();
             }
         }
         dropped.len()
     }
 
-    /// Drops the connections' publications of an earlier run of a node whose instances have all been registered again:
-    /// they would be listed once more when the newer publications go. Returns how many were dropped.
-    pub fn distro_drop_replaced(&mut self, holder: (&str, u64), now_ms: u64) -> usize {
-        let links = self.links_of_other(holder);
+    /// Remove the connections' publications of an earlier incarnation if all their instances were registered again.
+    /// Otherwise these instances would appear again when the newer publications are removed. Return the number of
+    /// removed records.
+    pub fn distro_drop_replaced(&mut self, owner: (&str, u64), now_ms: u64) -> usize {
+        let links = self.links_of_other(owner);
         let Some(distro) = self.distro.as_deref() else { return 0 };
         let is_replaced = |link: &u32| {
             let publication = self.publications.get(*link);
-            let is_remote = matches!(self.publishers.get(publication.holder).publisher, Publisher::Remote { .. });
+            let is_remote = matches!(self.publishers.get(publication.owner).publisher, Publisher::Remote { .. });
             let instances = publication.value.entries.as_slice().len();
             is_remote && instances > 0 && distro.stamps[*link as usize].hidden_count as usize == instances
         };
         let replaced: Vec<u32> = links.into_iter().filter(is_replaced).collect();
-        self.discard_all(&replaced, now_ms);
+        self.discard_publications(&replaced, now_ms);
         replaced.len()
     }
 
-    fn discard_all(&mut self, links: &[u32], now_ms: u64) {
+    fn discard_publications(&mut self, links: &[u32], now_ms: u64) {
         for link in links {
-            let publisher = self.discard(*link, now_ms);
-            self.retire(publisher, now_ms);
+            let publisher = self.discard_publication(*link, now_ms);
+            self.retire_publisher(publisher, now_ms);
         }
     }
 
-    /// The ephemeral publications of a service, the oldest known here first.
+    /// Return the ephemeral publications of a service, in the order in which this node received them.
     pub fn distro_publishers(&self, key: KeyParts<'_>) -> Vec<PublisherView> {
         let links = self.services.find(key).into_iter().flat_map(|service| self.publications.of_subject(service));
         let mut views: Vec<_> = links.filter_map(|link| self.publisher_view(link)).collect();
@@ -147,32 +155,34 @@ impl Registry {
 
     fn publisher_view(&self, link: u32) -> Option<PublisherView> {
         let publication = self.publications.get(link);
-        let publisher = match &self.publishers.get(publication.holder).publisher {
+        let publisher = match &self.publishers.get(publication.owner).publisher {
             Publisher::Connection(number) | Publisher::Remote { number, .. } => PublisherName::Connection(*number),
             Publisher::Address { ip, port, ephemeral: true } => PublisherName::Address(ip.clone(), *port),
             Publisher::Address { ephemeral: false, .. } => return None,
         };
         let known = self.distro.as_deref().and_then(|distro| Some((distro, *distro.stamp(link)?)));
         let stamp = known.map(|(_, stamp)| stamp);
-        let name = known.map(|(distro, stamp)| &distro.holders.get(stamp.holder).name);
+        let name = known.map(|(distro, stamp)| &distro.owners.get(stamp.owner).name);
         let beat = publication.value.beat;
         Some(PublisherView {
             node_id: name.map(|name| name.node_id.clone()).unwrap_or_default(),
-            boot: name.map_or(0, |name| name.boot),
+            incarnation: name.map_or(0, |name| name.incarnation),
             publisher,
             epoch: stamp.map_or(0, |stamp| stamp.epoch),
             revision: stamp.map_or(0, |stamp| stamp.revision),
             published_ms: stamp.map(|stamp| stamp.published_ms),
-            last_beat_ms: (beat != NOWHERE).then(|| self.beats.get(beat).since_ms),
+            last_beat_ms: (beat != NO_SLOT).then(|| self.beats.get(beat).since_ms),
+            is_adopted: beat != NO_SLOT && self.beats.get(beat).is_adopted,
+            deadlines_ms: self.beat_deadlines_ms(link),
             instances: publication.value.entries.as_slice().len(),
             hidden: stamp.map_or(0, |stamp| stamp.hidden_count as usize),
         })
     }
 
-    /// The records of a holder other than this node's own run.
-    fn links_of_other(&self, holder: (&str, u64)) -> Vec<u32> {
+    /// Return the records of an owner, or none if the owner is this node.
+    fn links_of_other(&self, owner: (&str, u64)) -> Vec<u32> {
         let Some(distro) = self.distro.as_deref() else { return Vec::new() };
-        let slot = distro.holders.find(holder).filter(|slot| *slot != OWN);
+        let slot = distro.owners.find(owner).filter(|slot| *slot != THIS_NODE);
         slot.map(|slot| distro.links_of(slot).collect()).unwrap_or_default()
     }
 }

@@ -1,57 +1,60 @@
-//! What was removed, remembered for a while, so that a message that was late does not bring it back.
+//! Removed records. They are remembered for a while, so that a late message does not restore them.
 
 use super::super::ResourceKey;
 use super::super::digest::Digest;
-use super::holders::HolderName;
+use super::owners::OwnerName;
 use crate::limits::{DISTRO_REMOVAL_MS, DISTRO_REMOVALS_COUNT_MAX};
 use foldhash::fast::FixedState;
 use hashbrown::HashMap;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-/// The publisher of a record as all nodes name it; a connection is one to the record's holder.
+/// The publisher of a record, identified in the same way on all nodes. The id of a connection is the one on the
+/// record's owner.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(in super::super) enum PublisherId {
     Connection(u64),
     Address(Box<str>, u16),
 }
 
-/// A record without instances, which was removed.
+/// The removal of a record.
 #[derive(Debug, Clone)]
 pub(in super::super) struct Removal {
     pub(super) service: ResourceKey,
     pub(super) publisher: PublisherId,
-    pub(super) holder: Arc<HolderName>,
+    pub(super) owner: Arc<OwnerName>,
     pub(super) epoch: u32,
     pub(super) revision: u64,
-    /// Of an address that no longer beats: wall time of the last beat, at the node that removed it; 0 if that is not
-    /// known. With `SAID_SO` if it was said to go: then wall time of that, and not before its last registration.
-    pub(super) silent_ms: u64,
-    /// Wall time at which this node heard of it.
+    /// For an expired address: wall time of its last heartbeat on the node that removed it, or 0 if unknown.
+    ///
+    /// For an explicit removal: `EXPLICIT_REMOVAL` and the wall time of the removal, which is not before the last
+    /// registration.
+    pub(super) last_seen_ms: u64,
+    /// Wall time at which this node learned of the removal.
     pub(super) removed_ms: u64,
 }
 
-/// Whatever beats are heard, this removal counts, but for a registration that came later.
-pub(in super::super) const SAID_SO: u64 = 1 << 63;
+/// Flag of explicit removals. Later heartbeats do not cancel such a removal, only a later registration does.
+pub(in super::super) const EXPLICIT_REMOVAL: u64 = 1 << 63;
 
-/// All that are remembered, by the key of their record.
+/// All remembered removals, by the key of their record.
 #[derive(Debug)]
 pub(super) struct Removals {
     count_max: usize,
     table: HashMap<Digest, (u64, Removal), FixedState>,
-    /// In the order in which they were heard of.
+    /// In the order in which this node learned of them.
     order: BTreeMap<u64, Digest>,
     next: u64,
 }
 
 impl Default for Removals {
     fn default() -> Self {
-        Self::up_to(DISTRO_REMOVALS_COUNT_MAX)
+        Self::with_limit(DISTRO_REMOVALS_COUNT_MAX)
     }
 }
 
 impl Removals {
-    fn up_to(count_max: usize) -> Self {
+    fn with_limit(count_max: usize) -> Self {
         Self { count_max, table: HashMap::default(), order: BTreeMap::new(), next: 0 }
     }
 
@@ -59,8 +62,8 @@ impl Removals {
         self.table.is_empty()
     }
 
-    /// Moves the times at which they were heard of, as the wall clock was set.
-    pub(super) fn shift(&mut self, by_ms: i64) {
+    /// Adjust times after the wall clock was set forward by `by_ms`, or back if negative.
+    pub(super) fn clock_stepped(&mut self, by_ms: i64) {
         for (_, removal) in self.table.values_mut() {
             removal.removed_ms = removal.removed_ms.saturating_add_signed(by_ms);
         }
@@ -70,7 +73,8 @@ impl Removals {
         self.table.get(&key).map(|(_, removal)| removal)
     }
 
-    /// Where too many are remembered the oldest is forgotten: comparing digests finds what then comes back.
+    /// Remember a removal. At the limit, forget the oldest one. If its record then comes back, the comparison of
+    /// digests repairs it.
     pub(super) fn insert(&mut self, key: Digest, removal: Removal) {
         self.remove(key);
         if self.table.len() >= self.count_max
@@ -89,20 +93,20 @@ impl Removals {
         Some(removal)
     }
 
-    /// Forgets this node's own up to a revision that all others know, and those of others that are old.
-    pub(super) fn forget(&mut self, own: &HolderName, up_to_revision: u64, now_ms: u64) -> usize {
+    /// Forget this node's removals up to a revision that all other nodes know, and old removals of other owners.
+    pub(super) fn forget(&mut self, own: &OwnerName, up_to_revision: u64, now_ms: u64) -> usize {
         let before = self.table.len();
         let order = &mut self.order;
         self.table.retain(|_, (number, removal)| {
-            let is_over = if *removal.holder == *own {
+            let is_expired = if *removal.owner == *own {
                 removal.revision <= up_to_revision
             } else {
                 now_ms.saturating_sub(removal.removed_ms) >= DISTRO_REMOVAL_MS
             };
-            if is_over {
+            if is_expired {
                 order.remove(number);
             }
-            !is_over
+            !is_expired
         });
         if super::super::links::is_sparse(self.table.len(), self.table.capacity()) {
             self.table.shrink_to_fit();
@@ -116,26 +120,26 @@ mod tests {
     use super::*;
 
     #[test]
-    fn where_there_are_too_many_the_oldest_goes() {
-        let holder = Arc::new(HolderName { node_id: "a".into(), boot: 1 });
+    fn oldest_removal_is_forgotten_at_the_limit() {
+        let owner = Arc::new(OwnerName { node_id: "a".into(), incarnation: 1 });
         let removal = |revision| Removal {
             service: ResourceKey::new(("public", "g", "s")),
             publisher: PublisherId::Connection(revision),
-            holder: holder.clone(),
+            owner: owner.clone(),
             epoch: 0,
             revision,
-            silent_ms: SAID_SO,
+            last_seen_ms: EXPLICIT_REMOVAL,
             removed_ms: 0,
         };
         let key = |number: u64| Digest::from_u128(number.into());
-        let mut removals = Removals::up_to(3);
-        // The first is heard of again before there are too many.
+        let mut removals = Removals::with_limit(3);
+        // The first one is inserted again before the limit is reached.
         for (revision, number) in [1, 2, 3, 1, 4].into_iter().enumerate() {
             removals.insert(key(number), removal(revision as u64 + 1));
         }
         let kept: Vec<_> = (1..5).map(|number| removals.get(key(number)).map(|of| of.revision)).collect();
         assert_eq!(kept, [Some(4), None, Some(3), Some(5)]);
-        assert_eq!(removals.forget(&holder, 4, 0), 2);
+        assert_eq!(removals.forget(&owner, 4, 0), 2);
         assert_eq!((removals.table.len(), removals.order.len()), (1, 1));
     }
 }

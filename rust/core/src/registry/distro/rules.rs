@@ -1,48 +1,47 @@
-//! The rules by which copies agree. A test of this crate leaves out one at a time, to see that it is missed; outside of
-//! its tests there is no way to.
+//! The rules that make all copies of a record agree. A test disables one rule at a time and checks that the simulation
+//! then fails. Outside of tests the rules cannot be disabled.
 
-/// What `holds`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Rule {
-    /// What comes counts only if it is newer than what is known.
-    NewerCounts,
-    /// Of two versions the greater epoch decides, before anything else.
-    EpochDecides,
-    /// Whoever takes an address over makes its epoch greater.
-    TakingOverRaisesEpoch,
-    /// What this run of this node holds is changed by nobody else.
-    OwnIsOwn,
-    /// Only the holder of an address removes it for want of beats.
-    HolderTimesBeats,
+    /// A received version is applied only if it is newer than the local one.
+    NewerVersionWins,
+    /// The epoch is compared first.
+    EpochComparesFirst,
+    /// A node that takes over an address increases its epoch.
+    TakeoverRaisesEpoch,
+    /// Other nodes cannot change the records of this incarnation.
+    OwnRecordsAreProtected,
+    /// Only the owner of an address removes it for missing heartbeats.
+    OnlyOwnerExpires,
 }
 
-/// Whether a rule is in force: always, and that costs nothing.
+/// Return whether a rule is enforced. Outside of tests this is a constant.
 #[cfg(not(test))]
-pub(super) const fn holds(_rule: Rule) -> bool {
+pub(super) const fn is_enforced(_rule: Rule) -> bool {
     true
 }
 
 #[cfg(test)]
-pub(super) use left_out::{holds, without};
+pub(super) use disabled::{is_enforced, with_rule_disabled};
 
 #[cfg(test)]
-mod left_out {
+mod disabled {
     use super::Rule;
     use std::cell::Cell;
 
     thread_local! {
-        static LEFT_OUT: Cell<Option<Rule>> = const { Cell::new(None) };
+        static DISABLED: Cell<Option<Rule>> = const { Cell::new(None) };
     }
 
-    pub(in super::super) fn holds(rule: Rule) -> bool {
-        LEFT_OUT.get() != Some(rule)
+    pub(in super::super) fn is_enforced(rule: Rule) -> bool {
+        DISABLED.get() != Some(rule)
     }
 
-    /// Runs something where one rule is not in force; it must not panic.
-    pub(in super::super) fn without<T>(rule: Rule, run: impl FnOnce() -> T) -> T {
-        LEFT_OUT.set(Some(rule));
+    /// Call `run` with one rule disabled. `run` must not panic.
+    pub(in super::super) fn with_rule_disabled<T>(rule: Rule, run: impl FnOnce() -> T) -> T {
+        DISABLED.set(Some(rule));
         let result = run();
-        LEFT_OUT.set(None);
+        DISABLED.set(None);
         result
     }
 }

@@ -1,11 +1,11 @@
-//! The digests of one holder's records, for finding what two nodes differ in: a sum over all, 64 below it, and 64 below
-//! each of those. Where a record counts is decided by the first twelve bits of the hash of its key.
+//! The digest tree of one owner's records. Each node is a sum over the records below it: the root, 64 nodes, and 64
+//! leaves below each node. The first twelve bits of a record's key select the leaf.
 
 use super::super::digest::Digest;
 
-/// How many sums there are below each.
+/// Number of children per node.
 pub(super) const BRANCHES: usize = 64;
-/// How many sums there are at the bottom.
+/// Total number of leaves.
 pub(super) const LEAVES: usize = BRANCHES * BRANCHES;
 
 type Sums = [Digest; BRANCHES];
@@ -13,7 +13,7 @@ type Sums = [Digest; BRANCHES];
 const ZERO: Digest = Digest::from_u128(0);
 const ZEROS: Sums = [ZERO; BRANCHES];
 
-/// Sums that change with each record. A leaf takes memory only where there have been records below its parent.
+/// A tree of sums. Leaves are allocated with the first record below their parent.
 #[derive(Debug)]
 pub(super) struct Tree {
     root: Digest,
@@ -27,7 +27,7 @@ impl Default for Tree {
     }
 }
 
-/// The leaf in which a record counts.
+/// Return the leaf of a record.
 pub(super) fn leaf_of(key: Digest) -> usize {
     (key.to_u128() >> (128 - LEAVES.ilog2())) as usize
 }
@@ -49,13 +49,13 @@ impl Tree {
         }
     }
 
-    /// The sum over all records.
+    /// Return the sum over all records.
     pub(super) fn root(&self) -> Digest {
         self.root
     }
 
-    /// The sums below the root, or below one of those.
-    pub(super) fn below(&self, node: Option<usize>) -> Sums {
+    /// Return the sums below `node`, or below the root.
+    pub(super) fn children(&self, node: Option<usize>) -> Sums {
         match node {
             None => self.nodes,
             Some(node) => self.leaves[node].as_deref().copied().unwrap_or(ZEROS),
@@ -68,7 +68,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_level_is_the_sum_of_the_one_below_and_nothing_is_left_of_what_went() {
+    fn each_tree_level_is_the_sum_of_the_level_below() {
         let digest = |number: u128| Digest::from_u128(number);
         let keys = [0, 1 << 116, 63 << 116, 64 << 116, u128::MAX].map(digest);
         let mut tree = Tree::default();
@@ -77,13 +77,13 @@ mod tests {
         }
         assert_eq!(keys.map(leaf_of), [0, 1, 63, 64, LEAVES - 1]);
         assert_eq!(tree.root(), digest(0b11111));
-        assert_eq!(tree.below(None)[..2], [digest(0b111), digest(0b1000)]);
-        assert_eq!(tree.below(Some(0))[..2], [digest(1), digest(2)]);
-        assert_eq!(tree.below(Some(63))[63], digest(0b10000));
-        assert_eq!(tree.below(Some(40)), ZEROS);
+        assert_eq!(tree.children(None)[..2], [digest(0b111), digest(0b1000)]);
+        assert_eq!(tree.children(Some(0))[..2], [digest(1), digest(2)]);
+        assert_eq!(tree.children(Some(63))[63], digest(0b10000));
+        assert_eq!(tree.children(Some(40)), ZEROS);
         for (number, key) in keys.into_iter().enumerate() {
             tree.subtract(key, digest(1 << number));
         }
-        assert_eq!((tree.root(), tree.below(None)), (ZERO, ZEROS));
+        assert_eq!((tree.root(), tree.children(None)), (ZERO, ZEROS));
     }
 }

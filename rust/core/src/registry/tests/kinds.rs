@@ -1,4 +1,4 @@
-//! The kind of a service, its life, and the lists of services.
+//! Ephemeral and persistent services, their removal, and service lists.
 
 use super::*;
 
@@ -7,7 +7,7 @@ fn persistent(ip: &str) -> Publisher {
 }
 
 #[test]
-fn the_first_registration_fixes_the_kind() {
+fn first_registration_sets_the_kind() {
     let key = ("public", "DEFAULT_GROUP", "demo-pers");
     let mut registry = registry();
     registry.publish(&persistent("10.0.0.1"), key, vec![instance("10.0.0.1", 80)], NOW_MS).unwrap();
@@ -19,11 +19,11 @@ fn the_first_registration_fixes_the_kind() {
     );
     assert_eq!((registry.service_digest(key), registry.counts().connection_publishers), (digest, 0));
     assert!(registry.check_kind(key, true).is_err() && registry.check_kind(key, false).is_ok());
-    assert!(registry.check_kind(KEY, true).is_ok(), "nobody published it");
+    assert!(registry.check_kind(KEY, true).is_ok(), "the service does not exist");
 }
 
 #[test]
-fn an_ephemeral_service_is_refused_to_persistent_instances_until_it_is_cleaned() {
+fn ephemeral_service_rejects_persistent_instances_until_cleaned() {
     let mut registry = registry();
     registry.publish(&Publisher::Connection(1), KEY, vec![instance("10.0.0.1", 80)], NOW_MS).unwrap();
     assert_eq!(
@@ -39,7 +39,7 @@ fn an_ephemeral_service_is_refused_to_persistent_instances_until_it_is_cleaned()
 }
 
 #[test]
-fn what_the_log_says_is_taken_beside_ephemeral_instances() {
+fn persistent_instances_from_the_log_are_always_accepted() {
     let mut registry = registry();
     let (one, two) = (Publisher::Connection(1), Publisher::Connection(2));
     registry.publish(&one, KEY, vec![instance("10.0.0.1", 80)], NOW_MS).unwrap();
@@ -54,14 +54,14 @@ fn what_the_log_says_is_taken_beside_ephemeral_instances() {
     assert!(registry.publish(&one, KEY, vec![instance("10.0.0.3", 80)], NOW_MS).is_err());
     registry.withdraw(&log, KEY, NOW_MS);
     assert_eq!(registry.service_digest(KEY), ephemeral_digest);
-    assert_eq!(registry.service_is_ephemeral(KEY), Some(true), "as it was before");
+    assert_eq!(registry.service_is_ephemeral(KEY), Some(true), "the first publication decides again");
     assert_eq!(registry.take_changed(), [ServiceKey::new(KEY)]);
     registry.publish(&two, KEY, vec![instance("10.0.0.3", 80)], NOW_MS).unwrap();
     assert_eq!(shown(&mut registry, &View::default()), ["10.0.0.3", "10.0.0.1"]);
 }
 
 #[test]
-fn one_address_may_be_there_in_both_kinds() {
+fn one_address_can_have_instances_of_both_kinds() {
     let mut registry = registry();
     let given = || vec![instance("10.0.0.1", 80)];
     registry.publish(&Publisher::Connection(1), KEY, given(), NOW_MS).unwrap();
@@ -74,14 +74,14 @@ fn one_address_may_be_there_in_both_kinds() {
 }
 
 #[test]
-fn the_shown_kind_is_the_publishers() {
+fn kind_in_responses_comes_from_the_publisher() {
     let mut registry = registry();
     registry.publish(&persistent("10.0.0.1"), KEY, vec![instance("10.0.0.1", 80)], NOW_MS).unwrap();
     assert_eq!(service_info(&mut registry, &View::default(), NOW_MS)["hosts"][0]["ephemeral"], false);
 }
 
 #[test]
-fn only_empty_unchanged_services_are_cleaned_and_subscribers_stay() {
+fn cleaning_removes_only_empty_services_and_keeps_subscribers() {
     let mut registry = registry();
     let other = ("public", "DEFAULT_GROUP", "other");
     for key in [KEY, other] {
@@ -89,7 +89,7 @@ fn only_empty_unchanged_services_are_cleaned_and_subscribers_stay() {
     }
     registry.subscribe(9, KEY, "");
     registry.withdraw(&Publisher::Connection(1), KEY, NOW_MS);
-    assert_eq!(registry.clean_empty_services(NOW_MS + 60_000, 60_000), 0, "its change was not taken yet");
+    assert_eq!(registry.clean_empty_services(NOW_MS + 60_000, 60_000), 0, "its change is still pending");
     registry.take_changed();
     assert_eq!(registry.clean_empty_services(NOW_MS + 60_000, 60_000), 1);
     assert_eq!(registry.counts().services, 1);
@@ -100,7 +100,7 @@ fn only_empty_unchanged_services_are_cleaned_and_subscribers_stay() {
 }
 
 #[test]
-fn services_are_listed_by_page_in_order_of_registration() {
+fn services_are_listed_in_order_of_registration() {
     let mut registry = registry();
     for name in ["c", "a", "b"] {
         let key = ("public", "g", name);
@@ -122,7 +122,7 @@ fn services_are_listed_by_page_in_order_of_registration() {
 }
 
 #[test]
-fn a_publisher_takes_all_of_its_own_with_it() {
+fn dropped_publisher_loses_all_its_publications() {
     let mut registry = registry();
     let other = ("public", "DEFAULT_GROUP", "other");
     for key in [KEY, other] {
@@ -142,10 +142,10 @@ fn a_publisher_takes_all_of_its_own_with_it() {
 }
 
 #[test]
-fn a_publisher_is_told_apart_by_kind_and_address() {
+fn publishers_are_identified_by_kind_and_address() {
     let mut registry = registry();
     let [one, two, three] = ["one", "two", "three"].map(|name| ("public", "DEFAULT_GROUP", name));
-    registry.publish(&beating("10.0.0.1"), one, vec![instance("10.0.0.1", 80)], NOW_MS).unwrap();
+    registry.publish(&http_publisher("10.0.0.1"), one, vec![instance("10.0.0.1", 80)], NOW_MS).unwrap();
     registry.publish(&persistent("10.0.0.1"), two, vec![instance("10.0.0.1", 80)], NOW_MS).unwrap();
     registry.publish(&Publisher::Connection(80), three, vec![instance("10.0.0.1", 80)], NOW_MS).unwrap();
     let counts = registry.counts();
@@ -153,11 +153,11 @@ fn a_publisher_is_told_apart_by_kind_and_address() {
     assert_eq!(counts.address_publishers_persistent, 1);
     assert_eq!(counts.connection_publishers, 1);
     assert!(registry.withdraw(&persistent("10.0.0.1"), two, NOW_MS));
-    assert_eq!(registry.counts().address_publishers_persistent, 0, "nothing keeps a persistent address but instances");
+    assert_eq!(registry.counts().address_publishers_persistent, 0, "a persistent address without instances is removed");
 }
 
 #[test]
-fn revisions_count_changes_of_the_record_only() {
+fn revision_counts_only_real_changes() {
     let mut registry = registry();
     let publisher = Publisher::Connection(1);
     let mut revision = |ports: &[u16]| {

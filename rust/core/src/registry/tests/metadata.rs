@@ -1,7 +1,7 @@
-//! What operators say: services of their own, thresholds, overlays, and when it is dropped.
+//! Metadata of operators: created services, thresholds, overlays, and their expiry.
 
 use super::*;
-use crate::limits::SERVICE_LOOKS_COUNT;
+use crate::limits::SERVICE_SCAN_COUNT;
 use serde_json::{Value, json};
 
 const KEPT_MS: u64 = 60_000;
@@ -38,7 +38,7 @@ fn encoded(registry: &Registry) -> Vec<u8> {
 }
 
 #[test]
-fn services_are_named_by_namespace_and_by_a_part_of_their_names() {
+fn service_names_filter_by_namespace_and_substring() {
     let mut registry = registry();
     for key in [("public", "g", "b"), ("public", "g", "a"), ("n", "h", "a")] {
         change(&mut registry, key, service("service.create", false, 0.5)).unwrap();
@@ -50,7 +50,7 @@ fn services_are_named_by_namespace_and_by_a_part_of_their_names() {
     assert_eq!(named(Some("other"), ""), []);
 }
 
-/// Two instances of two connections, the second one unhealthy.
+/// Return a registry with two instances of two connections. The second instance is unhealthy.
 fn two() -> Registry {
     let mut registry = registry();
     for (connection, ip) in [(1, "10.0.0.1"), (2, "10.0.0.2")] {
@@ -61,7 +61,7 @@ fn two() -> Registry {
 }
 
 #[test]
-fn a_created_service_is_there_without_instances_until_it_is_deleted() {
+fn created_service_exists_until_deleted() {
     let mut registry = registry();
     assert_eq!(detail(&registry), None);
     change(&mut registry, KEY, service("service.create", false, 0.5)).unwrap();
@@ -81,7 +81,7 @@ fn a_created_service_is_there_without_instances_until_it_is_deleted() {
 }
 
 #[test]
-fn the_kind_of_a_created_service_is_as_it_was_created() {
+fn creation_sets_the_kind() {
     for ephemeral in [true, false] {
         let mut registry = registry();
         change(&mut registry, KEY, service("service.create", ephemeral, 0.0)).unwrap();
@@ -92,7 +92,7 @@ fn the_kind_of_a_created_service_is_as_it_was_created() {
 }
 
 #[test]
-fn a_creation_wins_over_ephemeral_instances_that_only_one_node_may_hold() {
+fn creation_overrides_the_kind_of_ephemeral_instances() {
     let mut registry = two();
     change(&mut registry, KEY, service("service.create", false, 0.0)).unwrap();
     assert_eq!(registry.service_is_ephemeral(KEY), Some(false));
@@ -101,7 +101,7 @@ fn a_creation_wins_over_ephemeral_instances_that_only_one_node_may_hold() {
 }
 
 #[test]
-fn a_service_with_persistent_instances_is_not_created_again_nor_deleted() {
+fn service_with_persistent_instances_cannot_be_deleted() {
     let mut registry = registry();
     registry.publish(&Publisher::address("10.0.0.1", 80, false), KEY, vec![instance("10.0.0.1", 80)], NOW_MS).unwrap();
     assert!(change(&mut registry, KEY, service("service.create", false, 0.0)).is_err());
@@ -110,7 +110,7 @@ fn a_service_with_persistent_instances_is_not_created_again_nor_deleted() {
 }
 
 #[test]
-fn an_update_keeps_the_clusters_and_the_kind() {
+fn service_update_keeps_clusters_and_kind() {
     let mut registry = registry();
     change(&mut registry, KEY, service("service.create", false, 0.0)).unwrap();
     let cluster = json!({"healthChecker": {"type": "HTTP", "path": "/x"}, "healthyCheckPort": 81,
@@ -125,7 +125,7 @@ fn an_update_keeps_the_clusters_and_the_kind() {
 }
 
 #[test]
-fn protection_shows_all_as_healthy_where_the_ratio_is_equal() {
+fn protection_applies_if_the_ratio_equals_the_threshold() {
     let mut registry = two();
     let view = View::default();
     let healthy = |registry: &mut Registry, view: &View<'_>| {
@@ -133,20 +133,20 @@ fn protection_shows_all_as_healthy_where_the_ratio_is_equal() {
         let hosts = info["hosts"].as_array().unwrap().iter();
         (hosts.filter(|host| host["healthy"] == true).count(), info["reachProtectionThreshold"].clone())
     };
-    assert_eq!(healthy(&mut registry, &view), (1, json!(false)), "nobody said anything of it");
+    assert_eq!(healthy(&mut registry, &view), (1, json!(false)), "there is no threshold yet");
     registry.take_changed();
     change(&mut registry, KEY, service("service.update", true, 0.5)).unwrap();
-    assert_eq!(registry.take_changed(), [ServiceKey::new(KEY)], "subscribers hear of a threshold");
+    assert_eq!(registry.take_changed(), [ServiceKey::new(KEY)], "subscribers are notified of a new threshold");
     assert_eq!(healthy(&mut registry, &view), (2, json!(true)));
-    assert_eq!(healthy(&mut registry, &view), (2, json!(true)), "the view that was kept says the same");
+    assert_eq!(healthy(&mut registry, &view), (2, json!(true)), "the cached view is the same");
     let only = View { healthy_only: true, ..View::default() };
-    assert_eq!(healthy(&mut registry, &only), (1, json!(false)), "the ratio is that of what was left");
+    assert_eq!(healthy(&mut registry, &only), (1, json!(false)), "the ratio is computed after filtering");
     change(&mut registry, KEY, service("service.update", true, 0.49)).unwrap();
     assert_eq!(healthy(&mut registry, &view), (1, json!(false)));
 }
 
 #[test]
-fn a_threshold_of_0_protects_where_all_are_unhealthy_and_somebody_said_something() {
+fn explicit_threshold_0_protects_if_all_are_unhealthy() {
     let mut registry = registry();
     let given = Instance { healthy: false, ..instance("10.0.0.1", 80) };
     registry.publish(&Publisher::Connection(1), KEY, vec![given], NOW_MS).unwrap();
@@ -156,7 +156,7 @@ fn a_threshold_of_0_protects_where_all_are_unhealthy_and_somebody_said_something
 }
 
 #[test]
-fn an_overlay_survives_that_the_instance_registers_again_and_is_seen_at_once() {
+fn overlay_survives_a_new_registration() {
     let mut registry = two();
     registry.take_changed();
     change(&mut registry, KEY, update("10.0.0.1", json!({"weight": 3.5, "metadata": {"b": "2"}}))).unwrap();
@@ -171,11 +171,11 @@ fn an_overlay_survives_that_the_instance_registers_again_and_is_seen_at_once() {
     let mut all = Vec::new();
     registry.write_all_instances(KEY, &mut all);
     let all: Value = serde_json::from_slice(&all).unwrap();
-    assert_eq!((&all[0]["enabled"], &all[0]["weight"]), (&json!(false), &json!(3.5)), "the weight was not touched");
+    assert_eq!((&all[0]["enabled"], &all[0]["weight"]), (&json!(false), &json!(3.5)), "the weight does not change");
 }
 
 #[test]
-fn an_overlay_shows_what_the_registrant_disabled() {
+fn overlay_can_enable_a_disabled_instance() {
     let mut registry = registry();
     let given = Instance { enabled: false, ..instance("10.0.0.1", 80) };
     registry.publish(&Publisher::Connection(1), KEY, vec![given], NOW_MS).unwrap();
@@ -185,7 +185,7 @@ fn an_overlay_shows_what_the_registrant_disabled() {
 }
 
 #[test]
-fn pairs_are_added_to_many_and_taken_out_again_up_to_a_length() {
+fn metadata_pairs_are_merged_and_removed_in_batches() {
     let mut registry = two();
     let both = [name("10.0.0.1"), name("10.0.0.2")];
     let merge = |pairs: Value| json!({"change": "instances.merge", "instances": both, "metadata": pairs});
@@ -200,15 +200,15 @@ fn pairs_are_added_to_many_and_taken_out_again_up_to_a_length() {
     let too_long = change(&mut registry, KEY, merge(json!({"c": "v".repeat(1020)}))).unwrap_err();
     assert!(too_long.contains("should not exceed 1024"), "{too_long}");
     let services = |bytes: &[u8]| bytes[bytes.windows(10).position(|part| part == b"\"services\"").unwrap()..].to_vec();
-    assert_eq!(services(&encoded(&registry)), services(&before), "nothing has changed");
+    assert_eq!(services(&encoded(&registry)), services(&before), "the metadata does not change");
     let strip = json!({"change": "instances.strip", "instances": both, "keys": ["a", "b", "never there"]});
     change(&mut registry, KEY, strip).unwrap();
     assert_eq!(metadata(&mut registry), [json!({}), json!({})]);
-    assert!(encoded(&registry).ends_with(b"\"services\":[]}"), "what says nothing is not kept");
+    assert!(encoded(&registry).ends_with(b"\"services\":[]}"), "empty overlays are removed");
 }
 
 #[test]
-fn health_is_set_of_persistent_instances_only() {
+fn health_can_be_set_for_persistent_instances_only() {
     let mut registry = two();
     let health = |ip: &str| json!({"change": "instance.health", "instance": name(ip), "healthy": false});
     let (key, publisher) = (("public", "g", "p"), Publisher::address("10.0.0.1", 80, false));
@@ -217,12 +217,12 @@ fn health_is_set_of_persistent_instances_only() {
     change(&mut registry, key, health("10.9.9.9")).unwrap();
     change(&mut registry, KEY, health("10.0.0.1")).unwrap();
     assert!(!registry.instances(key).next().unwrap().1.healthy);
-    assert!(registry.instances(KEY).next().unwrap().1.healthy, "that is the connection's");
+    assert!(registry.instances(KEY).next().unwrap().1.healthy, "this instance belongs to a connection");
 }
 
-/// What `expired_metadata` finds goes back as the command that it becomes.
-fn expire(registry: &mut Registry, now_ms: u64, sees_all: bool) -> usize {
-    let found = registry.expired_metadata(now_ms, KEPT_MS, sees_all);
+/// Find expired metadata and apply the commands that remove it. Return the number of services.
+fn expire(registry: &mut Registry, now_ms: u64, has_full_view: bool) -> usize {
+    let found = registry.expired_metadata(now_ms, KEPT_MS, has_full_view);
     for (key, expiry) in &found {
         registry.change_metadata(key.parts(), MetadataChange::Expire(expiry.clone()), now_ms).unwrap();
     }
@@ -230,7 +230,7 @@ fn expire(registry: &mut Registry, now_ms: u64, sees_all: bool) -> usize {
 }
 
 #[test]
-fn an_overlay_is_dropped_some_time_after_its_instance_was_seen_to_go() {
+fn overlay_expires_after_its_instance_disappeared() {
     let mut registry = two();
     change(&mut registry, KEY, update("10.0.0.1", json!({"weight": 2.0}))).unwrap();
     change(&mut registry, KEY, update("10.9.9.9", json!({"weight": 2.0}))).unwrap();
@@ -240,14 +240,17 @@ fn an_overlay_is_dropped_some_time_after_its_instance_was_seen_to_go() {
     assert_eq!(expire(&mut registry, NOW_MS + KEPT_MS - 1, false), 0);
     assert_eq!(expire(&mut registry, NOW_MS + KEPT_MS, false), 1);
     let left = String::from_utf8(encoded(&registry)).unwrap();
-    assert!(!left.contains("10.0.0.1:80") && left.contains("10.9.9.9:80"), "never seen here, so it may be elsewhere");
+    assert!(
+        !left.contains("10.0.0.1:80") && left.contains("10.9.9.9:80"),
+        "never seen here, so it may exist on another node"
+    );
     assert_eq!(expire(&mut registry, NOW_MS, true), 0);
     assert_eq!(expire(&mut registry, NOW_MS + KEPT_MS, true), 1);
     assert!(encoded(&registry).ends_with(b"\"services\":[]}"));
 }
 
 #[test]
-fn what_was_changed_since_it_was_looked_at_or_is_persistent_again_stays() {
+fn overlay_changed_since_the_scan_does_not_expire() {
     let mut registry = registry();
     change(&mut registry, KEY, update("10.0.0.1", json!({"weight": 2.0}))).unwrap();
     registry.expired_metadata(NOW_MS, KEPT_MS, true);
@@ -258,14 +261,14 @@ fn what_was_changed_since_it_was_looked_at_or_is_persistent_again_stays() {
     };
     let publisher = Publisher::address("10.0.0.1", 80, false);
     registry.publish(&publisher, KEY, vec![instance("10.0.0.1", 80)], NOW_MS).unwrap();
-    assert!(drop(&mut registry), "it is back");
+    assert!(drop(&mut registry), "the persistent instance is registered again");
     registry.withdraw(&publisher, KEY, NOW_MS);
     change(&mut registry, KEY, update("10.0.0.1", json!({"weight": 3.0}))).unwrap();
-    assert!(drop(&mut registry), "it is another by now");
+    assert!(drop(&mut registry), "the overlay was changed");
 }
 
 #[test]
-fn metadata_of_a_service_that_was_only_registered_goes_with_it() {
+fn metadata_of_a_registered_service_expires_with_it() {
     let mut registry = two();
     change(&mut registry, KEY, service("service.update", true, 0.5)).unwrap();
     assert_eq!(expire(&mut registry, NOW_MS, false), 0);
@@ -279,11 +282,11 @@ fn metadata_of_a_service_that_was_only_registered_goes_with_it() {
     assert!(encoded(&registry).ends_with(b"\"services\":[]}"));
     registry.take_changed();
     registry.clean_empty_services(NOW_MS + KEPT_MS, KEPT_MS);
-    assert!(registry.services.find(KEY).is_none(), "nothing is left of it");
+    assert!(registry.services.find(KEY).is_none(), "the owner was removed");
 }
 
 #[test]
-fn a_snapshot_replaces_all_metadata_and_gives_the_very_same_numbers_back() {
+fn metadata_snapshot_restores_exact_numbers() {
     let mut from = registry();
     change(&mut from, ("public", "g", "b"), service("service.create", false, 0.1)).unwrap();
     change(&mut from, ("public", "g", "a"), update("10.0.0.1", json!({"weight": 0.1 + 0.2}))).unwrap();
@@ -294,23 +297,23 @@ fn a_snapshot_replaces_all_metadata_and_gives_the_very_same_numbers_back() {
     assert_eq!(encoded(&to), bytes);
     assert_eq!(to.service_is_ephemeral(("public", "g", "b")), Some(false));
     assert_eq!(to.list_services("public", "g", 1, 10), (1, vec!["b"]));
-    assert_eq!(detail(&to).unwrap()["protectThreshold"], 0.0, "nothing is said any more of what is not in it");
+    assert_eq!(detail(&to).unwrap()["protectThreshold"], 0.0, "metadata that is not in the snapshot is removed");
     for registry in [&mut from, &mut to] {
         change(registry, ("public", "g", "a"), update("10.0.0.1", json!({"enabled": true}))).unwrap();
     }
-    assert_eq!(encoded(&to), encoded(&from), "both go on alike");
+    assert_eq!(encoded(&to), encoded(&from), "later changes have the same result");
 }
 
 #[test]
-fn a_snapshot_that_is_none_is_refused() {
-    assert!(DecodedMetadata::decode(b"").is_ok(), "from before there was metadata");
+fn invalid_metadata_snapshot_is_rejected() {
+    assert!(DecodedMetadata::decode(b"").is_ok(), "old snapshots have no metadata");
     for bad in [&b"NPI\x01"[..], b"NMD\x02{}", b"NMD\x01", b"NMD\x01{\"revision\":1,\"services\":[7]}"] {
         assert!(DecodedMetadata::decode(bad).is_err(), "{bad:?}");
     }
 }
 
 #[test]
-fn services_are_paged_by_parts_of_their_names() {
+fn service_search_returns_pages_of_matches() {
     let mut registry = two();
     for name in ["order-b", "order-a", "other"] {
         change(&mut registry, ("public", "g", name), service("service.create", false, 0.0)).unwrap();
@@ -335,9 +338,9 @@ fn services_are_paged_by_parts_of_their_names() {
 }
 
 #[test]
-fn services_are_looked_through_in_pieces_while_others_come() {
+fn service_search_runs_in_slices_during_changes() {
     let mut registry = Registry::new([7; 16]);
-    let count = 2 * SERVICE_LOOKS_COUNT + 7;
+    let count = 2 * SERVICE_SCAN_COUNT + 7;
     let publish = |registry: &mut Registry, name: &str| {
         registry.publish(&Publisher::Connection(1), ("public", "g", name), vec![instance("10.0.0.1", 1)], 1).unwrap();
     };
@@ -346,7 +349,7 @@ fn services_are_looked_through_in_pieces_while_others_come() {
     let mut search = ServiceSearch::new("public", ("", ""), false, 2, 100);
     let mut pieces_count = 1;
     while !registry.search_services(&mut search) {
-        // Those that come behind it are found, those before it are not.
+        // The new service sorts before the current position, so the search does not include it.
         publish(&mut registry, "/");
         pieces_count += 1;
     }
@@ -357,10 +360,10 @@ fn services_are_looked_through_in_pieces_while_others_come() {
 }
 
 #[test]
-fn many_instances_take_a_turn_of_their_own() {
+fn search_slice_ends_after_many_instances() {
     let mut registry = Registry::new([7; 16]);
     for name in ["a", "b", "c"] {
-        let instances = (0..SERVICE_LOOKS_COUNT).map(|port| instance("10.0.0.1", port as u16)).collect();
+        let instances = (0..SERVICE_SCAN_COUNT).map(|port| instance("10.0.0.1", port as u16)).collect();
         registry.publish(&Publisher::Connection(1), ("public", "g", name), instances, 1).unwrap();
     }
     let mut search = ServiceSearch::new("public", ("", ""), true, 1, 2);
@@ -369,7 +372,7 @@ fn many_instances_take_a_turn_of_their_own() {
 }
 
 #[test]
-fn unset_fields_follow_the_registrant() {
+fn removed_overrides_restore_publisher_values() {
     let mut registry = two();
     let shown = |registry: &mut Registry| {
         let info = service_info(registry, &View::default(), NOW_MS);

@@ -1,14 +1,14 @@
-//! What the registry promises, shown from outside. Times are milliseconds of an imagined wall clock.
+//! Tests of the public behaviour of the registry. Times are milliseconds of a fictional wall clock.
 
-mod answers;
-mod dotted;
-mod draw;
+mod dns_names;
 mod heartbeats;
 mod kinds;
 mod metadata;
 mod pushes;
+mod reference_model;
+mod responses;
+mod sampling;
 mod snapshots;
-mod twin;
 mod watching;
 
 use super::*;
@@ -24,18 +24,18 @@ pub(super) fn instance(ip: &str, port: u16) -> Instance {
     Instance::new(ip, port)
 }
 
-pub(super) fn beating(ip: &str) -> Publisher {
+pub(super) fn http_publisher(ip: &str) -> Publisher {
     Publisher::address(ip, 80, true)
 }
 
-/// The answer to a view, parsed.
+/// Return the parsed ServiceInfo of a view.
 pub(super) fn service_info(registry: &mut Registry, view: &View<'_>, now_ms: u64) -> serde_json::Value {
     let mut out = Vec::new();
     registry.write_service_info(KEY, view, now_ms, &mut out);
     serde_json::from_slice(&out).unwrap()
 }
 
-/// The addresses shown by a view, in order.
+/// Return the addresses in a view, in order.
 pub(super) fn shown(registry: &mut Registry, view: &View<'_>) -> Vec<String> {
     let info = service_info(registry, view, NOW_MS);
     let hosts = info["hosts"].as_array().unwrap();

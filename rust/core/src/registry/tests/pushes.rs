@@ -1,4 +1,4 @@
-//! Who is to hear of what.
+//! Which subscribers must be notified of which changes.
 
 use super::*;
 
@@ -8,7 +8,7 @@ fn publish(registry: &mut Registry, connection: u64, key: KeyParts<'_>, port: u1
 }
 
 #[test]
-fn changes_are_taken_once_and_in_order_of_the_first() {
+fn changes_are_returned_once_in_order() {
     let mut registry = registry();
     let other = ("public", "DEFAULT_GROUP", "other");
     publish(&mut registry, 1, other, 80);
@@ -19,7 +19,7 @@ fn changes_are_taken_once_and_in_order_of_the_first() {
 }
 
 #[test]
-fn registering_the_same_again_is_no_change() {
+fn identical_registration_is_no_change() {
     let mut registry = registry();
     publish(&mut registry, 1, KEY, 80);
     registry.take_changed();
@@ -28,7 +28,7 @@ fn registering_the_same_again_is_no_change() {
 }
 
 #[test]
-fn what_nobody_is_shown_is_no_change() {
+fn disabled_instance_is_no_change() {
     let mut registry = registry();
     publish(&mut registry, 1, KEY, 80);
     registry.take_changed();
@@ -40,7 +40,7 @@ fn what_nobody_is_shown_is_no_change() {
 }
 
 #[test]
-fn a_change_back_counts_only_if_someone_saw_what_was_between() {
+fn change_back_is_reported_only_if_a_client_saw_the_change() {
     for seen in [false, true] {
         let mut registry = registry();
         publish(&mut registry, 1, KEY, 80);
@@ -55,7 +55,7 @@ fn a_change_back_counts_only_if_someone_saw_what_was_between() {
 }
 
 #[test]
-fn a_connection_has_one_subscription_per_service_with_its_newest_clusters() {
+fn new_subscription_replaces_the_cluster_filter() {
     let mut registry = registry();
     registry.subscribe(1, KEY, "");
     registry.subscribe(2, KEY, "c1");
@@ -68,11 +68,11 @@ fn a_connection_has_one_subscription_per_service_with_its_newest_clusters() {
     assert_eq!(registry.drop_subscriber(2), 1);
     assert_eq!(registry.drop_subscriber(2), 0);
     assert_eq!(registry.subscribers(KEY).count(), 0);
-    assert_eq!(registry.service_digest(KEY), None, "a service that was only subscribed to leaves nothing behind");
+    assert_eq!(registry.service_digest(KEY), None, "a service without subscribers and publications is removed");
 }
 
 #[test]
-fn new_and_altered_subscriptions_are_taken_once_while_they_stand() {
+fn changed_subscriptions_are_returned_once() {
     let mut registry = registry();
     registry.subscribe(1, KEY, "");
     registry.subscribe(2, KEY, "");
@@ -85,7 +85,7 @@ fn new_and_altered_subscriptions_are_taken_once_while_they_stand() {
 }
 
 #[test]
-fn a_subscriber_of_an_unknown_service_hears_when_it_appears_and_does_not_list_it() {
+fn subscriber_of_unknown_service_is_notified_when_it_appears() {
     let mut registry = registry();
     registry.subscribe(1, KEY, "");
     assert_eq!(registry.counts().services, 0);

@@ -1,4 +1,4 @@
-//! Persistent instances through bytes and back.
+//! Encoding and decoding of persistent instances.
 
 use super::*;
 use proptest::prelude::*;
@@ -30,7 +30,7 @@ fn encoded(registry: &Registry) -> Vec<u8> {
 }
 
 #[test]
-fn persistent_instances_come_back_and_replace_what_was_there() {
+fn restore_replaces_persistent_instances() {
     let from = filled();
     let bytes = encoded(&from);
     let mut to = registry();
@@ -44,12 +44,12 @@ fn persistent_instances_come_back_and_replace_what_was_there() {
         assert_eq!(to.instances(key).collect::<Vec<_>>(), from.instances(key).collect::<Vec<_>>());
         assert_eq!(to.service_digest(key), from.service_digest(key));
     }
-    assert_eq!(shown(&mut to, &View::default()), ["10.7.7.7"], "ephemeral ones are not touched");
+    assert_eq!(shown(&mut to, &View::default()), ["10.7.7.7"], "ephemeral instances do not change");
     assert_eq!(encoded(&to), bytes);
 }
 
 #[test]
-fn a_service_that_is_ephemeral_here_gets_its_persistent_instances_and_writes_only_those() {
+fn snapshot_of_a_mixed_service_has_only_persistent_instances() {
     let bytes = encoded(&filled());
     let mut to = registry();
     let key = ("public", "g", "a");
@@ -61,7 +61,7 @@ fn a_service_that_is_ephemeral_here_gets_its_persistent_instances_and_writes_onl
 }
 
 #[test]
-fn damage_is_refused_and_changes_nothing() {
+fn damaged_snapshot_is_rejected_without_changes() {
     let bytes = encoded(&filled());
     let mut to = filled();
     let mut damaged: Vec<Vec<u8>> = (0..bytes.len()).map(|length| bytes[..length].to_vec()).collect();
@@ -75,14 +75,14 @@ fn damage_is_refused_and_changes_nothing() {
 }
 
 #[test]
-fn errors_say_what_is_wrong_and_where() {
+fn errors_contain_cause_and_position() {
     let error = |bytes: &[u8]| registry().restore_persistent(bytes, NOW_MS).unwrap_err().to_string();
     assert_eq!(
         error(b"NPX\x01"),
-        "a snapshot of persistent instances must begin with [4e, 50, 49, 01], this begins with [4e, 50, 58, 01]"
+        "a snapshot of persistent instances must begin with [4e, 50, 49, 01], got [4e, 50, 58, 01]"
     );
-    assert_eq!(error(b"NPI\x01\x00\x00"), "it ends at byte 4 within a value that needs 2 bytes more");
-    assert_eq!(error(b"NPI\x01\x00\x00\x00\x00!"), "it holds no valid end at byte 8");
+    assert_eq!(error(b"NPI\x01\x00\x00"), "the value at byte 4 is truncated, 2 bytes are missing");
+    assert_eq!(error(b"NPI\x01\x00\x00\x00\x00!"), "invalid end at byte 8");
 }
 
 proptest! {
@@ -93,7 +93,7 @@ proptest! {
     }
 
     #[test]
-    fn a_changed_byte_never_panics_and_what_is_read_reads_again(at in any::<prop::sample::Index>(), byte in any::<u8>()) {
+    fn changed_byte_never_panics(at in any::<prop::sample::Index>(), byte in any::<u8>()) {
         let mut bytes = encoded(&filled());
         let at = at.index(bytes.len());
         bytes[at] = byte;

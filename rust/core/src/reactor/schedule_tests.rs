@@ -1,0 +1,152 @@
+//! Threads and their caller in thousands of orders, which `shuttle` chooses from a fixed seed.
+//!
+//! The hubs and their locks are the real ones. `shuttle` switches threads before each attempt to take a lock, so a
+//! deadlock ends with its limit of steps.
+
+use std::cell::Cell;
+use std::sync::Arc;
+use std::time::Duration;
+
+use shuttle::scheduler::RandomScheduler;
+use shuttle::{Runner, thread};
+
+use super::threads_tests::{NOW_MS, settings};
+use super::{Hubs, Reactor};
+use crate::configs::{Config, KeyParts};
+use crate::serve::{ConnectionId, Event, Owner};
+
+const SCHEDULES_COUNT: usize = 2_000;
+const KEY: KeyParts<'_> = ("public", "G", "a");
+const LONG_POLL: &str = "POST /nacos/v1/cs/configs/listener?Listening-Configs=a%02G%02%01";
+const LIST: &str = "GET /nacos/v1/ns/instance/list?serviceName=s";
+
+thread_local! {
+    /// All threads of `shuttle` run in the thread of their test.
+    static IS_SCHEDULED: Cell<bool> = const { Cell::new(false) };
+}
+
+/// Take a lock in the order that `shuttle` chooses. Return `None` in all other tests.
+pub fn acquire<G>(try_lock: &impl Fn() -> Option<G>) -> Option<G> {
+    while IS_SCHEDULED.get() && !std::thread::panicking() {
+        thread::yield_now();
+        if let Some(guard) = try_lock() {
+            return Some(guard);
+        }
+    }
+    None
+}
+
+/// Run a test once for each schedule. It gets the hubs of two threads, and the reactor of their caller.
+fn explore(test: fn(&Arc<Hubs>, &mut Reactor)) {
+    let mut config = shuttle::Config::new();
+    config.stack_size = 1 << 20;
+    IS_SCHEDULED.set(true);
+    Runner::new(RandomScheduler::new_from_seed(1, SCHEDULES_COUNT), config).run(move || {
+        let (hubs, mut reactor) = (Arc::new(Hubs::new(settings(), 2)), Reactor::new().expect("descriptors"));
+        hubs.waker.set(Arc::clone(&reactor.waker)).expect("the first waker");
+        hubs.lock().set_ready(true);
+        test(&hubs, &mut reactor);
+    });
+    IS_SCHEDULED.set(false);
+}
+
+/// Let a thread serve a new connection, one request per round.
+fn serve(hubs: &Arc<Hubs>, number: usize, requests: &'static [&str]) -> thread::JoinHandle<ConnectionId> {
+    let hubs = Arc::clone(hubs);
+    thread::spawn(move || {
+        let id = hubs.with_own_hub(number, |hub| hub.open(Owner::Reactor(0), ("10.0.0.9", 1), false, NOW_MS));
+        let id = id.expect("room");
+        for line in requests {
+            let request = format!("{line} HTTP/1.1\r\nHost: h\r\nLong-Pulling-Timeout: 30000\r\n\r\n");
+            hubs.with_own_hub(number, |hub| hub.feed(id, request.as_bytes(), NOW_MS));
+        }
+        id
+    })
+}
+
+/// Wait for the end of `serve`, let the caller take all events, and return all responses.
+fn responses(hubs: &Hubs, client: thread::JoinHandle<ConnectionId>) -> String {
+    let id = client.join().expect("no panic");
+    hubs.take_events();
+    String::from_utf8(hubs.lock_for(id).output(id).expect("open").clone()).expect("text")
+}
+
+/// Sleep until a thread wakes the caller, then return the events.
+fn wait_for_events(hubs: &Hubs, reactor: &mut Reactor) -> Vec<Event> {
+    loop {
+        reactor.poll(Some(Duration::ZERO)).expect("a poll");
+        if !reactor.events.is_empty() {
+            return hubs.take_events();
+        }
+        thread::yield_now();
+    }
+}
+
+fn publish(hubs: &Hubs) {
+    hubs.lock().configs_mut().put(KEY, Config { content: b"new"[..].into(), ..Config::default() });
+}
+
+#[test]
+fn long_poll_never_misses_a_publication() {
+    explore(|hubs, _| {
+        let client = serve(hubs, 1, &[LONG_POLL]);
+        let is_notified_by_caller = matches!(hubs.take_events()[..], [Event::LongPoll(_)]);
+        publish(hubs);
+        assert_ne!(responses(hubs, client).ends_with("a%02G%01\n"), is_notified_by_caller);
+    });
+}
+
+#[test]
+fn listener_never_sees_a_change_before_its_release() {
+    explore(|hubs, _| {
+        hubs.lock().configs_mut().withhold_new_changes();
+        let client = serve(hubs, 1, &[LONG_POLL]);
+        publish(hubs);
+        hubs.lock().configs_mut().withhold(KEY, 7);
+        hubs.lock().configs_mut().withhold_new_changes();
+        assert_eq!(responses(hubs, client), "");
+        hubs.lock().configs_mut().release(7);
+        assert!(responses(hubs, serve(hubs, 2, &[LONG_POLL])).ends_with("a%02G%01\n"));
+    });
+}
+
+#[test]
+fn caller_is_woken_for_every_change() {
+    explore(|hubs, reactor| {
+        serve(hubs, 1, &["POST /nacos/v1/ns/instance?serviceName=a&ip=10.0.0.1&port=1"]);
+        serve(hubs, 2, &["POST /nacos/v1/ns/instance?serviceName=b&ip=10.0.0.2&port=1"]);
+        let exists = |name| hubs.lock().registry().service_digest(("public", "DEFAULT_GROUP", name)).is_some();
+        while !(exists("a") && exists("b")) {
+            wait_for_events(hubs, reactor);
+        }
+    });
+}
+
+#[test]
+fn caller_is_woken_for_every_request_of_a_pipeline() {
+    explore(|hubs, reactor| {
+        serve(hubs, 1, &["GET /1", "GET /2", "GET /3"]);
+        let mut paths = Vec::new();
+        while paths.len() < 3 {
+            for event in wait_for_events(hubs, reactor) {
+                let Event::Http(request) = event else { panic!("{event:?}") };
+                hubs.lock_for(request.connection).reply_http(request.connection, request.call, 404, &[], b"");
+                paths.push(request.path);
+            }
+        }
+        assert_eq!(paths, ["/1", "/2", "/3"]);
+    });
+}
+
+#[test]
+fn queries_and_beats_never_restore_a_removed_instance() {
+    explore(|hubs, _| {
+        let register = &["POST /nacos/v1/ns/instance?serviceName=s&ip=10.0.0.1&port=1"];
+        assert!(responses(hubs, serve(hubs, 1, register)).ends_with("ok"));
+        let reader = serve(hubs, 1, &[LIST, "PUT /nacos/v1/ns/instance/beat?serviceName=s&ip=10.0.0.1&port=1", LIST]);
+        let writer = serve(hubs, 2, &["DELETE /nacos/v1/ns/instance?serviceName=s&ip=10.0.0.1&port=1", LIST]);
+        assert!(responses(hubs, writer).contains(r#""hosts":[]"#));
+        assert_eq!(responses(hubs, reader).matches("HTTP/1.1 200").count(), 3);
+        assert!(responses(hubs, serve(hubs, 1, &[LIST])).contains(r#""hosts":[]"#));
+    });
+}

@@ -1,0 +1,362 @@
+//! Serves clients with several threads. Each has a hub, sockets and buffers of its own; all share the stores.
+//!
+//! The first hub belongs to the caller, who accepts connections and handles events. With one thread, it serves the
+//! clients as well. A thread holds its hub for one round: some reads, the responses and their writes. The caller takes a
+//! hub in between, for example to answer a delegated request.
+
+use std::io;
+use std::ops::{Deref, DerefMut};
+use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::sync::atomic::{AtomicBool, AtomicI64, AtomicUsize, Ordering};
+use std::sync::{Arc, OnceLock};
+use std::thread::JoinHandle;
+use std::time::{Duration, Instant};
+
+use mio::{Events, Waker};
+use parking_lot::{Mutex, MutexGuard};
+
+use super::{Accepted, Reactor};
+use crate::serve::{ConnectionId, Event, Hub, HubSettings, LockWaits, hub_number};
+
+/// Few, so that the caller waits less than a quarter of a millisecond for a hub.
+const EVENTS_PER_ROUND: usize = 16;
+const PAUSE_AFTER_FAILURE: Duration = Duration::from_millis(100);
+
+/// The hubs of all threads, the events that the caller must handle, and the time.
+#[derive(Debug)]
+pub struct Hubs {
+    slots: Box<[Slot]>,
+    waits: Arc<LockWaits>,
+    /// Events of all hubs but the first. They are added while their hub is locked, so they keep their order.
+    events: Mutex<Vec<Event>>,
+    /// A thread may have changed the stores since the last call of `take_events`.
+    have_changed: AtomicBool,
+    /// Why a thread failed last.
+    failure: Mutex<Option<String>>,
+    /// Wakes the caller.
+    pub(super) waker: OnceLock<Arc<Waker>>,
+    started: Instant,
+    /// The wall-clock time when `started` was set.
+    started_ms: AtomicI64,
+    is_stopping: AtomicBool,
+    threads: Mutex<Vec<JoinHandle<()>>>,
+    /// The process that started the threads.
+    process_id: u32,
+}
+
+#[derive(Debug)]
+struct Slot {
+    hub: Mutex<Hub>,
+    /// New connections for the thread.
+    accepted: Mutex<Vec<Accepted>>,
+    /// Number of connections for the thread, and of those that are closed.
+    added_count: AtomicUsize,
+    closed_count: AtomicUsize,
+    /// The caller has used the hub, so it may have output.
+    was_used: AtomicBool,
+    waker: OnceLock<Arc<Waker>>,
+}
+
+impl Slot {
+    fn new(hub: Hub) -> Self {
+        Self {
+            hub: Mutex::new(hub),
+            accepted: Mutex::default(),
+            added_count: AtomicUsize::new(0),
+            closed_count: AtomicUsize::new(0),
+            was_used: AtomicBool::new(false),
+            waker: OnceLock::new(),
+        }
+    }
+
+    fn open_count(&self) -> usize {
+        self.added_count.load(Ordering::Relaxed).saturating_sub(self.closed_count.load(Ordering::Relaxed))
+    }
+
+    fn wake(&self) {
+        // A thread that cannot be woken has more connections than it can have descriptors.
+        let _ = self.waker.get().map(|waker| waker.wake());
+    }
+}
+
+/// A hub that the caller uses now. Use only one at a time: a thread that waits to change the stores makes the second
+/// wait for the first.
+#[derive(Debug)]
+pub struct HubGuard<'a> {
+    hub: MutexGuard<'a, Hub>,
+    slot: &'a Slot,
+    hubs: &'a Hubs,
+}
+
+impl Deref for HubGuard<'_> {
+    type Target = Hub;
+
+    fn deref(&self) -> &Hub {
+        &self.hub
+    }
+}
+
+impl DerefMut for HubGuard<'_> {
+    fn deref_mut(&mut self) -> &mut Hub {
+        &mut self.hub
+    }
+}
+
+impl Drop for HubGuard<'_> {
+    fn drop(&mut self) {
+        self.hub.end();
+        if !std::ptr::eq(self.slot, &self.hubs.slots[0]) {
+            self.slot.was_used.store(true, Ordering::Release);
+            // A response lets the next request of its connection begin.
+            if self.hubs.collect_events(&mut self.hub) {
+                self.hubs.wake_caller();
+            }
+        }
+    }
+}
+
+impl Hubs {
+    /// Create the hubs for a number of threads. `start` starts them; one thread is the caller's own.
+    pub fn new(settings: HubSettings, threads_count: usize) -> Self {
+        let mut first = Hub::new(settings);
+        let others = if threads_count > 1 { threads_count } else { 0 };
+        let others: Vec<Slot> = (1..=others).map(|number| Slot::new(first.share(number))).collect();
+        Self {
+            waits: Arc::clone(first.lock_waits()),
+            slots: std::iter::once(Slot::new(first)).chain(others).collect(),
+            events: Mutex::default(),
+            have_changed: AtomicBool::new(false),
+            failure: Mutex::default(),
+            waker: OnceLock::new(),
+            started: Instant::now(),
+            started_ms: AtomicI64::new(0),
+            is_stopping: AtomicBool::new(false),
+            threads: Mutex::default(),
+            process_id: std::process::id(),
+        }
+    }
+
+    /// Return whether threads other than the caller's serve the clients.
+    pub fn has_threads(&self) -> bool {
+        self.slots.len() > 1
+    }
+
+    /// Return the first hub, whose methods for stores and settings apply to all.
+    pub fn lock(&self) -> HubGuard<'_> {
+        self.lock_slot(&self.slots[0])
+    }
+
+    /// Return the hub of a connection.
+    pub fn lock_for(&self, id: ConnectionId) -> HubGuard<'_> {
+        self.lock_slot(self.slots.get(hub_number(id)).unwrap_or(&self.slots[0]))
+    }
+
+    /// Return one hub after the other.
+    pub fn each(&self) -> impl Iterator<Item = HubGuard<'_>> {
+        self.slots.iter().map(|slot| self.lock_slot(slot))
+    }
+
+    /// Send pushes from each hub. A thread writes them while the next hub encodes its own.
+    pub fn push_from_each(&self, push: impl Fn(&mut Hub) -> Vec<(ConnectionId, u64)>) -> Vec<(ConnectionId, u64)> {
+        let mut sent = Vec::new();
+        for mut hub in self.each() {
+            sent.append(&mut push(&mut hub));
+            drop(hub);
+            self.flush();
+        }
+        sent
+    }
+
+    fn lock_slot<'a>(&'a self, slot: &'a Slot) -> HubGuard<'a> {
+        let mut hub = self.acquire(&slot.hub);
+        hub.begin();
+        HubGuard { hub, slot, hubs: self }
+    }
+
+    fn acquire<'a, T>(&self, mutex: &'a Mutex<T>) -> MutexGuard<'a, T> {
+        self.waits.acquire(|| mutex.try_lock(), || mutex.lock())
+    }
+
+    /// Start the threads. `reactor` accepts the connections for them.
+    ///
+    /// # Errors
+    /// The system has no more descriptors or threads.
+    pub fn start(self: &Arc<Self>, reactor: &mut Reactor) -> io::Result<()> {
+        if !self.has_threads() {
+            return Ok(());
+        }
+        let _ = self.waker.set(Arc::clone(&reactor.waker));
+        for (number, slot) in self.slots.iter().enumerate().skip(1) {
+            let mut reactor = Reactor::new()?;
+            reactor.events = Events::with_capacity(EVENTS_PER_ROUND);
+            let _ = slot.waker.set(Arc::clone(&reactor.waker));
+            let hubs = Arc::clone(self);
+            let thread = std::thread::Builder::new().name(format!("clients {number}"));
+            self.threads.lock().push(thread.spawn(move || hubs.serve(number, reactor))?);
+        }
+        reactor.threads = Some(Arc::clone(self));
+        Ok(())
+    }
+
+    /// Close all connections and end the threads.
+    pub fn stop(&self) {
+        if self.process_id != std::process::id() {
+            return; // a forked process has no threads
+        }
+        self.is_stopping.store(true, Ordering::Release);
+        self.slots.iter().for_each(Slot::wake);
+        for thread in self.threads.lock().drain(..) {
+            let _ = thread.join(); // its panics are in `failure`
+        }
+    }
+
+    /// Give a connection to the thread with the fewest.
+    pub(super) fn add(&self, accepted: Accepted) {
+        let Some(slot) = self.slots[1..].iter().min_by_key(|slot| slot.open_count()) else { return };
+        slot.added_count.fetch_add(1, Ordering::Relaxed);
+        slot.accepted.lock().push(accepted);
+        slot.wake();
+    }
+
+    /// Return the number of connections that the threads serve.
+    pub fn connection_count(&self) -> usize {
+        self.slots[1..].iter().map(Slot::open_count).sum()
+    }
+
+    /// Wake the threads whose connections have new output from the caller.
+    pub fn flush(&self) {
+        for slot in &self.slots[1..] {
+            if slot.was_used.swap(false, Ordering::Acquire) {
+                slot.wake();
+            }
+        }
+    }
+
+    /// Return the events of all hubs.
+    pub fn take_events(&self) -> Vec<Event> {
+        self.have_changed.store(false, Ordering::Release);
+        let mut events = self.lock().take_events();
+        let of_threads = std::mem::take(&mut *self.acquire(&self.events));
+        events.extend(of_threads.into_iter().filter(|event| !self.answer_outdated_poll(event)));
+        events
+    }
+
+    /// Answer a long poll whose config has changed since a thread compared it. The caller did not know the request
+    /// when it notified the listeners of that change. Return false for all other events.
+    fn answer_outdated_poll(&self, event: &Event) -> bool {
+        let Event::LongPoll(poll) = event else { return false };
+        let changed = self.lock().changes_since(poll);
+        if !changed.is_empty() {
+            self.lock_for(poll.connection).reply_long_poll(poll.connection, poll.call, &changed);
+        }
+        !changed.is_empty()
+    }
+
+    /// Return the reason if a thread failed since the last call. It continues with its other connections.
+    pub fn take_failure(&self) -> Option<String> {
+        self.failure.lock().take()
+    }
+
+    /// Set the wall-clock time of the threads.
+    pub fn set_time(&self, now_ms: u64) {
+        self.started_ms.store(now_ms as i64 - self.elapsed_ms(), Ordering::Relaxed);
+    }
+
+    /// Note that the wall clock was set forward by `by_ms`, or back if negative.
+    pub fn clock_stepped(&self, by_ms: i64) {
+        for (number, mut hub) in self.each().enumerate() {
+            if number == 0 {
+                hub.clock_stepped(by_ms);
+                self.started_ms.fetch_add(by_ms, Ordering::Relaxed);
+            } else {
+                hub.postpone_timeouts(by_ms);
+            }
+        }
+    }
+
+    fn now_ms(&self) -> u64 {
+        u64::try_from(self.started_ms.load(Ordering::Relaxed) + self.elapsed_ms()).unwrap_or(0)
+    }
+
+    fn elapsed_ms(&self) -> i64 {
+        self.started.elapsed().as_millis() as i64
+    }
+
+    /// Serve the connections of one thread until `stop`.
+    fn serve(&self, number: usize, mut reactor: Reactor) {
+        let slot = &self.slots[number];
+        let mut is_unfinished = false;
+        while !self.is_stopping.load(Ordering::Acquire) {
+            let round = catch_unwind(AssertUnwindSafe(|| self.play_round(number, &mut reactor, is_unfinished)));
+            is_unfinished = match round {
+                Ok(Ok(is_unfinished)) => is_unfinished,
+                Ok(Err(error)) => self.fail(error.to_string()),
+                Err(panic) => {
+                    slot.hub.lock().pause(); // the panic may have left it in the middle of a request
+                    self.fail(describe_panic(&*panic))
+                }
+            };
+        }
+        reactor.close(&mut self.lock_slot(slot), self.now_ms());
+    }
+
+    /// Wait for events, unless there is more to do, and handle them. Return true if there is more to do.
+    fn play_round(&self, number: usize, reactor: &mut Reactor, is_unfinished: bool) -> io::Result<bool> {
+        let slot = &self.slots[number];
+        reactor.poll(is_unfinished.then_some(Duration::ZERO))?;
+        let accepted = std::mem::take(&mut *slot.accepted.lock());
+        let is_unfinished = self.with_own_hub(number, |hub| {
+            let now_ms = self.now_ms();
+            for one in accepted {
+                reactor.add(hub, one, now_ms);
+            }
+            reactor.handle_events(hub, now_ms);
+            let has_input = reactor.finish(hub, now_ms);
+            let has_requests = hub.resume_pending(now_ms);
+            reactor.write_dirty(hub, now_ms);
+            has_input || has_requests
+        });
+        slot.closed_count.store(reactor.added_count - reactor.connection_count(), Ordering::Relaxed);
+        Ok(is_unfinished)
+    }
+
+    /// Run `work` on the hub of a thread. Then wake the caller if there is something to handle.
+    pub(super) fn with_own_hub<T>(&self, number: usize, work: impl FnOnce(&mut Hub) -> T) -> T {
+        let mut hub = self.acquire(&self.slots[number].hub);
+        let result = work(&mut hub);
+        let has_changed = hub.end();
+        let has_events = self.collect_events(&mut hub);
+        MutexGuard::unlock_fair(hub);
+        if has_events || (has_changed && !self.have_changed.swap(true, Ordering::AcqRel)) {
+            self.wake_caller();
+        }
+        result
+    }
+
+    /// Move the events of a hub to the common queue. Return false if there are none.
+    fn collect_events(&self, hub: &mut Hub) -> bool {
+        let events = hub.take_events();
+        let has_events = !events.is_empty();
+        if has_events {
+            self.acquire(&self.events).extend(events);
+        }
+        has_events
+    }
+
+    fn wake_caller(&self) {
+        let _ = self.waker.get().map(|waker| waker.wake());
+    }
+
+    /// Keep the reason for the caller, and wait a moment: the next round may fail as well.
+    fn fail(&self, reason: String) -> bool {
+        *self.failure.lock() = Some(reason);
+        self.wake_caller();
+        std::thread::sleep(PAUSE_AFTER_FAILURE);
+        true
+    }
+}
+
+fn describe_panic(panic: &(dyn std::any::Any + Send)) -> String {
+    let text = panic.downcast_ref::<String>().map(String::as_str).or_else(|| panic.downcast_ref::<&str>().copied());
+    format!("a thread that serves clients panicked: {}", text.unwrap_or("unknown reason"))
+}

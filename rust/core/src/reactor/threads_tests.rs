@@ -1,0 +1,170 @@
+//! Several threads serve real sockets and leave the same stores as one.
+
+use std::io::{Read as _, Write as _};
+use std::net::{SocketAddr, TcpListener, TcpStream};
+use std::sync::Arc;
+use std::thread;
+use std::time::Duration;
+
+use super::{Hubs, Reactor};
+use crate::serve::HubSettings;
+
+const CLIENTS_COUNT: usize = 12;
+const REQUESTS_COUNT: usize = 300;
+pub(super) const NOW_MS: u64 = 1_000_000;
+/// The reactor panics when it reads this.
+pub(super) const PANIC: &[u8] = b"panic";
+
+pub(super) fn settings() -> HubSettings {
+    HubSettings {
+        digest_key: [7; 16],
+        abilities: "{}".to_owned(),
+        require_tokens: false,
+        application_routes: None,
+        udp_push: true,
+        retired: Vec::new(),
+        allowed_origins: Vec::new(),
+        shows_traffic: false,
+    }
+}
+
+/// Hubs with their reactor, and the address of their port.
+fn started(threads_count: usize) -> (Arc<Hubs>, Reactor, SocketAddr) {
+    let hubs = Arc::new(Hubs::new(settings(), threads_count));
+    hubs.set_time(NOW_MS);
+    hubs.lock().set_ready(true);
+    let mut reactor = Reactor::new().expect("descriptors");
+    hubs.start(&mut reactor).expect("threads");
+    let listener = TcpListener::bind("127.0.0.1:0").expect("a port");
+    let address = listener.local_addr().expect("an address");
+    reactor.listen(listener, false).expect("a listener");
+    (hubs, reactor, address)
+}
+
+/// Run `clients` while this thread does what Python does otherwise.
+fn serve(hubs: &Hubs, reactor: &mut Reactor, clients: Vec<thread::JoinHandle<()>>) {
+    while clients.iter().any(|client| !client.is_finished()) {
+        reactor.turn(&mut hubs.lock(), NOW_MS, Duration::from_millis(1)).expect("a turn");
+        assert_eq!((hubs.take_events().len(), hubs.take_failure()), (0, None));
+        hubs.flush();
+        thread::sleep(Duration::from_micros(100));
+    }
+    clients.into_iter().for_each(|client| client.join().expect("the client succeeds"));
+}
+
+/// Send a request and return the body of its response.
+fn exchange(stream: &mut TcpStream, method: &str, path: &str) -> String {
+    write!(stream, "{method} {path} HTTP/1.1\r\nHost: h\r\nContent-Length: 0\r\n\r\n").expect("sent");
+    let (mut received, mut buffer) = (Vec::new(), [0; 4096]);
+    loop {
+        let count = stream.read(&mut buffer).expect("a response");
+        assert!(count > 0, "the connection was closed after {received:?}");
+        received.extend_from_slice(&buffer[..count]);
+        let text = String::from_utf8_lossy(&received);
+        let Some((head, body)) = text.split_once("\r\n\r\n") else { continue };
+        assert!(head.starts_with("HTTP/1.1 200"), "{text}");
+        let length = head.lines().find_map(|line| line.strip_prefix("Content-Length: ")).expect("a length");
+        if body.len() == length.parse::<usize>().expect("a number") {
+            return body.to_owned();
+        }
+    }
+}
+
+/// Register, renew, remove and list instances. Each client has its own addresses, but all use the same services.
+fn play_client(number: usize, address: SocketAddr) {
+    let mut stream = TcpStream::connect(address).expect("a connection");
+    let mut random = number as u64 + 1;
+    for _ in 0..REQUESTS_COUNT {
+        random = random.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
+        let (kind, service, port) = ((random >> 40) % 8, (random >> 45) % 5, 1 + (random >> 50) % 20);
+        let target = format!("serviceName=s{service}&ip=10.0.0.{number}&port={port}");
+        match kind {
+            0 | 1 => assert_eq!(exchange(&mut stream, "POST", &format!("/nacos/v1/ns/instance?{target}")), "ok"),
+            2 => assert_eq!(exchange(&mut stream, "DELETE", &format!("/nacos/v1/ns/instance?{target}")), "ok"),
+            3 | 4 => drop(exchange(&mut stream, "PUT", &format!("/nacos/v1/ns/instance/beat?{target}"))),
+            _ => {
+                let list = exchange(&mut stream, "GET", &format!("/nacos/v1/ns/instance/list?serviceName=s{service}"));
+                assert!(list.ends_with("\"valid\":true}"), "{list}");
+            }
+        }
+    }
+}
+
+/// Return the digests of all lists after concurrent requests.
+fn final_digests(threads_count: usize) -> Vec<Option<u128>> {
+    let (hubs, mut reactor, address) = started(threads_count);
+    let clients = (0..CLIENTS_COUNT).map(|number| thread::spawn(move || play_client(number, address)));
+    serve(&hubs, &mut reactor, clients.collect());
+    let requests: u64 = hubs.each().map(|hub| hub.requests().http).sum();
+    assert_eq!(requests, (CLIENTS_COUNT * REQUESTS_COUNT) as u64);
+    hubs.stop();
+    let hub = hubs.lock();
+    (0..5).map(|service| hub.registry().service_digest(("public", "DEFAULT_GROUP", &format!("s{service}")))).collect()
+}
+
+#[test]
+fn one_and_four_threads_leave_the_same_lists() {
+    let digests = final_digests(1);
+    assert!(digests.iter().all(Option::is_some));
+    assert_eq!(final_digests(4), digests);
+}
+
+#[test]
+fn connections_are_spread_over_all_threads() {
+    let (hubs, mut reactor, address) = started(3);
+    let client = thread::spawn(move || {
+        let mut streams: Vec<_> = (0..9).map(|_| TcpStream::connect(address).expect("a connection")).collect();
+        for stream in &mut streams {
+            exchange(stream, "GET", "/nacos/v1/ns/instance/list?serviceName=a");
+        }
+        streams
+    });
+    while !client.is_finished() {
+        reactor.turn(&mut hubs.lock(), NOW_MS, Duration::from_millis(1)).expect("a turn");
+    }
+    let streams = client.join().expect("the client succeeds");
+    let counts = || hubs.each().map(|hub| hub.connection_count()).collect::<Vec<_>>();
+    assert_eq!(counts(), [0, 3, 3, 3]);
+    hubs.stop();
+    assert_eq!(counts(), [0, 0, 0, 0]);
+    drop(streams);
+}
+
+#[test]
+#[cfg(target_os = "linux")] // other systems queue only 128 connections
+fn burst_of_connections_is_accepted_without_further_events() {
+    use rustix::event::{PollFd, PollFlags, Timespec, poll};
+
+    let (hubs, mut reactor, _) = started(2);
+    let listener = TcpListener::bind("127.0.0.1:0").expect("a port");
+    rustix::net::listen(&listener, 1024).expect("a longer queue");
+    let address = listener.local_addr().expect("an address");
+    reactor.listen(listener, false).expect("a listener");
+    let streams: Vec<_> = (0..200).map(|_| TcpStream::connect(address).expect("a connection")).collect();
+    while hubs.connection_count() < streams.len() {
+        let mut readable = [PollFd::new(reactor.poll.registry(), PollFlags::IN)];
+        assert_eq!(poll(&mut readable, Some(&Timespec { tv_sec: 20, tv_nsec: 0 })), Ok(1), "connections are left");
+        while reactor.turn(&mut hubs.lock(), NOW_MS, Duration::from_millis(1)).expect("a turn") {}
+    }
+    hubs.stop();
+}
+
+#[test]
+fn failed_thread_reports_the_reason_and_continues() {
+    let (hubs, mut reactor, address) = started(2);
+    let mut streams = [(); 4].map(|()| TcpStream::connect(address).expect("a connection"));
+    streams[0].write_all(PANIC).expect("sent");
+    let mut failure = None;
+    while failure.is_none() {
+        reactor.turn(&mut hubs.lock(), NOW_MS, Duration::from_millis(1)).expect("a turn");
+        failure = hubs.take_failure();
+    }
+    assert_eq!(failure.as_deref(), Some("a thread that serves clients panicked: a test wants it"));
+    let client = thread::spawn(move || {
+        for stream in &mut streams[1..] {
+            exchange(stream, "GET", "/nacos/v1/ns/instance/list?serviceName=a");
+        }
+    });
+    serve(&hubs, &mut reactor, vec![client]);
+    hubs.stop();
+}

@@ -1,0 +1,41 @@
+//! Errors of naming requests and of commands of the log.
+
+use super::input::InputError;
+use super::rights::Denied;
+use crate::registry::{MetadataChangeError, RegistryError};
+
+/// Reason for rejecting a naming request.
+#[derive(Debug, thiserror::Error)]
+pub enum Refusal {
+    #[error(transparent)]
+    Input(#[from] InputError),
+    #[error(transparent)]
+    Registry(#[from] RegistryError),
+    #[error(transparent)]
+    Denied(#[from] Denied),
+}
+
+/// Reason for rejecting an in-process registration or a command of the log.
+#[derive(Debug, thiserror::Error)]
+pub enum ApplyError {
+    #[error("an instance must be a JSON object: {0}")]
+    Json(#[from] serde_json::Error),
+    #[error(transparent)]
+    Refused(#[from] Refusal),
+    #[error("a metadata change must be a JSON object of a known type: {0}")]
+    Change(serde_json::Error),
+    #[error(transparent)]
+    MetadataChangeError(#[from] MetadataChangeError),
+}
+
+impl From<InputError> for ApplyError {
+    fn from(error: InputError) -> Self {
+        Refusal::from(error).into()
+    }
+}
+
+impl From<RegistryError> for ApplyError {
+    fn from(error: RegistryError) -> Self {
+        Refusal::from(error).into()
+    }
+}

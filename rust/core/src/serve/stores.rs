@@ -1,0 +1,191 @@
+//! The stores and changeable settings that the hubs of all threads share, and the lease with which one hub uses them.
+
+use std::fmt;
+use std::ops::{Deref, DerefMut};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
+
+use parking_lot::{ArcRwLockReadGuard, ArcRwLockWriteGuard, RawRwLock, RwLock};
+
+use super::HubSettings;
+use super::access::Access;
+use super::clients::Clients;
+use super::encryption::ServerTls;
+use super::metrics::LockWaits;
+use super::route_set::RouteSet;
+use super::snowflake::Snowflakes;
+use crate::configs::Configs;
+use crate::registry::Registry;
+
+/// Data that requests read and change.
+#[derive(Debug)]
+pub struct Stores {
+    pub registry: Registry,
+    pub configs: Configs,
+    pub(super) access: Access,
+    pub(super) clients: Clients,
+    pub(super) tls: ServerTls,
+    pub(super) snowflakes: Snowflakes,
+    pub(super) ready: bool,
+    pub(super) light_beat: bool,
+    /// Whether instances registered over HTTP are ephemeral if the request does not specify it.
+    pub(super) ephemeral_default: bool,
+}
+
+impl Stores {
+    pub fn new(settings: &HubSettings) -> Self {
+        Self {
+            registry: Registry::new(settings.digest_key),
+            configs: Configs::new(settings.digest_key),
+            access: Access::new(settings.require_tokens, settings.application_routes.clone().map(RouteSet::new)),
+            clients: Clients::default(),
+            tls: ServerTls::default(),
+            snowflakes: Snowflakes::default(),
+            ready: false,
+            light_beat: true,
+            ephemeral_default: true,
+        }
+    }
+}
+
+/// Numbers of all hubs together, which have limits.
+#[derive(Debug, Default)]
+pub(super) struct Totals {
+    connections: AtomicUsize,
+    /// Bytes of unanswered input.
+    input_bytes: AtomicUsize,
+}
+
+impl Totals {
+    /// Count a new connection unless there are `max` already.
+    pub fn open(&self, max: usize) -> bool {
+        let is_open = self.connections.fetch_add(1, Ordering::Relaxed) < max;
+        if !is_open {
+            self.close();
+        }
+        is_open
+    }
+
+    pub fn close(&self) {
+        self.connections.fetch_sub(1, Ordering::Relaxed);
+    }
+
+    /// Replace the share of one connection.
+    pub fn set_input(&self, before_bytes: usize, bytes: usize) {
+        if bytes > before_bytes {
+            self.input_bytes.fetch_add(bytes - before_bytes, Ordering::Relaxed);
+        } else if bytes < before_bytes {
+            self.input_bytes.fetch_sub(before_bytes - bytes, Ordering::Relaxed);
+        }
+    }
+
+    pub fn input_bytes(&self) -> usize {
+        self.input_bytes.load(Ordering::Relaxed)
+    }
+}
+
+/// The use of the stores by one hub. Several hubs can read at the same time; a change excludes them.
+///
+/// Reading begins with `begin`, once for a batch of requests. The first change of a request exchanges the shared lock
+/// for the exclusive one, and `relax` gives that back after the request. Other hubs may change the stores in between,
+/// so no value may be kept across a first change. The only hub of a node owns the exclusive lock all the time.
+pub(super) struct Lease {
+    stores: Arc<RwLock<Stores>>,
+    pub waits: Arc<LockWaits>,
+    held: Held,
+    is_alone: bool,
+    has_changed: bool,
+}
+
+enum Held {
+    Nothing,
+    Shared(ArcRwLockReadGuard<RawRwLock, Stores>),
+    Exclusive(ArcRwLockWriteGuard<RawRwLock, Stores>),
+}
+
+impl Lease {
+    /// Return the lease of the only hub.
+    pub fn alone(stores: Stores) -> Self {
+        let stores = Arc::new(RwLock::new(stores));
+        Self {
+            held: Held::Exclusive(stores.write_arc()),
+            stores,
+            waits: Arc::default(),
+            is_alone: true,
+            has_changed: false,
+        }
+    }
+
+    /// Return the lease of one more hub, and share the stores from now on.
+    pub fn share(&mut self) -> Self {
+        self.is_alone = false;
+        self.end();
+        Self {
+            stores: Arc::clone(&self.stores),
+            waits: Arc::clone(&self.waits),
+            held: Held::Nothing,
+            is_alone: false,
+            has_changed: false,
+        }
+    }
+
+    /// Allow reading until `end`.
+    pub fn begin(&mut self) {
+        if matches!(self.held, Held::Nothing) {
+            self.held = Held::Shared(self.waits.acquire(|| self.stores.try_read_arc(), || self.stores.read_arc()));
+        }
+    }
+
+    /// Let other hubs read again after a change.
+    pub fn relax(&mut self) {
+        if !self.is_alone && matches!(self.held, Held::Exclusive(_)) {
+            self.held = match std::mem::replace(&mut self.held, Held::Nothing) {
+                Held::Exclusive(guard) => Held::Shared(ArcRwLockWriteGuard::downgrade(guard)),
+                other => other,
+            };
+        }
+    }
+
+    pub fn end(&mut self) {
+        if !self.is_alone {
+            self.held = Held::Nothing;
+        }
+    }
+
+    /// Return whether this hub may have changed the stores since the last call.
+    pub fn take_changed(&mut self) -> bool {
+        std::mem::take(&mut self.has_changed)
+    }
+}
+
+impl Deref for Lease {
+    type Target = Stores;
+
+    fn deref(&self) -> &Stores {
+        match &self.held {
+            Held::Exclusive(guard) => guard,
+            Held::Shared(guard) => guard,
+            Held::Nothing => unreachable!("every use of the stores begins with a lease"),
+        }
+    }
+}
+
+impl DerefMut for Lease {
+    fn deref_mut(&mut self) -> &mut Stores {
+        self.has_changed = true;
+        if !matches!(self.held, Held::Exclusive(_)) {
+            self.held = Held::Nothing; // release it first: the exclusive lock waits for all readers
+            self.held = Held::Exclusive(self.waits.acquire(|| self.stores.try_write_arc(), || self.stores.write_arc()));
+        }
+        match &mut self.held {
+            Held::Exclusive(guard) => guard,
+            _ => unreachable!("the lock was just taken"),
+        }
+    }
+}
+
+impl fmt::Debug for Lease {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        formatter.debug_struct("Lease").field("is_alone", &self.is_alone).finish_non_exhaustive()
+    }
+}
