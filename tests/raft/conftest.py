@@ -1,4 +1,4 @@
-"""A flag for the transcripts."""
+"""Command line option for the transcripts."""
 
 import pytest
 
@@ -7,5 +7,5 @@ def pytest_addoption(parser: pytest.Parser) -> None:
     parser.addoption(
         "--rewrite-transcripts",
         action="store_true",
-        help="write what happens into tests/raft/transcripts instead of comparing it: read the difference before use",
+        help="write the current output to tests/raft/transcripts instead of comparing it; review the difference",
     )

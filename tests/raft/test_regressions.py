@@ -1,4 +1,4 @@
-"""Errors that the simulation found, each in its smallest form."""
+"""Minimal reproductions of errors found by the simulation."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ TWO = Configuration.make("c", [Member("a", "a:1", 2), Member("b", "b:1", 2)])
 
 
 def machine(node_id: str, log: Log) -> Machine:
-    return Machine(node_id=node_id, log=log, chance=lambda: 0.5)
+    return Machine(node_id=node_id, log=log, rng=lambda: 0.5)
 
 
 def sent(effects: list[Effect]) -> list[Message]:
@@ -39,7 +39,7 @@ def sync(server: Machine, log: Log, now: float) -> list[Effect]:
 
 
 def leader_of_two() -> tuple[Machine, Log]:
-    """a leads in term 2 with a no-op at index 2, which b has not answered."""
+    """Return node a as leader of term 2, with a no-op at index 2 that b has not acknowledged."""
     log = Log.in_memory()
     bootstrap(log, TWO)
     server = machine("a", log)
@@ -52,8 +52,8 @@ def leader_of_two() -> tuple[Machine, Log]:
     return server, log
 
 
-def test_a_probe_without_entries_is_what_a_follower_takes() -> None:
-    """Seed 1: a probe of a follower that has everything was bytes that its log refuses."""
+def test_probe_without_entries_is_accepted_by_follower() -> None:
+    """Seed 1: a probe of a follower with a complete log contained bytes that its log rejected."""
     leader, log = leader_of_two()
     sync(leader, log, 0.3)
     leader.step(Received("b", AppendResponse(2, True, 1, 2)), 0.3)
@@ -67,12 +67,12 @@ def test_a_probe_without_entries_is_what_a_follower_takes() -> None:
     bootstrap(other_log, TWO)
     other_log.append(2, [b""])
     follower = machine("b", other_log)
-    answers = sent(follower.step(Received("a", probe), 0.33))
-    assert next(answer for answer in answers if isinstance(answer, AppendResponse)).is_success
+    responses = sent(follower.step(Received("a", probe), 0.33))
+    assert next(response for response in responses if isinstance(response, AppendResponse)).is_success
 
 
-def test_a_lost_probe_is_sent_again_where_it_was() -> None:
-    """Seed 4: a new leader whose first message got lost went back to the beginning, and so to a snapshot."""
+def test_lost_probe_is_resent_for_the_same_entry() -> None:
+    """Seed 4: after losing its first message, a new leader went back to the first entry, and so to a snapshot."""
     leader, log = leader_of_two()
     log.save_snapshot(1, 1, b"")
     log.compact(1)
@@ -84,8 +84,8 @@ def test_a_lost_probe_is_sent_again_where_it_was() -> None:
     assert probe.prev_log_index == 1
 
 
-def test_an_old_message_does_not_take_the_members_away() -> None:
-    """Seed 4: entries that begin before a compacted configuration had the follower forget all members."""
+def test_old_message_does_not_remove_members() -> None:
+    """Seed 4: a follower forgot all members after entries that begin before a compacted configuration."""
     log = Log.in_memory()
     bootstrap(log, TWO)
     log.append(1, [b"x", b"y"])
@@ -103,8 +103,10 @@ def test_an_old_message_does_not_take_the_members_away() -> None:
     assert follower.state.configuration == TWO
 
 
-def test_a_member_that_is_taken_in_again_has_its_write_applied_once() -> None:
-    """Found by tests/property/test_raft_cluster.py: its session was forgotten with its removal, and it sent again."""
+def test_write_of_readded_member_is_applied_once() -> None:
+    """Found by tests/property/test_raft_cluster.py: the removal deleted the member's session, and it sent the write
+    again.
+    """
     cluster = Cluster()
     cluster.bootstrap("a", "b", "c")
     cluster.start()

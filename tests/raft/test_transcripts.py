@@ -1,7 +1,7 @@
-"""Stories of whole clusters, each in a file that a human can read: what is done, and what happens then.
+"""Transcripts: readable files with commands to a cluster and their expected output.
 
-A line that begins with ``>`` does something; the lines below it, up to the next empty one, are what came of it. The
-flag ``--rewrite-transcripts`` writes them anew; the difference is then to be read. ``Story`` lists what can be done.
+A line that begins with ``>`` is a command. Its expected output follows, up to the next empty line. The option
+``--rewrite-transcripts`` updates the files; review the difference. The methods of ``Story`` are the commands.
 """
 
 from __future__ import annotations
@@ -24,7 +24,7 @@ TRANSCRIPTS = sorted((Path(__file__).parent / "transcripts").glob("*.txt"))
 
 
 class Story:
-    """One cluster and what can be done to it. Each method without underscore is a command of the transcripts."""
+    """A cluster and the commands for it. Each public method is a command of the transcripts."""
 
     def __init__(self, monkeypatch: pytest.MonkeyPatch) -> None:
         self._monkeypatch = monkeypatch
@@ -41,13 +41,13 @@ class Story:
     # --- nodes -----------------------------------------------------------------------------------------------------
 
     def cluster(self, *node_ids: str) -> None:
-        """Nodes that begin with the same configuration, which is entry 1 of term 1; ``+d`` is a learner."""
+        """Start nodes with the same configuration, which is entry 1 of term 1; ``+d`` is a learner."""
         voters = [node_id for node_id in node_ids if node_id[0] != "+"]
         self._cluster.bootstrap(*voters, learners=[node_id[1:] for node_id in node_ids if node_id[0] == "+"])
         self._cluster.start()
 
     def logs(self, *nodes: str) -> None:
-        """Voters with logs: ``a=1,1,2`` has entries of these terms, and was last in the term of the last one."""
+        """Start voters with logs: ``a=1,1,2`` has entries of these terms, and the last one is its current term."""
         logs = dict(node.split("=") for node in nodes)
         configuration = members(*logs)
         for node_id, terms in logs.items():
@@ -56,126 +56,129 @@ class Story:
         self._cluster.start()
 
     def term(self, node_id: str, term: str) -> None:
-        """The node has heard of a term."""
+        """Set the current term of a node."""
         node = self._node(node_id)
         node.log.set_hard_state(int(term), "")
 
     def empty(self, node_id: str) -> None:
-        """A node with an empty data folder."""
+        """Start a node with an empty data folder."""
         self._cluster.add(node_id, Log.in_memory()).start()
 
     def crash(self, node_id: str) -> None:
-        """The process is gone, and what was under way to it."""
+        """Stop a process and lose all messages in flight to it."""
         self._node(node_id).crash()
         self.drop(f"*->{node_id}")
 
     def start(self, node_id: str) -> None:
-        """The process starts again, with its log."""
+        """Restart a process with its log."""
         self._node(node_id).start()
 
     # --- time ------------------------------------------------------------------------------------------------------
 
     def timeout(self, node_id: str) -> None:
-        """The node's timer ends, before that of any other."""
+        """Expire the timer of a node before that of any other."""
         self._cluster.tick(node_id)
 
     def wait(self, milliseconds: str) -> None:
-        """Time passes for all nodes; messages stay under way."""
+        """Advance the time of all nodes; messages stay in flight."""
         self._cluster.wait(int(milliseconds) / 1000)
 
     def run(self, milliseconds: str) -> None:
-        """Time passes, and messages arrive at once; of all that happens, only who leads and what clients are told."""
+        """Advance the time and deliver all messages at once. Show only role changes and outcomes for clients."""
         for _ in range(int(milliseconds) // 5):
             self._cluster.wait(0.005)
             self._cluster.deliver_all()
         self._lines = [line for line in self._lines if " -> " not in line]
 
-    def chance(self, node_id: str, share: str) -> None:
-        """Where between the shortest and the longest the node's next election timeouts are."""
-        self._node(node_id).chance = float(share)
+    def rng(self, node_id: str, share: str) -> None:
+        """Set the position of the node's next election timeouts between the shortest (0) and the longest (1)."""
+        self._node(node_id).rng = float(share)
 
     # --- messages --------------------------------------------------------------------------------------------------
 
     def deliver(self, pattern: str = "") -> None:
-        """What is under way from one to another (``a->b``, ``a->*``); without a pattern, until all is quiet."""
+        """Deliver messages in flight (``a->b``, ``a->*``); without a pattern, until no more are sent."""
         if not pattern:
             self._cluster.deliver_all()
         for flight in self._under_way(pattern):
             self._cluster.deliver(flight)
 
     def repeat(self, pattern: str) -> None:
-        """Delivers it, and it is still under way."""
+        """Deliver messages, but also keep them in flight."""
         for flight in self._under_way(pattern):
             self._cluster.hand_over(flight)
 
     def drop(self, pattern: str = "*->*") -> None:
-        """What is under way gets lost."""
+        """Lose messages in flight."""
         lost = self._under_way(pattern)
         self._cluster.flights = [flight for flight in self._cluster.flights if flight not in lost]
 
     def cut(self, node_id: str) -> None:
-        """Nothing gets to the node or from it, up to ``heal``."""
+        """Block all messages to and from a node until ``heal``."""
         self._cluster.cut_off.add(node_id)
         self.drop(f"*->{node_id}")
         self.drop(f"{node_id}->*")
 
     def heal(self, node_id: str) -> None:
-        """Messages get through again."""
+        """Stop blocking messages of a node."""
         self._cluster.cut_off.discard(node_id)
 
-    # --- what clients and operators want ---------------------------------------------------------------------------
+    # --- requests of clients and operators -------------------------------------------------------------------------
 
     def elect(self, node_id: str) -> None:
-        """The node's timer ends and all messages arrive, until everybody knows that it leads."""
+        """Expire the node's timer and deliver all messages, until all nodes know that it leads."""
         self._quietly(lambda: self._cluster.elect(node_id))
         self._quietly(lambda: self._cluster.tick(node_id))
         self._quietly(self._cluster.deliver_all)
         self._lines.append(f"{node_id} leads in term {self._node(node_id).replica.machine.current_term}")
 
     def write(self, node_id: str, word: str) -> None:
-        """A client writes at the node."""
-        self._cluster.write(node_id, word, lambda outcome: self._told(f"write {word}", outcome))
+        """Write at a node as a client."""
+        self._cluster.write(node_id, word, lambda outcome: self._report(f"write {word}", outcome))
 
     def read(self, node_id: str) -> None:
-        """A client asks the node for what is committed by now."""
+        """Read at a node as a client (linearizable)."""
         node = self._node(node_id)
 
         def confirmed(error: object) -> None:
-            self._told(f"read at {node_id}", node.words.words if error is None else error)
+            self._report(f"read at {node_id}", node.words.words if error is None else error)
 
         self._cluster.read(node_id, confirmed)
 
     def add(self, leader_id: str, node_id: str, part: str = "joining") -> None:
-        """An operator adds a member."""
+        """Add a member as an operator."""
         self._change(leader_id, AddMember(Member(node_id, f"{node_id}:8848", 9849, part)))  # type: ignore[arg-type]
 
     def remove(self, leader_id: str, node_id: str) -> None:
-        """An operator removes a member."""
+        """Remove a member as an operator."""
         self._change(leader_id, RemoveMember(node_id))
 
     def transfer(self, leader_id: str, target_id: str = "") -> None:
-        """The leader hands over."""
+        """Transfer the leadership."""
         self._node(leader_id).replica.transfer(target_id, self._cluster.now)
         self._node(leader_id).work()
 
     def snapshot(self, node_id: str, piece_bytes: str = "1000000") -> None:
-        """The node takes a snapshot and compacts its log up to it; it is sent in pieces of that size."""
+        """Take a snapshot at a node and compact its log up to it. Pieces of ``piece_bytes`` are sent."""
         self._monkeypatch.setattr(limits, "SNAPSHOT_PIECE_BYTES", int(piece_bytes))
         self._node(node_id).take_snapshot()
 
     def one_entry_a_message(self) -> None:
-        """From now on."""
+        """Send at most one entry per message from now on."""
         self._monkeypatch.setattr(limits, "APPEND_BYTES_MAX", 1)
 
-    # --- looking ---------------------------------------------------------------------------------------------------
+    # --- output ----------------------------------------------------------------------------------------------------
 
     def show(self, *node_ids: str) -> None:
-        """What nodes know; all of them if none is named. Below ``log`` are terms, ``[3]`` stands for compacted ones."""
+        """Show the state of nodes, or of all.
+
+        ``log`` lists the terms of the entries; ``[3]`` means three compacted ones.
+        """
         for node in [self._node(node_id) for node_id in node_ids] or self._cluster.nodes.values():
             self._lines.append(_state(node))
 
     def flights(self) -> None:
-        """What is under way."""
+        """Show the messages in flight."""
         self._lines += [f"{flight.sender} -> {flight.to}: {type(flight.message).__name__}" for flight in self._all()]
 
     def _all(self) -> list[Flight]:
@@ -193,13 +196,13 @@ class Story:
         action()
         del self._lines[count:]
 
-    def _told(self, what: str, outcome: object) -> None:
+    def _report(self, what: str, outcome: object) -> None:
         shown = f"{type(outcome).__name__}: {outcome}" if isinstance(outcome, Exception) else str(outcome)
         self._lines.append(f"{what}: {shown}")
 
     def _change(self, leader_id: str, change: Change) -> None:
         def complete(result: object) -> None:
-            self._told("members", result if isinstance(result, Exception) else _members(self._node(leader_id)))
+            self._report("members", result if isinstance(result, Exception) else _members(self._node(leader_id)))
 
         node = self._node(leader_id)
         node.replica.change(change, complete, self._cluster.now)
@@ -229,7 +232,7 @@ def _state(node: Node) -> str:
 
 
 def replayed(text: str, story: Story) -> Iterator[str]:
-    """The transcript as it happens now."""
+    """Yield the transcript with the current output."""
     lines = iter(text.splitlines())
     for line in lines:
         yield line
@@ -251,6 +254,6 @@ def test_transcript(path: Path, request: pytest.FixtureRequest, monkeypatch: pyt
     assert happened == path.read_text()
 
 
-def test_a_transcript_that_does_not_happen_is_noticed(monkeypatch: pytest.MonkeyPatch) -> None:
-    told = "> cluster a b c\n\n> elect a\nb leads in term 2\n"
-    assert "\n".join(replayed(told, Story(monkeypatch))) != told
+def test_wrong_transcript_is_detected(monkeypatch: pytest.MonkeyPatch) -> None:
+    transcript = "> cluster a b c\n\n> elect a\nb leads in term 2\n"
+    assert "\n".join(replayed(transcript, Story(monkeypatch))) != transcript

@@ -1,4 +1,4 @@
-"""The judge of linearizability: a Go program around Porcupine."""
+"""The linearizability checker: a Go program that uses Porcupine."""
 
 from __future__ import annotations
 
@@ -17,21 +17,21 @@ Judge = Callable[[Sequence[History]], list[str]]
 
 
 def pytest_terminal_summary(terminalreporter: pytest.TerminalReporter, config: pytest.Config) -> None:
-    why = config.stash.get(WITHOUT_GO, "")
-    if why:
+    reason = config.stash.get(WITHOUT_GO, "")
+    if reason:
         terminalreporter.section("NOT TESTED: linearizability of histories", sep="!", red=True, bold=True)
-        terminalreporter.line(why)
+        terminalreporter.line(reason)
 
 
 @pytest.fixture(scope="session")
 def judge(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory) -> Judge:
-    """Says of each history what the judge says of it."""
+    """Return a function that returns the verdict on each history."""
     if shutil.which("go") is None:
-        why = "not on PATH: go"
+        reason = "not on PATH: go"
         if os.environ.get("CI", "").lower() == "true":
-            pytest.fail(why)
-        request.config.stash[WITHOUT_GO] = why
-        pytest.skip(why)
+            pytest.fail(reason)
+        request.config.stash[WITHOUT_GO] = reason
+        pytest.skip(reason)
     folder = tmp_path_factory.mktemp("judge")
     program = folder / "judge"
     source = Path(__file__).parent / "judge"
@@ -41,8 +41,8 @@ def judge(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFacto
         paths = [folder / f"{number}.jsonl" for number, _ in enumerate(histories)]
         for path, history in zip(paths, histories, strict=True):
             path.write_text(history.lines())
-        judged = subprocess.run([program, *paths], capture_output=True, text=True, timeout=240, check=False)
-        assert judged.returncode in (0, 1), judged.stderr
-        return judged.stdout.splitlines()
+        result = subprocess.run([program, *paths], capture_output=True, text=True, timeout=240, check=False)
+        assert result.returncode in (0, 1), result.stderr
+        return result.stdout.splitlines()
 
     return judge_all

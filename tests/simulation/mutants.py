@@ -1,25 +1,26 @@
-"""Raft with one rule left out, again and again: the simulation has to find each of them.
+"""Mutants of Raft: versions of the code without one of its rules. The simulation must detect each of them.
 
-Each is a patch of a method of ``raft/`` (or of how a node is set up) that exists only while a test runs.
+A mutant patches a method of ``raft/``, or the setup of a node, while a test runs.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable
 from dataclasses import dataclass
+from types import SimpleNamespace
 from typing import TYPE_CHECKING, Any
 
 import msgspec
 
 from nacos_core.errors import NotReady
 from nacos_core.raft import writes
-from nacos_core.raft.confirmations import Confirmations
 from nacos_core.raft.effects import Send
 from nacos_core.raft.elections import Elections
-from nacos_core.raft.following import Following
-from nacos_core.raft.leading import Leading
+from nacos_core.raft.follower import Follower
+from nacos_core.raft.leader import Leader
 from nacos_core.raft.messages import AppendEntries, AppendResponse
-from nacos_core.raft.reads import Reads
+from nacos_core.raft.pending_reads import PendingReads
+from nacos_core.raft.read_index import ReadIndex
 from nacos_core.raft.replica import Replica
 from nacos_core.raft.server import Server
 from nacos_core.raft.sessions import Sessions, Verdict
@@ -41,11 +42,11 @@ if TYPE_CHECKING:
 
 Patch = Callable[["pytest.MonkeyPatch"], None]
 
-# --- worlds in which mistakes show soon -------------------------------------------------------------------------------
+# --- simulations that reveal errors quickly ---------------------------------------------------------------------------
 
 
 def storm(seed: int) -> Simulation:
-    """Faults without a break, clients without a rest, links that lose and reorder."""
+    """Frequent faults, busy clients, and links that lose and reorder messages."""
     profile = Profile(
         links=LinkProfile(0.0005, 0.01, loss=0.02, duplication=0.02, is_ordered=False),
         node=NodeProfile(disk=DiskProfile(0.0002, 0.01), snapshot_log_bytes=2048, trailing_entries_count=5),
@@ -56,7 +57,7 @@ def storm(seed: int) -> Simulation:
 
 
 def changes(seed: int) -> Simulation:
-    """Members come and go all the time, leaders too."""
+    """Frequent changes of members and leaders."""
     kinds = ("new node", "removed node", "lost disk", "transfer", "kill", "isolation", "one-way cut", "power cut")
     profile = Profile(
         links=LinkProfile(0.0005, 0.01, loss=0.02),
@@ -67,12 +68,12 @@ def changes(seed: int) -> Simulation:
 
 
 def readers(seed: int) -> Simulation:
-    """The same crowd, that mostly reads."""
-    return crowd(seed, writes_share=0.2, snapshot_log_bytes=1 << 20)
+    """The same clients as in ``many_clients``, but mostly reading."""
+    return many_clients(seed, writes_share=0.2, snapshot_log_bytes=1 << 20)
 
 
 def churn(seed: int) -> Simulation:
-    """A change of members is nearly always under way, and leaders are cut off meanwhile."""
+    """Permanent membership changes, while leaders are isolated."""
     kinds = ("new node", "removed node", "moved node", "isolation", "split", "transfer")
     profile = Profile(
         links=LinkProfile(0.02, 0.05),
@@ -82,8 +83,8 @@ def churn(seed: int) -> Simulation:
     return Simulation(seed, seconds=12.0, profile=profile)
 
 
-def alone(seed: int) -> Simulation:
-    """One node that loses power again and again."""
+def single_node(seed: int) -> Simulation:
+    """One node that loses power repeatedly."""
     profile = Profile(
         node=NodeProfile(disk=DiskProfile(0.0002, 0.02)),
         faults=FaultProfile(pause_seconds=0.1, kinds=("power cut", "failed sync")),
@@ -91,8 +92,8 @@ def alone(seed: int) -> Simulation:
     return Simulation(seed, nodes_count=1, seconds=12.0, profile=profile)
 
 
-def quarrel(seed: int) -> Simulation:
-    """Links so slow, and so different, that elections seldom end the first time."""
+def split_votes(seed: int) -> Simulation:
+    """Links with long and different delays, so that most elections need several attempts."""
     profile = Profile(
         links=LinkProfile(0.001, 0.12, loss=0.1, duplication=0.05, is_ordered=False),
         node=NodeProfile(disk=DiskProfile(0.0002, 0.02), snapshot_log_bytes=1 << 20),
@@ -104,8 +105,8 @@ def quarrel(seed: int) -> Simulation:
     return Simulation(seed, seconds=12.0, profile=profile)
 
 
-def crowd(seed: int, *, writes_share: float = 0.6, snapshot_log_bytes: int = 500) -> Simulation:
-    """Many clients that do not wait, and leaders that are cut off, or stand still, without knowing it."""
+def many_clients(seed: int, *, writes_share: float = 0.6, snapshot_log_bytes: int = 500) -> Simulation:
+    """Many clients without pauses, and leaders that are isolated or stalled without noticing it."""
     profile = Profile(
         links=LinkProfile(0.001, 0.02, loss=0.02, duplication=0.05, is_ordered=False),
         node=NodeProfile(
@@ -120,7 +121,7 @@ def crowd(seed: int, *, writes_share: float = 0.6, snapshot_log_bytes: int = 500
 
 
 def elections(seed: int) -> Simulation:
-    """One election after the other: links go dead in one direction for a moment, all the time."""
+    """Permanent elections, because links fail briefly in one direction."""
     profile = Profile(
         links=LinkProfile(0.005, 0.03, is_ordered=False),
         clients=ClientProfile(clients_count=2),
@@ -133,7 +134,7 @@ def elections(seed: int) -> Simulation:
 
 
 def forget_the_vote_at_restart(patch: pytest.MonkeyPatch) -> None:
-    """The term is kept, the vote is not."""
+    """Keep the term after a restart, but not the vote."""
     original = Server.save_hard_state
     votes: dict[int, tuple[int, str]] = {}
 
@@ -190,20 +191,20 @@ def count_the_own_vote_at_once(patch: pytest.MonkeyPatch) -> None:
 
 
 def raise_the_term_after_winning(patch: pytest.MonkeyPatch) -> None:
-    original = Leading.__init__
+    original = Leader.__init__
 
-    def raising(self: Leading, server: Server, now: float) -> None:
+    def raising(self: Leader, server: Server, now: float) -> None:
         server.save_hard_state(server.current_term + 1, server.state.node_id)
         original(self, server, now)
 
-    patch.setattr(Leading, "__init__", raising)
+    patch.setattr(Leader, "__init__", raising)
 
 
 def keep_the_vote_without_the_disk(patch: pytest.MonkeyPatch) -> None:
     def replace_disk(self: Cluster, host: Host) -> None:
         host.crash(is_power_cut=True)
         host.is_damaged = False
-        host.disk = Disk(self.timeline.chance(f"new disk {host.node_id} {host.boot}"), host.profile.disk)
+        host.disk = Disk(self.timeline.rng(f"new disk {host.node_id} {host.incarnation}"), host.profile.disk)
         self.lost_ids.discard(host.node_id)
         self.restart(host)
 
@@ -211,59 +212,62 @@ def keep_the_vote_without_the_disk(patch: pytest.MonkeyPatch) -> None:
 
 
 def skip_the_check_of_the_term_before(patch: pytest.MonkeyPatch) -> None:
-    original = Following.entries_sent
+    original = Follower.entries_sent
 
-    def trusting(self: Following, leader_id: str, message: AppendEntries) -> None:
+    def trusting(self: Follower, leader_id: str, message: AppendEntries) -> None:
         own_term = self._server.log.term_at(message.prev_log_index)
         if own_term is not None:
             message = msgspec.structs.replace(message, prev_log_term=own_term)
         original(self, leader_id, message)
 
-    patch.setattr(Following, "entries_sent", trusting)
+    patch.setattr(Follower, "entries_sent", trusting)
 
 
 def cut_behind_an_old_message(patch: pytest.MonkeyPatch) -> None:
-    """The log cuts only where an entry differs, so one of the leader's term takes the place of what is cut."""
-    original = Following.entries_sent
+    """Truncate entries after an old message.
 
-    def cutting(self: Following, leader_id: str, message: AppendEntries) -> None:
+    The log truncates only at a different entry, so an entry of the leader's term replaces the truncated ones.
+    """
+    original = Follower.entries_sent
+
+    def cutting(self: Follower, leader_id: str, message: AppendEntries) -> None:
         original(self, leader_id, message)
         log, index = self._server.log, message.last_index
         term = log.term_at(index)
         if self._server.state.commit_index <= index < log.last_index and term is not None:
             log.try_append(index, term, [(message.term, b"")])
 
-    patch.setattr(Following, "entries_sent", cutting)
+    patch.setattr(Follower, "entries_sent", cutting)
 
 
 def acknowledge_before_the_sync(patch: pytest.MonkeyPatch) -> None:
-    def hasty(self: Following, leader_id: str, message: AppendEntries, last_index: int) -> None:
+    def hasty(self: Follower, leader_id: str, message: AppendEntries, last_index: int) -> None:
         server = self._server
         server.send(leader_id, AppendResponse(server.current_term, True, message.prev_log_index, last_index))
 
-    patch.setattr(Following, "_answer", hasty)
+    patch.setattr(Follower, "_answer", hasty)
 
 
 def count_the_own_log_before_the_sync(patch: pytest.MonkeyPatch) -> None:
-    original = Leading._majority_match_index
+    original = Leader._majority_match_index
 
-    def hasty(self: Leading) -> int:
+    def hasty(self: Leader) -> int:
         self._synced_index = self._server.log.last_index
         return original(self)
 
-    patch.setattr(Leading, "_majority_match_index", hasty)
+    patch.setattr(Leader, "_majority_match_index", hasty)
 
 
 def commit_older_terms_by_counting(patch: pytest.MonkeyPatch) -> None:
-    patch.setattr(Leading, "_is_of_own_term", lambda self, index: True)
+    patch.setattr(Leader, "_is_of_own_term", lambda self, index: True)
 
 
-def commit_what_one_has_less(patch: pytest.MonkeyPatch) -> None:
+def commit_with_one_node_too_few(patch: pytest.MonkeyPatch) -> None:
     patch.setattr(Server, "majority", lambda self: max(1, len(self.voters) // 2))
 
 
 def heartbeats_with_every_commit(patch: pytest.MonkeyPatch) -> None:
-    patch.setattr(Leading, "_known_commit_index", lambda self, progress: self._server.state.commit_index)
+    patch.setattr(Leader, "_known_commit_index", lambda self, progress: self._server.state.commit_index)
 
 
 def apply_beyond_the_commit(patch: pytest.MonkeyPatch) -> None:
@@ -282,7 +286,7 @@ def count_learners(patch: pytest.MonkeyPatch) -> None:
 
 
 def change_members_at_any_time(patch: pytest.MonkeyPatch) -> None:
-    patch.setattr(Leading, "_why_no_change", lambda self: "")
+    patch.setattr(Leader, "_why_no_change", lambda self: "")
 
 
 def members_count_once_committed(patch: pytest.MonkeyPatch) -> None:
@@ -305,14 +309,14 @@ def members_stay_when_they_are_cut(patch: pytest.MonkeyPatch) -> None:
 
 
 def read_before_the_no_op(patch: pytest.MonkeyPatch) -> None:
-    patch.setattr(Reads, "_may_begin", lambda self: True)
+    patch.setattr(ReadIndex, "_may_begin", lambda self: True)
 
 
 def read_with_an_earlier_round(patch: pytest.MonkeyPatch) -> None:
-    original = Reads.committed
+    original = ReadIndex.committed
 
-    def lazy(self: Reads) -> None:
-        leading = self._leading
+    def lazy(self: ReadIndex) -> None:
+        leading = self._leader
         begin_round = leading.begin_round
         leading.begin_round = lambda: leading._round  # type: ignore[method-assign]
         try:
@@ -320,29 +324,34 @@ def read_with_an_earlier_round(patch: pytest.MonkeyPatch) -> None:
         finally:
             leading.begin_round = begin_round  # type: ignore[method-assign]
 
-    patch.setattr(Reads, "committed", lazy)
+    patch.setattr(ReadIndex, "committed", lazy)
 
 
 def read_without_asking_anybody(patch: pytest.MonkeyPatch) -> None:
-    patch.setattr(Leading, "confirms", lambda self, round_number: True)
+    patch.setattr(Leader, "confirms", lambda self, round_number: True)
 
 
 def read_before_it_is_applied(patch: pytest.MonkeyPatch) -> None:
-    original = Confirmations.applied
+    original = PendingReads.applied
 
-    def hasty(self: Confirmations, index: int) -> None:
+    def hasty(self: PendingReads, index: int) -> None:
         original(self, 2**62)
 
-    patch.setattr(Confirmations, "applied", hasty)
+    patch.setattr(PendingReads, "applied", hasty)
 
 
 def sessions_missing_in_snapshots(patch: pytest.MonkeyPatch) -> None:
     patch.setattr(Sessions, "to_data", lambda self: {})
 
 
-def sessions_of_earlier_boots(patch: pytest.MonkeyPatch) -> None:
+def sessions_of_earlier_incarnations(patch: pytest.MonkeyPatch) -> None:
     original = Sessions.begin
-    patch.setattr(Sessions, "begin", lambda self, request: original(self, request._replace(boot=1)))
+
+    def ignore_incarnation(self: Sessions, request: Any) -> Verdict:
+        changed = {name: getattr(request, name) for name in ("origin_id", "oldest_open", "sequence")}
+        return original(self, SimpleNamespace(incarnation=1, **changed))  # type: ignore[arg-type]
+
+    patch.setattr(Sessions, "begin", ignore_incarnation)
 
 
 def apply_what_was_applied(patch: pytest.MonkeyPatch) -> None:
@@ -368,13 +377,13 @@ def deny_what_may_have_happened(patch: pytest.MonkeyPatch) -> None:
 
 @dataclass(frozen=True)
 class Mutant:
-    """A patch, where its mistake shows, and which rules may be the ones that find it."""
+    """A patch, the simulation that reveals it, and the invariants that may detect it."""
 
     patch: Patch
     world: Callable[[int], Simulation]
     rules: tuple[str, ...]
     seeds_count: int = 10
-    """Within so many seeds."""
+    """One of this number of seeds must detect the error."""
 
     @property
     def name(self) -> str:
@@ -383,21 +392,21 @@ class Mutant:
 
 MUTANTS = [
     # Elections
-    Mutant(forget_the_vote_at_restart, quarrel, ("Durable Vote", "One Vote a Term")),
+    Mutant(forget_the_vote_at_restart, split_votes, ("Durable Vote", "One Vote a Term")),
     Mutant(send_votes_before_they_are_durable, storm, ("Durable Term", "Durable Vote", "One Vote a Term")),
-    Mutant(vote_twice_in_a_term, quarrel, ("One Vote a Term", "Durable Vote")),
-    Mutant(vote_for_older_logs, quarrel, ("Leader Completeness",)),
-    Mutant(count_the_own_vote_at_once, alone, ("Election Safety",)),
+    Mutant(vote_twice_in_a_term, split_votes, ("One Vote a Term", "Durable Vote")),
+    Mutant(vote_for_older_logs, split_votes, ("Leader Completeness",)),
+    Mutant(count_the_own_vote_at_once, single_node, ("Election Safety",)),
     Mutant(raise_the_term_after_winning, elections, ("Elected by a Majority",), seeds_count=3),
     Mutant(keep_the_vote_without_the_disk, storm, ("Durable Term", "Durable Vote", "Durable Entries")),
     # Entries and commits
-    Mutant(skip_the_check_of_the_term_before, quarrel, ("Log Matching", "State Machine Safety"), seeds_count=20),
-    Mutant(cut_behind_an_old_message, quarrel, ("Log Matching", "Committed Is Durable"), seeds_count=20),
+    Mutant(skip_the_check_of_the_term_before, split_votes, ("Log Matching", "State Machine Safety"), seeds_count=20),
+    Mutant(cut_behind_an_old_message, split_votes, ("Log Matching", "Committed Is Durable"), seeds_count=20),
     Mutant(acknowledge_before_the_sync, storm, ("Committed Is Durable",), seeds_count=3),
-    Mutant(count_the_own_log_before_the_sync, crowd, ("Committed Is Durable",)),
-    Mutant(commit_older_terms_by_counting, quarrel, ("Own Term by Counting",)),
-    Mutant(commit_what_one_has_less, storm, ("Elected by a Majority", "Committed Is Durable"), seeds_count=3),
-    Mutant(heartbeats_with_every_commit, quarrel, ("State Machine Safety",)),
+    Mutant(count_the_own_log_before_the_sync, many_clients, ("Committed Is Durable",)),
+    Mutant(commit_older_terms_by_counting, split_votes, ("Own Term by Counting",)),
+    Mutant(commit_with_one_node_too_few, storm, ("Elected by a Majority", "Committed Is Durable"), seeds_count=3),
+    Mutant(heartbeats_with_every_commit, split_votes, ("State Machine Safety",)),
     Mutant(apply_beyond_the_commit, storm, ("Applied Is Committed",), seeds_count=3),
     # Members
     Mutant(count_learners, storm, ("Elected by a Majority", "Committed Is Durable")),
@@ -408,11 +417,11 @@ MUTANTS = [
     Mutant(read_before_the_no_op, readers, ("Linearizability",), seeds_count=20),
     Mutant(read_with_an_earlier_round, readers, ("Linearizability",), seeds_count=20),
     Mutant(read_without_asking_anybody, storm, ("Linearizability",), seeds_count=30),
-    Mutant(read_before_it_is_applied, crowd, ("Linearizability",)),
+    Mutant(read_before_it_is_applied, many_clients, ("Linearizability",)),
     # Requests
-    Mutant(sessions_missing_in_snapshots, crowd, ("State Machine Safety", "Applied Once")),
-    Mutant(sessions_of_earlier_boots, crowd, ("Applied Once", "State Machine Safety", "Heals")),
-    Mutant(apply_what_was_applied, crowd, ("Applied Once",)),
+    Mutant(sessions_missing_in_snapshots, many_clients, ("State Machine Safety", "Applied Once")),
+    Mutant(sessions_of_earlier_incarnations, many_clients, ("Applied Once", "State Machine Safety", "Heals")),
+    Mutant(apply_what_was_applied, many_clients, ("Applied Once",)),
     Mutant(forget_open_writes, elections, ("Heals",), seeds_count=3),
-    Mutant(deny_what_may_have_happened, quarrel, ("Honest Refusals",)),
+    Mutant(deny_what_may_have_happened, split_votes, ("Honest Refusals",)),
 ]

@@ -1,4 +1,4 @@
-"""A rule that is left out, and the seeds that have to find it: said once for every kind of simulation."""
+"""Run mutants until an invariant detects them. It is used for every kind of simulation."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ class World(Protocol):
 
 
 class Mutant(Protocol):
-    """A patch, where its mistake shows, and which rules may be the ones that find it."""
+    """A patch, the simulation that reveals it, and the invariants that may detect it."""
 
     @property
     def patch(self) -> Callable[[pytest.MonkeyPatch], None]: ...
@@ -32,23 +32,23 @@ class Mutant(Protocol):
 
 
 def worlds_of(mutants: Iterable[Mutant]) -> dict[str, Callable[[int], World]]:
-    """Those in which mutants are played, by their names."""
+    """Return the simulations that mutants use, by name."""
     return {mutant.world.__name__: mutant.world for mutant in mutants}
 
 
 def assert_found(mutant: Mutant, monkeypatch: pytest.MonkeyPatch) -> None:
-    """One of its seeds finds it, and by a rule that it may break."""
+    """Check that one of the seeds detects the mutant, by an expected invariant."""
     mutant.patch(monkeypatch)
     for seed in range(1, mutant.seeds_count + 1):
         report = mutant.world(seed).run()
         if report.failure:
             assert report.rule in mutant.rules, report.details
             return
-    raise AssertionError(f"{mutant.seeds_count} seeds of {mutant.world.__name__} have found nothing")
+    raise AssertionError(f"{mutant.seeds_count} seeds of {mutant.world.__name__} have not detected the mutant")
 
 
 def assert_nothing_found(world: Callable[[int], World], seeds_count: int) -> None:
-    """A world in which mutants are found is one in which the code itself is not at fault."""
+    """Check that the unchanged code passes a simulation of mutants."""
     for seed in range(1, seeds_count + 1):
         report = world(seed).run()
         assert not report.failure, f"seed {seed}: {report.details}"

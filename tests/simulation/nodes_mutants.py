@@ -1,23 +1,26 @@
-"""Whole nodes with one rule left out, again and again: sessions that count wrongly, and locks that are no locks."""
+"""Mutants of complete nodes: versions of the code without one of the rules of sessions, locks, quotas or releases."""
 
 from __future__ import annotations
 
 from collections.abc import Callable
 from dataclasses import dataclass
+from functools import partial
 from typing import TYPE_CHECKING, Any
 
 import msgspec
 import trio
 
 from nacos_core import limits
-from nacos_core.commands import AcquireLock, PromoteGray, PublishGray, RemoveGray
-from nacos_core.commands import decode as decode_command
 from nacos_core.config import gray
 from nacos_core.config.quotas import Quotas
+from nacos_core.drivers.locks import run_lock_expiry
 from nacos_core.locks.state import Locks
 from nacos_core.raft.replica import Replica
 from nacos_core.raft.sessions import Sessions
 from nacos_core.raft.writes import Writes
+from nacos_core.replication.commands import AcquireLock, PromoteGray, PublishGray, RemoveGray
+from nacos_core.replication.commands import decode as decode_command
+from nacos_core.replication.state_machine import StateMachine, read_outcome
 from nacos_core.simulation.clients import ClientProfile
 from nacos_core.simulation.disks import DiskProfile
 from nacos_core.simulation.faults import FaultProfile
@@ -25,7 +28,6 @@ from nacos_core.simulation.links import LinkProfile
 from nacos_core.simulation.node import NodeProfile
 from nacos_core.simulation.nodes import NodesSimulation
 from nacos_core.simulation.world import Profile
-from nacos_core.state_machine import StateMachine, read_outcome
 from simulation import mutants
 
 if TYPE_CHECKING:
@@ -33,28 +35,28 @@ if TYPE_CHECKING:
 
 Patch = Callable[["pytest.MonkeyPatch"], None]
 
-# --- worlds in which mistakes show soon -------------------------------------------------------------------------------
+# --- simulations that reveal errors quickly ---------------------------------------------------------------------------
 
 
 def usual(seed: int) -> NodesSimulation:
-    """What the seed draws."""
+    """Use the profile that the seed chooses."""
     return NodesSimulation(seed, seconds=12.0)
 
 
-def restless(seed: int) -> NodesSimulation:
-    """Leaders go all the time, so that everything is sent again; logs are short, so that much comes by snapshots."""
+def leader_changes(seed: int) -> NodesSimulation:
+    """Frequent leader changes, so that writes are sent again. Short logs, so that many nodes need snapshots."""
     kinds = ("transfer", "kill", "isolation", "one-way cut", "power cut", "clean stop", "lossy links")
     return _world(seed, kinds, snapshot_log_bytes=512)
 
 
-def returning(seed: int) -> NodesSimulation:
-    """Members are removed and come back all the time, over links that are slow."""
+def returning_members(seed: int) -> NodesSimulation:
+    """Members that are removed and added again, over slow links."""
     kinds = ("returned node", "slow link", "transfer")
     return _world(seed, kinds, snapshot_log_bytes=1 << 20)
 
 
 def clocks(seed: int) -> NodesSimulation:
-    """No two clocks show the same, and leaders change."""
+    """Different wall clocks, and frequent leader changes."""
     return _world(seed, ("clock jump", "transfer", "kill"), snapshot_log_bytes=1 << 20)
 
 
@@ -74,12 +76,12 @@ def _world(seed: int, kinds: tuple[str, ...], *, snapshot_log_bytes: int) -> Nod
 
 
 def remember_one_result(patch: pytest.MonkeyPatch) -> None:
-    """Of each origin only the last request is known to have been applied."""
+    """Remember only the last request of each origin."""
     original = Sessions.remember
 
     def forgetful(self: Sessions, request: Any, outcome: Any) -> None:
         original(self, request, outcome)
-        results = self.results(request.origin_id, request.boot)
+        results = self.results(request.origin_id, request.incarnation)
         for sequence in [known for known in results if known != request.sequence]:
             del results[sequence]
 
@@ -106,15 +108,15 @@ def count_all_origins_as_one(patch: pytest.MonkeyPatch) -> None:
     def mixing(self: Sessions, request: Any) -> Any:
         verdict = original(self, request)
         for session in self._by_origin.values():
-            if session.boot == request.boot:
+            if session.incarnation == request.incarnation:
                 session.results.setdefault(request.sequence, None)
         return verdict
 
     patch.setattr(Sessions, "begin", mixing)
 
 
-def number_anew_when_sent_again(patch: pytest.MonkeyPatch) -> None:
-    """No two entries have the same number then, and a write is in the log twice."""
+def renumber_resent_writes(patch: pytest.MonkeyPatch) -> None:
+    """Give resent writes new numbers, so that a write may be in the log twice."""
     original = Writes.send_all_again
 
     def renumber(self: Writes) -> None:
@@ -127,7 +129,7 @@ def number_anew_when_sent_again(patch: pytest.MonkeyPatch) -> None:
     patch.setattr(Writes, "send_all_again", renumber)
 
 
-def tell_refused_writes_that_they_wrote(patch: pytest.MonkeyPatch) -> None:
+def report_refused_writes_as_done(patch: pytest.MonkeyPatch) -> None:
     original = read_outcome
     patch.setattr("nacos_core.drivers.raft.read_outcome", lambda raw: "" if isinstance(raw, list) else original(raw))
 
@@ -138,47 +140,49 @@ def tell_refused_writes_that_they_wrote(patch: pytest.MonkeyPatch) -> None:
 def acquire_what_is_held(patch: pytest.MonkeyPatch) -> None:
     original = Locks.acquire
 
-    def generous(self: Locks, key: str, token: int, now_ms: int, held_ms: int) -> int:
+    def generous(self: Locks, key: str, token: int, now_ms: int, held_ms: int, owner: str = "") -> int:
         self.release(key, now_ms)
-        return original(self, key, token, now_ms, held_ms)
+        return original(self, key, token, now_ms, held_ms, owner)
 
     patch.setattr(Locks, "acquire", generous)
 
 
 def count_tokens_by_lock(patch: pytest.MonkeyPatch) -> None:
-    """A lock that was dropped begins with 1 again."""
+    """Start with token 1 again after a lock was removed."""
     original = Locks.acquire
 
-    def acquire(self: Locks, key: str, token: int, now_ms: int, held_ms: int) -> int:
+    def acquire(self: Locks, key: str, token: int, now_ms: int, held_ms: int, owner: str = "") -> int:
         before = self._by_key.get(key)
-        return original(self, key, 1 if before is None else before.token + 1, now_ms, held_ms)
+        return original(self, key, 1 if before is None else before.token + 1, now_ms, held_ms, owner)
 
     patch.setattr(Locks, "acquire", acquire)
 
 
 def release_nothing(patch: pytest.MonkeyPatch) -> None:
-    patch.setattr(Locks, "release", lambda self, key, now_ms: self.holder(key, now_ms) is not None)
+    patch.setattr(Locks, "release", lambda self, key, now_ms, token=0: self.holder(key, now_ms) is not None)
 
 
-def drop_what_is_not_over(patch: pytest.MonkeyPatch) -> None:
-    """A second too early, which is what a clock that is ahead would do."""
+def expire_locks_too_early(patch: pytest.MonkeyPatch) -> None:
+    """Expire locks one second early, as with a clock that is ahead."""
     original = Locks.expire
     patch.setattr(Locks, "expire", lambda self, now_ms, count_max: original(self, now_ms + 1000, count_max))
 
 
 def expire_by_the_own_clock(patch: pytest.MonkeyPatch) -> None:
-    """Each node drops what is over by its own clock, without the log."""
+    """Expire locks by the clock of each node as well, not only through the log."""
 
-    async def run(*, locks: Locks, wall_clock: Callable[[], int], **_: Any) -> None:
-        while True:
-            await trio.sleep(limits.LOCK_EXPIRY_SECONDS)
-            locks.expire(wall_clock(), limits.LOCKS_EXPIRED_COUNT)
+    async def run(*, locks: Locks, wall_clock: Callable[[], int], **others: Any) -> None:
+        async with trio.open_nursery() as nursery:
+            nursery.start_soon(partial(run_lock_expiry, locks=locks, wall_clock=wall_clock, **others))
+            while True:
+                await trio.sleep(limits.LOCK_EXPIRY_SECONDS)
+                locks.expire(wall_clock(), limits.LOCKS_EXPIRED_COUNT)
 
     patch.setattr("nacos_core.drivers.upkeep.run_lock_expiry", run)
 
 
 def hold_by_the_own_clock(patch: pytest.MonkeyPatch) -> None:
-    """Whether a lock is free is asked of the clock of the node that applies, not of the stamp."""
+    """Check whether a lock is free by the clock of each node, not by the time in the log."""
     original = StateMachine._apply
 
     def apply(self: StateMachine, index: int, stamped_ms: int, command: Any) -> Any:
@@ -200,7 +204,7 @@ def locks_missing_in_snapshots(patch: pytest.MonkeyPatch) -> None:
 
 
 def acknowledge_locks_before_they_are_committed(patch: pytest.MonkeyPatch) -> None:
-    """A leader takes what it has appended for what will be applied, where the lock is free as far as it knows."""
+    """Acknowledge locks when the leader has appended the request, if the lock is free in its own state."""
     original = Replica._append
 
     def hasty(self: Replica, now: float) -> None:
@@ -219,8 +223,8 @@ def acknowledge_locks_before_they_are_committed(patch: pytest.MonkeyPatch) -> No
 # --- gray releases ----------------------------------------------------------------------------------------------------
 
 
-def keep_what_is_promoted(patch: pytest.MonkeyPatch) -> None:
-    """It is published to all, and stays for some."""
+def keep_promoted_release(patch: pytest.MonkeyPatch) -> None:
+    """Publish the promoted content for all clients, but keep the gray release."""
     original = gray.apply
 
     def apply(hub: Any, now_ms: int, command: Any) -> Any:
@@ -281,13 +285,13 @@ def keep_the_first_quota(patch: pytest.MonkeyPatch) -> None:
 
 @dataclass(frozen=True)
 class Mutant:
-    """A patch, where its mistake shows, and which rules may be the ones that find it."""
+    """A patch, the simulation that reveals it, and the invariants that may detect it."""
 
     patch: Patch
     world: Callable[[int], NodesSimulation]
     rules: tuple[str, ...]
     seeds_count: int = 4
-    """Within so many seeds."""
+    """One of this number of seeds must detect the error."""
 
     @property
     def name(self) -> str:
@@ -299,31 +303,31 @@ RELEASES = ("Releases Are As The Log Says", "State Machine Safety")
 
 MUTANTS = [
     # Sessions
-    Mutant(mutants.apply_what_was_applied, restless, ("Applied Once",)),
-    Mutant(mutants.sessions_missing_in_snapshots, restless, ("Applied Once",)),
-    Mutant(mutants.sessions_of_earlier_boots, restless, ("Nothing Is Left Out", "Applied Once")),
-    Mutant(mutants.forget_open_writes, restless, ("Heals",)),
-    Mutant(remember_one_result, restless, ("Applied Once",)),
-    Mutant(forget_removed_members, returning, ("Applied Once",)),
-    Mutant(forget_all_at_a_change_of_members, returning, ("Applied Once",)),
-    Mutant(count_all_origins_as_one, restless, ("Nothing Is Left Out", "Applied Once")),
-    Mutant(number_anew_when_sent_again, restless, ("Asked For Once",)),
-    Mutant(tell_refused_writes_that_they_wrote, restless, ("Acknowledged Stays",)),
+    Mutant(mutants.apply_what_was_applied, leader_changes, ("Applied Once",)),
+    Mutant(mutants.sessions_missing_in_snapshots, leader_changes, ("Applied Once",)),
+    Mutant(mutants.sessions_of_earlier_incarnations, leader_changes, ("Nothing Is Left Out", "Applied Once")),
+    Mutant(mutants.forget_open_writes, leader_changes, ("Heals",)),
+    Mutant(remember_one_result, leader_changes, ("Applied Once",)),
+    Mutant(forget_removed_members, returning_members, ("Applied Once",)),
+    Mutant(forget_all_at_a_change_of_members, returning_members, ("Applied Once",)),
+    Mutant(count_all_origins_as_one, leader_changes, ("Nothing Is Left Out", "Applied Once")),
+    Mutant(renumber_resent_writes, leader_changes, ("Asked For Once",)),
+    Mutant(report_refused_writes_as_done, leader_changes, ("Acknowledged Stays",)),
     # Locks
     Mutant(acquire_what_is_held, usual, ("Mutual Exclusion",)),
     Mutant(count_tokens_by_lock, usual, ("Tokens Are Indexes",)),
     Mutant(release_nothing, usual, ("Free Locks Are Given", "Only What Is Over Expires", LOCKS)),
-    Mutant(drop_what_is_not_over, usual, ("Only What Is Over Expires", LOCKS)),
+    Mutant(expire_locks_too_early, usual, ("Only What Is Over Expires", LOCKS)),
     Mutant(expire_by_the_own_clock, clocks, ("Mutual Exclusion", LOCKS)),
     Mutant(hold_by_the_own_clock, clocks, ("Mutual Exclusion", LOCKS)),
     Mutant(never_expire, usual, ("Heals",)),
-    Mutant(locks_missing_in_snapshots, restless, ("Mutual Exclusion", LOCKS)),
-    Mutant(acknowledge_locks_before_they_are_committed, restless, ("Acknowledged Stays",)),
+    Mutant(locks_missing_in_snapshots, leader_changes, ("Mutual Exclusion", LOCKS)),
+    Mutant(acknowledge_locks_before_they_are_committed, leader_changes, ("Acknowledged Stays",)),
     # Quotas
-    Mutant(quotas_missing_in_snapshots, restless, ("State Machine Safety",)),
+    Mutant(quotas_missing_in_snapshots, leader_changes, ("State Machine Safety",)),
     Mutant(keep_the_first_quota, clocks, ("State Machine Safety",)),
     # Gray releases
-    Mutant(keep_what_is_promoted, clocks, RELEASES),
+    Mutant(keep_promoted_release, clocks, RELEASES),
     Mutant(remove_no_release, clocks, RELEASES),
     Mutant(release_to_all, clocks, RELEASES),
 ]

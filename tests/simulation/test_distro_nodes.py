@@ -1,4 +1,4 @@
-"""What takes minutes, with real nodes in simulated time: graces, partitions, and what consumers are told meanwhile."""
+"""Distro with complete nodes in simulated time: grace periods, partitions, and the pushes to consumers."""
 
 from __future__ import annotations
 
@@ -31,16 +31,16 @@ async def until_listed(nodes: Nodes, name: str, wanted: list[str], within_second
 
 
 class Consumer:
-    """Somebody who subscribes at a node and remembers all that it was told."""
+    """A subscriber that records all pushes."""
 
     def __init__(self, nodes: Nodes, name: str) -> None:
-        self.told: list[tuple[float, list[str]]] = []
+        self.pushes: list[tuple[float, list[str]]] = []
         self._node = nodes[name]
 
     async def run(self) -> None:
         async with self._node.naming.subscribe("orders") as states:
             async for state in states:
-                self.told.append((trio.current_time(), sorted(host.ip for host in state.hosts)))
+                self.pushes.append((trio.current_time(), sorted(host.ip for host in state.hosts)))
 
 
 async def consumers(nodes: Nodes, nursery: trio.Nursery, *names: str) -> AsyncIterator[Consumer]:
@@ -50,7 +50,7 @@ async def consumers(nodes: Nodes, nursery: trio.Nursery, *names: str) -> AsyncIt
         yield consumer
 
 
-def test_instances_of_a_killed_node_stay_for_the_grace_and_go_after_it() -> None:
+def test_instances_of_killed_node_expire_after_grace_period() -> None:
     async def story(nodes: Nodes) -> None:
         async with trio.open_nursery() as nursery:
             await nodes["n1"].naming.register("orders", "10.0.0.1", 80)
@@ -63,14 +63,14 @@ def test_instances_of_a_killed_node_stay_for_the_grace_and_go_after_it() -> None
             assert nodes.listed("n2") == nodes.listed("n3") == ["10.0.0.1"]
             await trio.sleep(3)
             assert nodes.listed("n2") == nodes.listed("n3") == []
-            assert [ips for _, ips in consumer.told] == [["10.0.0.1"], []]
-            assert GRACE - 1 <= consumer.told[1][0] - killed_at <= GRACE + 1.5
+            assert [ips for _, ips in consumer.pushes] == [["10.0.0.1"], []]
+            assert GRACE - 1 <= consumer.pushes[1][0] - killed_at <= GRACE + 1.5
             nursery.cancel_scope.cancel()
 
     play(story)
 
 
-def test_one_node_alone_keeps_everything() -> None:
+def test_node_without_majority_keeps_all_instances() -> None:
     async def story(nodes: Nodes) -> None:
         await nodes["n1"].naming.register("orders", "10.0.0.1", 80)
         await until_listed(nodes, "n3", ["10.0.0.1"])
@@ -84,7 +84,7 @@ def test_one_node_alone_keeps_everything() -> None:
     play(story)
 
 
-def test_a_partition_heals_without_anybody_missing_for_the_minority() -> None:
+def test_minority_keeps_all_instances_during_partition() -> None:
     async def story(nodes: Nodes) -> None:
         async with trio.open_nursery() as nursery:
             for number, name in enumerate(NAMES):
@@ -92,7 +92,7 @@ def test_a_partition_heals_without_anybody_missing_for_the_minority() -> None:
             everything = ["10.0.0.0", "10.0.0.1", "10.0.0.2"]
             for name in NAMES:
                 await until_listed(nodes, name, everything)
-            away, at_home = [each async for each in consumers(nodes, nursery, "n3", "n1")]
+            isolated, connected = [each async for each in consumers(nodes, nursery, "n3", "n1")]
             await trio.sleep(1)
             nodes.isolate("n3")
             await trio.sleep(GRACE + DOWN + 30)
@@ -102,65 +102,65 @@ def test_a_partition_heals_without_anybody_missing_for_the_minority() -> None:
             for name in NAMES:
                 await until_listed(nodes, name, everything, 3 * limits.DISTRO_VERIFY_SECONDS)
             await trio.sleep(30)
-            assert [ips for _, ips in away.told] == [everything]
-            assert [ips for _, ips in at_home.told] == [everything, everything[:2], everything]
+            assert [ips for _, ips in isolated.pushes] == [everything]
+            assert [ips for _, ips in connected.pushes] == [everything, everything[:2], everything]
             nursery.cancel_scope.cancel()
 
     play(story)
 
 
-def test_a_short_partition_is_not_noticed_by_anybody() -> None:
+def test_short_partition_causes_no_push() -> None:
     async def story(nodes: Nodes) -> None:
         async with trio.open_nursery() as nursery:
             await nodes["n3"].naming.register("orders", "10.0.0.3", 80)
             await until_listed(nodes, "n1", ["10.0.0.3"])
-            watching = [each async for each in consumers(nodes, nursery, *NAMES)]
+            observers = [each async for each in consumers(nodes, nursery, *NAMES)]
             await trio.sleep(1)
             nodes.isolate("n3")
             await trio.sleep(GRACE - 3)
             nodes.heal()
             await trio.sleep(60)
-            assert [[ips for _, ips in consumer.told] for consumer in watching] == [[["10.0.0.3"]]] * 3
+            assert [[ips for _, ips in consumer.pushes] for consumer in observers] == [[["10.0.0.3"]]] * 3
             nursery.cancel_scope.cancel()
 
     play(story)
 
 
-def test_every_node_restarted_in_turn_is_missed_by_nobody_whose_clients_come_back() -> None:
+def test_rolling_restart_keeps_instances_listed() -> None:
     async def story(nodes: Nodes) -> None:
         async with trio.open_nursery() as nursery:
             await nodes["n1"].naming.register("orders", "10.0.0.1", 80)
-            holder = "n1"
+            owner = "n1"
             for name in NAMES:
                 other = next(each for each in NAMES if each != name)
-                if name == holder:
-                    # Its client finds the node gone and goes elsewhere.
+                if name == owner:
+                    # The client notices the failure and registers at another node.
                     nodes.kill(name)
                     await trio.sleep(2)
                     await nodes[other].naming.register("orders", "10.0.0.1", 80)
-                    holder = other
+                    owner = other
                 else:
                     nodes.kill(name)
                     await trio.sleep(2)
                 began = trio.current_time()
                 await nodes.start(name)
                 assert trio.current_time() - began < 5
-                assert nodes.listed(name) == ["10.0.0.1"], "it is complete as soon as it is ready"
-                (watching,) = [each async for each in consumers(nodes, nursery, name)]
+                assert nodes.listed(name) == ["10.0.0.1"], "a ready node has all instances"
+                (observer,) = [each async for each in consumers(nodes, nursery, name)]
                 await trio.sleep(GRACE + DOWN + 5)
-                assert {tuple(ips) for _, ips in watching.told} == {("10.0.0.1",)}
+                assert {tuple(ips) for _, ips in observer.pushes} == {("10.0.0.1",)}
             nursery.cancel_scope.cancel()
 
     play(story)
 
 
-def test_a_node_that_leaves_takes_nothing_and_tells_nobody_any_more(monkeypatch: pytest.MonkeyPatch) -> None:
-    """What is registered after its last word nobody would hear of, and what goes then has not gone from the cluster."""
+def test_stopping_node_refuses_registrations_and_pushes_nothing(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Other nodes would not learn of new registrations, and its removals are no removals from the cluster."""
 
-    has_said_so = trio.Event()
+    is_draining = trio.Event()
 
     async def drain(cluster: ClusterDriver) -> None:
-        has_said_so.set()
+        is_draining.set()
         await trio.sleep(0.5)
 
     monkeypatch.setattr(ClusterDriver, "drain", drain)
@@ -171,20 +171,20 @@ def test_a_node_that_leaves_takes_nothing_and_tells_nobody_any_more(monkeypatch:
             await node.naming.register("orders", "10.0.0.1", 80)
             for name in NAMES:
                 await until_listed(nodes, name, ["10.0.0.1"])
-            watching = [each async for each in consumers(nodes, nursery, "n1", "n2")]
+            observers = [each async for each in consumers(nodes, nursery, "n1", "n2")]
             await trio.sleep(1)
             nodes.machines["n1"].stop()
-            await has_said_so.wait()
+            await is_draining.wait()
             client, server = trio.testing.memory_stream_pair()
             async with client, trio.open_nursery() as serving:
                 serving.start_soon(node.serve_stream, server)
                 await client.send_all(REGISTER)
-                answer = await client.receive_some()
+                response = await client.receive_some()
                 serving.cancel_scope.cancel()
-            assert answer.startswith(b"HTTP/1.1 503 "), answer
+            assert response.startswith(b"HTTP/1.1 503 "), response
             await node.naming.deregister("orders", "10.0.0.1", 80)
             await trio.sleep(5)
-            assert [[ips for _, ips in consumer.told] for consumer in watching] == [[["10.0.0.1"]]] * 2
+            assert [[ips for _, ips in consumer.pushes] for consumer in observers] == [[["10.0.0.1"]]] * 2
             assert nodes.listed("n2") == nodes.listed("n3") == ["10.0.0.1"]
             nursery.cancel_scope.cancel()
 

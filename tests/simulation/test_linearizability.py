@@ -1,4 +1,4 @@
-"""What clients saw is linearizable, key by key: so says a judge that knows nothing but their histories."""
+"""Histories of clients are linearizable for each key. The checker uses only the histories."""
 
 from __future__ import annotations
 
@@ -30,9 +30,9 @@ def test_histories_of_many_clients_are_linearizable(judge: Judge) -> None:
 
 
 @pytest.mark.parametrize("mutant", slow_after(1, ["read_before_the_no_op", "read_with_an_earlier_round"]))
-def test_the_judge_finds_stale_reads_by_itself(mutant: str, judge: Judge, monkeypatch: pytest.MonkeyPatch) -> None:
-    """What the simulation knows of the order is kept from judging."""
-    monkeypatch.setattr(clients._OneCall, "_seen", lambda self, position: None)
+def test_judge_detects_stale_reads(mutant: str, judge: Judge, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Disable the check inside the simulation, which knows the order of the operations."""
+    monkeypatch.setattr(clients._ClientCall, "_check_position", lambda self, position: None)
     getattr(mutants, mutant)(monkeypatch)
     histories = [mutants.readers(seed).run().history for seed in range(1, 21)]
     assert any(verdict.startswith("not linearizable") for verdict in judge(histories))
@@ -44,7 +44,7 @@ def history(*calls: Call) -> History:
     return made
 
 
-def test_the_judge_can_tell(judge: Judge) -> None:
+def test_judge_on_register_histories(judge: Judge) -> None:
     write = Call(0, "write", "k", 0.0, value=1, returned_at=1.0)
     unknown = Call(0, "write", "k", 0.0, value=1)
     stale = Call(1, "read", "k", 2.0, returned_at=3.0, result=0)
@@ -74,7 +74,7 @@ def test_the_judge_can_tell(judge: Judge) -> None:
     ]
 
 
-def test_the_judge_can_tell_of_locks(judge: Judge) -> None:
+def test_judge_on_lock_histories(judge: Judge) -> None:
     first = Call(0, "acquire", "k", 0.0, held_ms=5000, returned_at=0.5, result=7)
     unknown = Call(0, "acquire", "k", 0.0, held_ms=5000)
     refused = Call(1, "acquire", "k", 1.0, held_ms=5000, returned_at=1.5)
@@ -83,7 +83,7 @@ def test_the_judge_can_tell_of_locks(judge: Judge) -> None:
     later = Call(1, "acquire", "k", 6.0, held_ms=5000, returned_at=6.5, result=9)
     refused_later = Call(1, "acquire", "k", 6.0, held_ms=5000, returned_at=6.5)
     released = Call(0, "release", "k", 0.6, returned_at=0.9, result=1)
-    released_by_nobody_known = Call(0, "release", "k", 0.6)
+    release_unconfirmed = Call(0, "release", "k", 0.6)
     was_free = Call(0, "release", "k", 0.6, returned_at=0.9, result=0)
     assert judge(
         [
@@ -91,8 +91,8 @@ def test_the_judge_can_tell_of_locks(judge: Judge) -> None:
             history(first, second),
             history(first, released, second),
             history(first, released, refused),
-            history(first, released_by_nobody_known, second),
-            history(first, released_by_nobody_known, refused),
+            history(first, release_unconfirmed, second),
+            history(first, release_unconfirmed, refused),
             history(first, was_free),
             history(first, older),
             history(first, refused_later),

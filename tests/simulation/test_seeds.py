@@ -1,4 +1,4 @@
-"""A bounded slice of what `python -m nacos_core simulate --seeds` plays: nothing is found, and a seed is a seed."""
+"""Some seeds of `python -m nacos_core simulate --seeds`: no violations, and reproducible runs."""
 
 from __future__ import annotations
 
@@ -10,13 +10,14 @@ import pytest
 
 from nacos_core.simulation import Simulation
 from nacos_core.simulation.timeline import Timeline, Trace
+from support.patience import PATIENCE_S
 from support.slow import slow_after
 
 SEEDS = range(1, 41)
 
 
 @pytest.mark.parametrize("seed", slow_after(15, SEEDS))
-def test_nothing_is_found(seed: int) -> None:
+def test_seed_has_no_violation(seed: int) -> None:
     report = Simulation(seed).run()
     assert not report.failure, f"python -m nacos_core simulate --seed {seed}\n{report.details}"
     assert sum(report.faults.values()) >= 3
@@ -25,13 +26,13 @@ def test_nothing_is_found(seed: int) -> None:
     assert report.elections_count >= 1
 
 
-def test_one_seed_is_one_trace_in_any_process() -> None:
-    """Byte for byte, whatever order sets and hashes have in that process."""
+def test_same_seed_gives_same_trace_in_any_process() -> None:
+    """Use different hash seeds, which change the order of sets."""
     outputs = set()
     for hash_seed in ("0", "1", "424242"):
         command = [sys.executable, "-m", "nacos_core", "simulate", "--seed", "7", "--minutes", "0.2", "--trace"]
         environment = {**os.environ, "PYTHONHASHSEED": hash_seed}
-        played = subprocess.run(command, env=environment, capture_output=True, timeout=60, check=True)
+        played = subprocess.run(command, env=environment, capture_output=True, timeout=5 * PATIENCE_S, check=True)
         outputs.add(played.stdout)
     (output,) = outputs
     assert output.count(b"\n") > 1000
@@ -39,27 +40,27 @@ def test_one_seed_is_one_trace_in_any_process() -> None:
     assert b"no seed failed" not in output
 
 
-def test_another_seed_is_another_trace() -> None:
+def test_different_seeds_give_different_traces() -> None:
     digests = {Simulation(seed, seconds=2.0, trace=Trace()).run().digest for seed in (1, 2, 3)}
     assert len(digests) == 3
 
 
-def test_tracing_changes_nothing() -> None:
+def test_tracing_does_not_change_run() -> None:
     traced, untraced = Simulation(5, seconds=5.0, trace=Trace()).run(), Simulation(5, seconds=5.0).run()
     assert traced.events_count == untraced.events_count
     assert traced.history.lines() == untraced.history.lines()
 
 
-def test_streams_of_chance_do_not_shift_each_other() -> None:
+def test_random_streams_are_independent() -> None:
     one, other = Timeline(1), Timeline(1)
-    one.chance("links").random()
-    assert one.chance("faults").random() == other.chance("faults").random()
-    assert one.chance("faults").random() != one.chance("links").random()
+    one.rng("links").random()
+    assert one.rng("faults").random() == other.rng("faults").random()
+    assert one.rng("faults").random() != one.rng("links").random()
 
 
-def test_many_seeds_are_summed_up() -> None:
+def test_many_seeds_print_summary() -> None:
     command = [sys.executable, "-m", "nacos_core", "simulate", "--seed", "3", "--seeds", "2", "--minutes", "0.05"]
-    played = subprocess.run(command, capture_output=True, text=True, timeout=60, check=True)
+    played = subprocess.run(command, capture_output=True, text=True, timeout=5 * PATIENCE_S, check=True)
     assert "2 seeds" in played.stdout
     assert "no seed failed" in played.stdout
     assert "simulated s per real s" in played.stdout

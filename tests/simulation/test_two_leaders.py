@@ -1,4 +1,4 @@
-"""A leader that raises its term after winning allows two leaders of one term: an acknowledged write is lost."""
+"""If a leader raises its term after the election, a term can have two leaders, and an acknowledged write is lost."""
 
 from __future__ import annotations
 
@@ -15,8 +15,8 @@ if TYPE_CHECKING:
 TRACE = Path(__file__).with_name("two_leaders.txt")
 
 
-class Told:
-    """A cluster of three, and what happens to it, line by line."""
+class Scenario:
+    """A cluster of three nodes, with a commented trace."""
 
     def __init__(self) -> None:
         self.lines: list[str] = []
@@ -25,15 +25,15 @@ class Told:
         self.cluster.bootstrap("a", "b", "c")
         self.cluster.start()
 
-    def remark(self, text: str) -> None:
+    def comment(self, text: str) -> None:
         self.lines += ["", *(f"# {line}" for line in textwrap.wrap(text, 110))]
 
     def deliver(self, sender: str, to: str) -> None:
         for flight in [flight for flight in self.cluster.flights if (flight.sender, flight.to) == (sender, to)]:
             self.cluster.deliver(flight)
 
-    def ask(self, candidate: str, voter: str) -> None:
-        """One round of votes."""
+    def request_vote(self, candidate: str, voter: str) -> None:
+        """Exchange a request and its response."""
         self.deliver(candidate, voter)
         self.deliver(voter, candidate)
 
@@ -46,56 +46,61 @@ class Told:
 
 
 def two_leaders() -> list[str]:
-    told = Told()
-    cluster = told.cluster
+    scenario = Scenario()
+    cluster = scenario.cluster
     outcomes: list[object] = []
-    told.remark("a wins term 2 with b's vote, raises its term to 3 without asking anybody, and leads. c hears nothing.")
+    scenario.comment(
+        "a wins term 2 with the vote of b. It then raises its term to 3 without an election, and leads. "
+        "c receives no message."
+    )
     cluster.tick("a")
-    told.ask("a", "b")
-    told.ask("a", "b")
-    told.lose_all()
-    told.remark(
-        "c hears from b of term 2, and wins term 3 with b's vote, for b was never asked for one in term 3 before."
+    scenario.request_vote("a", "b")
+    scenario.request_vote("a", "b")
+    scenario.lose_all()
+    scenario.comment(
+        "c learns of term 2 from b, and wins term 3 with the vote of b, which has not voted in term 3 yet."
     )
     for _ in range(2):
         cluster.tick("c")
-        told.ask("c", "b")
-    told.ask("c", "b")
+        scenario.request_vote("c", "b")
+    scenario.request_vote("c", "b")
     assert len(cluster.leaders) == 2
-    told.remark(
-        "a leads in term 3 and c was elected in term 3. A client writes x at a: a's entries are of term 3, which is "
-        "b's term, so b takes them. Two of three have x: it is committed, and the client is told so."
+    scenario.comment(
+        "Now a and c both lead in term 3. A client writes x at a. The entries of a have term 3, which is the current "
+        "term of b, so b accepts them. Two of three nodes have x: it is committed, and the client gets a confirmation."
     )
     cluster.flights = []
     cluster.write("a", "x", outcomes.append)
     cluster.nodes["a"].replica.peer_lost("b", cluster.now)
     cluster.tick("a")
     for _ in range(2):
-        told.ask("a", "b")
+        scenario.request_vote("a", "b")
     assert outcomes == [1]
-    told.lines.append(f"a: write x is answered: {outcomes[0]}")
-    told.logs()
-    told.remark("c, now in term 4, has never heard of x, and its entries take the place of a's at b: x is lost.")
-    told.lose_all()
+    scenario.lines.append(f"a: write x is confirmed: {outcomes[0]}")
+    scenario.logs()
+    scenario.comment(
+        "c is in term 4 now and has never received x. Its entries replace those of a in the log of b: x is lost."
+    )
+    scenario.lose_all()
     cluster.nodes["c"].replica.peer_lost("b", cluster.now)
     cluster.tick("c")
     for _ in range(3):
-        told.ask("c", "b")
-    told.logs()
-    told.remark(
-        "Only a still has it, and is of no use any more: its log gives nothing up that it knows to be committed."
+        scenario.request_vote("c", "b")
+    scenario.logs()
+    scenario.comment(
+        "Only a still has x, and a stays unusable: its log refuses to remove entries that it knows to be committed."
     )
-    told.lose_all()
+    scenario.lose_all()
     cluster.nodes["c"].replica.peer_lost("a", cluster.now)
     cluster.tick("c")
     for _ in range(3):
-        told.ask("c", "a")
-    told.logs()
-    return told.lines
+        scenario.request_vote("c", "a")
+    scenario.logs()
+    return scenario.lines
 
 
 def test_raising_the_term_after_winning_loses_a_write(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Compare with the stored trace, which shows how it happens, message by message."""
+    """Compare with the stored trace, which shows the error message by message."""
     raise_the_term_after_winning(monkeypatch)
     trace = "\n".join(two_leaders()).strip()
     assert trace == TRACE.read_text().strip()

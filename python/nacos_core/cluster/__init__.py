@@ -1,1 +1,1 @@
-"""How nodes become a cluster, and what they ask each other about its members: rules, without IO."""
+"""Cluster formation, and requests between nodes about their members: rules without input or output."""

@@ -1,50 +1,69 @@
-"""How many clients each member has, and who should give some to whom: what members ask each other about it."""
+"""Distribution of clients over the members, and the requests that members send each other about it."""
 
 from collections.abc import Mapping
 
 import msgspec
 
-from nacos_core.cluster.questions import Done
+from nacos_core.cluster.requests import Done
 
 
 class CountClients(msgspec.Struct, frozen=True, array_like=True, tag_field="question", tag="count-clients", gc=False):
-    """How many clients do you have?"""
+    """A request for the number of clients."""
+
+
+class MemberReport(msgspec.Struct, frozen=True, array_like=True, gc=False):
+    """The state of a member as it sees itself."""
+
+    version: str
+    term: int
+    commit_index: int
+    applied_index: int
+    memory_bytes: int
+    stalls_count: int
+    """Pauses and slow syncs of the last hour."""
 
 
 class ClientCount(msgspec.Struct, frozen=True, array_like=True, tag_field="answer", tag="client-count", gc=False):
-    """So many."""
+    """The response to ``CountClients``."""
 
     clients_count: int
-    """gRPC connections that were set up: those that can be asked to go elsewhere."""
+    """Fully set up gRPC connections, which can be redirected."""
     connections_count: int
-    """All connections of clients."""
+    """All client connections."""
     load: float
     cpu: float
-    """Share of the processors, 0 to 1."""
+    """CPU usage, 0 to 1."""
+    report: MemberReport | None = None
+    """None: the member has an older version."""
 
 
-class SendAway(msgspec.Struct, frozen=True, array_like=True, tag_field="question", tag="send-away", gc=False):
-    """Ask so many of your clients to go to each of these: ``ip:port`` and how many. All at once, so that each is asked
-    to go to one place."""
+class RedirectClients(msgspec.Struct, frozen=True, array_like=True, tag_field="question", tag="send-away", gc=False):
+    """A request to redirect clients to other members.
+
+    ``takers`` maps ``ip:port`` to a number of clients. All targets are in one request, so that each client is
+    redirected only once.
+    """
 
     takers: dict[str, int]
 
 
-QUESTIONS = (CountClients, SendAway)
-ANSWERS = (ClientCount,)
+REQUESTS = (CountClients, RedirectClients)
+RESPONSES = (ClientCount,)
 DONE = Done()
-"""The answer to ``SendAway``: they were asked. When they go is theirs to decide."""
+"""The response to ``RedirectClients``: the clients were asked to reconnect. They decide themselves when to do so."""
 
 
-def moves(counts: Mapping[str, int], factor: float) -> dict[str, dict[str, int]]:
-    """What gives all members the same, give or take one; nothing if each is within ``factor`` of the average.
+def plan_rebalance(counts: Mapping[str, int], factor: float) -> dict[str, dict[str, int]]:
+    """Plan redirects after which all members have the same number of clients, or differ by one.
+
+    The plan is empty if every member is within ``factor`` of the average.
 
     Args:
-        counts: clients of each member.
-        factor: 0.1 lets a member have up to a tenth more or less than the average.
+        counts: number of clients by member.
+        factor: 0.1 allows a deviation of 10 % from the average.
 
     Returns:
-        By who gives: how many go to each that takes.
+        For each member with too many clients: the number to redirect, by target.
     """
     total = sum(counts.values())
     average = total / max(1, len(counts))
@@ -52,7 +71,7 @@ def moves(counts: Mapping[str, int], factor: float) -> dict[str, dict[str, int]]
         return {}
     ordered = sorted(counts, key=lambda member: (-counts[member], member))
     share, rest = divmod(total, len(counts))
-    # The one more that some must have stays with those that have most.
+    # If the total cannot be divided evenly, members with the most clients keep one more.
     over = {member: counts[member] - share - (place < rest) for place, member in enumerate(ordered)}
     givers, takers = ([m for m in ordered if over[m] > 0], [m for m in reversed(ordered) if over[m] < 0])
     found: dict[str, dict[str, int]] = {}

@@ -1,4 +1,4 @@
-"""What nodes ask each other about their own clients, so that one of them can show those of all."""
+"""Queries between nodes about their clients, so that one node can show the clients of all."""
 
 from typing import Literal, TypeAlias
 
@@ -18,26 +18,41 @@ Kind: TypeAlias = Literal[
 Row: TypeAlias = tuple[str, ...]
 
 
-class Observe(msgspec.Struct, frozen=True, array_like=True, tag_field="question", tag="observe", gc=False):
-    """Who are your clients, and who of them publishes in this service, subscribes to it, or listens to this
-    configuration? What is known of this one? What do those at this ip listen to, and what do they say themselves that
-    they hold?"""
+class ClientQuery(msgspec.Struct, frozen=True, array_like=True, tag_field="question", tag="observe", gc=False):
+    """A query about the clients of a node.
+
+    Depending on ``kind``, it lists all clients, the publishers or subscribers of a service, the listeners of a
+    configuration, details of one client, or the configurations that clients at an ip listen to or report to have.
+    """
 
     kind: Kind
     subject: tuple[str, ...]
-    """Namespace, group and name, the id of a client, or one ip; of what is held an ip and keys as clients have them."""
+    """Namespace, group and name; or a client id; or an ip. For ``config-held``: an ip, then keys as clients send.
+
+    Longer subjects ask for more: ``("details",)`` for all clients, ``("details", client id)`` for one, and ip, port and
+    cluster after a service for the publishers of one instance (drivers/client_details.py). Kind and text of a rule
+    after a configuration list its listeners with all details, and a namespace alone counts the listeners of its
+    configurations (drivers/config_delivery.py). ``("audit", search)`` searches the audit log. Older members return
+    no rows for them. An unknown kind would end the connection to them.
+    """
 
 
-class Observed(msgspec.Struct, frozen=True, array_like=True, tag_field="answer", tag="observed", gc=False):
-    """These do. Clients: the ids of connections. Publishers: client id, ip, port, cluster. Subscribers: client id, ip,
-    port, agent, application, clusters. Listeners: ip, md5. What is listened to: namespace, group, data id, md5. What is
-    held: an id that the client has given itself, and JSON.
+class ClientQueryResult(msgspec.Struct, frozen=True, array_like=True, tag_field="answer", tag="observed", gc=False):
+    """The rows of a query result. Their columns depend on the kind of the query.
 
-    Of one client, if it is there: what is known of it as JSON, and then what it publishes (namespace, group, name, ip,
-    port, cluster) or is subscribed to (namespace, group, name, clusters)."""
+    - Clients: connection id. Of the audit log: one entry as JSON.
+    - Publishers: client id, ip, port, cluster.
+    - Subscribers: client id, ip, port, agent, application, clusters.
+    - Listeners: ip, md5. With details: one JSON list per member. Counted: namespace, group, data id, number of
+      listeners, number of those without the current version.
+    - Configurations listened to: namespace, group, data id, md5.
+    - Configurations held: the id that the client has chosen for itself, JSON.
+    - One client, if it is connected: its details as JSON, then one row per publication (namespace, group, name, ip,
+      port, cluster) or subscription (namespace, group, name, clusters).
+    """
 
     rows: list[Row]
 
 
-QUESTIONS = (Observe,)
-ANSWERS = (Observed,)
+REQUESTS = (ClientQuery,)
+RESPONSES = (ClientQueryResult,)

@@ -1,20 +1,21 @@
-"""What the settings say about the cluster, once they are found to fit together."""
+"""Cluster settings, derived from the user's settings and validated."""
 
-from dataclasses import dataclass
 from typing import TYPE_CHECKING
+
+import msgspec
 
 from nacos_core.errors import SettingsError, StartError
 from nacos_core.peers.addresses import Member, find_self, join, parse_member, parse_members
 from nacos_core.peers.secret import check_secret
+from nacos_core.raft.state import Timing
 
 if TYPE_CHECKING:
     from nacos_core.raft.configuration import Configuration
     from nacos_core.settings import Settings
 
 
-@dataclass(frozen=True, slots=True)
-class ClusterSettings:
-    """A node that has peers, or may have some."""
+class ClusterSettings(msgspec.Struct, frozen=True):
+    """The settings of a node that has peers or may get some."""
 
     own: Member
     listed: tuple[Member, ...]
@@ -22,18 +23,18 @@ class ClusterSettings:
 
 
 def cluster_settings(settings: "Settings") -> ClusterSettings | None:
-    """None: the node stands alone and opens no port for peers.
+    """Return the cluster settings, or None for a single node without a port for peers.
 
     Raises:
-        SettingsError: names what is wrong or missing.
+        SettingsError: a setting is invalid or missing.
     """
     wants_peers = (settings.cluster, settings.join, settings.advertise, settings.peer_port)
     if all(setting is None for setting in wants_peers):
         return None
     if settings.port is None and settings.advertise is None:
-        raise SettingsError("a node without sockets has peers only if ``advertise`` names it")
+        raise SettingsError("a node without sockets needs ``advertise`` to have peers")
     if settings.cluster is not None and settings.join is not None:
-        raise SettingsError("--cluster begins a cluster and --join enters one: give one of them")
+        raise SettingsError("--cluster creates a cluster and --join enters an existing one: give one of them")
     if settings.cluster is not None:
         listed = parse_members(settings.cluster)
         names = {member.host for member in listed}
@@ -49,17 +50,41 @@ def cluster_settings(settings: "Settings") -> ClusterSettings | None:
     contact = None if settings.join is None else parse_member(settings.join)
     if contact is not None and contact.name == own.name:
         raise SettingsError(
-            f"--join {settings.join} is this node itself: name a member of the cluster that is to take it in"
+            f"--join {settings.join} is this node itself: give the address of a member of the existing cluster"
         )
+    if settings.cluster_tls == "required" and settings.cluster_secret is None:
+        raise SettingsError("--cluster-tls required needs a cluster secret: members derive their keys from it")
     check_secret([*listed, own, *([] if contact is None else [contact])], settings.cluster_secret)
     return ClusterSettings(own, listed, contact)
 
 
-def check_not_lonely(configuration: "Configuration | None", data: object) -> None:
-    """Without a port for peers a member of several would wait for a leader for ever, and say nothing.
+def raft_timing(settings: "Settings") -> Timing:
+    """Return the timing of elections. Each timeout is up to twice as long as the shortest one."""
+    return Timing(
+        election_timeout_min_seconds=settings.election_timeout_ms / 1000,
+        election_timeout_max_seconds=2 * settings.election_timeout_ms / 1000,
+        heartbeat_seconds=settings.heartbeat_ms / 1000,
+    )
+
+
+def check_common_password(settings: "Settings") -> None:
+    """Refuse to create a cluster whose members would each generate a password of the administrator.
 
     Raises:
-        StartError: the log in this folder is of such a member.
+        SettingsError: authentication is on, and the password is not set.
+    """
+    if settings.auth and settings.admin_password is None:
+        text = "a new cluster with authentication needs the password of nacos"
+        raise SettingsError(f"{text}: set the same NACOS_CORE_ADMIN_PASSWORD for all members")
+
+
+def check_single_node_log(configuration: "Configuration | None", data: object) -> None:
+    """Refuse to start a cluster member without a port for peers.
+
+    It would wait for a leader for ever without any message.
+
+    Raises:
+        StartError: the log in this folder belongs to a cluster with several members.
     """
     if configuration is not None and len(configuration.members) > 1:
         others = ", ".join(member.address for member in configuration.members)
@@ -71,7 +96,7 @@ def check_not_lonely(configuration: "Configuration | None", data: object) -> Non
 
 def _own(settings: "Settings") -> Member:
     if settings.port == 0:
-        raise SettingsError("--port 0 takes any free port, which no other member could know: give --port a number")
+        raise SettingsError("--port 0 selects a random port that the other members cannot know: give --port a number")
     named = settings.advertise or join(settings.hosts[0], settings.port or 0)
     member = parse_member(named)
     if settings.peer_port is None or "@" in named:

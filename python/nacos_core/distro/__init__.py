@@ -1,5 +1,6 @@
-"""Who publishes what, on all nodes, without a leader: ``Machine.step(event, now)`` gives effects.
+"""Replication of service registrations to all nodes, without a leader. ``Machine.step(event, now)`` returns effects.
 
-Each publication has one holder, the only node that changes it; all others have copies that they compare with the
-holder's. No task, socket, file, clock or chance in here; the records themselves are kept by the core.
+Each publication has one owner, the only node that changes it. The other nodes keep copies and regularly compare them
+with the owner's records. This package has no tasks, sockets, files, clocks or randomness of its own. The Rust core
+stores the records.
 """

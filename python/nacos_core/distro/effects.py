@@ -1,71 +1,64 @@
-"""What the rules want done, in this order."""
+"""Output actions of the machine, to be executed in this order."""
 
-from dataclasses import dataclass
 from typing import TypeAlias
+
+import msgspec
 
 from nacos_core.distro.members import Liveness
 from nacos_core.distro.messages import DistroMessage
 
 
-@dataclass(frozen=True, slots=True)
-class Send:
-    """Send a message; it may be lost. What is sent to one node arrives in order, if it arrives."""
+class Send(msgspec.Struct, frozen=True):
+    """Send a message. It may be lost, but messages to one node never overtake each other."""
 
     to: str
     message: DistroMessage
 
 
-@dataclass(frozen=True, slots=True)
-class Save:
-    """Own records have changed: a node that has no other members to keep them writes this batch down."""
+class Save(msgspec.Struct, frozen=True):
+    """Write changed records of this node to disk. Requested only if there are no other members that store copies."""
 
     batch: bytes
 
 
-@dataclass(frozen=True, slots=True)
-class AskForPage:
-    """Ask a member for records after a cursor, then report ``PageCame`` or ``PageRefused`` with the same number."""
+class RequestPage(msgspec.Struct, frozen=True):
+    """Request a page of records from a member, then report ``PageCame`` or ``PageRefused`` with the same number."""
 
     to: str
     number: int
     after: bytes
 
 
-@dataclass(frozen=True, slots=True)
-class Serve:
-    """Everything that can be known is known: clients may be answered, and subscribers told."""
+class Serve(msgspec.Struct, frozen=True):
+    """Start to serve clients and notify subscribers: loading has finished."""
 
     reason: str
 
 
-@dataclass(frozen=True, slots=True)
-class ListsChanged:
-    """Records of others were applied, adopted or dropped: subscribers may have to be told, if this node serves."""
+class ListsChanged(msgspec.Struct, frozen=True):
+    """Records of other nodes were applied, adopted or dropped. Notify the subscribers if this node serves clients."""
 
 
-@dataclass(frozen=True, slots=True)
-class MemberChanged:
-    """A member is seen in another state."""
+class MemberChanged(msgspec.Struct, frozen=True):
+    """The liveness of a member has changed."""
 
     node_id: str
     liveness: Liveness
 
 
-@dataclass(frozen=True, slots=True)
-class HolderGone:
-    """After the grace, records of a holder that is gone were dropped."""
+class OwnerDeparted(msgspec.Struct, frozen=True):
+    """Records of a departed owner were dropped after the grace period."""
 
     node_id: str
-    boot: int
+    incarnation: int
     records: int
 
 
-@dataclass(frozen=True, slots=True)
-class HolderForgotten:
-    """Nothing is left of a holder that is gone."""
+class OwnerForgotten(msgspec.Struct, frozen=True):
+    """No records of a departed owner are left."""
 
     node_id: str
-    boot: int
+    incarnation: int
 
 
-Effect: TypeAlias = Send | Save | AskForPage | Serve | ListsChanged | MemberChanged | HolderGone | HolderForgotten
+Effect: TypeAlias = Send | Save | RequestPage | Serve | ListsChanged | MemberChanged | OwnerDeparted | OwnerForgotten

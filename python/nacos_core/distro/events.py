@@ -1,69 +1,61 @@
-"""What can happen to the rules."""
+"""Input events of the machine."""
 
-from dataclasses import dataclass
 from typing import TypeAlias
+
+import msgspec
 
 from nacos_core.distro.messages import DistroMessage, Page
 
 
-@dataclass(frozen=True, slots=True)
-class MembersListed:
-    """These nodes are the members now, this one among them unless it was taken out. Of ``voters`` a majority counts."""
+class MembersListed(msgspec.Struct, frozen=True):
+    """The current members, including this node unless it was removed. Majorities are counted among ``voters``."""
 
     node_ids: tuple[str, ...]
     voters: tuple[str, ...]
 
 
-@dataclass(frozen=True, slots=True)
-class Linked:
-    """There is a connection to a member: what is sent from now on may arrive."""
+class Linked(msgspec.Struct, frozen=True):
+    """A connection to a member was established."""
 
     node_id: str
 
 
-@dataclass(frozen=True, slots=True)
-class Unlinked:
-    """The connection to a member has gone, and what was on its way perhaps with it."""
+class Unlinked(msgspec.Struct, frozen=True):
+    """The connection to a member was lost, possibly with messages that were already sent."""
 
     node_id: str
 
 
-@dataclass(frozen=True, slots=True)
-class Received:
-    """A message of another node."""
+class Received(msgspec.Struct, frozen=True):
+    """A message from another node."""
 
     sender_id: str
     message: DistroMessage
 
 
-@dataclass(frozen=True, slots=True)
-class OwnChanges:
-    """Own records may have changed."""
+class OwnChanges(msgspec.Struct, frozen=True):
+    """Records of this node may have changed."""
 
 
-@dataclass(frozen=True, slots=True)
-class PageCame:
-    """The answer to ``AskForPage``."""
+class PageCame(msgspec.Struct, frozen=True):
+    """The response to ``RequestPage``."""
 
     number: int
     page: Page
 
 
-@dataclass(frozen=True, slots=True)
-class PageRefused:
-    """There will be no answer to ``AskForPage``."""
+class PageRefused(msgspec.Struct, frozen=True):
+    """``RequestPage`` has failed."""
 
     number: int
 
 
-@dataclass(frozen=True, slots=True)
-class Tick:
-    """``Machine.deadline`` has come."""
+class Tick(msgspec.Struct, frozen=True):
+    """``Machine.deadline`` has been reached."""
 
 
-@dataclass(frozen=True, slots=True)
-class Stopping:
-    """This node is about to stop in good order."""
+class Stopping(msgspec.Struct, frozen=True):
+    """This node is about to shut down gracefully."""
 
 
 Event: TypeAlias = MembersListed | Linked | Unlinked | Received | OwnChanges | PageCame | PageRefused | Tick | Stopping

@@ -1,4 +1,4 @@
-"""What a node asks when an address beats at it that another one handles, and the answer."""
+"""Forwarding of requests for an address to the node that is responsible for it."""
 
 from typing import Annotated
 
@@ -8,29 +8,32 @@ from nacos_core import limits
 
 
 class Forward(msgspec.Struct, frozen=True, array_like=True, tag_field="question", tag="forward", gc=False):
-    """Handle this request; its sender has been authorized."""
+    """A request to handle. The forwarding node has already authorized the client."""
 
     request: bytes
-    """Of ``Misplaced``, for ``Connections.serve_forwarded``."""
+    """From ``ForwardRequired``, for ``Connections.serve_forwarded``."""
     remote_ip: str
-    boot: Annotated[int, msgspec.Meta(ge=0)]
-    """Which start of the node is asked."""
-    asked_ms: int
-    """What the clock of whoever is asked showed at least when this was written (``Heartbeat.clock_ms``)."""
+    incarnation: Annotated[int, msgspec.Meta(ge=0)]
+    """Incarnation of the receiving node."""
+    forwarded_ms: int
+    """Lower bound of the receiver's clock when the request was forwarded, derived from ``Heartbeat.clock_ms``."""
 
 
 class Forwarded(msgspec.Struct, frozen=True, array_like=True, tag_field="answer", tag="forwarded", gc=False):
-    """It is done, and this is what its sender is to be told."""
+    """The response for the client."""
 
     response: bytes
     """For ``Connections.reply_raw``."""
 
 
 def is_given_up(forwarded_at: float, now: float) -> bool:
-    """This node stood still while it waited for an answer, and the client may have gone elsewhere meanwhile: the
-    request must not be handled here any more. Seconds on one clock."""
+    """Return whether a forwarded request has expired. Both times are seconds of one clock.
+
+    This happens if this node was paused while it waited for the response. The client may have used another node
+    meanwhile, so the request must not be handled here any more.
+    """
     return now - forwarded_at > limits.FORWARD_HANDLED_SECONDS_MAX
 
 
-QUESTIONS = (Forward,)
-ANSWERS = (Forwarded,)
+REQUESTS = (Forward,)
+RESPONSES = (Forwarded,)

@@ -1,13 +1,14 @@
-"""Load before serve: a node that starts answers nobody before it knows what the others know.
+"""Initial loading: a node that starts serves no clients until it has the records of the other members.
 
-It loads everything from one member, and then compares with each of the others what that one holds itself: the first may
-have been out of reach of it, and have dropped what is alive.
+It loads all records from one member, then compares its copies with each owner. The second step is needed because the
+first member may have been partitioned from an owner and have dropped its records.
 """
 
-from dataclasses import dataclass
 from math import inf
 
-from nacos_core.distro.effects import AskForPage, Effect, ListsChanged, Serve
+import msgspec
+
+from nacos_core.distro.effects import Effect, ListsChanged, RequestPage, Serve
 from nacos_core.distro.members import Liveness, Member, Members
 from nacos_core.distro.messages import Page
 from nacos_core.distro.records import Records
@@ -15,20 +16,19 @@ from nacos_core.distro.repairs import Repairs
 from nacos_core.distro.timing import Timing
 
 
-@dataclass(slots=True)
-class _Asking:
+class _PageRequest(msgspec.Struct):
     node_id: str
     number: int
 
 
 class Loading:
-    """From one member that serves, page by page; from another one if it fails."""
+    """The initial load: page by page from one serving member, or from another one if that fails."""
 
     def __init__(self, records: Records, members: Members, repairs: Repairs, timing: Timing) -> None:
         self.is_serving = False
-        """Clients may be answered, and subscribers be told."""
+        """Whether clients may be served and subscribers notified."""
         self.reason = "it is not known yet who the members are"
-        """Why it serves, or does not yet."""
+        """Why this node serves clients, or does not yet."""
         self._records = records
         self._members = members
         self._repairs = repairs
@@ -36,22 +36,22 @@ class Loading:
         self._serve_at = inf
         self._retry_at = 0.0
         self._wake_at = inf
-        self._asking: _Asking | None = None
-        self._count = 0
-        self._tries: dict[str, int] = {}
+        self._page_request: _PageRequest | None = None
+        self._last_number = 0
+        self._attempts: dict[str, int] = {}
         self._loaded_from = ""
         self._compared: set[tuple[str, int]] = set()
-        """Members, and their boots, that comparing with was begun."""
+        """Members, with their incarnations, with which a comparison was started."""
         self._unfinished: set[str] = set()
-        """Members that were lost before comparing with them had ended."""
+        """Members that disconnected during their comparison."""
 
     @property
     def deadline(self) -> float:
-        """When ``look`` is wanted, if nothing happens before."""
+        """When ``look`` is due if no event happens before; seconds."""
         return inf if self.is_serving else min(self._serve_at, self._wake_at)
 
     def look(self, now: float) -> list[Effect]:
-        """What is to be done now."""
+        """Return the next actions."""
         if self.is_serving or not self._members.is_listed:
             return []
         self._wake_at = inf
@@ -62,7 +62,7 @@ class Loading:
             self._serve_at = now + self._timing.load_seconds
         if now >= self._serve_at:
             return self._serve(f"nobody gave all records within {self._timing.load_seconds:g} s")
-        if self._asking is not None:
+        if self._page_request is not None:
             return []
         if all(member.status == "starting" and member.liveness is not Liveness.DOWN for member in others):
             return self._serve("all other members are starting, too")
@@ -76,45 +76,44 @@ class Loading:
             self._wake_at = self._retry_at
         return []
 
-    def page_came(self, number: int, page: Page, now_ms: int) -> list[Effect]:
-        """The answer to a question; one that nobody waits for any more is let go.
+    def handle_page(self, number: int, page: Page, now_ms: int) -> list[Effect]:
+        """Apply a page of records. Ignore it if it was requested earlier and is no longer expected.
 
         Raises:
-            ValueError: it makes no sense, and the next member is asked.
+            ValueError: the page is invalid. The next member is then asked.
         """
-        asking = self._asking
-        if asking is None or asking.number != number:
+        request = self._page_request
+        if request is None or request.number != number:
             return []
         applied = self._records.apply(page.batch, now_ms) if page.batch else None
-        self._asking = None
+        self._page_request = None
         effects: list[Effect] = [ListsChanged()] if applied is not None and applied.applied else []
         if page.next:
-            self._count += 1
-            self._asking = _Asking(asking.node_id, self._count)
-            effects.append(AskForPage(asking.node_id, self._count, page.next))
+            self._last_number += 1
+            self._page_request = _PageRequest(request.node_id, self._last_number)
+            effects.append(RequestPage(request.node_id, self._last_number, page.next))
         else:
-            self._loaded_from = asking.node_id
+            self._loaded_from = request.node_id
         return effects
 
-    def page_refused(self, number: int, now: float) -> None:
-        """The next member is asked in a moment."""
-        if self._asking is not None and self._asking.number == number:
-            self._asking = None
+    def handle_page_refusal(self, number: int, now: float) -> None:
+        """Try the next member after a delay."""
+        if self._page_request is not None and self._page_request.number == number:
+            self._page_request = None
             self.reason = "a member that was asked for its records has not given them"
             self._retry_at = now + self._timing.load_retry_seconds
 
-    def unlinked(self, node_id: str) -> None:
-        """The connection to a member is lost, and ``repairs`` is about to forget what was being compared with it: that
-        begins anew once the member is back."""
+    def handle_disconnect(self, node_id: str) -> None:
+        """Restart the comparison with a member once it has reconnected. Call this before ``repairs.forget``."""
         if self._repairs.progressed_at(node_id) is not None:
             self._unfinished.add(node_id)
         self._compared = {key for key in self._compared if key[0] != node_id}
 
     def _compare(self, able: list[Member], now: float) -> list[Effect]:
         effects: list[Effect] = []
-        is_equal = not self._is_anybody_back_soon(now)
+        is_equal = not self._is_member_expected_back(now)
         for member in able:
-            key = (member.node_id, member.boot)
+            key = (member.node_id, member.incarnation)
             progressed_at = self._repairs.progressed_at(member.node_id)
             if progressed_at is None and key in self._compared:
                 self._unfinished.discard(member.node_id)
@@ -122,11 +121,11 @@ class Loading:
             is_equal = False
             if progressed_at is None or now >= progressed_at + self._timing.compare_retry_seconds:
                 self._compared.add(key)
-                effects += self._repairs.begin(member.node_id, member.boot, now)
+                effects += self._repairs.begin(member.node_id, member.incarnation, now)
                 progressed_at = now
             self._wake_at = min(self._wake_at, progressed_at + self._timing.compare_retry_seconds)
         if is_equal and self._unfinished and able:
-            # What others have heard of these since this node has loaded is all that can be had.
+            # The newest records of the unfinished owners may be at other members, so load once more.
             self._unfinished.clear()
             self._loaded_from = ""
             return self.look(now)
@@ -135,8 +134,8 @@ class Loading:
         self.reason = "comparing what was loaded with what other members hold"
         return effects
 
-    def _is_anybody_back_soon(self, now: float) -> bool:
-        """A member was heard a moment ago, and there is no connection to ask it over, not yet or no more."""
+    def _is_member_expected_back(self, now: float) -> bool:
+        """Return whether to wait for a member that was alive a moment ago but has no connection."""
         heard = [member.heard_at for member in self._members.others if member.is_serving and not member.is_linked]
         until = max(heard, default=-inf) + self._timing.suspicious_seconds
         if now >= until:
@@ -145,13 +144,13 @@ class Loading:
         return True
 
     def _rank(self, member: Member) -> tuple[int, str]:
-        return self._tries.get(member.node_id, 0), member.node_id
+        return self._attempts.get(member.node_id, 0), member.node_id
 
-    def _ask(self, member: Member, after: bytes) -> AskForPage:
-        self._tries[member.node_id] = self._tries.get(member.node_id, 0) + 1
-        self._count += 1
-        self._asking = _Asking(member.node_id, self._count)
-        return AskForPage(member.node_id, self._count, after)
+    def _ask(self, member: Member, after: bytes) -> RequestPage:
+        self._attempts[member.node_id] = self._attempts.get(member.node_id, 0) + 1
+        self._last_number += 1
+        self._page_request = _PageRequest(member.node_id, self._last_number)
+        return RequestPage(member.node_id, self._last_number, after)
 
     def _serve(self, reason: str) -> list[Effect]:
         self.is_serving = True

@@ -1,8 +1,9 @@
-"""The rules of one node: hands each event to the part that it concerns."""
+"""The replication rules of one node: dispatches each event to the responsible part."""
 
 import math
 from collections.abc import Callable, Sequence
 
+from nacos_core.distro.departures import DepartedOwners
 from nacos_core.distro.effects import Effect, ListsChanged, MemberChanged, Save, Send, Serve
 from nacos_core.distro.events import (
     Event,
@@ -17,7 +18,6 @@ from nacos_core.distro.events import (
     Unlinked,
 )
 from nacos_core.distro.forwarding import Forward
-from nacos_core.distro.graces import Graces
 from nacos_core.distro.loading import Loading
 from nacos_core.distro.members import Liveness, Member, Members
 from nacos_core.distro.messages import (
@@ -44,42 +44,52 @@ from nacos_core.limits import DISTRO_BATCH_BYTES_MAX, FORWARD_AGE_MS_MAX
 
 
 class Machine:
-    """``step`` is the only way to change it. It changes records itself; everything else it asks for by effects.
+    """The state machine of one node.
+
+    ``step`` is the only method that changes it. It changes records directly and returns all other actions as effects.
 
     Args:
-        boot: rises with each start of the node.
-        records: of this node, opened for it; nobody else calls what changes records of others.
-        wall_clock: milliseconds, for the core; no rule in here depends on it.
+        incarnation: increases with each start of the node.
+        records: the records of this node. Only this machine may change the copies of other nodes' records.
+        wall_clock: milliseconds, passed to the core; the rules here do not use it.
     """
 
     def __init__(
-        self, *, node_id: str, boot: int, records: Records, wall_clock: Callable[[], int], timing: Timing | None = None
+        self,
+        *,
+        node_id: str,
+        incarnation: int,
+        records: Records,
+        wall_clock: Callable[[], int],
+        timing: Timing | None = None,
     ) -> None:
         self.node_id = node_id
-        self.boot = boot
+        self.incarnation = incarnation
         self.timing = timing = timing or Timing()
         self.records = records
-        """To look at, as the next four."""
+        """Read-only for others, like the next four."""
         self._wall_clock = wall_clock
         self.members = Members(node_id, timing)
-        self.graces = Graces(node_id=node_id, boot=boot, records=records, members=self.members, timing=timing)
+        self.departures = DepartedOwners(
+            node_id=node_id, incarnation=incarnation, records=records, members=self.members, timing=timing
+        )
         self.repairs = Repairs(records, timing)
         self.loading = Loading(records, self.members, self.repairs, timing)
         self._effects: list[Effect] = []
         self._responsible: list[str] | None = None
         self._is_stopping = False
         self._now = 0.0
-        """Of the step that is being taken."""
+        """Time of the current step."""
         self._stepped_at: float | None = None
         self._beat_at = -math.inf
         self._verify_at = -math.inf
         self._gathers_until = -math.inf
         self._has_gathered = False
-        self._looks_after_holders = False
+        self._is_owner_check_due = False
 
     @property
     def deadline(self) -> float:
-        """When ``Tick`` is wanted; seconds on the clock of ``now``."""
+        """When the next ``Tick`` is due; seconds on the clock of ``now``."""
         if self._is_stopping or not self.members.is_listed:
             return math.inf
         flush_at = self._gathers_until if self._has_gathered else math.inf
@@ -87,66 +97,66 @@ class Machine:
 
     @property
     def is_serving(self) -> bool:
-        """Clients may be answered, and subscribers be told."""
+        """Whether clients may be served and subscribers notified."""
         return self.loading.is_serving
 
     @property
     def sees_all(self) -> bool:
-        """What is not known here exists nowhere: this node has loaded, and all members are there and have loaded."""
+        """Whether this node knows all records of the cluster: it has loaded, and all members are up and have loaded."""
         others = self.members.others
         return self.is_serving and all(each.liveness is Liveness.UP and each.is_serving for each in others)
 
     def step(self, event: Event, now: float) -> list[Effect]:
-        """Takes one event at ``now`` (seconds, never going back) and says what is to be done.
+        """Handle one event and return the resulting effects. ``now`` is in seconds and must never decrease.
 
         Raises:
-            ValueError: what another node sent makes no sense. Nothing of it was applied; what else was to be done is
-                given at the next step.
+            ValueError: a message is invalid; nothing of it was applied. Other effects of this step are returned by the
+                next one.
         """
         self._now = now
         self._notice_standstill(now)
-        self._take(event, now)
+        self._handle_event(event, now)
         effects, self._effects = self._effects, []
         return effects
 
-    def page(self, question: Load) -> Page | None:
-        """The answer for a node that loads; None: this node has not loaded itself.
+    def page(self, request: Load) -> Page | None:
+        """Return a page of records for a node that loads, or None if this node has not loaded itself.
 
         Raises:
-            ValueError: there is no such cursor.
+            ValueError: the cursor is invalid.
         """
         if not self.is_serving:
             return None
-        return Page(*self.records.load(question.after, DISTRO_BATCH_BYTES_MAX))
+        return Page(*self.records.load(request.after, DISTRO_BATCH_BYTES_MAX))
 
     def forward(self, to: str, request: bytes, remote_ip: str, now: float) -> Forward | None:
-        """The question for the member that handles an address; None: it has not said yet what its clock shows."""
+        """Return the request to forward to a member, or None if its clock is not known yet."""
         member = self.members.find(to)
         if member is None or member.status is None:
             return None
-        return Forward(request, remote_ip, member.boot, member.clock_ms(now))
+        return Forward(request, remote_ip, member.incarnation, member.clock_ms(now))
 
-    def is_late(self, question: Forward, now: float) -> bool:
-        """Whoever asked may have given it up: it must not be carried out.
+    def is_late(self, request: Forward, now: float) -> bool:
+        """Return whether a forwarded request has expired: its sender may have given it up, so it must not be handled.
 
-        No clock of another node is believed. The sender says what this node's own clock showed at least when it asked,
-        by this node's last heartbeat and the time since it came, as receivers answer to reports in RTCP (RFC 3550,
-        section 6.4.1). So a request is never younger than it seems, however long it was on its way.
+        The sender's clock is not used. The sender estimates this node's clock from this node's last heartbeat and the
+        time since it arrived, as receivers of RTCP reports do (RFC 3550, section 6.4.1). The estimate is a lower bound,
+        so a request is never younger than it appears, regardless of the network delay.
         """
-        return question.boot != self.boot or _milliseconds(now) - question.asked_ms > FORWARD_AGE_MS_MAX
+        return request.incarnation != self.incarnation or _milliseconds(now) - request.forwarded_ms > FORWARD_AGE_MS_MAX
 
     def _notice_standstill(self, now: float) -> None:
-        # There is a heartbeat every second, so a longer gap is this node's own: it was stopped, or had no processor.
-        # What the others said meanwhile is not read yet, and nobody may be taken for dead because of that.
+        # Heartbeats are sent every second, so a longer gap means that this process was paused. Messages received
+        # meanwhile are still unread, and no member may be considered dead because of them.
         if self._stepped_at is not None and self.members.is_listed:
             gap = now - self._stepped_at
             if gap > self.timing.stall_seconds:
                 self.members.shift(gap)
-                self.graces.shift(gap)
+                self.departures.shift(gap)
                 self.repairs.shift(gap)
         self._stepped_at = now
 
-    def _take(self, event: Event, now: float) -> None:
+    def _handle_event(self, event: Event, now: float) -> None:
         if self._is_stopping:
             return
         match event:
@@ -154,7 +164,7 @@ class Machine:
                 self._flush(now)
                 return
             case Received(sender_id, message):
-                self._received(sender_id, message, now)
+                self._handle_message(sender_id, message, now)
             case Tick():
                 self._tick(now)
             case MembersListed(node_ids, voters):
@@ -162,23 +172,23 @@ class Machine:
                 self._beat_at = min(self._beat_at, now)
                 self._tick(now)
             case Linked(node_id):
-                self._linked(node_id)
+                self._handle_connect(node_id)
             case Unlinked(node_id):
                 self.members.link(node_id, False)
-                self.loading.unlinked(node_id)
+                self.loading.handle_disconnect(node_id)
                 self.repairs.forget(node_id)
             case PageCame(number, page):
                 try:
-                    self._add(self.loading.page_came(number, page, self._wall_clock()))
+                    self._add(self.loading.handle_page(number, page, self._wall_clock()))
                 except ValueError:
-                    self.loading.page_refused(number, now)
+                    self.loading.handle_page_refusal(number, now)
                     raise
             case PageRefused(number):
-                self.loading.page_refused(number, now)
+                self.loading.handle_page_refusal(number, now)
             case Stopping():
                 self._stop()
                 return
-        self._look(now)
+        self._update_state(now)
 
     # --- time --------------------------------------------------------------------------------------------------------
 
@@ -188,24 +198,24 @@ class Machine:
         if now >= self._beat_at:
             self._beat_at = now + self.timing.heartbeat_seconds
             self._beat(self.members.others)
-            self._looks_after_holders = True
+            self._is_owner_check_due = True
         if now >= self._verify_at:
             self._verify_at = now + self.timing.verify_seconds
             self._forget_removals()
             self._verify(self.members.others)
 
-    def _look(self, now: float) -> None:
-        """After everything: who lives, who is responsible for what, and whether clients may be answered."""
+    def _update_state(self, now: float) -> None:
+        """Update the derived state after an event: liveness, responsibility for addresses, and readiness."""
         changed = self.members.watch(now)
         self._effects += [MemberChanged(member.node_id, member.liveness) for member in changed]
         if (responsible := self.members.responsible()) != self._responsible:
             self._responsible = responsible
             self.records.set_members(responsible, own_id=self.node_id)
         self._add(self.loading.look(now))
-        if self._looks_after_holders and self.is_serving:
-            self._looks_after_holders = False
-            self._add(self.graces.look(now, self._wall_clock()))
-        self._flush(now)  # what was adopted, or had to be said once more
+        if self._is_owner_check_due and self.is_serving:
+            self._is_owner_check_due = False
+            self._add(self.departures.check(now, self._wall_clock()))
+        self._flush(now)  # includes adopted records
 
     def _add(self, effects: list[Effect]) -> None:
         self._effects += effects
@@ -216,26 +226,26 @@ class Machine:
         self._flush(math.inf)
         self._is_stopping = True
         self.records.leave()
-        self._send_all(Leaving(self.boot))
+        self._send_all(Leaving(self.incarnation))
 
-    # --- what this node says -----------------------------------------------------------------------------------------
+    # --- outgoing messages -------------------------------------------------------------------------------------------
 
     def _flush(self, now: float) -> None:
-        """Own changes go out at once, those of the next moment together."""
+        """Send own changes at once, then collect further changes for a short time and send them together."""
         if now < self._gathers_until:
             self._has_gathered = True
             return
         self._has_gathered = False
         while (batch := self.records.take_changes(DISTRO_BATCH_BYTES_MAX)) is not None:
             self._gathers_until = now + self.timing.gather_seconds
-            self._tell_changes(batch)
+            self._send_changes(batch)
 
-    def _flush_before_answer(self) -> None:
-        # Who compares must have got all that counts.
+    def _flush_all(self) -> None:
+        # The receiver can only compare correctly if it has received all earlier changes.
         while (batch := self.records.take_changes(DISTRO_BATCH_BYTES_MAX)) is not None:
-            self._tell_changes(batch)
+            self._send_changes(batch)
 
-    def _tell_changes(self, batch: bytes) -> None:
+    def _send_changes(self, batch: bytes) -> None:
         if self.members.others:
             self._send_all(Changes(batch))
         else:
@@ -244,25 +254,25 @@ class Machine:
     def _beat(self, members: Sequence[Member]) -> None:
         status: Status = "serving" if self.is_serving else "starting"
         revision = self.records.owners()[0].revision
-        heartbeat = Heartbeat(self.boot, status, revision, _milliseconds(self._now))
+        heartbeat = Heartbeat(self.incarnation, status, revision, _milliseconds(self._now))
         self._effects += [Send(member.node_id, heartbeat) for member in members]
 
     def _verify(self, members: Sequence[Member]) -> None:
-        self._flush_before_answer()
+        self._flush_all()
         own = self.records.owners()[0]
-        verify = Verify(self.boot, own.revision, own.records, own.instances, own.digest)
+        verify = Verify(self.incarnation, own.revision, own.records, own.instances, own.digest)
         self._effects += [Send(member.node_id, verify) for member in members if member.is_serving]
 
     def _send_all(self, message: DistroMessage) -> None:
         self._effects += [Send(member.node_id, message) for member in self.members.others]
 
     def _forget_removals(self) -> None:
-        """A removal is kept until all that live have it; whoever was away hears of it when it compares."""
+        """Forget removals that all live members know. Members that were away learn of them by comparing."""
         known = [each.verified_revision for each in self.members.others if each.liveness is not Liveness.DOWN]
         up_to = min(known, default=self.records.owners()[0].revision)
         self.records.forget_removals(self._wall_clock(), up_to)
 
-    def _linked(self, node_id: str) -> None:
+    def _handle_connect(self, node_id: str) -> None:
         member = self.members.link(node_id, True)
         if member is not None:
             self._greet(member)
@@ -271,78 +281,80 @@ class Machine:
         self._beat([member])
         self._verify([member])
 
-    # --- what others say ---------------------------------------------------------------------------------------------
+    # --- incoming messages -------------------------------------------------------------------------------------------
 
-    def _received(self, sender_id: str, message: DistroMessage, now: float) -> None:
+    def _handle_message(self, sender_id: str, message: DistroMessage, now: float) -> None:
         member = self.members.find(sender_id)
         if member is None:
-            return  # not a member, or not yet here: it will say all of it again
-        if isinstance(message, Heartbeat | Leaving | Verify) and not self._is_of_this_boot(member, message):
+            return  # not a member, or not known here yet: it repeats all of this later
+        if isinstance(message, Heartbeat | Leaving | Verify) and not self._is_current_incarnation(member, message):
             return
         member.heard_at = now
         match message:
             case Heartbeat():
-                self._heartbeat_came(member, message, now)
+                self._handle_heartbeat(member, message, now)
             case Leaving():
                 member.left_at = now
                 member.status = None
-            case Changes(batch, is_answer):
-                self._changes_came(sender_id, batch, is_answer)
+            case Changes(batch, is_response):
+                self._handle_changes(sender_id, batch, is_response)
             case Verify():
                 if self.is_serving:
                     self._add(self.repairs.compare(sender_id, message, now))
-            case Verified(boot, revision):
-                if boot == self.boot:
+            case Verified(incarnation, revision):
+                if incarnation == self.incarnation:
                     member.verified_revision = max(member.verified_revision, revision)
             case Digests():
-                self._add(self.repairs.digests_came(sender_id, message, now))
+                self._add(self.repairs.handle_digests(sender_id, message, now))
             case Versions():
-                self._add(self.repairs.versions_came(sender_id, message, now))
+                self._add(self.repairs.handle_versions(sender_id, message, now))
             case RecordsSent():
-                self._add(self.repairs.records_came(sender_id, message, now, self._wall_clock()))
+                self._add(self.repairs.handle_records(sender_id, message, now, self._wall_clock()))
             case DigestsWanted() | VersionsWanted() | RecordsWanted():
-                if message.boot == self.boot:
-                    self._flush_before_answer()
-                    self._effects.append(Send(sender_id, self._answer(message)))
+                if message.incarnation == self.incarnation:
+                    self._flush_all()
+                    self._effects.append(Send(sender_id, self._respond(message)))
 
-    def _is_of_this_boot(self, member: Member, message: Heartbeat | Leaving | Verify) -> bool:
-        """What an earlier boot said is over, and so is what one said before it left."""
-        if message.boot < member.boot or (message.boot == member.boot and member.left_at is not None):
+    def _is_current_incarnation(self, member: Member, message: Heartbeat | Leaving | Verify) -> bool:
+        """Return whether a message is valid: not from an earlier incarnation, and not sent before the node left."""
+        if message.incarnation < member.incarnation or (
+            message.incarnation == member.incarnation and member.left_at is not None
+        ):
             return False
-        if message.boot > member.boot:
-            member.boot = message.boot
+        if message.incarnation > member.incarnation:
+            member.incarnation = message.incarnation
             member.left_at = None
             member.status = None
             member.verified_revision = member.revision = 0
             self.repairs.forget(member.node_id)
         return True
 
-    def _heartbeat_came(self, member: Member, heartbeat: Heartbeat, now: float) -> None:
+    def _handle_heartbeat(self, member: Member, heartbeat: Heartbeat, now: float) -> None:
         is_news = member.status != heartbeat.status
         member.status = heartbeat.status
         member.revision = heartbeat.revision
-        member.clock_came(heartbeat.clock_ms, now)
+        member.update_clock(heartbeat.clock_ms, now)
         if is_news:
-            # It has just come, or has just loaded: it need not wait for the next interval to know this node.
+            # The member has just started or finished loading. Greet it now instead of at the next interval.
             self._greet(member)
 
-    def _changes_came(self, sender_id: str, batch: bytes, is_answer: bool) -> None:
+    def _handle_changes(self, sender_id: str, batch: bytes, is_response: bool) -> None:
         applied = self.records.apply(batch, self._wall_clock())
         if applied.applied:
             self._effects.append(ListsChanged())
-        if applied.ours and not is_answer:
-            self._effects.append(Send(sender_id, Changes(applied.ours, is_answer=True)))
+        if applied.ours and not is_response:
+            self._effects.append(Send(sender_id, Changes(applied.ours, is_response=True)))
 
-    def _answer(self, message: DigestsWanted | VersionsWanted | RecordsWanted) -> Digests | Versions | RecordsSent:
-        records, node_id, boot = self.records, self.node_id, self.boot
+    def _respond(self, message: DigestsWanted | VersionsWanted | RecordsWanted) -> Digests | Versions | RecordsSent:
+        records, node_id, incarnation = self.records, self.node_id, self.incarnation
         match message:
             case DigestsWanted(_, parents):
-                digests = b"".join(records.digests(node_id, boot, parent) for parent in parents)
-                return Digests(boot, parents, digests)
+                digests = b"".join(records.digests(node_id, incarnation, parent) for parent in parents)
+                return Digests(incarnation, parents, digests)
             case VersionsWanted(_, leaves):
-                return Versions(boot, leaves, records.versions(node_id, boot, list(leaves)))
+                return Versions(incarnation, leaves, records.versions(node_id, incarnation, list(leaves)))
             case RecordsWanted(_, leaves, keys):
-                return RecordsSent(boot, leaves, records.fetch(node_id, boot, keys) if keys else b"")
+                return RecordsSent(incarnation, leaves, records.fetch(node_id, incarnation, keys) if keys else b"")
 
 
 def _milliseconds(now: float) -> int:

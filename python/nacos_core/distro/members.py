@@ -1,69 +1,69 @@
-"""Which members live, as this node sees it: a slow node is not a dead node."""
+"""Liveness of the members, as this node sees it. A slow node is not treated as a dead one."""
 
 import math
 from collections.abc import Sequence
-from dataclasses import dataclass
 from enum import Enum
+
+import msgspec
 
 from nacos_core.distro.messages import Status
 from nacos_core.distro.timing import Timing
 
 
 class Liveness(Enum):
-    """What is shown of a member."""
+    """The state of a member, as shown to operators."""
 
     UP = "UP"
     SUSPICIOUS = "SUSPICIOUS"
-    """Silent for a while, or the connection to it was lost. It may be slow: nothing of it is touched."""
+    """Silent for a while, or disconnected. It may only be slow, so its records stay unchanged."""
     DOWN = "DOWN"
-    """Silent for long, or it said that it leaves."""
+    """Silent for a long time, or it announced that it leaves."""
 
 
-@dataclass(slots=True)
-class Member:
+class Member(msgspec.Struct):
     """Another node. Times are seconds on the clock of ``now``."""
 
     node_id: str
     heard_at: float
-    """When its last message came; before the first one, when it was listed."""
-    boot: int = 0
-    """The newest that was heard of; 0: none yet."""
+    """When its last message arrived, or when it was listed if there was none."""
+    incarnation: int = 0
+    """The newest known incarnation; 0: none yet."""
     status: Status | None = None
-    """None: it has not said since this boot of it, or since it left."""
+    """From its last heartbeat. None: no heartbeat in this incarnation, or it has left."""
     is_linked: bool = False
     left_at: float | None = None
     liveness: Liveness = Liveness.SUSPICIOUS
     revision: int = 0
-    """Of its records, as it last said."""
+    """Revision of its records, from its last heartbeat."""
     verified_revision: int = 0
-    """Up to there it is known to have what this node holds."""
+    """This node's records up to this revision are known to be at the member."""
     clock_ahead_ms: int = 0
-    """How much its clock is ahead of this node's, at least: what it said of it took its time to come."""
+    """Lower bound of the difference between its clock and this node's. The network delay makes it a lower bound."""
 
     @property
     def is_serving(self) -> bool:
-        """It has loaded, and answers clients."""
+        """Whether it has loaded and serves clients."""
         return self.status == "serving" and self.left_at is None
 
-    def clock_came(self, clock_ms: int, now: float) -> None:
-        """It has said what its clock shows."""
+    def update_clock(self, clock_ms: int, now: float) -> None:
+        """Update the estimate of its clock."""
         self.clock_ahead_ms = clock_ms - math.ceil(now * 1000)
 
     def clock_ms(self, now: float) -> int:
-        """What its clock shows now, at least."""
+        """Return a lower bound of the current time of its clock."""
         return self.clock_ahead_ms + math.floor(now * 1000)
 
     def silent_seconds(self, now: float) -> float:
-        """Since its last message."""
+        """Return the time since its last message."""
         return now - self.heard_at
 
     def watch(self, now: float, timing: Timing) -> bool:
-        """Says whether it is seen in another state than before."""
+        """Update the liveness and return whether it has changed."""
         before = self.liveness
         silent_seconds = self.silent_seconds(now)
         if self.left_at is not None or silent_seconds >= timing.down_seconds:
             self.liveness = Liveness.DOWN
-        elif silent_seconds > timing.suspicious_seconds or not self.boot or not self.is_linked:
+        elif silent_seconds > timing.suspicious_seconds or not self.incarnation or not self.is_linked:
             self.liveness = Liveness.SUSPICIOUS
         else:
             self.liveness = Liveness.UP
@@ -71,48 +71,48 @@ class Member:
 
 
 class Members:
-    """All other members, and whether a majority of the voters is seen."""
+    """All other members, and whether a majority of the voters is visible."""
 
     def __init__(self, node_id: str, timing: Timing) -> None:
         self.node_id = node_id
         self.is_listed = False
-        """This node has been told who the members are."""
+        """Whether the member list is known."""
         self.majority_since: float | None = None
-        """Since when a majority has been seen without a break; None: it is not seen."""
+        """When a majority became visible without interruption since; None: no majority is visible."""
         self._timing = timing
         self._others: dict[str, Member] = {}
-        self._linked: set[str] = set()
+        self._connected: set[str] = set()
         self._voters: tuple[str, ...] = ()
 
     @property
     def others(self) -> Sequence[Member]:
-        """In the order of their ids."""
+        """All other members, sorted by id."""
         return tuple(self._others.values())
 
     def find(self, node_id: str) -> Member | None:
-        """None: it is not a member, or it is this node."""
+        """Return a member, or None if the id is unknown or is this node's."""
         return self._others.get(node_id)
 
     def set(self, node_ids: Sequence[str], voters: Sequence[str], now: float) -> None:
-        """These are the members now."""
+        """Set the current members."""
         self.is_listed = True
         self._voters = tuple(voters)
         others = sorted(set(node_ids) - {self.node_id})
         self._others = {
-            node_id: self._others.get(node_id) or Member(node_id, now, is_linked=node_id in self._linked)
+            node_id: self._others.get(node_id) or Member(node_id, now, is_linked=node_id in self._connected)
             for node_id in others
         }
 
     def link(self, node_id: str, is_linked: bool) -> Member | None:
-        """There is a connection to that node, or there is none any more; gives the member."""
-        (self._linked.add if is_linked else self._linked.discard)(node_id)
+        """Record whether there is a connection to a node, and return the member."""
+        (self._connected.add if is_linked else self._connected.discard)(node_id)
         member = self._others.get(node_id)
         if member is not None:
             member.is_linked = is_linked
         return member
 
     def watch(self, now: float) -> list[Member]:
-        """Looks at all of them; those that are seen in another state than before."""
+        """Update the liveness of all members and return those that have changed."""
         changed = [member for member in self._others.values() if member.watch(now, self._timing)]
         if not self._sees_majority(now):
             self.majority_since = None
@@ -121,7 +121,7 @@ class Members:
         return changed
 
     def shift(self, seconds: float) -> None:
-        """This node stood still for so long: that was nobody's silence."""
+        """Ignore the time for which this node was paused: the other members were not silent."""
         for member in self._others.values():
             member.heard_at += seconds
             if member.left_at is not None:
@@ -130,9 +130,9 @@ class Members:
             self.majority_since += seconds
 
     def responsible(self) -> list[str]:
-        """Who may be responsible for addresses: whoever answers clients and is not DOWN, this node among them.
+        """Return the nodes that share the responsibility for addresses: this one, and all that serve and are not DOWN.
 
-        Empty: there are no other members, so there is nothing to share.
+        The result is empty if there are no other members.
         """
         if not self._others:
             return []
@@ -142,8 +142,8 @@ class Members:
         return sorted([self.node_id, *able])
 
     def _sees_majority(self, now: float) -> bool:
-        # Those that are suspicious do not count. Members on the other side of a partition fall silent together but are
-        # found DOWN one after the other: until the last one is, the others would seem to be a majority.
+        # Suspicious members do not count. Members behind a partition fall silent together, but are marked DOWN one
+        # after the other. Until the last one is, they would otherwise seem to be a majority.
         seen = sum(self._is_seen(node_id, now) for node_id in self._voters)
         return seen * 2 > len(self._voters)
 
@@ -153,7 +153,7 @@ class Members:
         member = self._others.get(node_id)
         return (
             member is not None
-            and bool(member.boot)
+            and bool(member.incarnation)
             and member.left_at is None
             and member.silent_seconds(now) <= self._timing.suspicious_seconds
         )

@@ -1,6 +1,6 @@
-"""What nodes say to each other about their publishers. The transport says who sent a message.
+"""Messages between nodes about service registrations. The transport adds the sender.
 
-Batches, digests, versions and keys are bytes that only the core reads, and that it checks.
+Batches, digests, versions and keys are bytes that only the Rust core reads and validates.
 """
 
 from typing import Annotated, Final, Literal, TypeAlias, get_args
@@ -10,10 +10,10 @@ import msgspec
 from nacos_core import limits
 
 Number: TypeAlias = Annotated[int, msgspec.Meta(ge=0, le=2**62)]
-"""A boot, a revision or a count."""
+"""An incarnation, a revision or a count."""
 
 Parent: TypeAlias = Annotated[int, msgspec.Meta(ge=-1, lt=limits.DISTRO_NODES_COUNT)]
-"""What lies above the digests that are meant: -1 is the root, the others are its nodes."""
+"""Parent of a group of digests in the digest tree: -1 is the root, the others are inner nodes."""
 
 Leaf: TypeAlias = Annotated[int, msgspec.Meta(ge=0, lt=limits.DISTRO_LEAVES_COUNT)]
 Parents: TypeAlias = Annotated[tuple[Parent, ...], msgspec.Meta(max_length=limits.DISTRO_NODES_COUNT)]
@@ -23,39 +23,45 @@ Status: TypeAlias = Literal["starting", "serving"]
 
 
 class Message(msgspec.Struct, frozen=True, array_like=True, tag_field="message", gc=False):
-    """What all messages have in common."""
+    """Base of all messages."""
 
 
 class Heartbeat(Message, frozen=True, tag="d-beat"):
-    """The sender lives. ``starting``: it has not loaded yet and answers no client; ``revision``: of its records;
-    ``clock_ms``: what its clock shows, which never goes back while it runs and means nothing to anybody else."""
+    """A sign of life.
 
-    boot: Number
+    ``status`` is ``starting`` until the sender has loaded and serves clients. ``revision`` is that of its records.
+    ``clock_ms`` is its monotonic clock, which has no meaning on other nodes.
+    """
+
+    incarnation: Number
     status: Status
     revision: Number
     clock_ms: Number
 
 
 class Leaving(Message, frozen=True, tag="d-leave"):
-    """The last word of a node that stops: its clients go elsewhere, so its records stay for the grace."""
+    """The last message of a node that shuts down.
 
-    boot: Number
+    Its clients reconnect elsewhere, so its records are kept for the grace period.
+    """
+
+    incarnation: Number
 
 
 class Changes(Message, frozen=True, tag="d-changes"):
-    """Records, whole; each is applied only if it is newer than what the receiver has.
+    """Complete records. The receiver applies each one only if it is newer than its copy.
 
-    ``is_answer``: what the receiver of other records had newer ones of. It is not answered in turn.
+    ``is_response`` marks newer versions returned by the receiver of other changes. No response follows.
     """
 
     batch: bytes
-    is_answer: bool = False
+    is_response: bool = False
 
 
 class Verify(Message, frozen=True, tag="d-verify"):
-    """What the sender holds now, all changes that it sent before included."""
+    """A summary of the sender's own records, including all changes sent before."""
 
-    boot: Number
+    incarnation: Number
     revision: Number
     records: Number
     instances: Number
@@ -63,54 +69,54 @@ class Verify(Message, frozen=True, tag="d-verify"):
 
 
 class Verified(Message, frozen=True, tag="d-verified"):
-    """The sender has the same of the receiver's records as the receiver had at that revision."""
+    """A confirmation that the sender's copy equals the receiver's records at this revision."""
 
-    boot: Number
+    incarnation: Number
     revision: Number
 
 
 class DigestsWanted(Message, frozen=True, tag="d-digests?"):
-    """For the holder: the digests below these parents."""
+    """A request to the owner for the digests below these parents."""
 
-    boot: Number
+    incarnation: Number
     parents: Parents
 
 
 class Digests(Message, frozen=True, tag="d-digests"):
-    """From the holder: for each parent in turn, the digests of what lies below it."""
+    """The owner's digests below each of the parents, in order."""
 
-    boot: Number
+    incarnation: Number
     parents: Parents
     digests: bytes
 
 
 class VersionsWanted(Message, frozen=True, tag="d-versions?"):
-    """For the holder: keys and versions of the records in these leaves."""
+    """A request to the owner for keys and versions of the records in these leaves."""
 
-    boot: Number
+    incarnation: Number
     leaves: Leaves
 
 
 class Versions(Message, frozen=True, tag="d-versions"):
-    """From the holder: all that there is in these leaves. What is not named there does not exist any more."""
+    """The complete list of the owner's records in these leaves. Records that are not in it no longer exist."""
 
-    boot: Number
+    incarnation: Number
     leaves: Leaves
     versions: bytes
 
 
 class RecordsWanted(Message, frozen=True, tag="d-records?"):
-    """For the holder: what it knows of these keys, whose leaves it has named the versions of."""
+    """A request to the owner for the records with these keys, which are in the leaves last compared."""
 
-    boot: Number
+    incarnation: Number
     leaves: Leaves
     keys: bytes
 
 
 class RecordsSent(Message, frozen=True, tag="d-records"):
-    """From the holder: what it knows of the keys, be it its own or what another node has adopted."""
+    """The requested records. They may include records that another node has adopted."""
 
-    boot: Number
+    incarnation: Number
     leaves: Leaves
     batch: bytes
 
@@ -132,17 +138,17 @@ MESSAGES: Final[tuple[type[msgspec.Struct], ...]] = get_args(DistroMessage)
 
 
 class Load(msgspec.Struct, frozen=True, array_like=True, tag_field="question", tag="d-load", gc=False):
-    """A node that starts asks for the records of all holders that come after a cursor; b"" begins."""
+    """A request of a starting node for the records of all owners after a cursor; b"" is the start."""
 
     after: bytes
 
 
 class Page(msgspec.Struct, frozen=True, array_like=True, tag_field="answer", tag="d-page", gc=False):
-    """Some records, and the cursor for those after them; b"" ends."""
+    """A page of records, and the cursor of the next page; b"" is the end."""
 
     batch: bytes
     next: bytes
 
 
-QUESTIONS: Final = (Load,)
-ANSWERS: Final = (Page,)
+REQUESTS: Final = (Load,)
+RESPONSES: Final = (Page,)

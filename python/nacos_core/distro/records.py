@@ -1,159 +1,160 @@
-"""The core's records, as the rules see them."""
+"""Interface to the records in the Rust core."""
 
 from collections.abc import Sequence
 from typing import Protocol
 
 
-class Holder(Protocol):
-    """One boot of a node, and what is known of its records."""
+class Owner(Protocol):
+    """One incarnation of a node, and the state of its records here."""
 
     @property
     def node_id(self) -> str:
-        """Of the node."""
+        """Id of the node."""
 
     @property
-    def boot(self) -> int:
-        """Which of its starts."""
+    def incarnation(self) -> int:
+        """Incarnation of the node."""
 
     @property
     def records(self) -> int:
-        """Publications that it holds; removals are not counted."""
+        """Number of publications, without removals."""
 
     @property
     def instances(self) -> int:
-        """In these publications."""
+        """Number of instances in these publications."""
 
     @property
     def digest(self) -> bytes:
-        """Over these publications, 16 bytes."""
+        """Digest of these publications, 16 bytes."""
 
     @property
     def revision(self) -> int:
-        """The newest that is known here."""
+        """The newest revision known here."""
 
 
 class Publisher(Protocol):
-    """Somebody who offers a service."""
+    """A client that publishes instances of a service."""
 
     @property
     def node_id(self) -> str:
-        """Of the holder."""
+        """Id of the owner."""
 
     @property
-    def boot(self) -> int:
-        """Of the holder."""
+    def incarnation(self) -> int:
+        """Incarnation of the owner."""
 
     @property
     def kind(self) -> str:
-        """connection or address."""
+        """``connection`` or ``address``."""
 
     @property
     def publisher(self) -> str:
-        """The connection's number, or ip:port."""
+        """The number of the connection, or ip:port."""
 
     @property
     def epoch(self) -> int:
-        """How often it has changed its holder."""
+        """Number of ownership changes."""
 
     @property
     def revision(self) -> int:
-        """Of the holder, when it last changed."""
+        """The owner's revision at the last change."""
 
     @property
     def published_ms(self) -> int | None:
-        """When it was registered; wall time. None: nobody keeps it."""
+        """Wall-clock time of the registration; None: no node owns it any more."""
 
     @property
     def last_beat_ms(self) -> int | None:
-        """Wall time; None: it has none, or another node hears them."""
+        """Wall-clock time of the last beat; None: it sends no beats, or sends them to another node."""
 
     @property
     def instances(self) -> int:
-        """How many it offers."""
+        """Number of published instances."""
 
     @property
     def hidden(self) -> int:
-        """How many of these are not listed because somebody else has published them since."""
+        """Number of its instances that are not listed because another client has published them since."""
 
 
 class Applied(Protocol):
-    """What became of a batch."""
+    """The result of applying a batch."""
 
     @property
     def applied(self) -> int:
-        """Records that were newer than what was here."""
+        """Number of records that were newer than the copy here."""
 
     @property
     def older(self) -> int:
-        """Those that were not."""
+        """Number of records that were not newer."""
 
     @property
     def ours(self) -> bytes:
-        """The newer ones of this node, to be sent back; b"": none."""
+        """This node's newer versions, to be sent back; b"": none."""
 
 
 class Differences(Protocol):
-    """How what is here of a holder differs from what the holder says it has."""
+    """Differences between the copy of an owner's records and the owner's own list."""
 
     @property
     def wanted(self) -> bytes:
-        """Keys to ask it about."""
+        """Keys to request from the owner."""
 
     @property
     def wanted_count(self) -> int:
-        """How many keys."""
+        """Number of these keys."""
 
     @property
     def surplus(self) -> int:
-        """Records that it has not."""
+        """Number of records here that the owner does not have."""
 
 
 class Records(Protocol):
-    """The hub of the core; a table of dicts in tests. All raise ValueError for bytes that make no sense, and have then
-    changed nothing."""
+    """The records of a node, implemented by the core's hub, and by dictionaries in tests.
+
+    All methods raise ValueError for invalid bytes, without having changed anything.
+    """
 
     def take_changes(self, bytes_max: int) -> bytes | None:
-        """Own records that changed since the last call, the newest state of each; None: there are none."""
+        """Return the newest state of own records that changed since the last call, or None if there are none."""
 
     def apply(self, batch: bytes, now_ms: int) -> Applied:
-        """Takes each record that is newer than what is here."""
+        """Apply each record that is newer than the copy here."""
 
-    def owners(self) -> Sequence[Holder]:
-        """This boot of this node first, then all others of which there are records, by id and boot."""
+    def owners(self) -> Sequence[Owner]:
+        """Return this incarnation of this node first, then all other owners with records, by id and incarnation."""
 
-    def digests(self, node_id: str, boot: int, parent: int) -> bytes:
-        """The digests below the root (-1) or one of its nodes, 16 bytes each."""
+    def digests(self, node_id: str, incarnation: int, parent: int) -> bytes:
+        """Return the digests below the root (-1) or one of its nodes, 16 bytes each."""
 
-    def versions(self, node_id: str, boot: int, leaves: list[int]) -> bytes:
-        """Keys and versions of the records in these leaves."""
+    def versions(self, node_id: str, incarnation: int, leaves: list[int]) -> bytes:
+        """Return keys and versions of the records in these leaves."""
 
-    def differences(self, node_id: str, boot: int, leaves: list[int], theirs: bytes) -> Differences:
-        """Compares with ``versions`` of the holder."""
+    def differences(self, node_id: str, incarnation: int, leaves: list[int], theirs: bytes) -> Differences:
+        """Compare the copy with the owner's ``versions``."""
 
-    def fetch(self, node_id: str, boot: int, wanted: bytes) -> bytes:
-        """The records of these keys, as a batch."""
+    def fetch(self, node_id: str, incarnation: int, wanted: bytes) -> bytes:
+        """Return the records with these keys as a batch."""
 
-    def drop_surplus(self, node_id: str, boot: int, leaves: list[int], theirs: bytes, now_ms: int) -> int:
-        """Drops what the holder has not; says how many."""
+    def drop_surplus(self, node_id: str, incarnation: int, leaves: list[int], theirs: bytes, now_ms: int) -> int:
+        """Drop records that the owner does not have, and return their number."""
 
     def load(self, after: bytes, bytes_max: int) -> tuple[bytes, bytes]:
-        """A batch of records of all holders after a cursor, and the next cursor; b"" begins and ends."""
+        """Return a batch of records of all owners after a cursor, and the next cursor. b"" is the start and the end."""
 
-    def adopt(self, node_id: str, boot: int, now_ms: int) -> int:
-        """Takes over the addresses of a holder for which this node is responsible; says how many."""
+    def adopt(self, node_id: str, incarnation: int, now_ms: int) -> int:
+        """Take over those addresses of an owner for which this node is responsible, and return their number."""
 
-    def drop_owner(self, node_id: str, boot: int, now_ms: int, *, with_addresses: bool = False) -> int:
-        """Forgets the connections of a holder, or all that it has; says how many records."""
+    def drop_owner(self, node_id: str, incarnation: int, now_ms: int, *, with_addresses: bool = False) -> int:
+        """Drop the connections of an owner, or all its records, and return the number of records."""
 
-    def drop_replaced(self, node_id: str, boot: int, now_ms: int) -> int:
-        """Drop publications of connections to an earlier boot of a node whose instances were all registered again.
-        Return their number."""
+    def drop_replaced(self, node_id: str, incarnation: int, now_ms: int) -> int:
+        """Drop publications of an earlier incarnation that were all registered again, and return their number."""
 
     def set_members(self, node_ids: Sequence[str], *, own_id: str) -> None:
-        """Who may be responsible for addresses; none: this node for all."""
+        """Set the nodes that share the responsibility for addresses; none: this node is responsible for all."""
 
     def forget_removals(self, now_ms: int, up_to_revision: int) -> int:
-        """Own removals up to that revision are known to all; those of others go when they are old."""
+        """Forget own removals up to a revision that all members know, and old removals of other nodes."""
 
     def leave(self) -> None:
-        """From now on no change is noted."""
+        """Stop recording changes."""

@@ -1,11 +1,11 @@
-"""What is here of a holder is compared with what it holds, and only what differs is sent.
+"""Repair of copies: each copy is compared with its owner's records, and only the differences are transferred.
 
-A digest of everything, then of 64 parts, then of 64 parts of those that differ; then keys and versions, then records.
-Only the holder itself is asked. All it sends to one node arrives in order, so that its answers and what is here are of
-the same moment.
+The comparison descends a tree: first one digest of all records, then 64 digests of parts, then 64 digests for each part
+that differs, then keys and versions, and finally the records. Only the owner is asked. Its messages to one node arrive
+in order, so its responses and the copy belong to the same moment.
 """
 
-from dataclasses import dataclass
+import msgspec
 
 from nacos_core.distro.effects import Effect, ListsChanged, Send
 from nacos_core.distro.messages import (
@@ -27,32 +27,30 @@ _ROOT = (-1,)
 _DIGEST_BYTES = 16
 _NO_DIGEST = bytes(_DIGEST_BYTES)
 _INSTANCE_BYTES = 400
-"""About what one takes in a batch."""
+"""Approximate size of an instance in a batch."""
 
 
-@dataclass(slots=True)
-class Checked:
-    """What came of comparing with one member; shown to whoever looks."""
+class Checked(msgspec.Struct):
+    """The result of the last comparison with a member, for operators."""
 
-    boot: int = 0
+    incarnation: int = 0
     revision: int = 0
     is_equal: bool = False
     at: float | None = None
-    """When; None: not yet."""
+    """Time of the comparison; None: there was none yet."""
     repairs: int = 0
-    """How often something was different."""
+    """Number of comparisons that found differences."""
     repaired_records: int = 0
 
 
-@dataclass(slots=True)
-class _Repair:
-    boot: int
+class _Repair(msgspec.Struct):
+    incarnation: int
     progressed_at: float
     leaves_at_once: int
     leaves: tuple[int, ...] = ()
-    """To be compared yet; those that are being compared are the first ones."""
+    """Leaves that remain to be compared. The current request covers the first ones."""
     versions: bytes = b""
-    """What the holder has in these."""
+    """The owner's versions in these leaves."""
     is_counted: bool = False
 
     @property
@@ -61,7 +59,7 @@ class _Repair:
 
 
 class Repairs:
-    """One at a time for each holder."""
+    """The repairs in progress, at most one per owner."""
 
     def __init__(self, records: Records, timing: Timing) -> None:
         self._records = records
@@ -70,97 +68,99 @@ class Repairs:
         self._checked: dict[str, Checked] = {}
 
     def checked(self, node_id: str) -> Checked:
-        """What came of comparing with this member."""
+        """Return the result of the last comparison with this member."""
         return self._checked.setdefault(node_id, Checked())
 
     def forget(self, node_id: str) -> None:
-        """What was under way with that member will not come."""
+        """Abort the repair with a member."""
         self._repairs.pop(node_id, None)
 
     def shift(self, seconds: float) -> None:
-        """This node stood still for so long."""
+        """Ignore the time for which this node was paused."""
         for repair in self._repairs.values():
             repair.progressed_at += seconds
 
-    def compare(self, holder_id: str, verify: Verify, now: float) -> list[Effect]:
-        """The holder says what it has."""
-        checked = self.checked(holder_id)
-        checked.boot, checked.revision, checked.at = verify.boot, verify.revision, now
-        checked.is_equal = self._held(holder_id, verify.boot) == (verify.records, verify.digest)
+    def compare(self, owner_id: str, verify: Verify, now: float) -> list[Effect]:
+        """Compare the copy with the owner's summary. Confirm it if they are equal, otherwise start a repair."""
+        checked = self.checked(owner_id)
+        checked.incarnation, checked.revision, checked.at = verify.incarnation, verify.revision, now
+        checked.is_equal = self._summarize_copy(owner_id, verify.incarnation) == (verify.records, verify.digest)
         if checked.is_equal:
-            self._repairs.pop(holder_id, None)
-            return [Send(holder_id, Verified(verify.boot, verify.revision))]
-        under_way = self._repairs.get(holder_id)
+            self._repairs.pop(owner_id, None)
+            return [Send(owner_id, Verified(verify.incarnation, verify.revision))]
+        current = self._repairs.get(owner_id)
         if (
-            under_way is not None
-            and under_way.boot == verify.boot
-            and now - under_way.progressed_at < self._timing.verify_seconds / 2
+            current is not None
+            and current.incarnation == verify.incarnation
+            and now - current.progressed_at < self._timing.verify_seconds / 2
         ):
             return []
         leaf_bytes = 1 + _INSTANCE_BYTES * verify.instances // max(1, min(verify.records, DISTRO_LEAVES_COUNT))
         at_once = max(1, min(DISTRO_LEAVES_AT_ONCE, DISTRO_BATCH_BYTES_MAX // leaf_bytes))
-        self._repairs[holder_id] = _Repair(verify.boot, now, at_once)
-        return [Send(holder_id, DigestsWanted(verify.boot, _ROOT))]
+        self._repairs[owner_id] = _Repair(verify.incarnation, now, at_once)
+        return [Send(owner_id, DigestsWanted(verify.incarnation, _ROOT))]
 
-    def begin(self, holder_id: str, boot: int, now: float) -> list[Effect]:
-        """Compares without having been told what the holder has."""
-        self._repairs[holder_id] = _Repair(boot, now, DISTRO_LEAVES_AT_ONCE)
-        return [Send(holder_id, DigestsWanted(boot, _ROOT))]
+    def begin(self, owner_id: str, incarnation: int, now: float) -> list[Effect]:
+        """Start a repair without a summary from the owner."""
+        self._repairs[owner_id] = _Repair(incarnation, now, DISTRO_LEAVES_AT_ONCE)
+        return [Send(owner_id, DigestsWanted(incarnation, _ROOT))]
 
-    def progressed_at(self, holder_id: str) -> float | None:
-        """When an answer last came of what is being compared; None: nothing is."""
-        repair = self._repairs.get(holder_id)
+    def progressed_at(self, owner_id: str) -> float | None:
+        """Return when the last response of a repair arrived; None: no repair is in progress."""
+        repair = self._repairs.get(owner_id)
         return None if repair is None else repair.progressed_at
 
-    def digests_came(self, holder_id: str, digests: Digests, now: float) -> list[Effect]:
-        """Goes on below those that differ.
+    def handle_digests(self, owner_id: str, digests: Digests, now: float) -> list[Effect]:
+        """Continue with the parts whose digests differ.
 
         Raises:
-            ValueError: there are not as many as the parents have.
+            ValueError: the number of digests does not match the parents.
         """
         if len(digests.digests) != len(digests.parents) * DISTRO_NODES_COUNT * _DIGEST_BYTES:
             raise ValueError(f"{len(digests.digests)} bytes of digests for {len(digests.parents)} parents")
-        repair = self._repairs.get(holder_id)
-        if repair is None or repair.boot != digests.boot or repair.leaves:
+        repair = self._repairs.get(owner_id)
+        if repair is None or repair.incarnation != digests.incarnation or repair.leaves:
             return []
         repair.progressed_at = now
-        different = self._different(holder_id, digests)
+        different = self._different(owner_id, digests)
         if not different:
-            del self._repairs[holder_id]  # what was under way has come meanwhile
+            del self._repairs[owner_id]  # the missing changes have arrived meanwhile
             return []
         if digests.parents == _ROOT:
-            return [Send(holder_id, DigestsWanted(repair.boot, different))]
+            return [Send(owner_id, DigestsWanted(repair.incarnation, different))]
         repair.leaves = different
-        return [Send(holder_id, VersionsWanted(repair.boot, repair.compared))]
+        return [Send(owner_id, VersionsWanted(repair.incarnation, repair.compared))]
 
-    def versions_came(self, holder_id: str, versions: Versions, now: float) -> list[Effect]:
-        """Asks for what is missing or older here, and about what the holder has not.
+    def handle_versions(self, owner_id: str, versions: Versions, now: float) -> list[Effect]:
+        """Request records that are missing or outdated here, and those that the owner does not have.
 
         Raises:
-            ValueError: it makes no sense.
+            ValueError: the versions are invalid.
         """
-        repair = self._repairs.get(holder_id)
-        if repair is None or repair.boot != versions.boot or versions.leaves != repair.compared:
+        repair = self._repairs.get(owner_id)
+        if repair is None or repair.incarnation != versions.incarnation or versions.leaves != repair.compared:
             return []
-        found = self._records.differences(holder_id, repair.boot, list(versions.leaves), versions.versions)
+        found = self._records.differences(owner_id, repair.incarnation, list(versions.leaves), versions.versions)
         repair.progressed_at = now
         if not found.wanted_count and not found.surplus:
-            return self._next(holder_id, repair)
+            return self._next(owner_id, repair)
         if not repair.is_counted:
             repair.is_counted = True
-            self.checked(holder_id).repairs += 1
+            self.checked(owner_id).repairs += 1
         repair.versions = versions.versions
-        return [Send(holder_id, RecordsWanted(repair.boot, repair.compared, found.wanted))]
+        return [Send(owner_id, RecordsWanted(repair.incarnation, repair.compared, found.wanted))]
 
-    def records_came(self, holder_id: str, sent: RecordsSent, now: float, now_ms: int) -> list[Effect]:
-        """Takes them, and then drops what the holder has not: an address that another node has adopted meanwhile is
-        among what was sent, and is the other's from then on. The holder is told of what is newer here.
+    def handle_records(self, owner_id: str, sent: RecordsSent, now: float, now_ms: int) -> list[Effect]:
+        """Apply the received records, then drop those that the owner does not have.
+
+        The order matters: an address that another node has adopted meanwhile is among the received records and now
+        belongs to that node. Records that are newer here are sent back to the owner.
 
         Raises:
-            ValueError: they make no sense.
+            ValueError: the records are invalid.
         """
-        repair = self._repairs.get(holder_id)
-        if repair is None or repair.boot != sent.boot or sent.leaves != repair.compared:
+        repair = self._repairs.get(owner_id)
+        if repair is None or repair.incarnation != sent.incarnation or sent.leaves != repair.compared:
             return []
         effects: list[Effect] = []
         repaired = 0
@@ -168,32 +168,32 @@ class Repairs:
             applied = self._records.apply(sent.batch, now_ms)
             repaired = applied.applied
             if applied.ours:
-                effects.append(Send(holder_id, Changes(applied.ours, is_answer=True)))
-        repaired += self._records.drop_surplus(holder_id, repair.boot, list(sent.leaves), repair.versions, now_ms)
-        self.checked(holder_id).repaired_records += repaired
+                effects.append(Send(owner_id, Changes(applied.ours, is_response=True)))
+        repaired += self._records.drop_surplus(owner_id, repair.incarnation, list(sent.leaves), repair.versions, now_ms)
+        self.checked(owner_id).repaired_records += repaired
         repair.progressed_at = now
         if repaired:
             effects.append(ListsChanged())
-        return effects + self._next(holder_id, repair)
+        return effects + self._next(owner_id, repair)
 
-    def _next(self, holder_id: str, repair: _Repair) -> list[Effect]:
+    def _next(self, owner_id: str, repair: _Repair) -> list[Effect]:
         repair.leaves = repair.leaves[repair.leaves_at_once :]
         repair.versions = b""
         if repair.leaves:
-            return [Send(holder_id, VersionsWanted(repair.boot, repair.compared))]
-        del self._repairs[holder_id]
+            return [Send(owner_id, VersionsWanted(repair.incarnation, repair.compared))]
+        del self._repairs[owner_id]
         return []
 
-    def _held(self, node_id: str, boot: int) -> tuple[int, bytes]:
-        for holder in self._records.owners():
-            if (holder.node_id, holder.boot) == (node_id, boot):
-                return holder.records, holder.digest
+    def _summarize_copy(self, node_id: str, incarnation: int) -> tuple[int, bytes]:
+        for owner in self._records.owners():
+            if (owner.node_id, owner.incarnation) == (node_id, incarnation):
+                return owner.records, owner.digest
         return 0, _NO_DIGEST
 
-    def _different(self, holder_id: str, theirs: Digests) -> tuple[int, ...]:
+    def _different(self, owner_id: str, theirs: Digests) -> tuple[int, ...]:
         different: list[int] = []
         for place, parent in enumerate(theirs.parents):
-            ours = self._records.digests(holder_id, theirs.boot, parent)
+            ours = self._records.digests(owner_id, theirs.incarnation, parent)
             first = place * DISTRO_NODES_COUNT
             for number in range(DISTRO_NODES_COUNT):
                 start = (first + number) * _DIGEST_BYTES

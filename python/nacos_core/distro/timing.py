@@ -1,16 +1,15 @@
-"""Intervals of the rules, in seconds."""
+"""Intervals of the replication rules, in seconds."""
 
-from dataclasses import dataclass
+import msgspec
 
 from nacos_core import limits
 
 
-@dataclass(frozen=True, slots=True)
-class Timing:
-    """The defaults are what the documents promise."""
+class Timing(msgspec.Struct, frozen=True):
+    """The intervals. The defaults are documented for users."""
 
     heartbeat_seconds: float = limits.DISTRO_HEARTBEAT_SECONDS
-    """How often a node says that it lives, and looks after the others."""
+    """Interval between heartbeats, and between checks of departed owners."""
     suspicious_seconds: float = limits.DISTRO_SUSPICIOUS_SECONDS
     down_seconds: float = limits.DISTRO_DOWN_SECONDS
     stall_seconds: float = limits.DISTRO_STALL_SECONDS

@@ -1,117 +1,117 @@
-"""What a node shows of all this: who is there, who holds what, and why something is still listed."""
+"""Consistency report for operators: members, owners, and why a publisher is still listed."""
 
 from collections.abc import Mapping
 from math import isinf
 
 import msgspec
 
-from nacos_core.distro.graces import Absence
+from nacos_core.distro.departures import Absence
 from nacos_core.distro.machine import Machine
 from nacos_core.distro.members import Member
-from nacos_core.distro.records import Holder, Publisher
+from nacos_core.distro.records import Owner, Publisher
 
 
 class MemberView(msgspec.Struct, frozen=True, rename="camel"):
-    """Another node, as this one sees it."""
+    """Another node, as this node sees it."""
 
     node_id: str
     state: str
     """UP, SUSPICIOUS or DOWN."""
-    boot: int
+    incarnation: int = msgspec.field(name="boot")
     status: str | None
-    """starting or serving; None: it has not said, or has left."""
+    """``starting`` or ``serving``; None: no heartbeat yet, or it has left."""
     is_linked: bool
     heard_ms_ago: int | None
-    """None: not yet."""
+    """None: no message yet."""
     verified_revision: int
-    """Up to there it has confirmed what this node holds."""
+    """It has confirmed this node's records up to this revision."""
     sent_bytes: int
-    """Frames of these rules that it was sent since this node started."""
+    """Size of all registration messages sent to it since this node started."""
 
 
-class HolderView(msgspec.Struct, frozen=True, rename="camel"):
-    """One boot of a node, and what is here of its records."""
+class OwnerView(msgspec.Struct, frozen=True, rename="camel"):
+    """One incarnation of a node, and the state of its records here."""
 
     node_id: str
-    boot: int
+    incarnation: int = msgspec.field(name="boot")
     is_own: bool
     records: int
     instances: int
     digest: str
     revision: int
     lag: int
-    """Revisions that the holder has made and that are not here yet."""
+    """Number of the owner's revisions that have not arrived here yet."""
     is_verified: bool | None
-    """The last comparison found no difference; None: there was none."""
+    """Whether the last comparison found no difference; None: there was none."""
     verified_ms_ago: int | None
     repairs: int
     repaired_records: int
     gone: str | None
-    """Why nobody answers for it any more; None: somebody does."""
+    """Why the owner has departed; None: it is present."""
     gone_ms: int | None
     drops_in_ms: int | None
-    """When its connections are dropped; None: not as long as all stays as it is."""
+    """When its connections are dropped; None: not unless something changes."""
     is_stale: bool
-    """It is gone, and its records stay because no majority is seen."""
+    """The owner has departed, and its records are kept because this node sees no majority."""
 
 
 class Consistency(msgspec.Struct, frozen=True, rename="camel"):
-    """One node's part."""
+    """The consistency report of one node."""
 
     node_id: str
-    boot: int
+    incarnation: int = msgspec.field(name="boot")
     is_serving: bool
     reason: str
-    """Why it serves, or does not yet."""
+    """Why it serves clients, or does not yet."""
     sees_majority: bool
     responsible: list[str]
-    """Among whom addresses are shared."""
+    """Nodes that share the responsibility for addresses."""
     members: list[MemberView]
-    holders: list[HolderView]
+    owners: list[OwnerView] = msgspec.field(name="holders")
 
 
 class PublisherView(msgspec.Struct, frozen=True, rename="camel"):
-    """Somebody who offers a service."""
+    """A client that publishes instances of a service."""
 
     node_id: str
-    boot: int
+    incarnation: int = msgspec.field(name="boot")
     kind: str
-    """connection or address."""
+    """``connection`` or ``address``."""
     publisher: str
-    """The connection's number, or ip:port."""
+    """The number of the connection, or ip:port."""
     epoch: int
     revision: int
     published_ms: int | None
     last_beat_ms: int | None
-    """None: it has none, or another node hears them."""
+    """None: it sends no beats, or sends them to another node."""
     instances: int
     hidden: int
-    """How many of these are not listed because somebody else has published them since."""
+    """Number of its instances that are not listed because another client has published them since."""
     is_stale: bool
     why: str
-    """Why it is still here."""
+    """Why it is still listed."""
 
 
 def consistency(machine: Machine, now: float, sent_bytes: Mapping[str, int]) -> Consistency:
-    """As of now; seconds. ``sent_bytes``: by member."""
+    """Return the current report. ``now`` is in seconds; ``sent_bytes`` is by member."""
     return Consistency(
         node_id=machine.node_id,
-        boot=machine.boot,
+        incarnation=machine.incarnation,
         is_serving=machine.is_serving,
         reason=machine.loading.reason,
         sees_majority=machine.members.majority_since is not None,
         responsible=machine.members.responsible() or [machine.node_id],
         members=[_member(member, now, sent_bytes.get(member.node_id, 0)) for member in machine.members.others],
-        holders=[_holder(machine, holder, now) for holder in machine.records.owners()],
+        owners=[_owner(machine, owner, now) for owner in machine.records.owners()],
     )
 
 
 def publisher(machine: Machine, found: Publisher, now: float) -> PublisherView:
-    """One publisher of a service, and why it is there; seconds."""
-    absence = machine.graces.absence(found.node_id, found.boot)
+    """Return one publisher of a service and why it is listed. ``now`` is in seconds."""
+    absence = machine.departures.absence(found.node_id, found.incarnation)
     return PublisherView(
         node_id=found.node_id,
-        boot=found.boot,
+        incarnation=found.incarnation,
         kind=found.kind,
         publisher=found.publisher,
         epoch=found.epoch,
@@ -120,21 +120,21 @@ def publisher(machine: Machine, found: Publisher, now: float) -> PublisherView:
         last_beat_ms=found.last_beat_ms,
         instances=found.instances,
         hidden=found.hidden,
-        is_stale=absence is not None and isinf(machine.graces.ends_at(absence)),
+        is_stale=absence is not None and isinf(machine.departures.ends_at(absence)),
         why=_why(machine, found, absence, now),
     )
 
 
 def _why(machine: Machine, found: Publisher, absence: Absence | None, now: float) -> str:
     is_connection = found.kind == "connection"
-    if (found.node_id, found.boot) == (machine.node_id, machine.boot):
+    if (found.node_id, found.incarnation) == (machine.node_id, machine.incarnation):
         return "its connection to this node is open" if is_connection else "this node hears its beats"
     if absence is None:
         liveness = machine.members.find(found.node_id)
         state = liveness.liveness.value if liveness is not None else "unknown"
         return f"node {found.node_id} holds it and is {state}"
     gone = f"node {found.node_id} is gone ({absence.reason.value}) since {_ms(now - absence.since)} ms"
-    ends_at = machine.graces.ends_at(absence)
+    ends_at = machine.departures.ends_at(absence)
     if isinf(ends_at):
         return f"{gone}, and nothing is dropped as long as this node does not see a majority of the voters"
     if is_connection:
@@ -146,32 +146,32 @@ def _member(member: Member, now: float, sent_bytes: int) -> MemberView:
     return MemberView(
         node_id=member.node_id,
         state=member.liveness.value,
-        boot=member.boot,
+        incarnation=member.incarnation,
         status=member.status,
         is_linked=member.is_linked,
-        heard_ms_ago=_ms(member.silent_seconds(now)) if member.boot else None,
+        heard_ms_ago=_ms(member.silent_seconds(now)) if member.incarnation else None,
         verified_revision=member.verified_revision,
         sent_bytes=sent_bytes,
     )
 
 
-def _holder(machine: Machine, holder: Holder, now: float) -> HolderView:
-    is_own = (holder.node_id, holder.boot) == (machine.node_id, machine.boot)
-    member = machine.members.find(holder.node_id)
-    announced = member.revision if member is not None and member.boot == holder.boot else 0
-    checked = machine.repairs.checked(holder.node_id)
-    checked_at = checked.at if checked.boot == holder.boot else None
-    absence = None if is_own else machine.graces.absence(holder.node_id, holder.boot)
-    ends_at = None if absence is None else machine.graces.ends_at(absence)
-    return HolderView(
-        node_id=holder.node_id,
-        boot=holder.boot,
+def _owner(machine: Machine, owner: Owner, now: float) -> OwnerView:
+    is_own = (owner.node_id, owner.incarnation) == (machine.node_id, machine.incarnation)
+    member = machine.members.find(owner.node_id)
+    announced = member.revision if member is not None and member.incarnation == owner.incarnation else 0
+    checked = machine.repairs.checked(owner.node_id)
+    checked_at = checked.at if checked.incarnation == owner.incarnation else None
+    absence = None if is_own else machine.departures.absence(owner.node_id, owner.incarnation)
+    ends_at = None if absence is None else machine.departures.ends_at(absence)
+    return OwnerView(
+        node_id=owner.node_id,
+        incarnation=owner.incarnation,
         is_own=is_own,
-        records=holder.records,
-        instances=holder.instances,
-        digest=holder.digest.hex(),
-        revision=holder.revision,
-        lag=max(0, announced - holder.revision),
+        records=owner.records,
+        instances=owner.instances,
+        digest=owner.digest.hex(),
+        revision=owner.revision,
+        lag=max(0, announced - owner.revision),
         is_verified=None if checked_at is None else checked.is_equal,
         verified_ms_ago=None if checked_at is None else _ms(now - checked_at),
         repairs=checked.repairs,

@@ -1,5 +1,5 @@
-"""Connections between the nodes of a cluster: who may connect, and frames that go both ways.
+"""Connections between the nodes of a cluster: authentication, framing and message exchange.
 
-``addresses``, ``secret``, ``frames``, ``handshake``, ``protocol`` and ``back_off`` are rules without IO; ``network`` is
-the only place with sockets; ``transport`` puts them together.
+``addresses``, ``secret``, ``frames``, ``handshake``, ``protocol`` and ``back_off`` are rules without input or output.
+Only ``network`` opens sockets. ``transport`` combines them.
 """

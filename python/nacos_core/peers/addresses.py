@@ -1,10 +1,11 @@
-"""The names of members as ``--cluster`` gives them: ``host:port`` of HTTP, or ``host:port@peer_port``."""
+"""Member addresses in the format of ``--cluster``: ``host:port`` for HTTP, or ``host:port@peer_port``."""
 
 import ipaddress
 import re
 from collections.abc import Iterable, Sequence
-from dataclasses import dataclass
 from typing import Final, NamedTuple
+
+import msgspec
 
 from nacos_core.errors import WrongAddress
 from nacos_core.limits import GRPC_PORT_OFFSET, PEER_PORT_OFFSET
@@ -17,7 +18,7 @@ _ANY_ADDRESS: Final = ("0.0.0.0", "::")
 
 
 class PeerAddress(NamedTuple):
-    """Where a node takes connections of its peers."""
+    """The address on which a node accepts peer connections."""
 
     host: str
     port: int
@@ -26,23 +27,22 @@ class PeerAddress(NamedTuple):
         return join(self.host, self.port)
 
 
-@dataclass(frozen=True, slots=True, order=True)
-class Member:
-    """One entry of the list of members. The order is the same on every node, however the list was written."""
+class Member(msgspec.Struct, frozen=True, order=True):
+    """An entry of the member list. The sort order does not depend on how the list was written."""
 
     host: str
-    """Lower case; an IP address in its shortest form, without brackets."""
+    """Lower case. IP addresses are in their shortest form, without brackets."""
     port: int
     peer_port: int
 
     @property
     def name(self) -> str:
-        """``host:port``, which names the member for people and in the list."""
+        """``host:port``: the name of the member in messages and lists."""
         return join(self.host, self.port)
 
     @property
     def peer_address(self) -> PeerAddress:
-        """Where its peers dial it."""
+        """The address to which peers connect."""
         return PeerAddress(self.host, self.peer_port)
 
     def __str__(self) -> str:
@@ -51,34 +51,36 @@ class Member:
 
 
 def join(host: str, port: int) -> str:
-    """``host:port``, with brackets around an IPv6 address."""
+    """Return ``host:port``, with brackets around an IPv6 address."""
     return f"[{host}]:{port}" if ":" in host else f"{host}:{port}"
 
 
 def parse_member(text: str) -> Member:
-    """Reads ``host:port``, ``[ipv6]:port``, either with ``@peer_port``.
+    """Parse ``host:port`` or ``[ipv6]:port``, optionally followed by ``@peer_port``.
 
     Raises:
-        WrongAddress: says what is wrong with the text.
+        WrongAddress: the text is invalid.
     """
     name, has_peer_port, peer_port_text = text.strip().partition("@")
     host_text, has_port, port_text = name.rpartition(":")
     if not has_port or not host_text:
         raise WrongAddress(f"{text!r} is not host:port")
-    # The gRPC port lies 1000 higher and must exist too.
+    # The gRPC port is 1000 higher and must be valid too.
     port = _parse_port(text, port_text, _PORT_MAX - GRPC_PORT_OFFSET)
     if has_peer_port:
         peer_port = _parse_port(text, peer_port_text, _PORT_MAX)
     elif (peer_port := port + PEER_PORT_OFFSET) > _PORT_MAX:
-        raise WrongAddress(f"{text!r}: the peer port would be {peer_port}; name another one: {name}@PEER_PORT")
+        raise WrongAddress(
+            f"{text!r}: the default peer port would be {peer_port}; specify another one: {name}@PEER_PORT"
+        )
     return Member(_parse_host(text, host_text), port, peer_port)
 
 
 def parse_members(text: str) -> tuple[Member, ...]:
-    """Reads the list of ``--cluster``, separated by commas, in canonical order.
+    """Parse the comma-separated list of ``--cluster`` and return it in canonical order.
 
     Raises:
-        WrongAddress: an entry cannot be read, or two do not go together.
+        WrongAddress: an entry is invalid, or two entries conflict.
     """
     members = tuple(sorted(parse_member(entry) for entry in text.split(",")))
     check_overlaps(members)
@@ -86,10 +88,10 @@ def parse_members(text: str) -> tuple[Member, ...]:
 
 
 def check_overlaps(members: Iterable[Member]) -> None:
-    """Members on one host must not want the same port, be it for HTTP, for gRPC or for peers.
+    """Check that no two members on one host use the same port for HTTP, gRPC or peers.
 
     Raises:
-        WrongAddress: names both members and the port.
+        WrongAddress: two members conflict; the message names both and the port.
     """
     taken: dict[tuple[str, int], tuple[Member, str]] = {}
     seen: set[tuple[str, int]] = set()
@@ -116,14 +118,14 @@ def find_self(
     advertise: str | None = None,
     peer_port: int | None = None,
 ) -> Member:
-    """The one entry of the list that is this node: the one that ``--advertise`` names, or else ``host:port``.
+    """Return the list entry of this node: the one given by ``--advertise``, or else ``host:port``.
 
     Args:
-        port: None only with ``advertise``.
-        peer_port: of ``--peer-port``, which the list must agree with; None takes what the list says.
+        port: may be None only if ``advertise`` is given.
+        peer_port: the value of ``--peer-port``, which must match the list; None accepts the port in the list.
 
     Raises:
-        WrongAddress: none matches, or the list says something else about this node.
+        WrongAddress: no entry matches, or the entry has another peer port.
     """
     if port == 0:
         raise WrongAddress("--port 0 takes any free port, which no list of members can name: it excludes --cluster")
@@ -132,7 +134,7 @@ def find_self(
         source, wanted = "--advertise", parse_member(advertise)
     elif host in _ANY_ADDRESS:
         raise WrongAddress(
-            f"this node listens on {host}, that is everywhere, so --advertise host:port must say which member it is: "
+            f"this node listens on all addresses ({host}), so --advertise host:port must say which member it is: "
             f"{listed}"
         )
     else:
@@ -151,7 +153,7 @@ def find_self(
 
 
 def is_loopback_host(host: str) -> bool:
-    """Whether a host name or address stands for this machine only, as far as can be told without asking anybody."""
+    """Return whether a host name or address certainly refers to this machine. No name is resolved."""
     if host == "localhost":
         return True
     try:
@@ -182,7 +184,7 @@ def _parse_host(text: str, host_text: str) -> str:
     except ValueError:
         pass
     is_name = len(host) <= _HOST_NAME_CHARACTERS_MAX and _HOST_NAME.fullmatch(host)
-    # A name whose last label is a number would be taken for a mistyped or shortened IPv4 address by the system.
+    # The system would treat a name whose last label is a number as a mistyped or shortened IPv4 address.
     if not is_name or host.removesuffix(".").rpartition(".")[2].isdigit():
         raise WrongAddress(f"{text!r}: {host!r} is not a host name or an IP address")
     return host.removesuffix(".")

@@ -1,4 +1,4 @@
-"""How long to wait before dialling a peer again."""
+"""Delay before connecting to a peer again."""
 
 import random
 
@@ -6,18 +6,21 @@ from nacos_core.limits import PEER_BACK_OFF_SECONDS_MAX, PEER_BACK_OFF_SECONDS_M
 
 
 class BackOff:
-    """Doubles from 20 ms to 1 s, and takes from half to the whole of it, so that nodes do not dial in step."""
+    """Exponential back-off from 20 ms to 1 s.
 
-    def __init__(self, chance: random.Random) -> None:
-        self._chance = chance
+    A random part of up to half the delay prevents nodes from retrying in step.
+    """
+
+    def __init__(self, rng: random.Random) -> None:
+        self._rng = rng
         self._seconds = PEER_BACK_OFF_SECONDS_MIN
 
     def next_seconds(self) -> float:
-        """How long to wait now."""
+        """Return the next delay."""
         seconds = self._seconds
         self._seconds = min(2 * seconds, PEER_BACK_OFF_SECONDS_MAX)
-        return seconds * (1 + self._chance.random()) / 2
+        return seconds * (1 + self._rng.random()) / 2
 
     def reset(self) -> None:
-        """It worked: the next failure starts from the shortest time."""
+        """Return to the shortest delay after a success."""
         self._seconds = PEER_BACK_OFF_SECONDS_MIN

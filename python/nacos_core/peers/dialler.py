@@ -1,4 +1,4 @@
-"""Dials peers: once for a question, or again and again to keep a connection to a member."""
+"""Outgoing connections to peers: one for a single request, or a permanent one to a member."""
 
 import logging
 from typing import TYPE_CHECKING
@@ -24,12 +24,12 @@ if TYPE_CHECKING:
 _logger = logging.getLogger(__name__)
 
 
-async def shake_hands(connection: "Connection", handshake: "Handshake") -> None:
-    """Runs a handshake to its end; the stream stays open, also if it fails. There is no time limit.
+async def run_handshake(connection: "Connection", handshake: "Handshake") -> None:
+    """Run a handshake to its end. There is no time limit. The stream stays open even after a failure.
 
     Raises:
-        HandshakeRefused: one side said no; the other has been told why.
-        trio.BrokenResourceError: the connection ended.
+        HandshakeRefused: one side refused; the other has received the reason.
+        trio.BrokenResourceError: the connection was closed.
     """
     output = handshake.start()
     while True:
@@ -39,18 +39,19 @@ async def shake_hands(connection: "Connection", handshake: "Handshake") -> None:
             raise HandshakeRefused(handshake.refusal)
         if handshake.peer is not None:
             return
-        # No more than is allowed, so that nothing else is kept for a peer that is not proven.
+        # Read at most the allowed number of bytes: an unauthenticated peer must not occupy more memory.
         data = await connection.stream.receive_some(handshake.bytes_left)
         if not data:
-            raise trio.BrokenResourceError("closed by the other side before it had proven the cluster secret")
+            raise trio.BrokenResourceError("closed by the other side during the handshake")
         output = handshake.feed(data)
 
 
 class Dialler:
-    """Opens connections to peers.
+    """Factory of outgoing connections.
 
     Args:
-        new_handshake: (are both ends loopback addresses) → the dialling side of a handshake.
+        new_handshake: creates the dialling side of a handshake. Its argument tells whether both ends are loopback
+            addresses.
     """
 
     def __init__(
@@ -66,11 +67,11 @@ class Dialler:
         self._callbacks = callbacks
 
     async def open(self, address: "PeerAddress") -> Wire:
-        """Connects and proves both sides within the limits; whoever calls runs the wire.
+        """Connect and authenticate within the time limits. The caller must run the returned wire.
 
         Raises:
-            HandshakeRefused: one side said no.
-            PeerUnreachable: nobody is there, or it does not answer in time.
+            HandshakeRefused: one side refused.
+            PeerUnreachable: the peer does not accept the connection, or does not respond in time.
         """
         try:
             with trio.fail_after(limits.PEER_DIAL_SECONDS):
@@ -82,8 +83,8 @@ class Dialler:
         handshake = self._new_handshake(connection.is_local)
         try:
             with trio.fail_after(limits.PEER_HANDSHAKE_SECONDS):
-                await shake_hands(connection, handshake)
-            assert handshake.peer is not None, "a handshake that does not fail knows its peer"
+                await run_handshake(connection, handshake)
+            assert handshake.peer is not None, "a successful handshake identifies the peer"
             return Wire(connection.stream, handshake.peer, self._frame_type, self._callbacks)
         except BaseException as error:
             await trio.aclose_forcefully(connection.stream)
@@ -98,46 +99,46 @@ class Dialler:
 
 
 class Link:
-    """Keeps a connection to one member, for as long as ``run`` runs."""
+    """A permanent connection to one member, kept while ``run`` runs."""
 
     def __init__(
-        self, node_id: str, address: "PeerAddress", dialler: Dialler, callbacks: "Callbacks", chance: "random.Random"
+        self, node_id: str, address: "PeerAddress", dialler: Dialler, callbacks: "Callbacks", rng: "random.Random"
     ) -> None:
         self.node_id = node_id
         self.address = address
         self.wire: Wire | None = None
-        """The connection, while there is one."""
+        """The current connection, if any."""
         self.dropped_count = 0
-        """Messages to the member that were dropped."""
+        """Number of messages to the member that were dropped."""
         self._scope = trio.CancelScope()
         self._dialler = dialler
         self._callbacks = callbacks
-        self._back_off = BackOff(chance)
+        self._back_off = BackOff(rng)
         self._woken = trio.Event()
-        self._last_complaint = ""
+        self._last_warning = ""
 
     def send(self, message: "msgspec.Struct") -> int:
-        """Queues a message and gives its bytes; 0 if there is no connection, or too much waits. Does not wait."""
-        return 0 if self.wire is None else self.wire.tell(message)
+        """Queue a message and return its size in bytes; 0 if there is no connection or the queue is full."""
+        return 0 if self.wire is None else self.wire.notify(message)
 
     def wake(self) -> None:
-        """The member has shown that it lives: dial it now."""
+        """Connect now, without waiting for the back-off: the member has shown that it is alive."""
         self._woken.set()
 
     def stop(self) -> None:
-        """Ends ``run`` for good. The connection counts as lost at once."""
+        """End ``run`` permanently. The connection counts as lost at once."""
         self._scope.cancel()
-        self._lose()
+        self._mark_lost()
 
     async def run(self) -> None:
-        """Dials, and dials again after each failure, until ``stop`` is called or this is cancelled."""
+        """Connect, and reconnect after each failure, until ``stop`` is called or this is cancelled."""
         with self._scope:
             while True:
                 self._woken = trio.Event()
                 try:
                     wire = await self._dialler.open(self.address)
                 except PeerUnreachable as error:
-                    self._complain(str(error))
+                    self._warn(str(error))
                 else:
                     await self._use(wire)
                 with trio.move_on_after(self._back_off.next_seconds()):
@@ -147,28 +148,28 @@ class Link:
         if wire.peer.node_id != self.node_id:
             wire.end()
             await wire.run()
-            self._complain(f"{self.address} is node {wire.peer.node_id} and not node {self.node_id}")
+            self._warn(f"{self.address} is node {wire.peer.node_id} and not node {self.node_id}")
             self._callbacks.on_mismatch(self.node_id, wire.peer)
             return
         self._back_off.reset()
-        self._last_complaint = ""
+        self._last_warning = ""
         self.wire = wire
-        reason = "this node let it go"
+        reason = "closed by this node"
         try:
             self._callbacks.on_connected(self.node_id)
-            _logger.debug("connected to node %s at %s", self.node_id, self.address)
+            _logger.debug("connected: node=%s address=%s", self.node_id, self.address)
             reason = await wire.run()
         finally:
-            self._lose()
-            _logger.debug("connection to node %s at %s is over: %s", self.node_id, self.address, reason)
+            self._mark_lost()
+            _logger.debug("connection closed: %s: node=%s address=%s", reason, self.node_id, self.address)
 
-    def _lose(self) -> None:
+    def _mark_lost(self) -> None:
         if self.wire is not None:
             self.wire = None
             self._callbacks.on_lost(self.node_id)
 
-    def _complain(self, complaint: str) -> None:
-        # A member that is down is dialled every second: said once, until something else is the matter.
-        if complaint != self._last_complaint:
-            self._last_complaint = complaint
-            _logger.warning("no connection to %s (%s): %s", self.address, self.node_id, complaint)
+    def _warn(self, reason: str) -> None:
+        # A member that is down is dialled every second. Log each problem only once, until another one occurs.
+        if reason != self._last_warning:
+            self._last_warning = reason
+            _logger.warning("no connection to a member: %s: node=%s address=%s", reason, self.node_id, self.address)

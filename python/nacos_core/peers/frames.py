@@ -1,6 +1,6 @@
-"""Frames between nodes: a length of four bytes, big-endian, then one msgpack value of a known type.
+"""Frames between nodes: a big-endian length of four bytes, then one msgpack value of a known type.
 
-Decoding checks the type of everything and builds nothing but the structs that it was given.
+Decoding validates all types and creates only the given structs.
 """
 
 from collections.abc import Iterator
@@ -17,23 +17,23 @@ _encode = msgspec.msgpack.Encoder().encode
 
 
 def encode(frame: object) -> bytes:
-    """The frame as bytes, its length before it.
+    """Encode a frame, preceded by its length.
 
     Raises:
-        FrameError: it is longer than a peer would take.
+        FrameError: the frame is longer than peers accept.
     """
     body = _encode(frame)
     if len(body) > PEER_FRAME_BYTES_MAX:
-        raise FrameError(f"a frame of {len(body)} bytes is longer than the {PEER_FRAME_BYTES_MAX} that a peer takes")
+        raise FrameError(f"a frame of {len(body)} bytes exceeds the limit of {PEER_FRAME_BYTES_MAX} bytes")
     return _LENGTH.pack(len(body)) + body
 
 
 class FrameReader:
-    """Cuts the bytes of one connection into frames.
+    """Splits the bytes of one connection into frames.
 
     Args:
-        frame_type: what a frame may be; a union of tagged structs.
-        frame_bytes_max: a frame that announces more is refused when its length is read, before its bytes are kept.
+        frame_type: the accepted frames, as a union of tagged structs.
+        frame_bytes_max: longer frames are refused as soon as their length is read, before their bytes are buffered.
     """
 
     def __init__(self, frame_type: Any, frame_bytes_max: int = PEER_FRAME_BYTES_MAX) -> None:
@@ -43,12 +43,12 @@ class FrameReader:
         self._wanted = _LENGTH.size
 
     def feed(self, data: bytes | bytearray) -> Iterator[Any]:
-        """Takes the next bytes and gives each frame that they complete; the frames must be taken to the last.
+        """Add received bytes and yield each complete frame. The caller must consume all of them.
 
-        However the bytes are cut, the same frames come, and then the same error. After an error the reader is done.
+        The result does not depend on how the bytes are split. After an error the reader must not be used again.
 
         Raises:
-            FrameError: a length or a value is wrong; the frames before it have been given.
+            FrameError: a length or value is invalid. The frames before it were yielded.
         """
         if self._pending:
             self._pending += data
@@ -75,7 +75,7 @@ class FrameReader:
 
     @property
     def pending_bytes(self) -> int:
-        """How much of a frame has come that is not whole yet."""
+        """Number of buffered bytes of an incomplete frame."""
         return len(self._pending)
 
     def _keep(self, rest: memoryview, wanted: int) -> None:

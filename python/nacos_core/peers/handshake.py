@@ -1,4 +1,4 @@
-"""How two nodes prove to each other that they know the cluster secret, without saying it.
+"""Mutual authentication: two nodes prove that they know the cluster secret without sending it.
 
 ```
 dialling                                accepting
@@ -8,10 +8,10 @@ dialling                                accepting
                                   ←       Welcome(who I am, mac)
 ```
 
-Each mac is an HMAC-SHA256 over the side that made it, both nonces and what both sides said of themselves so far: a
-proof that is sent back, or sent again in another connection, fits nothing. Who the accepting node is, it says only to a
-proven peer. Either side may say ``Refused`` instead, and the connection is closed. What follows the handshake is not
-protected against somebody who can change bytes on the way.
+Each mac is an HMAC-SHA256 over the name of the side that created it, both nonces, and the identities sent so far. A
+proof that is reflected, or replayed on another connection, is therefore invalid. The accepting node reveals its
+identity only to an authenticated peer. Either side may send ``Refused`` instead and close the connection. The data
+after the handshake is not protected against an attacker who can modify packets.
 """
 
 import hashlib
@@ -33,7 +33,7 @@ SECRET_DIFFERS: Final = "the cluster secret differs"
 _TOO_LONG: Final = f"the handshake is not over after {PEER_HANDSHAKE_BYTES_MAX} bytes"
 _TOO_MUCH: Final = "more was sent than the handshake needs"
 
-# Only what can be shown as it is: these texts get into logs and answers.
+# Printable characters only: these texts appear in logs and responses.
 _Name = Annotated[str, msgspec.Meta(pattern=r"\A[!-~]{1,255}\Z")]
 _NameOrNothing = Annotated[str, msgspec.Meta(pattern=r"\A[!-~]{0,255}\Z")]
 _Line = Annotated[str, msgspec.Meta(pattern=r"\A[ -~]{1,800}\Z")]
@@ -42,21 +42,21 @@ _Mac = Annotated[bytes, msgspec.Meta(max_length=hashlib.sha256().digest_size)]
 
 
 class Identity(msgspec.Struct, frozen=True, array_like=True, gc=False):
-    """What a node says of itself."""
+    """The identity that a node claims."""
 
     node_id: _Name
     address: _NameOrNothing
-    """``host:port`` under which it wants to be known; empty for somebody who only asks, as the command line does."""
+    """The ``host:port`` at which others should reach it; empty for clients such as the command line."""
     cluster_id: _NameOrNothing = ""
-    """Empty: not in a cluster yet."""
+    """Empty: it is not in a cluster yet."""
 
 
 class _Frame(msgspec.Struct, frozen=True, array_like=True, tag_field="handshake", gc=False):
-    """What all frames of the handshake have in common."""
+    """Base of all frames of the handshake."""
 
 
 class Hello(_Frame, frozen=True, tag="hello"):
-    """The dialling side begins."""
+    """The first frame, from the dialling side."""
 
     version: int
     has_secret: bool
@@ -65,7 +65,7 @@ class Hello(_Frame, frozen=True, tag="hello"):
 
 
 class Challenge(_Frame, frozen=True, tag="challenge"):
-    """The accepting side wants a proof."""
+    """The response of the accepting side, which requests a proof."""
 
     version: int
     has_secret: bool
@@ -73,20 +73,20 @@ class Challenge(_Frame, frozen=True, tag="challenge"):
 
 
 class Proof(_Frame, frozen=True, tag="proof"):
-    """The dialling side's proof; empty where no secret is used."""
+    """The proof of the dialling side; empty if no secret is used."""
 
     mac: _Mac
 
 
 class Welcome(_Frame, frozen=True, tag="welcome"):
-    """The accepting side has seen the proof, and gives its own."""
+    """The identity and proof of the accepting side, sent after it has verified the other proof."""
 
     identity: Identity
     mac: _Mac
 
 
 class Refused(_Frame, frozen=True, tag="refused"):
-    """No; the sender closes the connection."""
+    """A refusal. The sender closes the connection."""
 
     reason: _Line
 
@@ -96,14 +96,14 @@ Frame: TypeAlias = Hello | Challenge | Proof | Welcome | Refused
 
 @dataclass(slots=True, kw_only=True)
 class Handshake:
-    """One side of one handshake: bytes in, bytes out. It is over once ``peer`` or ``refusal`` is set.
+    """One side of a handshake: bytes in, bytes out. It is over once ``peer`` or ``refusal`` is set.
 
     Args:
-        identity: what this node says of itself.
-        secret: the cluster secret; None if this node has none.
-        nonce: 32 bytes that nobody can foretell, never used before.
-        is_dialling: which side this is.
-        is_local: both ends of the connection are loopback addresses, so that no secret is needed.
+        identity: the identity of this node.
+        secret: the cluster secret, or None.
+        nonce: 32 unpredictable bytes that were never used before.
+        is_dialling: whether this is the dialling side.
+        is_local: whether both ends of the connection are loopback addresses, so that no secret is needed.
     """
 
     identity: Identity
@@ -113,9 +113,9 @@ class Handshake:
     is_local: bool
 
     peer: Identity | None = field(default=None, init=False)
-    """Who the other side is, once it is proven."""
+    """The identity of the other side, once it is authenticated."""
     refusal: str = field(default="", init=False)
-    """Why it failed, for people; in words that hold for both sides."""
+    """Why the handshake failed. The text is valid for both sides."""
     _hello: Hello | None = field(default=None, init=False)
     _challenge: Challenge | None = field(default=None, init=False)
     _reader: FrameReader = field(init=False)
@@ -123,30 +123,30 @@ class Handshake:
 
     def __post_init__(self) -> None:
         if len(self.nonce) != NONCE_BYTES:
-            raise ValueError(f"a nonce has {NONCE_BYTES} bytes")
+            raise ValueError(f"a nonce must have {NONCE_BYTES} bytes, got {len(self.nonce)}")
         if self.secret is not None and not self.secret:
-            raise ValueError("an empty secret is none")
+            raise ValueError("the secret must not be empty; use None for no secret")
         self._reader = FrameReader(Frame, PEER_HANDSHAKE_BYTES_MAX)
 
     @property
     def is_over(self) -> bool:
-        """Nothing more is read: the peer is known, or refused."""
+        """Whether the peer has been accepted or refused."""
         return self.peer is not None or bool(self.refusal)
 
     @property
     def bytes_left(self) -> int:
-        """How many more bytes may be read; more than 0 until it is over."""
+        """How many more bytes may be read; positive until the handshake is over."""
         return PEER_HANDSHAKE_BYTES_MAX - self._bytes_count
 
     def start(self) -> bytes:
-        """What to send first; nothing on the accepting side."""
+        """Return the first bytes to send; empty on the accepting side."""
         if not self.is_dialling:
             return b""
         self._hello = Hello(VERSION, self.secret is not None, self.nonce, self.identity)
         return encode(self._hello)
 
     def feed(self, data: bytes | bytearray) -> bytes:
-        """Takes the next bytes of the other side and gives what to send, also when that is a refusal."""
+        """Handle received bytes and return the bytes to send, which may be a refusal."""
         if self.is_over:
             return b""
         self._bytes_count += len(data)
@@ -157,45 +157,45 @@ class Handshake:
             for frame in self._reader.feed(data):
                 if self.is_over:
                     return self._refuse(_TOO_MUCH)
-                output += self._take(frame)
+                output += self._handle_frame(frame)
         except FrameError as error:
             return self._refuse(_TOO_MUCH if self.is_over else str(error))
         if self.is_over:
             return self._refuse(_TOO_MUCH) if self._reader.pending_bytes else output
         return output if self.bytes_left else self._refuse(_TOO_LONG)
 
-    def _take(self, frame: Frame) -> bytes:
+    def _handle_frame(self, frame: Frame) -> bytes:
         if isinstance(frame, Refused):
             self.refusal = frame.reason
             return b""
-        step = self._steps().get(type(frame))
-        if step is None:
+        handler = self._accepted_frames().get(type(frame))
+        if handler is None:
             return self._refuse(f"{type(frame).__name__} was not expected")
-        return step(frame)
+        return handler(frame)
 
-    def _steps(self) -> dict[type, Callable[..., bytes]]:
-        """What this side waits for."""
+    def _accepted_frames(self) -> dict[type, Callable[..., bytes]]:
+        """Return the frames that this side accepts now, with their handlers."""
         if self.is_dialling:
-            return {Challenge: self._take_challenge} if self._challenge is None else {Welcome: self._take_welcome}
-        return {Hello: self._take_hello} if self._hello is None else {Proof: self._take_proof}
+            return {Challenge: self._handle_challenge} if self._challenge is None else {Welcome: self._handle_welcome}
+        return {Hello: self._handle_hello} if self._hello is None else {Proof: self._handle_proof}
 
-    def _take_hello(self, hello: Hello) -> bytes:
+    def _handle_hello(self, hello: Hello) -> bytes:
         self._hello = hello
         self._challenge = Challenge(VERSION, self.secret is not None, self.nonce)
         if reason := self._reason_against(hello, self._challenge):
             return self._refuse(reason)
         return encode(self._challenge)
 
-    def _take_challenge(self, challenge: Challenge) -> bytes:
-        assert self._hello is not None, "the dialling side begins with a hello"
+    def _handle_challenge(self, challenge: Challenge) -> bytes:
+        assert self._hello is not None, "the dialling side sends a hello first"
         self._challenge = challenge
-        # Checked on this side as well: nobody can talk a node with a secret into going without.
+        # The dialling side checks this too, so that a node with a secret can never be persuaded to connect without one.
         if reason := self._reason_against(self._hello, challenge):
             return self._refuse(reason)
         return encode(Proof(self._mac("dialling", None)))
 
-    def _take_proof(self, proof: Proof) -> bytes:
-        assert self._hello is not None, "a proof is expected after a hello only"
+    def _handle_proof(self, proof: Proof) -> bytes:
+        assert self._hello is not None, "a proof is accepted only after a hello"
         if not hmac.compare_digest(proof.mac, self._mac("dialling", None)):
             return self._refuse(SECRET_DIFFERS)
         if reason := self._reason_against_identity(self._hello.identity):
@@ -203,7 +203,7 @@ class Handshake:
         self.peer = self._hello.identity
         return encode(Welcome(self.identity, self._mac("accepting", self.identity)))
 
-    def _take_welcome(self, welcome: Welcome) -> bytes:
+    def _handle_welcome(self, welcome: Welcome) -> bytes:
         if not hmac.compare_digest(welcome.mac, self._mac("accepting", welcome.identity)):
             return self._refuse(SECRET_DIFFERS)
         if reason := self._reason_against_identity(welcome.identity):
@@ -212,7 +212,7 @@ class Handshake:
         return b""
 
     def _reason_against(self, hello: Hello, challenge: Challenge) -> str:
-        """What is wrong with the two sides before anything is proven."""
+        """Return why the two sides do not match, before authentication; "" if they do."""
         if hello.version != challenge.version:
             return (
                 f"the dialling side speaks version {hello.version} of the peer protocol, "
@@ -228,7 +228,7 @@ class Handshake:
         return ""
 
     def _reason_against_identity(self, other: Identity) -> str:
-        """What is wrong with a peer that is proven."""
+        """Return why an authenticated peer is refused; "" if it is accepted."""
         if other.node_id == self.identity.node_id:
             return f"both sides are node {other.node_id}: a node has met itself, or a copy of its data folder"
         own, its = self.identity.cluster_id, other.cluster_id
@@ -240,9 +240,10 @@ class Handshake:
     def _mac(self, side: str, accepting: Identity | None) -> bytes:
         if self.secret is None:
             return b""
-        # One msgpack value: every part has its length, so that no two different conversations have the same bytes.
-        said = msgspec.msgpack.encode((side, self._hello, self._challenge, accepting))
-        return hmac.digest(self.secret, said, "sha256")
+        # A single msgpack value contains the length of every part, so different conversations never have the same
+        # bytes.
+        conversation = msgspec.msgpack.encode((side, self._hello, self._challenge, accepting))
+        return hmac.digest(self.secret, conversation, "sha256")
 
     def _refuse(self, reason: str) -> bytes:
         self.peer = None

@@ -1,4 +1,7 @@
-"""Connections between machines. This is the only place of this package with sockets; a simulation has its own."""
+"""Network connections between nodes.
+
+This is the only module of the package that uses sockets; the simulation replaces it.
+"""
 
 import socket
 from collections.abc import Awaitable, Callable
@@ -7,50 +10,50 @@ from typing import NamedTuple, Protocol
 import trio
 
 from nacos_core.errors import StartError
-from nacos_core.hosts import resolve
 from nacos_core.limits import LISTEN_BACKLOG_COUNT, PEER_UNACKNOWLEDGED_MS
 from nacos_core.peers.addresses import PeerAddress, is_loopback_host, join
+from nacos_core.system.hosts import resolve
 
 
 class Connection(NamedTuple):
-    """A stream to another node, nothing proven yet."""
+    """A stream to another node that is not authenticated yet."""
 
     stream: trio.abc.Stream
     remote: str
-    """The other end as the network knows it, ``address:port``, for the log."""
+    """The remote ``address:port``, for log lines."""
     is_local: bool
-    """Both ends are loopback addresses."""
+    """Whether both ends are loopback addresses."""
 
 
 Handler = Callable[[Connection], Awaitable[None]]
 
 
 class Listener(Protocol):
-    """A port that peers can dial; connections wait in it from when it was made."""
+    """A port for peer connections. Connections queue in it as soon as it exists."""
 
     @property
     def address(self) -> PeerAddress:
-        """Where it listens; the port is a real one, also if port 0 was asked for."""
+        """The address on which it listens, with the actual port if port 0 was requested."""
 
     async def serve(self, handler: Handler) -> None:
-        """Runs ``handler`` in a task of its own for each connection, until cancelled. The handler closes the stream."""
+        """Run ``handler`` in a separate task for each connection, until cancelled. The handler closes the stream."""
 
     def close(self) -> None:
-        """Takes no further connections. Not while ``serve`` runs."""
+        """Stop listening. Must not be called while ``serve`` runs."""
 
 
 class Network(Protocol):
-    """What connects nodes."""
+    """Interface to the network."""
 
     async def dial(self, address: PeerAddress) -> Connection:
-        """Connects; there is no time limit, whoever calls sets one.
+        """Connect to a node. There is no time limit; the caller must set one.
 
         Raises:
-            OSError: nobody is there.
+            OSError: the connection failed.
         """
 
     def listen(self, address: PeerAddress) -> Listener:
-        """Begins to listen; port 0 takes a free one.
+        """Start to listen; port 0 selects a free port.
 
         Raises:
             StartError: the address cannot be used.
@@ -58,22 +61,22 @@ class Network(Protocol):
 
 
 class TcpNetwork:
-    """The real one."""
+    """The implementation of ``Network`` with TCP."""
 
     async def dial(self, address: PeerAddress) -> Connection:
-        """As ``Network.dial``."""
+        """See ``Network.dial``."""
         try:
             stream = await trio.open_tcp_stream(address.host, address.port)
         except OSError as error:
-            # Trio tries every address of a name, and keeps what was the matter with each behind a summary.
+            # Trio tries every address of a name and hides the individual errors behind a summary. Report the first one.
             each = error.__cause__.exceptions if isinstance(error.__cause__, BaseExceptionGroup) else ()
             raise next((one for one in each if isinstance(one, OSError)), error) from None
-        except UnicodeError:  # what the codec for host names says of one that cannot be
-            raise OSError(0, "this is no host name") from None
+        except UnicodeError:  # raised by the codec for invalid host names
+            raise OSError(0, "invalid host name") from None
         return _connection(stream)
 
     def listen(self, address: PeerAddress) -> "TcpListener":
-        """As ``Network.listen``, on every address that the host name stands for."""
+        """See ``Network.listen``. It listens on every address of the host name."""
         places = resolve(address.host)
         sockets: list[socket.socket] = []
         port = address.port
@@ -89,20 +92,20 @@ class TcpNetwork:
 
 
 class TcpListener:
-    """Bound sockets that listen already."""
+    """Bound sockets that are listening."""
 
     def __init__(self, address: PeerAddress, sockets: list[socket.socket]) -> None:
         self.address = address
-        """As ``Listener.address``."""
+        """See ``Listener.address``."""
         self._sockets = sockets
 
     async def serve(self, handler: Handler) -> None:
-        """As ``Listener.serve``; closes the sockets at the end."""
+        """See ``Listener.serve``. Closes the sockets at the end."""
 
         async def serve_one(stream: trio.SocketStream) -> None:
             try:
                 connection = _connection(stream)
-            except OSError:  # the other side has gone already
+            except OSError:  # the other side has already disconnected
                 await trio.aclose_forcefully(stream)
             else:
                 await handler(connection)
@@ -111,7 +114,7 @@ class TcpListener:
         await trio.serve_listeners(serve_one, listeners)
 
     def close(self) -> None:
-        """As ``Listener.close``."""
+        """See ``Listener.close``."""
         for one in self._sockets:
             one.close()
 
@@ -132,9 +135,9 @@ def _listen(family: int, host: str, port: int) -> socket.socket:
 
 
 def _connection(stream: trio.SocketStream) -> Connection:
-    """Has the socket find out soon when the other machine is gone. A ``SocketStream`` has TCP_NODELAY already."""
+    """Configure a socket to detect a dead machine quickly. A ``SocketStream`` already has TCP_NODELAY."""
     stream.setsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1)
-    # Where the system has them (all on Linux): probes while idle, and a limit on what is not acknowledged.
+    # Send probes while idle, and limit the time for unacknowledged data. Linux has all of these options.
     options = {
         "TCP_KEEPIDLE": 1,
         "TCP_KEEPINTVL": 1,

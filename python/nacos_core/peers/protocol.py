@@ -1,6 +1,6 @@
-"""Every frame that nodes exchange once they know each other. What is not listed here cannot be decoded.
+"""All frames that nodes exchange after the handshake. Other frames cannot be decoded.
 
-New messages and questions are added to ``PROTOCOL`` at the end of this file.
+Add new messages, requests and responses to ``PROTOCOL`` at the end of this file.
 """
 
 from dataclasses import dataclass
@@ -9,7 +9,7 @@ from typing import Any, Final, Generic, TypeAlias, TypeVar, Union, get_args
 import msgspec
 
 from nacos_core.cluster import loads, observations
-from nacos_core.cluster import questions as cluster
+from nacos_core.cluster import requests as cluster
 from nacos_core.distro import forwarding
 from nacos_core.distro import messages as distro
 from nacos_core.raft.messages import ReplicaMessage
@@ -18,55 +18,55 @@ _T = TypeVar("_T")
 
 
 class _Frame(msgspec.Struct, frozen=True, array_like=True, tag_field="frame", gc=False):
-    """What all frames have in common."""
+    """Base of all frames."""
 
 
-class Tell(_Frame, Generic[_T], frozen=True, tag=0):
-    """A message; it may be lost, and nothing comes back."""
+class Notify(_Frame, Generic[_T], frozen=True, tag=0):
+    """A message without a response. It may be lost."""
 
     message: _T
 
 
-class Ask(_Frame, Generic[_T], frozen=True, tag=1):
-    """A question; ``Answer`` or ``Refuse`` of the same number comes back over the same connection."""
+class Request(_Frame, Generic[_T], frozen=True, tag=1):
+    """A request. The response is a ``Response`` or an ``Error`` with the same number, over the same connection."""
 
     number: int
     request: _T
 
 
-class Answer(_Frame, Generic[_T], frozen=True, tag=2):
-    """The answer to a question."""
+class Response(_Frame, Generic[_T], frozen=True, tag=2):
+    """The response to a request."""
 
     number: int
     response: _T
 
 
-class Refuse(_Frame, frozen=True, tag=3):
-    """Why there is no answer to a question."""
+class Error(_Frame, frozen=True, tag=3):
+    """The reason why a request failed."""
 
     number: int
     reason: str
 
 
-AnyFrame: TypeAlias = "Tell[Any] | Ask[Any] | Answer[Any] | Refuse"
+AnyFrame: TypeAlias = "Notify[Any] | Request[Any] | Response[Any] | Error"
 
 
 @dataclass(frozen=True, slots=True)
 class Protocol:
-    """The types of messages, questions and answers. Each list is one union: tags differ, their field is the same."""
+    """The types of messages, requests and responses. Each list forms one union of structs with the same tag field."""
 
     messages: tuple[type[msgspec.Struct], ...] = ()
     requests: tuple[type[msgspec.Struct], ...] = ()
     responses: tuple[type[msgspec.Struct], ...] = ()
 
     def frame_type(self) -> Any:
-        """The union of all frames, for ``FrameReader``."""
-        # Types that are put together at run time are beyond what a type checker follows.
-        tell, ask, answer = (
+        """Return the union of all frames, for ``FrameReader``."""
+        # Type checkers do not support types that are built at run time.
+        notify, request, response = (
             kind[_union(types)]
-            for kind, types in ((Tell, self.messages), (Ask, self.requests), (Answer, self.responses))
+            for kind, types in ((Notify, self.messages), (Request, self.requests), (Response, self.responses))
         )
-        return Union[tell, ask, answer, Refuse]  # noqa: UP007
+        return Union[notify, request, response, Error]  # noqa: UP007
 
 
 def _union(types: tuple[type[msgspec.Struct], ...]) -> Any:
@@ -76,11 +76,11 @@ def _union(types: tuple[type[msgspec.Struct], ...]) -> Any:
 PROTOCOL: Final = Protocol(
     messages=(*get_args(ReplicaMessage), *distro.MESSAGES),
     requests=(
-        *(*cluster.QUESTIONS, *forwarding.QUESTIONS, *distro.QUESTIONS),
-        *(*observations.QUESTIONS, *loads.QUESTIONS),
+        *(*cluster.REQUESTS, *forwarding.REQUESTS, *distro.REQUESTS),
+        *(*observations.REQUESTS, *loads.REQUESTS),
     ),
     responses=(
-        *(*cluster.ANSWERS, *forwarding.ANSWERS, *distro.ANSWERS),
-        *(*observations.ANSWERS, *loads.ANSWERS),
+        *(*cluster.RESPONSES, *forwarding.RESPONSES, *distro.RESPONSES),
+        *(*observations.RESPONSES, *loads.RESPONSES),
     ),
 )

@@ -1,4 +1,4 @@
-"""The cluster secret: what every node of a cluster knows and nobody else does."""
+"""The cluster secret, which all nodes of a cluster share."""
 
 import hmac
 import stat
@@ -15,18 +15,18 @@ _READABLE_BY_OTHERS: Final = stat.S_IRGRP | stat.S_IROTH
 
 
 def digest_key(secret: bytes | None, bytes_count: int) -> bytes:
-    """The key of the core's digests: the same on all members, which compare them, and known to nobody else."""
+    """Return the key for the core's digests. All members derive the same key, because they compare these digests."""
     return hmac.digest(secret or b"", b"distro digest", "sha256")[:bytes_count]
 
 
 def load_secret(file: Path | None, environment: Mapping[str, str], warn: Callable[[str], None]) -> bytes | None:
-    """The secret of ``--cluster-secret-file``, or else of the environment, or None.
+    """Load the secret from ``--cluster-secret-file``, or else from the environment; None if neither is set.
 
     Args:
-        warn: told when others can read the file.
+        warn: called with a warning if other users can read the file.
 
     Raises:
-        SettingsError: the file cannot be read, or what is given is no secret. The secret itself is never named.
+        SettingsError: the file cannot be read, or the secret is invalid. The message never contains the secret.
     """
     if file is not None:
         return read_secret_file(file, warn)
@@ -36,7 +36,7 @@ def load_secret(file: Path | None, environment: Mapping[str, str], warn: Callabl
 
 
 def read_secret_file(file: Path, warn: Callable[[str], None]) -> bytes:
-    """As ``load_secret``, of a file that is known."""
+    """Read the secret from a file; see ``load_secret``."""
     try:
         with file.open("rb") as opened:
             data = opened.read(CLUSTER_SECRET_BYTES_MAX + 1)
@@ -50,10 +50,10 @@ def read_secret_file(file: Path, warn: Callable[[str], None]) -> bytes:
 
 
 def parse_secret(data: bytes, source: str) -> bytes:
-    """The secret in ``data``, which may end with one line break. ``source`` is named in errors.
+    """Validate a secret, which may end with one line break. ``source`` is named in errors.
 
     Raises:
-        SettingsError: too short, too long, more than one line, or not UTF-8.
+        SettingsError: the secret is too short, too long, has several lines, or is not UTF-8.
     """
     if len(data) > CLUSTER_SECRET_BYTES_MAX:
         raise SettingsError(f"{source}: the cluster secret is longer than {CLUSTER_SECRET_BYTES_MAX} bytes")
@@ -73,14 +73,14 @@ def parse_secret(data: bytes, source: str) -> bytes:
 
 
 def check_secret(members: Iterable[Member], secret: bytes | None) -> None:
-    """A cluster without a secret stays on its machine.
+    """Require a secret unless all members are on this machine.
 
     Raises:
-        SettingsError: there is no secret, and a member is not on loopback.
+        SettingsError: there is no secret, and a member is not on a loopback address.
     """
     exposed = [member for member in members if not is_loopback_host(member.host)]
     if secret is None and exposed:
         raise SettingsError(
-            f"the member {exposed[0].name} is not on a loopback address and there is no cluster secret: anybody could "
+            f"the member {exposed[0].name} is not on a loopback address and there is no cluster secret: any host could "
             f"join. Give every member the same --cluster-secret-file (or {SECRET_VARIABLE})."
         )

@@ -1,7 +1,8 @@
-"""All connections of a node to the other nodes.
+"""All connections of a node to other nodes.
 
-A node sends to members over the connections that it dialled, and receives over those that it accepted: two members have
-two. Questions are answered over the connection they came by, and so are nodes that are not members.
+A node sends to members over the connections that it opened, and receives over those that it accepted, so two members
+share two connections. Responses use the connection of their request. Nodes that are not members receive messages over
+the connection that they opened.
 """
 
 import logging
@@ -12,11 +13,11 @@ import trio
 
 from nacos_core import limits
 from nacos_core.errors import HandshakeRefused, NacosCoreError, OutcomeUnknown, PeerUnreachable
-from nacos_core.peers.dialler import Dialler, Link, shake_hands
+from nacos_core.peers.dialler import Dialler, Link, run_handshake
 from nacos_core.peers.handshake import NONCE_BYTES, Handshake, Identity
 from nacos_core.peers.protocol import PROTOCOL, Protocol
 from nacos_core.peers.wire import Callbacks, Wire
-from nacos_core.supervision import Supervisor
+from nacos_core.system.supervision import Supervisor
 
 if TYPE_CHECKING:
     import random
@@ -30,7 +31,7 @@ _logger = logging.getLogger(__name__)
 
 
 class PeerState(NamedTuple):
-    """How the connection to one member stands."""
+    """The state of the connection to one member."""
 
     node_id: str
     address: "PeerAddress"
@@ -40,15 +41,15 @@ class PeerState(NamedTuple):
 
 
 class Peers:
-    """Made before anything runs; ``run`` keeps the connections.
+    """The peer connections of a node. They are open while ``run`` runs.
 
     Args:
-        identity: called for each handshake, as the cluster id and the address may come later.
-        secret: the cluster secret, of ``peers.secret``; None if there is none.
-        entropy: gives that many bytes that nobody can foretell.
-        chance: for the jitter of back-off.
-        callbacks: what to do with what comes in; may be changed at any time.
-        supervisor: catches unexpected errors of single connections; None: they end ``run``.
+        identity: called for each handshake, because cluster id and address may be set later.
+        secret: the cluster secret (see ``peers.secret``), or None.
+        random_bytes: returns the given number of unpredictable bytes.
+        rng: source of randomness for back-off delays.
+        callbacks: handlers of incoming data; may be changed at any time.
+        supervisor: handles unexpected errors of single connections; None: they end ``run``.
     """
 
     def __init__(
@@ -57,8 +58,8 @@ class Peers:
         network: "Network",
         identity: Callable[[], Identity],
         secret: bytes | None,
-        entropy: Callable[[int], bytes],
-        chance: "random.Random",
+        random_bytes: Callable[[int], bytes],
+        rng: "random.Random",
         callbacks: Callbacks | None = None,
         protocol: Protocol = PROTOCOL,
         supervisor: Supervisor | None = None,
@@ -67,21 +68,21 @@ class Peers:
         self.callbacks = callbacks or Callbacks()
         self._identity = identity
         self._secret = secret
-        self._entropy = entropy
-        self._chance = chance
+        self._random_bytes = random_bytes
+        self._rng = rng
         self._frame_type = protocol.frame_type()
         self._dialler = Dialler(network, self._dialling_handshake, self._frame_type, self.callbacks)
         self._links: dict[str, Link] = {}
         self._nursery: trio.Nursery | None = None
         self._unproven_count = 0
         self._accepted: dict[Wire, None] = {}
-        self._complaints: dict[tuple[str, str], float] = {}
+        self._warned_until: dict[tuple[str, str], float] = {}
 
     async def run(self, listener: "Listener | None" = None) -> None:
-        """Dials the members and serves ``listener`` until cancelled. Then every connection is closed.
+        """Connect to the members and serve ``listener`` until cancelled, then close all connections.
 
         Raises:
-            ExceptionGroup: what a callback raised.
+            ExceptionGroup: a callback raised an exception.
         """
         try:
             async with trio.open_nursery() as nursery:
@@ -96,9 +97,9 @@ class Peers:
             self._nursery = None
 
     def set_members(self, addresses: "Mapping[str, PeerAddress]") -> None:
-        """Keeps connections to these nodes, by node id, and to no others; this node itself may be among them.
+        """Set the nodes to keep connections to, by node id. This node itself may be included and is ignored.
 
-        A connection whose address stays the same is left as it is. Connections accepted from others stay too.
+        Connections to unchanged addresses stay open, and so do accepted connections.
         """
         own_id = self._identity().node_id
         for node_id, link in list(self._links.items()):
@@ -107,39 +108,40 @@ class Peers:
                 link.stop()
         for node_id, address in addresses.items():
             if node_id != own_id and node_id not in self._links:
-                link = Link(node_id, address, self._dialler, self.callbacks, self._chance)
+                link = Link(node_id, address, self._dialler, self.callbacks, self._rng)
                 self._links[node_id] = link
                 self._keep(link)
 
     def send(self, node_id: str, message: "msgspec.Struct") -> int:
-        """Queues a message and does not wait. Whether it arrives is not known; what one connection carries arrives in
-        order. A node to which this one has no connection of its own, because it is not a member or was not reached yet,
-        is told over the last one that was accepted from it.
+        """Queue a message without waiting. It may be lost, but messages on one connection arrive in order.
+
+        If there is no outgoing connection to the node, because it is not a member or was not reached yet, the message
+        uses the latest connection accepted from it.
 
         Returns:
-            Its bytes as they are sent; 0 if it was dropped: there is no connection, or too much waits for that node.
+            Its size in bytes; 0 if it was dropped because there is no connection or the queue is full.
 
         Raises:
-            FrameError: the message is longer than any frame may be.
+            FrameError: the message exceeds the maximum frame size.
         """
         link = self._links.get(node_id)
         if link is not None and (sent_bytes := link.send(message)):
             return sent_bytes
         for wire in reversed(self._accepted):
             if wire.peer.node_id == node_id:
-                return wire.tell(message)
+                return wire.notify(message)
         if link is not None:
             link.dropped_count += 1
         return 0
 
     async def ask(self, node_id: str, request: "msgspec.Struct", *, seconds: float = limits.PEER_CALL_SECONDS) -> Any:
-        """Asks a member over the connection that there is, and gives its answer. Cancelled, the outcome is not known.
+        """Send a request to a connected member and return its response. If this is cancelled, the outcome is unknown.
 
         Raises:
-            PeerUnreachable: there is no connection, nothing was sent.
-            Overloaded: too much waits for it, nothing was sent.
-            CallRefused: the peer said no.
-            OutcomeUnknown: no answer came in time, or before the connection ended.
+            PeerUnreachable: there is no connection; nothing was sent.
+            Overloaded: the queue is full; nothing was sent.
+            CallRefused: the peer refused the request.
+            OutcomeUnknown: no response arrived in time, or before the connection was lost.
         """
         link = self._links.get(node_id)
         if link is None or link.wire is None:
@@ -149,21 +151,22 @@ class Peers:
     async def call(
         self, address: "PeerAddress", request: "msgspec.Struct", *, seconds: float = limits.PEER_CALL_SECONDS
     ) -> Any:
-        """Asks whoever listens at an address, over a connection of its own unless a member is connected there. Works
-        without ``run``, too.
+        """Send a request to the node at an address and return its response. This also works without ``run``.
+
+        It uses the connection to that member if there is one, else a temporary connection.
 
         Args:
-            seconds: limit for the answer; connecting has limits of its own.
+            seconds: time limit for the response; connecting has its own limits.
 
         Raises:
-            HandshakeRefused: the two do not belong together, nothing was sent.
-            PeerUnreachable, Overloaded, CallRefused, OutcomeUnknown: as ``ask``.
+            HandshakeRefused: authentication failed; nothing was sent.
+            PeerUnreachable, Overloaded, CallRefused, OutcomeUnknown: see ``ask``.
         """
         for link in self._links.values():
             if link.address == address and link.wire is not None:
                 return await _ask(link.wire, request, seconds)
         wire = await self._dialler.open(address)
-        # What is raised inside a nursery comes out as a group; so the error is carried out by hand.
+        # A nursery would wrap the exception in a group, so it is passed out through a variable.
         failure: NacosCoreError | None = None
         response: Any = None
         async with trio.open_nursery() as nursery:
@@ -178,8 +181,10 @@ class Peers:
         return response
 
     def renew(self) -> None:
-        """Ends every connection, and dials the members again: to be called once ``identity`` gives another cluster id,
-        as the handshakes until now have not compared it."""
+        """Close all connections and reconnect to the members.
+
+        Call this when ``identity`` returns a new cluster id, because earlier handshakes have not compared it.
+        """
         for link in self._links.values():
             if link.wire is not None:
                 link.wire.end()
@@ -187,26 +192,28 @@ class Peers:
             wire.end()
 
     async def drain(self) -> None:
-        """Waits until everything queued was handed to the network, for a last word before the node stops. There is no
-        time limit, whoever calls sets one."""
+        """Wait until all queued messages were passed to the network, for a last message before the node stops.
+
+        There is no time limit; the caller must set one.
+        """
         for link in list(self._links.values()):
             if link.wire is not None:
                 await link.wire.drain()
 
     def states(self) -> list[PeerState]:
-        """How the connection to each member stands, in the order of node ids."""
+        """Return the state of the connection to each member, sorted by node id."""
         links = sorted(self._links.items())
         return [PeerState(id_, link.address, link.wire is not None, link.dropped_count) for id_, link in links]
 
     def is_connected(self, node_id: str) -> bool:
-        """Whether there is a connection that this node dialled to that member."""
+        """Return whether this node has an outgoing connection to a member."""
         link = self._links.get(node_id)
         return link is not None and link.wire is not None
 
     async def accept(self, connection: "Connection") -> None:
-        """Serves one accepted connection until it ends; closes its stream."""
+        """Serve one accepted connection until it ends, and close its stream."""
         if self._unproven_count >= limits.PEER_UNPROVEN_COUNT_MAX:
-            self._complain(connection, "too many connections at once that have not proven the cluster secret")
+            self._warn(connection, "too many unauthenticated connections")
             await trio.aclose_forcefully(connection.stream)
             return
         wire = await self._prove(connection)
@@ -218,7 +225,7 @@ class Peers:
             if (link := self._links.get(wire.peer.node_id)) is not None:
                 link.wake()
             reason = await wire.run()
-            _logger.debug("connection of node %s from %s is over: %s", wire.peer.node_id, connection.remote, reason)
+            _logger.debug("connection closed: %s: node=%s address=%s", reason, wire.peer.node_id, connection.remote)
         finally:
             del self._accepted[wire]
 
@@ -228,17 +235,17 @@ class Peers:
         self._unproven_count += 1
         try:
             with trio.fail_after(limits.PEER_HANDSHAKE_SECONDS):
-                await shake_hands(connection, handshake)
+                await run_handshake(connection, handshake)
             if len(self._accepted) >= limits.PEER_ACCEPTED_COUNT_MAX:
-                self._complain(connection, "too many connections of peers")
+                self._warn(connection, "too many connections of peers")
             elif handshake.peer is not None:
                 wire = Wire(connection.stream, handshake.peer, self._frame_type, self.callbacks)
         except HandshakeRefused as error:
-            self._complain(connection, f"refused: {error}")
+            self._warn(connection, str(error))
         except trio.TooSlowError:
-            self._complain(connection, f"no proof within {limits.PEER_HANDSHAKE_SECONDS:g} s")
+            self._warn(connection, f"not authenticated within {limits.PEER_HANDSHAKE_SECONDS:g} s")
         except (trio.BrokenResourceError, trio.ClosedResourceError) as error:
-            _logger.debug("connection from %s: %s", connection.remote, error)
+            _logger.debug("connection lost during the handshake: %s: address=%s", error, connection.remote)
         finally:
             self._unproven_count -= 1
             if wire is None:
@@ -256,21 +263,21 @@ class Peers:
         return Handshake(
             identity=self._identity(),
             secret=self._secret,
-            nonce=self._entropy(NONCE_BYTES),
+            nonce=self._random_bytes(NONCE_BYTES),
             is_dialling=is_dialling,
             is_local=is_local,
         )
 
-    def _complain(self, connection: "Connection", complaint: str) -> None:
-        # Anybody can connect as often as they like: that must not fill the log.
+    def _warn(self, connection: "Connection", reason: str) -> None:
+        # Any host can connect as often as it likes. Limit the log lines per host.
         host = connection.remote.rpartition(":")[0]
         now = trio.current_time()
-        if self._complaints.get((host, complaint), now) > now:
+        if self._warned_until.get((host, reason), now) > now:
             return
-        if len(self._complaints) >= limits.PEER_COMPLAINTS_COUNT_MAX:
-            self._complaints.clear()
-        self._complaints[host, complaint] = now + limits.PEER_COMPLAINT_SECONDS
-        _logger.warning("connection of a peer from %s: %s", connection.remote, complaint)
+        if len(self._warned_until) >= limits.PEER_COMPLAINTS_COUNT_MAX:
+            self._warned_until.clear()
+        self._warned_until[host, reason] = now + limits.PEER_COMPLAINT_SECONDS
+        _logger.warning("refused the connection of a peer: %s: address=%s", reason, connection.remote)
 
 
 async def _ask(wire: Wire, request: "msgspec.Struct", seconds: float) -> Any:

@@ -1,4 +1,4 @@
-"""One connection between two nodes that have proven themselves: messages, questions and answers in both directions."""
+"""A connection between two authenticated nodes: messages, requests and responses in both directions."""
 
 import logging
 from collections import deque
@@ -14,7 +14,7 @@ from nacos_core import limits
 from nacos_core.errors import CallRefused, FrameError, NacosCoreError, OutcomeUnknown, Overloaded, PeerUnreachable
 from nacos_core.peers.frames import FrameReader, encode
 from nacos_core.peers.handshake import Identity
-from nacos_core.peers.protocol import Answer, AnyFrame, Ask, Refuse, Tell
+from nacos_core.peers.protocol import AnyFrame, Error, Notify, Request, Response
 
 _logger = logging.getLogger(__name__)
 
@@ -27,28 +27,32 @@ def _nothing(*_: object) -> None:
 
 @dataclass(slots=True)
 class Callbacks:
-    """What a node does with what its peers send. All are called in trio's thread and must not wait; what they raise
-    ends the node, except in ``requests``."""
+    """Handlers of incoming peer data.
+
+    They are called in trio's thread and must not block. An exception ends the node, except in ``requests``.
+    """
 
     on_message: Callable[[str, Any], None] = _nothing
-    """(node id of the sender, message). The sender has proven the secret; it may not be a member."""
-    settle: Callable[[], None] = _nothing
-    """After all messages and questions of one read were handed out."""
+    """Arguments: node id of the sender, message. The sender is authenticated, but need not be a member."""
+    process_events: Callable[[], None] = _nothing
+    """Called after all messages and requests of one read were handled."""
     on_connected: Callable[[str], None] = _nothing
-    """(node id of a member): what is sent to it from now on is queued for it."""
+    """Argument: node id of a member. From now on messages to it are queued."""
     on_lost: Callable[[str], None] = _nothing
-    """(node id of a member) that was connected."""
+    """Argument: node id of a member whose connection was lost."""
     on_accepted: Callable[[Identity], None] = _nothing
-    """Somebody has dialled this node and proven the secret. Tells the address under which it can be reached now."""
+    """Argument: identity of an authenticated node that has connected, with its current address."""
     on_mismatch: Callable[[str, Identity], None] = _nothing
-    """(node id of a member, who was there instead): its address has moved, or was given to another node."""
+    """Arguments: node id of a member, identity of the other node that was found at its address."""
     requests: dict[type, RequestHandler] = field(default_factory=dict)
-    """By the type of the question: (who asks, question) → answer, now or awaited. A ``NacosCoreError`` that it raises
-    is told to whoever asked. It is cancelled when the connection ends."""
+    """Request handlers by request type: (identity of the sender, request) → response or awaitable.
+
+    The message of a ``NacosCoreError`` is sent to the peer. A handler is cancelled when the connection ends.
+    """
 
 
 class Outbox:
-    """Frames that wait to be written to one connection, bounded in count and bytes."""
+    """A queue of frames to write to one connection, limited in count and bytes."""
 
     def __init__(self) -> None:
         self._frames: deque[bytes] = deque()
@@ -58,7 +62,7 @@ class Outbox:
         self._emptied.set()
 
     def put(self, frame: bytes) -> bool:
-        """Queues a frame; False if the queue is full, and the frame is not in it."""
+        """Queue a frame. Return False if the queue is full."""
         if len(self._frames) >= limits.PEER_QUEUE_COUNT_MAX or self._bytes + len(frame) > limits.PEER_QUEUE_BYTES_MAX:
             return False
         if not self._bytes:
@@ -69,26 +73,26 @@ class Outbox:
         return True
 
     async def emptied(self) -> None:
-        """Waits until everything has been written or abandoned. May be cancelled at any time."""
+        """Wait until all frames were written or discarded. May be cancelled at any time."""
         await self._emptied.wait()
 
     def abandon(self) -> None:
-        """Nothing will be written any more."""
+        """Discard all frames because the connection has ended."""
         self._frames.clear()
         self._emptied.set()
 
     async def write(self, stream: trio.abc.Stream) -> None:
-        """Writes what is queued, as much at once as there is, until cancelled or the stream breaks."""
+        """Write queued frames, several at once if possible, until cancelled or the stream breaks."""
         while True:
             if not self._frames:
                 self._emptied.set()
                 self._added = trio.Event()
                 await self._added.wait()
-            data = self._take()
+            data = self._take_batch()
             await stream.send_all(data)
             self._bytes -= len(data)
 
-    def _take(self) -> bytes:
+    def _take_batch(self) -> bytes:
         if self._bytes <= limits.PEER_SEND_BYTES:
             taken = b"".join(self._frames)
             self._frames.clear()
@@ -102,11 +106,11 @@ class Outbox:
 
 
 class Wire:
-    """Made once the handshake is over; lives while ``run`` runs.
+    """An authenticated connection, open while ``run`` runs.
 
     Args:
-        peer: who the other side has proven to be.
-        frame_type: of ``Protocol.frame_type``.
+        peer: the authenticated identity of the other side.
+        frame_type: the result of ``Protocol.frame_type``.
     """
 
     def __init__(self, stream: trio.abc.Stream, peer: Identity, frame_type: Any, callbacks: Callbacks) -> None:
@@ -115,59 +119,60 @@ class Wire:
         self._callbacks = callbacks
         self._reader = FrameReader(frame_type)
         self._outbox = Outbox()
-        self._asked: dict[int, _Question] = {}
-        self._asked_count = 0
-        self._answering_count = 0
+        self._pending: dict[int, _PendingRequest] = {}
+        self._last_number = 0
+        self._handling_count = 0
         self._is_over = False
         self._scope = trio.CancelScope()
 
-    def tell(self, message: msgspec.Struct) -> int:
-        """Queues a message and gives its bytes; 0 if it was dropped because too much waits. Does not wait."""
-        return 0 if self._is_over else self._put(Tell(message))
+    def notify(self, message: msgspec.Struct) -> int:
+        """Queue a message and return its size in bytes; 0 if the queue is full or the connection has ended."""
+        return 0 if self._is_over else self._put(Notify(message))
 
     async def ask(self, request: msgspec.Struct) -> Any:
-        """Asks and waits for the answer; there is no time limit, whoever calls sets one. Cancelled, the answer is
-        thrown away; the question may still have its effect.
+        """Send a request and wait for the response. There is no time limit; the caller must set one.
+
+        If this is cancelled, the response is discarded, but the request may still take effect.
 
         Raises:
-            PeerUnreachable: the connection is over, nothing was sent.
-            Overloaded: too much waits for this peer, nothing was sent.
-            CallRefused: the peer said no.
-            OutcomeUnknown: the connection ended before the answer came.
+            PeerUnreachable: the connection has ended; nothing was sent.
+            Overloaded: the queue is full; nothing was sent.
+            CallRefused: the peer refused the request.
+            OutcomeUnknown: the connection ended before the response arrived.
         """
         if self._is_over:
-            raise PeerUnreachable(f"the connection to node {self.peer.node_id} is over")
-        self._asked_count += 1
-        number = self._asked_count
-        question = _Question()
-        self._asked[number] = question
+            raise PeerUnreachable(f"the connection to node {self.peer.node_id} is closed")
+        self._last_number += 1
+        number = self._last_number
+        pending = _PendingRequest()
+        self._pending[number] = pending
         try:
-            if not self._put(Ask(number, request)):
-                raise Overloaded(f"too much is waiting to be sent to node {self.peer.node_id}, try again later")
-            await question.answered.wait()
+            if not self._put(Request(number, request)):
+                raise Overloaded(f"too many messages are queued for node {self.peer.node_id}, try again later")
+            await pending.completed.wait()
         finally:
-            del self._asked[number]
-        match question.outcome:
-            case Answer(_, response):
+            del self._pending[number]
+        match pending.outcome:
+            case Response(_, response):
                 return response
-            case Refuse(_, reason):
+            case Error(_, reason):
                 raise CallRefused(reason)
             case _:
                 raise OutcomeUnknown(f"the connection to node {self.peer.node_id} ended before it answered")
 
     async def drain(self) -> None:
-        """Waits until everything queued was handed to the stream, or is lost. May be cancelled at any time."""
+        """Wait until all queued messages were passed to the stream or lost. May be cancelled at any time."""
         await self._outbox.emptied()
 
     def end(self) -> None:
-        """Ends ``run``, now or as soon as it begins."""
+        """End ``run``, even if it has not started yet."""
         self._scope.cancel()
 
     async def run(self) -> str:
-        """Moves frames until the connection ends or this is cancelled; closes the stream.
+        """Transfer frames until the connection ends or this is cancelled, and close the stream.
 
         Returns:
-            Why it ended.
+            Why the connection ended.
         """
         reason = "closed by the other side"
         try:
@@ -182,14 +187,12 @@ class Wire:
             reason = _first_line(group) or "broken"
         except* FrameError as group:
             reason = _first_line(group)
-            _logger.warning(
-                "connection with %s (%s) closed: %s", self.peer.address or "a client", self.peer.node_id, reason
-            )
+            _logger.warning("connection closed: %s: node=%s address=%s", reason, self.peer.node_id, self.peer.address)
         finally:
             self._is_over = True
             self._outbox.abandon()
-            for question in self._asked.values():
-                question.answered.set()
+            for pending in self._pending.values():
+                pending.completed.set()
             await trio.aclose_forcefully(self._stream)
         return reason
 
@@ -199,47 +202,47 @@ class Wire:
             try:
                 sender = self.peer.node_id
                 for frame in self._reader.feed(data):
-                    if type(frame) is Tell:
+                    if type(frame) is Notify:
                         callbacks.on_message(sender, frame.message)
                     else:
-                        self._take(frame, nursery)
+                        self._handle_frame(frame, nursery)
             finally:
-                callbacks.settle()
+                callbacks.process_events()
 
-    def _take(self, frame: "AnyFrame", nursery: trio.Nursery) -> None:
+    def _handle_frame(self, frame: "AnyFrame", nursery: trio.Nursery) -> None:
         match frame:
-            case Ask(number, request):
-                self._answer(number, request, nursery)
-            case Answer(number, _) | Refuse(number, _):
-                # Nobody waits any more if the question was cancelled meanwhile.
-                if (question := self._asked.get(number)) is not None:
-                    question.outcome = frame
-                    question.answered.set()
+            case Request(number, request):
+                self._handle_request(number, request, nursery)
+            case Response(number, _) | Error(number, _):
+                # A cancelled request is no longer in the table; ignore its response.
+                if (pending := self._pending.get(number)) is not None:
+                    pending.outcome = frame
+                    pending.completed.set()
 
-    def _answer(self, number: int, request: Any, nursery: trio.Nursery) -> None:
+    def _handle_request(self, number: int, request: Any, nursery: trio.Nursery) -> None:
         handler = self._callbacks.requests.get(type(request))
         if handler is None:
-            self._put(Refuse(number, f"this node does not answer {type(request).__name__}"))
-        elif self._answering_count >= limits.PEER_CALLS_COUNT_MAX:
-            self._put(Refuse(number, "too many questions at once, try again later"))
+            self._put(Error(number, f"this node does not support {type(request).__name__}"))
+        elif self._handling_count >= limits.PEER_CALLS_COUNT_MAX:
+            self._put(Error(number, "too many concurrent requests, try again later"))
         else:
             try:
                 response = handler(self.peer, request)
                 if isawaitable(response):
-                    self._answering_count += 1
-                    nursery.start_soon(self._answer_later, number, request, response)
+                    self._handling_count += 1
+                    nursery.start_soon(self._send_response_later, number, request, response)
                 else:
-                    self._put(Answer(number, response))
+                    self._put(Response(number, response))
             except Exception as error:
-                self._put(_refusal(number, request, error))
+                self._put(_error_frame(number, request, error))
 
-    async def _answer_later(self, number: int, request: Any, response: Awaitable[msgspec.Struct]) -> None:
+    async def _send_response_later(self, number: int, request: Any, response: Awaitable[msgspec.Struct]) -> None:
         try:
-            self._put(Answer(number, await response))
+            self._put(Response(number, await response))
         except Exception as error:
-            self._put(_refusal(number, request, error))
+            self._put(_error_frame(number, request, error))
         finally:
-            self._answering_count -= 1
+            self._handling_count -= 1
 
     def _put(self, frame: "AnyFrame") -> int:
         data = encode(frame)
@@ -247,16 +250,16 @@ class Wire:
 
 
 @dataclass(slots=True)
-class _Question:
-    answered: trio.Event = field(default_factory=trio.Event)
-    outcome: "Answer[Any] | Refuse | None" = None
+class _PendingRequest:
+    completed: trio.Event = field(default_factory=trio.Event)
+    outcome: "Response[Any] | Error | None" = None
 
 
-def _refusal(number: int, request: object, error: Exception) -> Refuse:
+def _error_frame(number: int, request: object, error: Exception) -> Error:
     if isinstance(error, NacosCoreError):
-        return Refuse(number, str(error))
-    _logger.error("answering %s failed", type(request).__name__, exc_info=error)
-    return Refuse(number, "internal error")
+        return Error(number, str(error))
+    _logger.error("handling %s failed", type(request).__name__, exc_info=error)
+    return Error(number, "internal error")
 
 
 def _first_line(group: BaseExceptionGroup[BaseException]) -> str:

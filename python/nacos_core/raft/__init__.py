@@ -1,4 +1,6 @@
-"""Raft as a pure machine: ``Machine.step(event, now)`` gives effects. No task, socket, file, clock or chance in here.
+"""Raft as a pure state machine: ``Machine.step(event, now)`` returns effects.
 
-Names are those of the paper: D. Ongaro and J. Ousterhout, "In Search of an Understandable Consensus Algorithm".
+It has no tasks, sockets, files, clocks or randomness of its own.
+
+Names follow the paper: D. Ongaro and J. Ousterhout, "In Search of an Understandable Consensus Algorithm".
 """

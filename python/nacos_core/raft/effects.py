@@ -1,99 +1,91 @@
-"""What a server of Raft wants done. They are carried out in order; one that has to wait for durability says so.
+"""Output actions of a Raft server.
 
-The machine writes to its log itself: that is a step in memory, and the log says later what has become durable.
+The caller executes them in order; ``Send`` names the log ticket that it must wait for.
+
+The machine writes to its log directly, which only changes memory. ``LogSynced`` reports later what is durable.
 """
 
-from dataclasses import dataclass
 from typing import TypeAlias
+
+import msgspec
 
 from nacos_core.raft.configuration import Configuration
 from nacos_core.raft.messages import Message
 from nacos_core.raft.state import Role
 
 
-@dataclass(frozen=True, slots=True)
-class Send:
-    """Send a message once the log's operations up to ``after_ticket`` are durable. It may be lost."""
+class Send(msgspec.Struct, frozen=True):
+    """Send a message once the log's operations up to ``after_ticket`` are durable. The message may be lost."""
 
     to: str
     message: Message
     after_ticket: int = 0
 
 
-@dataclass(frozen=True, slots=True)
-class Committed:
-    """Entries up to ``index`` are committed: apply those that are not."""
+class Committed(msgspec.Struct, frozen=True):
+    """Entries up to ``index`` are committed: apply those not applied yet."""
 
     index: int
 
 
-@dataclass(frozen=True, slots=True)
-class RoleChanged:
-    """This server has taken a role in a term, or has heard of another leader."""
+class RoleChanged(msgspec.Struct, frozen=True):
+    """This server changed its role, or follows another leader."""
 
     role: Role
     term: int
     leader_id: str
 
 
-@dataclass(frozen=True, slots=True)
-class ProposalRefused:
-    """The entries just proposed were not appended: this server does not lead, or hands over."""
+class ProposalRefused(msgspec.Struct, frozen=True):
+    """The last proposal was not appended: this server does not lead, or transfers its leadership."""
 
 
-@dataclass(frozen=True, slots=True)
-class ReadDecided:
-    """The read may be answered once ``index`` is applied; None: it could not be confirmed, ask again."""
+class ReadIndexResult(msgspec.Struct, frozen=True):
+    """The read may be served once ``index`` is applied; None: it could not be confirmed, retry it."""
 
     read_id: int
     index: int | None
 
 
-@dataclass(frozen=True, slots=True)
-class ChangeDecided:
-    """A change of members was appended at ``index``, or was refused because of ``refusal``."""
+class ChangeResult(msgspec.Struct, frozen=True):
+    """A membership change was appended at ``index``, or refused with the reason ``refusal``."""
 
     change_id: int
     index: int
     refusal: str = ""
 
 
-@dataclass(frozen=True, slots=True)
-class ConfigurationChanged:
-    """From now on this configuration counts, committed or not."""
+class ConfigurationChanged(msgspec.Struct, frozen=True):
+    """This configuration is in force from now on, committed or not."""
 
     index: int
     configuration: Configuration
 
 
-@dataclass(frozen=True, slots=True)
-class SendSnapshot:
-    """Send the piece at ``offset`` of the own newest snapshot; 0 begins, with whichever is the newest then."""
+class SendSnapshot(msgspec.Struct, frozen=True):
+    """Send the piece at ``offset`` of the log's snapshot. Offset 0 starts with the newest snapshot."""
 
     to: str
     term: int
     offset: int
 
 
-@dataclass(frozen=True, slots=True)
-class KeepSnapshotPiece:
-    """A piece of a snapshot that a leader sends; ``offset`` 0 forgets what was kept before."""
+class KeepSnapshotPiece(msgspec.Struct, frozen=True):
+    """Store a piece of the snapshot that a leader sends; ``offset`` 0 discards the earlier pieces."""
 
     offset: int
     data: bytes
 
 
-@dataclass(frozen=True, slots=True)
-class InstallKeptSnapshot:
-    """All pieces are there: make the snapshot durable, restore it, then report ``SnapshotInstalled``."""
+class InstallKeptSnapshot(msgspec.Struct, frozen=True):
+    """The snapshot is complete: make it durable, restore it, then report ``SnapshotInstalled``."""
 
     index: int
     term: int
 
 
-@dataclass(frozen=True, slots=True)
-class Removed:
-    """This server is not a member any more."""
+class Removed(msgspec.Struct, frozen=True):
+    """This server was removed from the cluster."""
 
 
 Effect: TypeAlias = (
@@ -101,8 +93,8 @@ Effect: TypeAlias = (
     | Committed
     | RoleChanged
     | ProposalRefused
-    | ReadDecided
-    | ChangeDecided
+    | ReadIndexResult
+    | ChangeResult
     | ConfigurationChanged
     | SendSnapshot
     | KeepSnapshotPiece

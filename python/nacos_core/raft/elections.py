@@ -1,4 +1,4 @@
-"""Who leads: timeouts, pre-votes, votes (section 5.2 of the paper; the thesis, sections 4.2.3 and 9.6)."""
+"""Leader election: timeouts, pre-votes and votes (section 5.2 of the paper; the thesis, sections 4.2.3 and 9.6)."""
 
 from nacos_core import limits
 from nacos_core.raft.effects import RoleChanged
@@ -8,40 +8,41 @@ from nacos_core.raft.state import Role
 
 
 class Elections:
-    """The part of a follower and of a candidate that decides who leads."""
+    """The election rules of followers and candidates. Methods that return a bool return whether this server has won."""
 
     def __init__(self, server: Server) -> None:
         self._server = server
 
-    def timed_out(self, now: float) -> bool:
-        """No leader was heard for a whole timeout. Says whether this server leads now."""
+    def handle_election_timeout(self, now: float) -> bool:
+        """Start a pre-vote after an election timeout without a message from a leader."""
         server = self._server
         state = server.state
-        if not server.may_stand():
+        if not server.can_campaign():
             state.deadline = float("inf")
             return False
         if server.extends_late_timer(now):
             return False
-        return self._ask(now, is_pre_vote=True)
+        return self._request_votes(now, is_pre_vote=True)
 
-    def leader_lost(self, now: float) -> None:
-        """The connection to the leader has gone. Its process has probably ended, so nobody waits for a timeout.
+    def handle_leader_lost(self, now: float) -> None:
+        """Start an election soon, because the connection to the leader has closed.
 
-        If it lives, the others still hear it and refuse the pre-vote.
+        The leader has probably died, so there is no need to wait for the timeout. If it is alive, the other voters
+        still receive its heartbeats and refuse the pre-vote.
         """
         server = self._server
-        server.state.heard_leader = (0, "")
-        if server.may_stand():
-            # All followers notice it at once: those that ask at the same time would split the votes.
-            pause_seconds = limits.LEADER_LOST_HEARTBEATS * server.timing.heartbeat_seconds * server.chance()
+        server.state.last_leader = (0, "")
+        if server.can_campaign():
+            # All followers notice the closed connection at once. A random pause avoids split votes.
+            pause_seconds = limits.LEADER_LOST_HEARTBEATS * server.timing.heartbeat_seconds * server.rng()
             server.state.deadline = min(server.state.deadline, now + pause_seconds)
 
-    def stand(self, now: float, *, is_transfer: bool) -> bool:
-        """Raises the term and asks for votes. Says whether this server leads now."""
-        return self._ask(now, is_pre_vote=False, is_transfer=is_transfer)
+    def campaign(self, now: float, *, is_transfer: bool) -> bool:
+        """Increment the term and request votes."""
+        return self._request_votes(now, is_pre_vote=False, is_transfer=is_transfer)
 
-    def vote_requested(self, sender_id: str, request: RequestVote, now: float) -> None:
-        """Grants at most one vote a term, to a log at least as new as the own, and never against a live leader."""
+    def handle_vote_request(self, sender_id: str, request: RequestVote, now: float) -> None:
+        """Grant at most one vote per term, only to an up-to-date log, and never against a live leader."""
         server = self._server
         state = server.state
         is_held = server.hears_leader(now) and not request.is_transfer
@@ -49,22 +50,22 @@ class Elections:
             server.become_follower(request.term, "", now)
         if is_held or not self._may_grant(sender_id, request):
             server.send(sender_id, VoteResponse(server.current_term, False, request.is_pre_vote))
-            self._tell_if_removed(sender_id, request)
+            self._notify_if_removed(sender_id, request)
             return
         if request.is_pre_vote:
             server.send(sender_id, VoteResponse(request.term, True, True))
             return
-        # The vote is durable before it is told: else a crash could let this server vote twice in one term.
+        # Persist the vote before sending it: otherwise a server that crashes could vote twice in one term.
         server.save_hard_state(request.term, sender_id)
         server.reset_election_timer(now)
         server.send(sender_id, VoteResponse(request.term, True))
 
-    def vote_answered(self, sender_id: str, response: VoteResponse, now: float) -> bool:
-        """Counts a vote. Says whether this server leads now."""
+    def handle_vote_response(self, sender_id: str, response: VoteResponse, now: float) -> bool:
+        """Count a vote."""
         server = self._server
         state = server.state
-        asked = Role.PRE_CANDIDATE if response.is_pre_vote else Role.CANDIDATE
-        if state.role is not asked or (response.is_granted and response.term != self._asked_term()):
+        expected_role = Role.PRE_CANDIDATE if response.is_pre_vote else Role.CANDIDATE
+        if state.role is not expected_role or (response.is_granted and response.term != self._election_term()):
             return False
         (state.votes_granted if response.is_granted else state.votes_refused).add(sender_id)
         if server.is_majority(state.votes_refused):
@@ -72,15 +73,15 @@ class Elections:
             return False
         return self._count(now)
 
-    def own_vote_durable(self, now: float) -> bool:
-        """The log has synced: the own vote counts from then on. Says whether this server leads now."""
+    def handle_own_vote_synced(self, now: float) -> bool:
+        """Count this server's own vote, which is valid once the log has synced it."""
         server = self._server
         if server.state.role is not Role.CANDIDATE or server.state.node_id in server.state.votes_granted:
             return False
         server.state.votes_granted.add(server.state.node_id)
         return self._count(now)
 
-    def _ask(self, now: float, *, is_pre_vote: bool, is_transfer: bool = False) -> bool:
+    def _request_votes(self, now: float, *, is_pre_vote: bool, is_transfer: bool = False) -> bool:
         server = self._server
         state = server.state
         state.role = Role.PRE_CANDIDATE if is_pre_vote else Role.CANDIDATE
@@ -92,13 +93,15 @@ class Elections:
             server.save_hard_state(server.current_term + 1, state.node_id)
         server.reset_election_timer(now)
         server.effects.append(RoleChanged(state.role, server.current_term, ""))
-        request = RequestVote(self._asked_term(), server.log.last_index, server.log.last_term, is_pre_vote, is_transfer)
+        request = RequestVote(
+            self._election_term(), server.log.last_index, server.log.last_term, is_pre_vote, is_transfer
+        )
         for voter in server.voters:
             if voter != state.node_id:
                 server.send(voter, request)
         return self._count(now)
 
-    def _asked_term(self) -> int:
+    def _election_term(self) -> int:
         return self._server.current_term + (1 if self._server.state.role is Role.PRE_CANDIDATE else 0)
 
     def _count(self, now: float) -> bool:
@@ -106,7 +109,7 @@ class Elections:
         if not server.is_majority(server.state.votes_granted):
             return False
         if server.state.role is Role.PRE_CANDIDATE:
-            return self.stand(now, is_transfer=False)
+            return self.campaign(now, is_transfer=False)
         return True
 
     def _may_grant(self, sender_id: str, request: RequestVote) -> bool:
@@ -123,7 +126,7 @@ class Elections:
         voted_for = self._server.log.vote
         return voted_for in ("", sender_id) and self._server.state.leader_id == ""
 
-    def _tell_if_removed(self, sender_id: str, request: RequestVote) -> None:
+    def _notify_if_removed(self, sender_id: str, request: RequestVote) -> None:
         server = self._server
         index, configuration = server.state.configurations[0] if server.state.configurations else (0, None)
         is_behind = not server.is_up_to_date(request.last_log_index, request.last_log_term)

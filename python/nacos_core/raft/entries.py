@@ -1,40 +1,31 @@
-"""What stands in an entry of the log: who asked for it, when the leader took it, and the command.
+"""Format of a log entry: who proposed it, when the leader appended it, and the command.
 
-A request is named by its origin, the origin's boot and a number, so that it is applied once however often it was sent:
-``sessions`` keeps count. Configurations and the leader's no-op are entries of their own kinds.
+A request is identified by its origin, the origin's incarnation and a sequence number. ``sessions`` uses these to apply
+a request only once, even if it was sent several times. Configurations and the leader's no-op have their own formats.
 """
 
-from typing import Final, NamedTuple
+from typing import Final
 
 import msgspec
 
 
-class Request(NamedTuple):
-    """One write, as its origin names it."""
+class Request(msgspec.Struct, frozen=True, array_like=True, gc=False):
+    """Identity of one write."""
 
     origin_id: str
-    boot: int
-    """Rises with each start of the origin."""
+    incarnation: int
+    """Increases with each start of the origin."""
     sequence: int
     oldest_open: int
-    """The origin waits for no write below this one any more: what became of them can be forgotten."""
+    """The origin no longer waits for writes with a lower sequence; their results can be forgotten."""
 
 
-class Entry(msgspec.Struct, frozen=True, array_like=True, gc=False):
-    """``command`` is msgpack of whatever the state machine knows."""
+class Entry(Request, frozen=True, array_like=True, gc=False):
+    """A log entry: a write with its command, which is msgpack that only the state machine interprets."""
 
-    origin_id: str
-    boot: int
-    sequence: int
-    oldest_open: int
     stamped_ms: int
-    """Wall time at the leader."""
+    """Wall-clock time at the leader."""
     command: msgspec.Raw
-
-    @property
-    def request(self) -> Request:
-        """Who asked for it."""
-        return Request(self.origin_id, self.boot, self.sequence, self.oldest_open)
 
 
 encode: Final = msgspec.msgpack.Encoder().encode

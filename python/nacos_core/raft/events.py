@@ -1,87 +1,77 @@
-"""What can happen to a server of Raft."""
+"""Input events of a Raft server."""
 
 from collections.abc import Sequence
-from dataclasses import dataclass
 from typing import TypeAlias
+
+import msgspec
 
 from nacos_core.raft.configuration import Change, Configuration
 from nacos_core.raft.messages import Message
 
 
-@dataclass(frozen=True, slots=True)
-class Started:
-    """The log has been read; the machine may begin to take part."""
+class Started(msgspec.Struct, frozen=True):
+    """The log has been read; the server may take part in the cluster."""
 
 
-@dataclass(frozen=True, slots=True)
-class Bootstrapped:
-    """This is the first configuration of the cluster; every one of its members appends it by itself."""
+class Bootstrapped(msgspec.Struct, frozen=True):
+    """Create the cluster with this first configuration. Each of its members appends it on its own."""
 
     configuration: Configuration
 
 
-@dataclass(frozen=True, slots=True)
-class Tick:
-    """``Machine.deadline`` has come."""
+class Tick(msgspec.Struct, frozen=True):
+    """``Machine.deadline`` has been reached."""
 
 
-@dataclass(frozen=True, slots=True)
-class Received:
+class Received(msgspec.Struct, frozen=True):
     """A message from another server."""
 
     sender_id: str
     message: Message
 
 
-@dataclass(frozen=True, slots=True)
-class LogSynced:
+class LogSynced(msgspec.Struct, frozen=True):
     """The log's entries up to ``index`` and its operations up to ``ticket`` are durable on this server."""
 
     index: int
     ticket: int
 
 
-@dataclass(frozen=True, slots=True)
-class Proposed:
-    """Clients want these entries, in this order."""
+class Proposed(msgspec.Struct, frozen=True):
+    """Clients propose these entries, in this order."""
 
     payloads: Sequence[bytes]
 
 
-@dataclass(frozen=True, slots=True)
-class ReadRequested:
-    """Somebody wants to read what is committed by now."""
+class ReadRequested(msgspec.Struct, frozen=True):
+    """A client needs a linearizable read: of everything that is committed now."""
 
     read_ids: Sequence[int]
 
 
-@dataclass(frozen=True, slots=True)
-class ChangeRequested:
-    """Somebody wants another configuration. ``change_id`` comes back in ``ChangeDecided``."""
+class ChangeRequested(msgspec.Struct, frozen=True):
+    """An operator requests a membership change. ``ChangeResult`` reports the result with the same ``change_id``."""
 
     change_id: int
     change: Change
 
 
-@dataclass(frozen=True, slots=True)
-class TransferRequested:
-    """Another voter shall lead; "" leaves it to the machine which."""
+class TransferRequested(msgspec.Struct, frozen=True):
+    """Transfer the leadership to another voter; "" lets the machine choose one."""
 
     target_id: str
 
 
-@dataclass(frozen=True, slots=True)
-class SnapshotInstalled:
-    """The snapshot that ``InstallSnapshot`` asked for is durable and is what the stores hold."""
+class SnapshotInstalled(msgspec.Struct, frozen=True):
+    """The snapshot of ``InstallKeptSnapshot`` is durable, and the state machine has been restored from it."""
 
     index: int
     term: int
     configuration_payload: bytes
 
 
-@dataclass(frozen=True, slots=True)
-class PeerLost:
-    """The connection to a server has gone: what was on its way to it may not arrive."""
+class PeerLost(msgspec.Struct, frozen=True):
+    """The connection to a server was lost, possibly with messages that were already sent."""
 
     node_id: str
 

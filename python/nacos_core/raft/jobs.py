@@ -1,29 +1,27 @@
-"""What a replica wants done that takes long: whoever drives it does it aside, and others go on meanwhile."""
+"""Slow tasks of a replica. The driver runs them in the background, and the replica continues meanwhile."""
 
 from collections.abc import Callable
-from dataclasses import dataclass
 from typing import TypeAlias
 
+import msgspec
 
-@dataclass(frozen=True, slots=True)
-class LoadSnapshot:
+
+class LoadSnapshot(msgspec.Struct, frozen=True):
     """Load the log's snapshot, then call ``Replica.snapshot_loaded``."""
 
 
-@dataclass(frozen=True, slots=True)
-class SaveSnapshot:
-    """Make this the log's snapshot, compact the log up to ``compact_index``, then call ``Replica.snapshot_saved``."""
+class SaveSnapshot(msgspec.Struct, frozen=True):
+    """Save the log's snapshot, compact the log up to ``compact_index``, then call ``Replica.snapshot_saved``."""
 
     index: int
     term: int
     compact_index: int
     encode: Callable[[], bytes]
-    """Takes long; may run in another thread."""
+    """Slow; may run in another thread."""
 
 
-@dataclass(frozen=True, slots=True)
-class RestoreSnapshot:
-    """Make this, which a leader has sent, the log's snapshot, then call ``Replica.snapshot_installed``."""
+class RestoreSnapshot(msgspec.Struct, frozen=True):
+    """Save the snapshot received from a leader as the log's snapshot, then call ``Replica.snapshot_installed``."""
 
     index: int
     term: int

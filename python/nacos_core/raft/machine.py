@@ -1,9 +1,9 @@
-"""One server of Raft: hands each event to the part that it concerns, after looking at its term."""
+"""A Raft server as a state machine: checks the term of each event and dispatches it to the responsible part."""
 
 from typing import TYPE_CHECKING, TypeAlias
 
 from nacos_core.raft.configuration import Configuration
-from nacos_core.raft.effects import ChangeDecided, Effect, ProposalRefused, ReadDecided
+from nacos_core.raft.effects import ChangeResult, Effect, ProposalRefused, ReadIndexResult
 from nacos_core.raft.elections import Elections
 from nacos_core.raft.events import (
     Bootstrapped,
@@ -19,8 +19,8 @@ from nacos_core.raft.events import (
     Tick,
     TransferRequested,
 )
-from nacos_core.raft.following import Following
-from nacos_core.raft.leading import Leading
+from nacos_core.raft.follower import Follower
+from nacos_core.raft.leader import Leader
 from nacos_core.raft.messages import (
     AppendEntries,
     AppendResponse,
@@ -37,14 +37,14 @@ from nacos_core.raft.messages import (
     VoteResponse,
 )
 from nacos_core.raft.server import Server
-from nacos_core.raft.state import Chance, Role, State, Timing
+from nacos_core.raft.state import RandomFloat, Role, State, Timing
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from nacos_core._core import Log
 
-Answer: TypeAlias = VoteResponse | AppendResponse | HeartbeatResponse | SnapshotResponse | TimeoutNow
+Response: TypeAlias = VoteResponse | AppendResponse | HeartbeatResponse | SnapshotResponse | TimeoutNow
 
 BOOTSTRAP_INDEX = 1
 BOOTSTRAP_TERM = 1
@@ -52,12 +52,14 @@ BOOTSTRAP_TERM = 1
 
 
 class Machine:
-    """``step`` is the only way to change it. It writes to its log; everything else it asks for by effects.
+    """The Raft state machine.
+
+    ``step`` is the only method that changes it. It writes to its log directly and returns all other actions as effects.
 
     Args:
-        log: term, vote and entries as they were left; nobody else appends to it.
-        snapshot: index and configuration of the log's snapshot, if there is one.
-        chance: where election timeouts come from.
+        log: the persisted term, vote and entries. Only this machine may append to it.
+        snapshot: index and configuration of the log's snapshot, if it has one.
+        rng: source of randomness for election timeouts.
     """
 
     def __init__(
@@ -65,39 +67,39 @@ class Machine:
         *,
         node_id: str,
         log: "Log",
-        chance: Chance,
+        rng: RandomFloat,
         timing: Timing | None = None,
         snapshot: tuple[int, Configuration] | None = None,
     ) -> None:
         state = State(node_id, commit_index=log.committed_index)
         if snapshot is not None:
             state.configurations = [snapshot]
-        self._server = Server(state=state, log=log, timing=timing or Timing(), chance=chance)
+        self._server = Server(state=state, log=log, timing=timing or Timing(), rng=rng)
         self._server.take_configurations(max(log.first_index, (snapshot[0] + 1) if snapshot else 1))
         self._server.effects.clear()
         self._elections = Elections(self._server)
-        self._following = Following(self._server)
-        self._leading: Leading | None = None
+        self._follower = Follower(self._server)
+        self._leader: Leader | None = None
 
     @property
     def state(self) -> State:
-        """To look at, not to change."""
+        """The current state, read-only."""
         return self._server.state
 
     @property
     def current_term(self) -> int:
-        """The newest term heard of."""
+        """The latest term this server has seen."""
         return self._server.current_term
 
     @property
     def deadline(self) -> float:
-        """When ``Tick`` is wanted; seconds on the clock of ``now``."""
+        """When the next ``Tick`` is due; seconds on the clock of ``now``."""
         return self._server.state.deadline
 
     @property
-    def leading(self) -> Leading | None:
-        """What a leader knows of the others; None: this server does not lead."""
-        return self._leading
+    def leading(self) -> Leader | None:
+        """The leader's state, including the progress of all followers; None if this server does not lead."""
+        return self._leader
 
     @property
     def peers(self) -> tuple[str, ...]:
@@ -106,37 +108,38 @@ class Machine:
 
     @property
     def is_alone(self) -> bool:
-        """This server is the only voter."""
+        """Whether this server is the only voter."""
         return self._server.voters == (self._server.state.node_id,)
 
     def step(self, event: Event, now: float) -> list[Effect]:
-        """Takes one event at ``now`` (seconds, never going back) and says what is to be done.
+        """Handle one event and return the resulting effects. ``now`` is in seconds and must never decrease.
 
         Raises:
-            ValueError, LogError: what another server sent contradicts what is known, or the log has failed. Log, commit
-                index and members are as before; that a leader has spoken in its term may have been noticed.
+            ValueError, LogError: a message contradicts the known state, or the log has failed. Log, commit index and
+            members are unchanged, but the term and leader of the message may have been recorded.
         """
         server = self._server
         try:
-            self._take(event, now)
+            self._handle_event(event, now)
         finally:
-            # Also when the message of a newer leader makes no sense: that there is one has been noticed.
-            self._leave_office()
-        if server.state.deadline == float("inf") and self._leading is None and server.may_stand():
-            server.reset_election_timer(now)  # it has just become a voter
+            # Also after an invalid message of a newer leader: its term has been recorded, so this server no longer
+            # leads.
+            self._step_down()
+        if server.state.deadline == float("inf") and self._leader is None and server.can_campaign():
+            server.reset_election_timer(now)  # this server has just become a voter
         effects, server.effects = server.effects, []
         return effects
 
-    def _take(self, event: Event, now: float) -> None:
+    def _handle_event(self, event: Event, now: float) -> None:
         server = self._server
         match event:
             case Received(sender_id, message):
-                self._received(sender_id, message, now)
+                self._handle_message(sender_id, message, now)
             case LogSynced(index, ticket):
                 self._log_synced(index, ticket, now)
             case Proposed(payloads):
-                if self._leading is not None:
-                    self._leading.propose(payloads, now)
+                if self._leader is not None:
+                    self._leader.propose(payloads, now)
                 else:
                     server.effects.append(ProposalRefused())
             case Tick():
@@ -144,20 +147,20 @@ class Machine:
             case ReadRequested(read_ids):
                 self._read_requested(read_ids)
             case PeerLost(node_id):
-                if self._leading is not None:
-                    self._leading.peer_lost(node_id)
+                if self._leader is not None:
+                    self._leader.peer_lost(node_id)
                 elif node_id == server.state.leader_id:
-                    self._elections.leader_lost(now)
+                    self._elections.handle_leader_lost(now)
             case SnapshotInstalled(index, _, payload):
-                self._following.snapshot_installed(index, Configuration.decode(payload), now)
+                self._follower.snapshot_installed(index, Configuration.decode(payload), now)
             case ChangeRequested(change_id, change):
-                if self._leading is not None:
-                    self._leading.change(change_id, change, now)
+                if self._leader is not None:
+                    self._leader.change(change_id, change, now)
                 else:
-                    server.effects.append(ChangeDecided(change_id, 0, "this node does not lead"))
+                    server.effects.append(ChangeResult(change_id, 0, "this node does not lead"))
             case TransferRequested(target_id):
-                if self._leading is not None:
-                    self._leading.transfer(target_id, now)
+                if self._leader is not None:
+                    self._leader.transfer(target_id, now)
             case Started():
                 self._start(now)
             case Bootstrapped(configuration):
@@ -169,97 +172,100 @@ class Machine:
     def _start(self, now: float) -> None:
         server = self._server
         if self.is_alone:
-            # A lone voter has nobody to wait for, so it does not wait for an election timeout.
-            self._lead_if(self._elections.stand(now, is_transfer=False), now)
+            # A single voter elects itself at once, without waiting for an election timeout.
+            self._lead_if(self._elections.campaign(now, is_transfer=False), now)
         else:
             server.reset_election_timer(now)
 
     def _tick(self, now: float) -> None:
         if now < self.deadline:
             return
-        if self._leading is not None:
-            self._leading.tick(now)
+        if self._leader is not None:
+            self._leader.tick(now)
         else:
-            self._lead_if(self._elections.timed_out(now), now)
+            self._lead_if(self._elections.handle_election_timeout(now), now)
 
     def _log_synced(self, index: int, ticket: int, now: float) -> None:
-        if self._leading is not None:
-            self._leading.synced(index, now)
+        if self._leader is not None:
+            self._leader.synced(index, now)
         elif ticket >= self._server.state.hard_state_ticket:
-            self._lead_if(self._elections.own_vote_durable(now), now)
+            self._lead_if(self._elections.handle_own_vote_synced(now), now)
 
     def _lead_if(self, has_won: bool, now: float) -> None:
         if has_won:
-            self._leading = Leading(self._server, now)
+            self._leader = Leader(self._server, now)
 
-    def _leave_office(self) -> None:
-        if self._leading is not None and self._server.state.role is not Role.LEADER:
-            leading, self._leading = self._leading, None
-            leading.reads.refuse_all()
+    def _step_down(self) -> None:
+        if self._leader is not None and self._server.state.role is not Role.LEADER:
+            leading, self._leader = self._leader, None
+            leading.reads.fail_all()
 
     def _read_requested(self, read_ids: "Sequence[int]") -> None:
         server = self._server
-        if self._leading is not None:
-            self._leading.reads.request("", read_ids)
+        if self._leader is not None:
+            self._leader.reads.request("", read_ids)
             return
         if server.state.leader_id:
             server.send(server.state.leader_id, ReadIndexRequest(tuple(read_ids)))
         else:
-            server.effects += [ReadDecided(read_id, None) for read_id in read_ids]
+            server.effects += [ReadIndexResult(read_id, None) for read_id in read_ids]
 
     # --- messages --------------------------------------------------------------------------------------------------
 
-    def _received(self, sender_id: str, message: Message, now: float) -> None:
+    def _handle_message(self, sender_id: str, message: Message, now: float) -> None:
         server = self._server
         match message:
             case RequestVote():
-                # Whether its term counts depends on what is asked, and on whether a leader lives.
+                # Whether the term of a vote request counts depends on the kind of the vote and on whether a leader is
+                # alive.
                 if message.term < server.current_term:
                     refusal = VoteResponse(server.current_term, False, message.is_pre_vote)
                     server.send(sender_id, refusal)
                 else:
-                    self._elections.vote_requested(sender_id, message, now)
+                    self._elections.handle_vote_request(sender_id, message, now)
             case AppendEntries() | Heartbeat() | InstallSnapshot():
                 if message.term < server.current_term:
-                    self._depose(sender_id, message)
+                    self._reject_stale_leader(sender_id, message)
                 else:
-                    self._from_leader(sender_id, message, now)
+                    self._handle_leader_message(sender_id, message, now)
             case NotMember():
-                self._following.not_a_member(message, now)
-            case ReadIndexRequest(read_ids) if self._leading is not None:
-                self._leading.reads.request(sender_id, read_ids)
+                self._follower.handle_not_member(message, now)
+            case ReadIndexRequest(read_ids) if self._leader is not None:
+                self._leader.reads.request(sender_id, read_ids)
             case ReadIndexRequest(read_ids):
                 server.send(sender_id, ReadIndexResponse(read_ids, None))
             case ReadIndexResponse(read_ids, index):
-                server.effects += [ReadDecided(read_id, index) for read_id in read_ids]
+                server.effects += [ReadIndexResult(read_id, index) for read_id in read_ids]
             case _:
                 is_promise = isinstance(message, VoteResponse) and message.is_pre_vote and message.is_granted
                 if message.term > server.current_term and not is_promise:
                     server.become_follower(message.term, "", now)
                 else:
-                    self._answered(sender_id, message, now)
+                    self._handle_response(sender_id, message, now)
 
-    def _from_leader(self, sender_id: str, message: AppendEntries | Heartbeat | InstallSnapshot, now: float) -> None:
+    def _handle_leader_message(
+        self, sender_id: str, message: AppendEntries | Heartbeat | InstallSnapshot, now: float
+    ) -> None:
         server = self._server
         state = server.state
         if state.role is Role.LEADER and message.term == server.current_term:
             raise ValueError(f"{sender_id} sends as the leader of term {message.term}, which this server leads")
         if message.term > server.current_term or state.role is not Role.FOLLOWER or state.leader_id != sender_id:
             server.become_follower(message.term, sender_id, now)
-        if state.heard_leader == (message.term, sender_id):
-            server.patience.noticed(now - state.leader_heard_at, now)
-        state.heard_leader, state.leader_heard_at = (message.term, sender_id), now
+        if state.last_leader == (message.term, sender_id):
+            server.election_timeouts.record_pause(now - state.leader_heard_at, now)
+        state.last_leader, state.leader_heard_at = (message.term, sender_id), now
         server.reset_election_timer(now)
         match message:
             case AppendEntries():
-                self._following.entries_sent(sender_id, message)
+                self._follower.entries_sent(sender_id, message)
             case Heartbeat():
-                self._following.heartbeat_sent(sender_id, message)
+                self._follower.handle_heartbeat(sender_id, message)
             case InstallSnapshot():
-                self._following.snapshot_sent(sender_id, message)
+                self._follower.handle_install_snapshot(sender_id, message)
 
-    def _depose(self, sender_id: str, message: AppendEntries | Heartbeat | InstallSnapshot) -> None:
-        """A leader of an older term is answered with the newer one, so that nobody waits for it for ever."""
+    def _reject_stale_leader(self, sender_id: str, message: AppendEntries | Heartbeat | InstallSnapshot) -> None:
+        """Respond to a leader of an older term with the current term, so that it steps down."""
         server = self._server
         match message:
             case AppendEntries():
@@ -270,36 +276,36 @@ class Machine:
             case InstallSnapshot():
                 server.send(sender_id, SnapshotResponse(server.current_term, message.snapshot_index, 0, False))
 
-    def _answered(self, sender_id: str, message: Answer, now: float) -> None:
+    def _handle_response(self, sender_id: str, message: Response, now: float) -> None:
         server = self._server
         match message:
             case _ if message.term < server.current_term:
                 pass
             case VoteResponse():
-                self._lead_if(self._elections.vote_answered(sender_id, message, now), now)
+                self._lead_if(self._elections.handle_vote_response(sender_id, message, now), now)
             case TimeoutNow():
-                if server.may_stand() and server.state.role is Role.FOLLOWER:
-                    self._lead_if(self._elections.stand(now, is_transfer=True), now)
-            case AppendResponse() if self._leading is not None:
-                self._leading.entries_answered(sender_id, message, now)
-            case HeartbeatResponse() if self._leading is not None:
-                self._leading.heartbeat_answered(sender_id, message, now)
-            case SnapshotResponse() if self._leading is not None:
-                self._leading.snapshot_answered(sender_id, message, now)
+                if server.can_campaign() and server.state.role is Role.FOLLOWER:
+                    self._lead_if(self._elections.campaign(now, is_transfer=True), now)
+            case AppendResponse() if self._leader is not None:
+                self._leader.handle_append_response(sender_id, message, now)
+            case HeartbeatResponse() if self._leader is not None:
+                self._leader.handle_heartbeat_response(sender_id, message, now)
+            case SnapshotResponse() if self._leader is not None:
+                self._leader.handle_snapshot_response(sender_id, message, now)
             case _:
                 pass
 
 
 def bootstrap(log: "Log", configuration: Configuration) -> None:
-    """Gives an empty log its first entry: all first members append the same one, so it needs no vote.
+    """Append the first configuration to an empty log. All initial members append the same entry, so it needs no vote.
 
-    Whoever comes late may have heard of a newer term already, which stays.
+    A member that starts late may already know a newer term, which is kept.
 
     Raises:
         ValueError: the log is not empty.
     """
     if log.last_index:
-        raise ValueError("only an empty log can be given a first configuration")
+        raise ValueError("cannot bootstrap a log that is not empty")
     if log.term < BOOTSTRAP_TERM:
         log.set_hard_state(BOOTSTRAP_TERM, "")
     log.append(BOOTSTRAP_TERM, [configuration.encode()])

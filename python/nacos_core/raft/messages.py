@@ -1,4 +1,4 @@
-"""What servers say to each other. The transport says who sent a message and puts it on the wire as it stands here.
+"""Messages between Raft servers. The transport adds the sender and encodes the messages exactly as defined here.
 
 Terms, indexes and rules are those of the paper, figures 2 and 13. Pre-vote, check-quorum and transfer: D. Ongaro,
 "Consensus: Bridging Theory and Practice" (the thesis), sections 9.6, 6.2 and 3.10; ReadIndex: section 6.4.
@@ -9,26 +9,29 @@ from typing import Annotated, TypeAlias
 import msgspec
 
 Number: TypeAlias = Annotated[int, msgspec.Meta(ge=0, le=2**62)]
-"""A term, an index or a count: nothing that another server sends may leave the range of the log's numbers."""
+"""A term, an index or a count. The range is limited so that no message can exceed the integers of the log."""
 
 
 class _Message(msgspec.Struct, frozen=True, array_like=True, tag_field="message", gc=False):
-    """What all messages have in common."""
+    """Base of all messages."""
 
 
 class RequestVote(_Message, frozen=True, tag="vote"):
-    """A pre-vote asks in the term that an election would have, and changes nothing at those who answer it."""
+    """A request for a vote.
+
+    A pre-vote carries the term that the election would have, and changes no state at the receiver.
+    """
 
     term: Number
     last_log_index: Number
     last_log_term: Number
     is_pre_vote: bool = False
     is_transfer: bool = False
-    """The leader itself wants this election: its lease does not count."""
+    """The leader itself started this election by a transfer, so its lease does not count."""
 
 
 class VoteResponse(_Message, frozen=True, tag="voted"):
-    """``term``: the one asked for if it is granted, else that of whoever refuses."""
+    """The response to a vote request. ``term`` is the requested term if the vote is granted, else the receiver's."""
 
     term: Number
     is_granted: bool
@@ -36,7 +39,7 @@ class VoteResponse(_Message, frozen=True, tag="voted"):
 
 
 class AppendEntries(_Message, frozen=True, tag="append"):
-    """``entries`` as ``Log.pack`` gives them; ``last_index`` is that of the last one."""
+    """Entries to append. ``entries`` is packed by ``Log.pack``; ``last_index`` is the index of the last entry."""
 
     term: Number
     prev_log_index: Number
@@ -47,10 +50,14 @@ class AppendEntries(_Message, frozen=True, tag="append"):
 
 
 class AppendResponse(_Message, frozen=True, tag="appended"):
-    """``last_log_index``: up to there the logs agree, durably; or, refused, where the log of the follower ends.
+    """The response to ``AppendEntries``.
 
-    ``conflict_term`` and ``conflict_first_index`` name the follower's term at ``prev_log_index`` and its first entry of
-    that term, so that a leader goes back a term at a time (section 5.3); 0 where there is no entry.
+    ``last_log_index`` is the index up to which the logs match and are durable; after a failure it is the end of the
+    follower's log.
+
+    ``conflict_term`` is the follower's term at ``prev_log_index``, and ``conflict_first_index`` its first entry of that
+    term. With them the leader skips back a whole term at a time (section 5.3). Both are 0 if the follower has no such
+    entry.
     """
 
     term: Number
@@ -62,26 +69,29 @@ class AppendResponse(_Message, frozen=True, tag="appended"):
 
 
 class Heartbeat(_Message, frozen=True, tag="beat"):
-    """``commit_index`` is capped by what the leader knows to match. ``round`` 0 wants no answer."""
+    """A sign of life of the leader.
+
+    ``commit_index`` never exceeds the follower's known match index. ``round`` 0 requests no response.
+    """
 
     term: Number
     commit_index: Number
     round: Number
     visible_index: Number | None = None
-    """Up to here all live members have applied the log (``visibility``); None: a leader of an older version."""
+    """All live members have applied the log up to here (see ``visibility``); None: the leader runs an older version."""
 
 
 class HeartbeatResponse(_Message, frozen=True, tag="beaten"):
-    """Whoever answers a round still follows that leader."""
+    """The response to a heartbeat. It proves that the follower still accepted this leader in that round."""
 
     term: Number
     round: Number
     applied_index: Number | None = None
-    """How far the sender has applied the log; None: it is of an older version."""
+    """Index up to which the sender has applied the log; None: it runs an older version."""
 
 
 class InstallSnapshot(_Message, frozen=True, tag="snapshot"):
-    """A piece of a snapshot; the next one is sent when this one is answered."""
+    """A piece of a snapshot. The leader sends the next one after the response to this one."""
 
     term: Number
     snapshot_index: Number
@@ -92,7 +102,7 @@ class InstallSnapshot(_Message, frozen=True, tag="snapshot"):
 
 
 class SnapshotResponse(_Message, frozen=True, tag="snapshotted"):
-    """``received_bytes`` is where the next piece has to begin."""
+    """The response to a piece of a snapshot. The next piece must begin at ``received_bytes``."""
 
     term: Number
     snapshot_index: Number
@@ -101,48 +111,54 @@ class SnapshotResponse(_Message, frozen=True, tag="snapshotted"):
 
 
 class TimeoutNow(_Message, frozen=True, tag="timeout"):
-    """Whoever gets this stands for election at once: the leader hands over."""
+    """A request to campaign at once, because the leader transfers its leadership."""
 
     term: Number
 
 
 class ReadIndexRequest(_Message, frozen=True, tag="read"):
-    """A follower wants to read what is committed now. No id is ever used again, not after a restart either."""
+    """A follower's request for the index at which it can serve linearizable reads.
+
+    Ids are never reused, even after a restart.
+    """
 
     read_ids: tuple[Number, ...]
 
 
 class ReadIndexResponse(_Message, frozen=True, tag="readable"):
-    """The reads may be answered once ``index`` is applied; None: this server does not lead."""
+    """The response to ``ReadIndexRequest``: serve the reads once ``index`` is applied.
+
+    None: the receiver does not lead.
+    """
 
     read_ids: tuple[Number, ...]
     index: Number | None
 
 
 class NotMember(_Message, frozen=True, tag="removed"):
-    """A configuration that is committed at ``configuration_index`` does not have the receiver."""
+    """A notice to a removed member: the configuration committed at ``configuration_index`` does not contain it."""
 
     term: Number
     configuration_index: Number
 
 
 class Forward(_Message, frozen=True, tag="forward"):
-    """A write for the leader, named by its origin (the sender), the origin's boot and its number there."""
+    """A write that its origin (the sender) forwards to the leader, identified by incarnation and sequence."""
 
-    boot: Number
+    incarnation: Number
     sequence: Number
     oldest_open: Number
     command: msgspec.Raw
 
 
 class ForwardRefused(_Message, frozen=True, tag="unforwarded"):
-    """The write was not appended: the receiver does not lead, or has too much to do."""
+    """The response to ``Forward`` if the write was not appended: the receiver does not lead, or is overloaded."""
 
-    boot: Number
+    incarnation: Number
     sequence: Number
     is_overloaded: bool
     is_full: bool = False
-    """The disk of the receiver is full. ``is_overloaded`` is set as well, for members that do not know this field."""
+    """The receiver's disk is full. ``is_overloaded`` is then set as well, for members that do not know this field."""
 
 
 Message: TypeAlias = (
@@ -159,7 +175,7 @@ Message: TypeAlias = (
     | ReadIndexResponse
     | NotMember
 )
-"""What the machine takes and sends."""
+"""Messages that the machine handles and sends."""
 
 ReplicaMessage: TypeAlias = Message | Forward | ForwardRefused
-"""What one replica takes from another."""
+"""Messages between replicas."""

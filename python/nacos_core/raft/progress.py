@@ -1,69 +1,75 @@
-"""What a leader knows of one follower, and how far ahead of its answers it may send."""
+"""The leader's view of one follower, and flow control of the messages to it."""
 
 from collections import deque
-from dataclasses import dataclass, field
 from enum import Enum
+
+import msgspec
 
 from nacos_core import limits
 
 
-class Pace(Enum):
-    """How entries go to a follower (compare the progress states of etcd's raft)."""
+class ProgressState(Enum):
+    """The mode of replication to a follower (compare the progress states of etcd's raft)."""
 
     PROBE = "probe"
-    """Where the logs agree is not known: one message at a time."""
+    """The match index is unknown: one message at a time."""
     REPLICATE = "replicate"
-    """The logs agree: messages follow each other without waiting."""
+    """The logs match: messages are pipelined."""
     SNAPSHOT = "snapshot"
-    """The entries it needs are compacted away: it gets a snapshot, a piece at a time."""
+    """The next entry was compacted: the follower receives a snapshot, one piece at a time."""
 
 
-@dataclass(slots=True)
-class Progress:
-    """``match_index`` and ``next_index`` as in figure 2 of the paper."""
+class Progress(msgspec.Struct):
+    """The replication progress of one follower.
+
+    ``match_index`` and ``next_index`` are those of figure 2 of the paper.
+    """
 
     next_index: int
     match_index: int = 0
-    pace: Pace = Pace.PROBE
+    pace: ProgressState = ProgressState.PROBE
     is_paused: bool = False
-    """A probe or a piece of a snapshot is on its way."""
+    """A probe or a piece of a snapshot is in flight."""
     advanced_at: float = 0.0
-    """When the oldest message without an answer left, or an answer came last; seconds."""
-    in_flight: deque[int] = field(default_factory=deque)
-    """The last index of each message that was not answered yet."""
+    """When the oldest unacknowledged message was sent, or the last response received; seconds."""
+    in_flight: deque[int] = msgspec.field(default_factory=deque)
+    """The last index of each unacknowledged message."""
     heard_at: float = float("-inf")
-    """When anything came from it; seconds."""
+    """When the last message was received from it; seconds."""
     is_connected: bool = False
-    """Something came from it since the connection to it was lost, if ever."""
-    told_commit_index: int = 0
-    """What is committed, as the last message said it; that one may be lost."""
+    """Whether a message was received since the connection was last lost."""
+    sent_commit_index: int = 0
+    """The commit index in the last message sent, which may have been lost."""
     acknowledged_round: int = 0
-    """The newest round of heartbeats that it has answered."""
+    """The newest heartbeat round that it has responded to."""
     snapshot_offset: int = 0
 
     def may_send(self) -> bool:
-        """Whether another message may leave before one is answered."""
+        """Return whether another message may be sent before the next response."""
         match self.pace:
-            case Pace.REPLICATE:
+            case ProgressState.REPLICATE:
                 return len(self.in_flight) < limits.APPENDS_IN_FLIGHT_MAX
             case _:
                 return not self.is_paused
 
     def probe(self, next_index: int) -> None:
-        """Goes back to asking where the logs agree."""
-        self.pace = Pace.PROBE
+        """Switch to probing for the last matching entry."""
+        self.pace = ProgressState.PROBE
         self.next_index = max(next_index, self.match_index + 1)
         self.is_paused = False
         self.in_flight.clear()
 
     def lost(self) -> None:
-        """What was under way has not arrived: it is sent again, from where the logs are known to agree if anywhere."""
-        if self.pace is not Pace.SNAPSHOT:
-            self.probe(self.next_index if self.pace is Pace.PROBE else self.match_index + 1)
+        """Assume that the messages in flight are lost, and send again after the last entry known to match.
+
+        The transfer of a snapshot is not affected.
+        """
+        if self.pace is not ProgressState.SNAPSHOT:
+            self.probe(self.next_index if self.pace is ProgressState.PROBE else self.match_index + 1)
 
     def sent(self, last_index: int, now: float) -> None:
-        """A message with entries up to ``last_index`` has left."""
-        if self.pace is Pace.REPLICATE:
+        """Record a sent message with entries up to ``last_index``."""
+        if self.pace is ProgressState.REPLICATE:
             if not self.in_flight:
                 self.advanced_at = now
             self.next_index = last_index + 1
@@ -72,27 +78,27 @@ class Progress:
             self.is_paused = True
             self.advanced_at = now
 
-    def is_overdue(self, now: float, patience_seconds: float) -> bool:
-        """Whether something was sent, and no answer has come for so long that it must be lost."""
-        return (self.is_paused or bool(self.in_flight)) and now - self.advanced_at >= patience_seconds
+    def is_overdue(self, now: float, timeout_seconds: float) -> bool:
+        """Return whether a message has been unacknowledged for ``timeout_seconds``, so that it must be lost."""
+        return (self.is_paused or bool(self.in_flight)) and now - self.advanced_at >= timeout_seconds
 
     def matched(self, index: int, now: float) -> bool:
-        """The follower has everything up to ``index``; says whether that is news."""
+        """Record that the follower's log matches up to ``index``. Return whether this advances the match index."""
         while self.in_flight and self.in_flight[0] <= index:
             self.in_flight.popleft()
-        is_news = index > self.match_index
+        has_advanced = index > self.match_index
         self.advanced_at = now
         self.match_index = max(self.match_index, index)
         self.next_index = max(self.next_index, index + 1)
-        if self.pace is Pace.PROBE:
-            self.pace = Pace.REPLICATE
+        if self.pace is ProgressState.PROBE:
+            self.pace = ProgressState.REPLICATE
             self.is_paused = False
             self.next_index = self.match_index + 1
-        return is_news
+        return has_advanced
 
     def begin_snapshot(self) -> None:
-        """The next messages are pieces of a snapshot."""
-        self.pace = Pace.SNAPSHOT
+        """Switch to sending a snapshot."""
+        self.pace = ProgressState.SNAPSHOT
         self.is_paused = False
         self.in_flight.clear()
         self.snapshot_offset = 0

@@ -1,7 +1,7 @@
-"""One server put together: machine, log, state machine, and the writes and reads that wait at it.
+"""A complete Raft server: machine, log, state machine, and pending writes and reads.
 
-As pure as the machine: whoever drives it hands in time and messages, carries out its jobs, and takes away what it wants
-sent. The driver on trio and the simulation without trio run the same rules this way.
+Like the machine it does no input or output. Its driver passes in time and messages, runs its jobs, and sends the
+messages in its outbox. The trio driver and the simulation run the same rules this way.
 """
 
 from collections.abc import Callable, Sequence
@@ -14,16 +14,15 @@ from nacos_core import limits
 from nacos_core.errors import DiskFull, MembershipRefused, NacosCoreError, NotReady
 from nacos_core.raft import entries, snapshots
 from nacos_core.raft.configuration import CONFIGURATION_BYTE, Change, Configuration
-from nacos_core.raft.confirmations import Confirmations, Confirmed
 from nacos_core.raft.effects import (
-    ChangeDecided,
+    ChangeResult,
     Committed,
     ConfigurationChanged,
     Effect,
     InstallKeptSnapshot,
     KeepSnapshotPiece,
     ProposalRefused,
-    ReadDecided,
+    ReadIndexResult,
     Removed,
     RoleChanged,
     Send,
@@ -47,71 +46,86 @@ from nacos_core.raft.events import (
 from nacos_core.raft.jobs import Job, LoadSnapshot, RestoreSnapshot, SaveSnapshot
 from nacos_core.raft.machine import BOOTSTRAP_INDEX, Machine
 from nacos_core.raft.messages import Forward, ForwardRefused, ReplicaMessage
-from nacos_core.raft.progress import Pace
+from nacos_core.raft.pending_reads import PendingReads, ReadCallback
+from nacos_core.raft.progress import ProgressState
 from nacos_core.raft.sessions import Outcome, Sessions, Verdict
-from nacos_core.raft.state import Chance, Timing
+from nacos_core.raft.state import RandomFloat, Timing
 from nacos_core.raft.writes import Complete, Writes
 
 if TYPE_CHECKING:
-    from nacos_core._core import Log
+    from nacos_core._core import EntryRun, Log
 
 ChangeComplete = Callable[[Configuration | NacosCoreError], None]
 
 
 class Frozen(Protocol):
-    """The state as it was when it was frozen; ``encode`` may run in another thread."""
+    """The state at the moment of ``StateMachine.freeze``; ``encode`` may run in another thread."""
 
     def encode(self) -> bytes:
-        """For ``StateMachine.restore``."""
+        """Return the state for ``StateMachine.restore``."""
+
+
+class FrozenReplica(msgspec.Struct, frozen=True):
+    """The complete state after one log entry."""
+
+    index: int
+    term: int
+    encode: Callable[[], bytes]
+    """Returns a snapshot (``snapshots.decode``). Slow; may run in another thread."""
 
 
 class StateMachine(Protocol):
-    """What the log is for. Deterministic: it reads no clock and no chance, and never raises for a bad command."""
+    """The replicated state machine.
 
-    def apply(self, batch: Sequence[tuple[int, int, msgspec.Raw]]) -> list[Outcome]:
-        """Applies commands with their indexes in the log and their stamps (wall milliseconds, never going back);
-        outcomes that msgpack can carry."""
+    It must be deterministic: no clock, no randomness, and no exception for an invalid command.
+    """
+
+    def apply(self, batch: Sequence[tuple[int, int, bytes | msgspec.Raw]]) -> list[Outcome]:
+        """Apply commands and return their outcomes, which msgpack must be able to encode.
+
+        Each command comes with its log index and its timestamp in wall-clock milliseconds, which never decreases.
+        """
 
     def freeze(self) -> Frozen:
-        """The state as of now."""
+        """Return the current state, unaffected by later changes."""
 
-    def restore(self, data: bytes) -> None:
-        """Replaces the state by what ``Frozen.encode`` gave. Raises ValueError."""
+    def restore(self, data: bytes | memoryview) -> None:
+        """Replace the state by the result of ``Frozen.encode``. Raise ValueError if it is invalid."""
 
 
 class Listener:
-    """Is told what a replica notices; this one does nothing about it."""
+    """Callbacks of a replica. This base class ignores them."""
 
     def role_changed(self, effect: RoleChanged) -> None:
-        """This node leads, or follows that leader."""
+        """Handle a new role of this node, or another leader."""
 
     def configuration_changed(self, index: int, configuration: Configuration) -> None:
-        """These are the members now, committed or not."""
+        """Handle a new configuration, committed or not."""
 
     def removed(self) -> None:
-        """This node is not a member any more."""
+        """Handle the removal of this node from the cluster."""
 
 
 class Replica:
-    """One server. ``boot`` must rise with each start. Times are seconds on one clock that never goes back.
+    """One Raft server. ``incarnation`` must increase with each start. Times are in seconds of one monotonic clock.
 
-    A snapshot is taken once ``snapshot_log_bytes`` were applied since the last one; the log keeps
-    ``trailing_entries_count`` entries before it. By default as ``limits`` says.
+    A snapshot is taken after ``snapshot_log_bytes`` have been applied since the last one. The log keeps
+    ``trailing_entries_count`` entries before it. The defaults are in ``limits``.
 
     Raises:
         LogError: the log or its snapshot is damaged.
-        ValueError: the snapshot is of a version that cannot be read.
+        ValueError: the version of the snapshot is not supported.
     """
 
     def __init__(
         self,
         *,
         node_id: str,
-        boot: int,
+        incarnation: int,
         log: "Log",
         state_machine: StateMachine,
         wall_clock: Callable[[], int],
-        chance: Chance,
+        rng: RandomFloat,
         timing: Timing | None = None,
         listener: Listener | None = None,
         snapshot_log_bytes: int | None = None,
@@ -122,7 +136,7 @@ class Replica:
         self.last_applied = 0
         self.applied_configuration: tuple[int, Configuration] | None = None
         self._origin_ids: frozenset[str] = frozenset()
-        self._boot = boot
+        self._incarnation = incarnation
         self._log = log
         self._state_machine = state_machine
         self._wall_clock = wall_clock
@@ -134,22 +148,20 @@ class Replica:
         )
         self._log_bytes = 0
         self._unsaved_log_bytes = 0
-        """Covered by the snapshot that is being saved."""
+        """Log bytes that the snapshot being saved covers."""
         self._snapshot_bytes = 0
         self._is_saving_snapshot = False
         self._snapshot_retry_at = float("-inf")
         self.disk_full = ""
-        """Why nothing can be written, while the disk is full."""
+        """The error of the log while the disk is full, else ""."""
         self._full_since = 0.0
         saved = log.load_snapshot()
         if saved is not None:
             self._restore(saved[2])
-        self.machine = Machine(
-            node_id=node_id, log=log, chance=chance, timing=timing, snapshot=self.applied_configuration
-        )
+        self.machine = Machine(node_id=node_id, log=log, rng=rng, timing=timing, snapshot=self.applied_configuration)
         self._committed_before = log.committed_index
         self._writes = Writes()
-        self._reads = Confirmations(boot)
+        self._reads = PendingReads(incarnation)
         self._changes: dict[int, ChangeComplete] = {}
         self._next_change_id = 0
         self._forwarded: list[Entry] = []
@@ -162,31 +174,34 @@ class Replica:
         self._to_restore: RestoreSnapshot | None = None
         self._outgoing = snapshots.Outgoing()
 
-    # --- looked at -------------------------------------------------------------------------------------------------
+    # --- state -----------------------------------------------------------------------------------------------------
 
     @property
     def is_leader(self) -> bool:
-        """This node leads, as far as it knows."""
+        """Whether this node is the leader, as far as it knows."""
         return self.machine.leading is not None
 
     @property
     def leader_id(self) -> str:
-        """ "": none is known."""
+        """The current leader; "" if unknown."""
         return self.machine.state.leader_id
 
     @property
     def commit_index(self) -> int:
-        """What is known to be committed."""
+        """The highest index known to be committed."""
         return self.machine.state.commit_index
 
     @property
     def has_to_apply(self) -> bool:
-        """There are committed entries that are not applied."""
+        """Whether there are committed entries that are not applied yet."""
         return self.last_applied < self.commit_index and not self.machine.state.is_installing
 
     def is_caught_up(self) -> bool:
-        """Whether clients may be answered, which never waits for a leader: what is known to have been committed before
-        the start is applied, and a node that has joined has seen itself join. A lone voter knows by leading."""
+        """Return whether this node may serve clients. This never waits for a leader.
+
+        The node must have applied everything that was known to be committed before its start, and a node that joined
+        must have applied its own addition. A single voter is caught up once it leads.
+        """
         if self.machine.is_alone:
             leading = self.machine.leading
             return leading is not None and self.last_applied >= leading.term_start_index
@@ -198,62 +213,69 @@ class Replica:
 
     @property
     def has_work(self) -> bool:
-        """``apply_some`` has something to do, or there are jobs."""
-        return self.has_to_apply or bool(self._jobs) or self._reads.may_answer(self.last_applied)
+        """Whether ``apply_some`` or ``take_jobs`` has something to do."""
+        return self.has_to_apply or bool(self._jobs) or self._reads.has_ready_reads(self.last_applied)
 
     @property
     def deadline(self) -> float:
-        """When ``tick`` is wanted; seconds."""
+        """When ``tick`` is due; seconds."""
         return min(self.machine.deadline, self._writes.deadline, self._reads.deadline)
 
-    # --- what clients want -----------------------------------------------------------------------------------------
+    # --- requests of clients ---------------------------------------------------------------------------------------
 
     def propose(self, command: bytes, complete: Complete, now: float) -> None:
-        """Keeps a command until ``flush``; ``complete`` gets its outcome once it is applied here, or an error."""
+        """Queue a command until ``flush``. ``complete`` receives its outcome once it is applied here, or an error."""
         self._writes.add(command, complete, now)
 
-    def read(self, confirmed: Confirmed, now: float) -> None:
-        """``confirmed`` is called when what is applied here is at least what was committed when this was called."""
+    def read(self, confirmed: ReadCallback, now: float) -> None:
+        """Call ``confirmed`` once this node has applied everything that was committed at the time of this call."""
         self._reads.add(confirmed, now)
 
     def change(self, change: Change, complete: ChangeComplete, now: float) -> None:
-        """Only at the leader: another configuration. ``complete`` is called once it counts, which is at once."""
+        """Change the membership; only at the leader.
+
+        ``complete`` is called at once, when the new configuration is in force.
+        """
         self._next_change_id += 1
         self._changes[self._next_change_id] = complete
         self._step(ChangeRequested(self._next_change_id, change), now)
 
     def transfer(self, target_id: str, now: float) -> None:
-        """Only at the leader: hands over to a voter ("": the best one)."""
+        """Transfer the leadership to ``target_id`` ("": the best voter); only at the leader."""
         self._step(TransferRequested(target_id), now)
 
     def flush(self, now: float) -> None:
-        """Appends or forwards what has gathered since the last call."""
+        """Append or forward all writes, and request all reads, that were queued since the last call."""
         if self.disk_full:
             self._refuse_while_full(now)
         if self._writes.has_unsent or self._forwarded:
             if self.machine.leading is not None:
-                # Who hands over keeps what came: it is appended if that fails, else it goes to the next leader.
+                # During a leadership transfer the queue is kept: it is appended if the transfer fails, else sent to the
+                # next leader.
                 if not self.machine.leading.is_handing_over and not self.disk_full:
                     self._append(now)
             elif self.leader_id:
                 self._forward(now)
-        unasked = self._reads.take_unasked(now)
-        if unasked:
-            self._step(ReadRequested(unasked), now)
+        read_ids = self._reads.take_unsent(now)
+        if read_ids:
+            self._step(ReadRequested(read_ids), now)
 
-    # --- what happens ----------------------------------------------------------------------------------------------
+    # --- events ----------------------------------------------------------------------------------------------------
 
     def start(self, now: float) -> None:
-        """Begins to take part."""
+        """Start to take part in the cluster."""
         self._step(Started(), now)
 
     def bootstrap(self, configuration: Configuration, now: float) -> None:
-        """The first configuration; nothing if the log has begun meanwhile, or is about to begin with a snapshot."""
+        """Append the first configuration.
+
+        Do nothing if the log already has entries or is about to receive a snapshot.
+        """
         if self._log.last_index == 0 and not self.machine.state.is_installing:
             self._step(Bootstrapped(configuration), now)
 
     def tick(self, now: float) -> None:
-        """``deadline`` has come."""
+        """Run the timers; call this when ``deadline`` has been reached."""
         self._writes.expire(now)
         self._reads.expire(now)
         if now >= self.machine.deadline:
@@ -262,22 +284,22 @@ class Replica:
         self.flush(now)
 
     def receive(self, sender_id: str, message: ReplicaMessage, now: float) -> None:
-        """Raises ValueError or LogError if the message makes no sense here; see ``Machine.step``."""
+        """Handle a message. Raise ValueError or LogError if it is invalid; see ``Machine.step``."""
         match message:
             case Forward():
                 self._take_forwarded(sender_id, message)
-            case ForwardRefused(boot, sequence, is_overloaded, is_full):
-                if boot == self._boot:
-                    self._writes.not_taken(sequence, is_overloaded=is_overloaded, is_full=is_full)
+            case ForwardRefused(incarnation, sequence, is_overloaded, is_full):
+                if incarnation == self._incarnation:
+                    self._writes.handle_refusal(sequence, is_overloaded=is_overloaded, is_full=is_full)
             case _:
                 self._step(Received(sender_id, message), now)
 
     def peer_lost(self, node_id: str, now: float) -> None:
-        """The connection to a peer has gone."""
+        """Handle a lost connection to a peer."""
         self._step(PeerLost(node_id), now)
 
     def poll_log(self, now: float) -> None:
-        """The log may have synced. Raises LogFailed: the node must stop."""
+        """Check which entries the log has synced. Raise LogFailed if the log has failed and the node must stop."""
         synced = self._log.poll()
         was_full, self.disk_full = self.disk_full, self._log.full or ""
         if self.disk_full and not was_full:
@@ -289,18 +311,19 @@ class Replica:
             self._send(send)
 
     def apply_some(self, now: float) -> None:
-        """Applies a bounded number of committed entries, and tells who waits for them."""
+        """Apply a limited number of committed entries, and complete the writes and reads that waited for them."""
         if self.has_to_apply:
             last_index = min(self.commit_index, self.last_applied + limits.APPLY_ENTRIES_COUNT)
-            self._apply(self._log.slice(self.last_applied + 1, last_index, limits.APPLY_BYTES))
+            for run in self._log.runs(self.last_applied + 1, last_index, limits.APPLY_BYTES):
+                self._apply(run)
         self._reads.applied(self.last_applied)
         self._take_snapshot_if_due(now)
 
     def take_snapshot(self) -> bool:
-        """Has a snapshot taken of what is applied, due or not; False: there is one already, and nothing to do.
+        """Take a snapshot of the applied state now. Return False if the latest snapshot already contains it.
 
         Raises:
-            NotReady: one is being taken or installed.
+            NotReady: a snapshot is already being taken or installed.
         """
         if not self._may_take_snapshot():
             raise NotReady("a snapshot is being taken or installed already, try again later")
@@ -309,52 +332,59 @@ class Replica:
         self._take_snapshot()
         return True
 
+    def freeze(self) -> FrozenReplica:
+        """Return the applied state, unaffected by later changes."""
+        index = self.last_applied
+        term = self._log.term_at(index)
+        assert term is not None, "the last applied entry must be in the log"
+        return FrozenReplica(index, term, partial(_encode, self._describe(), self._state_machine.freeze()))
+
     def take_outbox(self) -> list[tuple[str, ReplicaMessage]]:
-        """What is to be sent, to whom."""
+        """Return and clear the messages to send, with their receivers."""
         outbox, self._outbox = self._outbox, []
         return outbox
 
     def take_jobs(self) -> list[Job]:
-        """What is to be done aside."""
+        """Return and clear the jobs to run in the background."""
         jobs, self._jobs = self._jobs, []
         return jobs
 
     def stop(self, reason: str) -> None:
-        """Nothing more happens: tells everybody who waits what is known."""
-        self._writes.give_up(reason)
-        self._reads.give_up(reason)
+        """Fail all pending writes, reads and membership changes because the node stops."""
+        self._writes.fail_all(reason)
+        self._reads.fail_all(reason)
         changes, self._changes = self._changes, {}
         for complete in changes.values():
             complete(NotReady(reason))
 
-    # --- jobs done -------------------------------------------------------------------------------------------------
+    # --- finished jobs ---------------------------------------------------------------------------------------------
 
     def snapshot_loaded(self, snapshot: tuple[int, int, bytes] | None) -> None:
-        """For ``LoadSnapshot``: index, term and data."""
+        """Finish ``LoadSnapshot`` with index, term and data of the snapshot."""
         self._outgoing.loaded(snapshot)
         self._outbox += self._outgoing.take_pieces()
 
     def snapshot_saved(self, size_bytes: int) -> None:
-        """For ``SaveSnapshot``."""
+        """Finish ``SaveSnapshot``."""
         self._is_saving_snapshot = False
         self._snapshot_bytes = size_bytes
         self._restore_unless_saving()
 
     def snapshot_not_saved(self, now: float) -> None:
-        """For ``SaveSnapshot``: it failed, and the one before stands. Another one is taken after a while."""
+        """Finish a failed ``SaveSnapshot``. The previous snapshot remains valid; a new one is taken after a delay."""
         self._is_saving_snapshot = False
         self._log_bytes += self._unsaved_log_bytes
         self._snapshot_retry_at = now + limits.SNAPSHOT_RETRY_SECONDS
         self._restore_unless_saving()
 
     def snapshot_installed(self, job: RestoreSnapshot, now: float) -> None:
-        """For ``RestoreSnapshot``. Raises ValueError: it cannot be read, and the node must stop."""
+        """Finish ``RestoreSnapshot``. Raise ValueError if the snapshot cannot be read and the node must stop."""
         self._restore(job.data)
-        assert self.last_applied == job.index, "a snapshot says which entry it ends with"
-        assert self.applied_configuration is not None, "who sends a snapshot is a member"
+        assert self.last_applied == job.index, "the snapshot must end with the entry that the job names"
+        assert self.applied_configuration is not None, "a snapshot from a leader must contain a configuration"
         payload = self.applied_configuration[1].encode()
         self._step(SnapshotInstalled(job.index, job.term, payload), now)
-        results = self.sessions.results(self.node_id, self._boot)
+        results = self.sessions.results(self.node_id, self._incarnation)
         for sequence in self._writes.open_sequences():
             if sequence in results:
                 self._writes.applied(sequence, results[sequence])
@@ -365,7 +395,7 @@ class Replica:
         stamped_ms = max(self._wall_clock(), self._last_stamp_ms)
         oldest_open = self._writes.oldest_open
         own = [
-            Entry(self.node_id, self._boot, sequence, oldest_open, stamped_ms, command)
+            Entry(self.node_id, self._incarnation, sequence, oldest_open, stamped_ms, command)
             for sequence, command in self._writes.take_unsent(now)
         ]
         forwarded, self._forwarded = self._forwarded, []
@@ -374,26 +404,29 @@ class Replica:
 
     def _forward(self, now: float) -> None:
         for entry in self._forwarded:
-            self._outbox.append((entry.origin_id, ForwardRefused(entry.boot, entry.sequence, False)))
+            self._outbox.append((entry.origin_id, ForwardRefused(entry.incarnation, entry.sequence, False)))
         self._forwarded = []
         oldest_open = self._writes.oldest_open
         for sequence, command in self._writes.take_unsent(now):
-            self._outbox.append((self.leader_id, Forward(self._boot, sequence, oldest_open, command)))
+            self._outbox.append((self.leader_id, Forward(self._incarnation, sequence, oldest_open, command)))
 
     def _take_forwarded(self, sender_id: str, message: Forward) -> None:
-        boot, sequence = message.boot, message.sequence
+        incarnation, sequence = message.incarnation, message.sequence
         backlog = self._log.last_index - self.commit_index + len(self._forwarded)
         if not self.is_leader or backlog > limits.UNCOMMITTED_ENTRIES_MAX:
-            self._outbox.append((sender_id, ForwardRefused(boot, sequence, self.is_leader)))
+            self._outbox.append((sender_id, ForwardRefused(incarnation, sequence, self.is_leader)))
         else:
-            self._forwarded.append(Entry(sender_id, boot, sequence, message.oldest_open, 0, message.command))
+            self._forwarded.append(Entry(sender_id, incarnation, sequence, message.oldest_open, 0, message.command))
 
     def _refuse_while_full(self, now: float) -> None:
-        """Refuse writes that nobody can store. A leader waits a moment before: another one may take over."""
+        """Refuse writes that cannot be stored anywhere.
+
+        A leader first waits a moment, because another node may take over.
+        """
         leading = self.machine.leading
         if leading is None:
-            # What others store is confirmed here, too, until the log refuses entries or a snapshot, or there is another
-            # term: a node that cannot store its term answers no leader.
+            # A follower with a full disk still confirms writes that the others store. That ends when its log refuses
+            # entries or a snapshot, or cannot persist a new term: then it cannot respond to a leader any more.
             state = self.machine.state
             is_refused = state.is_refusing or state.is_installing or state.hard_state_ticket > self.synced_ticket
         else:
@@ -405,7 +438,7 @@ class Replica:
             DiskFull(f"the disk of this server is full ({reason}): nothing was written; free some space")
         )
         for entry in self._forwarded:
-            self._outbox.append((entry.origin_id, ForwardRefused(entry.boot, entry.sequence, True, True)))
+            self._outbox.append((entry.origin_id, ForwardRefused(entry.incarnation, entry.sequence, True, True)))
         self._forwarded = []
 
     # --- effects ---------------------------------------------------------------------------------------------------
@@ -419,9 +452,9 @@ class Replica:
             case Send():
                 self._send(effect)
             case Committed():
-                pass  # ``has_to_apply`` says so
-            case ReadDecided(read_id, index):
-                self._reads.decided(read_id, index)
+                pass  # see ``has_to_apply``
+            case ReadIndexResult(read_id, index):
+                self._reads.set_index(read_id, index)
             case RoleChanged():
                 if effect.leader_id:
                     self._writes.send_all_again()
@@ -430,10 +463,10 @@ class Replica:
                 self._writes.send_all_again()
             case ConfigurationChanged(index, configuration):
                 self._listener.configuration_changed(index, configuration)
-            case ChangeDecided(change_id, _, refusal):
-                self._change_decided(change_id, refusal)
+            case ChangeResult(change_id, _, refusal):
+                self._complete_change(change_id, refusal)
             case SendSnapshot():
-                if self._outgoing.want(effect, self._log.snapshot_index):
+                if self._outgoing.request_piece(effect, self._log.snapshot_index):
                     self._jobs.append(LoadSnapshot())
                 self._outbox += self._outgoing.take_pieces()
             case KeepSnapshotPiece(offset, data):
@@ -447,58 +480,56 @@ class Replica:
     def _send(self, send: Send) -> None:
         if send.after_ticket <= self.synced_ticket:
             self._outbox.append((send.to, send.message))
-        elif not self.disk_full or len(self._held) < limits.HELD_MESSAGES_COUNT_MAX:  # any message may be lost
+        elif not self.disk_full or len(self._held) < limits.HELD_MESSAGES_COUNT_MAX:  # Raft tolerates lost messages
             self._held.append(send)
 
-    def _change_decided(self, change_id: int, refusal: str) -> None:
+    def _complete_change(self, change_id: int, refusal: str) -> None:
         complete = self._changes.pop(change_id)
         configuration = self.machine.state.configuration
         complete(MembershipRefused(refusal) if refusal or configuration is None else configuration)
 
     # --- applying --------------------------------------------------------------------------------------------------
 
-    def _apply(self, committed: Sequence[tuple[int, int, bytes]]) -> None:
-        batch: list[tuple[int, int, Entry]] = []
-        in_batch: set[tuple[str, int]] = set()
-        for index, _, payload in committed:
-            assert index == self.last_applied + 1, "entries are applied one after the other"
-            self._log_bytes += len(payload)
-            if not payload:  # a leader's no-op
+    def _apply(self, run: "EntryRun") -> None:
+        """Apply writes that are certainly new at once, and all other entries one by one."""
+        self._log_bytes += run.payload_bytes
+        if not self._apply_writes(run):
+            for index, _, payload in run.entries():
+                assert index == self.last_applied + 1, "entries must be applied in order"
                 self.last_applied = index
-                continue
-            if payload[0] == CONFIGURATION_BYTE:
-                self._apply_batch(batch)
-                batch, in_batch = [], set()
-                self._apply_configuration(index, payload)
-                self.last_applied = index
-                continue
-            entry = entries.decode(payload)
-            if (entry.origin_id, entry.sequence) in in_batch:
-                self._apply_batch(batch)
-                batch, in_batch = [], set()
-            if self._is_new(entry):
-                self._last_stamp_ms = max(self._last_stamp_ms, entry.stamped_ms)
-                batch.append((index, self._last_stamp_ms, entry))
-                in_batch.add((entry.origin_id, entry.sequence))
-            self.last_applied = index
-        self._apply_batch(batch)
+                self._apply_entry(index, payload)
 
-    def _is_new(self, entry: Entry) -> bool:
-        """A request is applied once, and only that of a member."""
-        return entry.origin_id in self._origin_ids and self.sessions.begin(entry.request) is Verdict.APPLY
+    def _apply_writes(self, run: "EntryRun") -> bool:
+        """Apply the writes of one origin. Return False and apply nothing if some of them may not be new."""
+        if run.origin is None or run.stamps[0] < self._last_stamp_ms:
+            return False
+        node_id, incarnation, oldest_open = run.origin
+        sequences = run.sequences
+        if node_id not in self._origin_ids or not self.sessions.begin_all(node_id, incarnation, sequences, oldest_open):
+            return False
+        assert run.last_index == self.last_applied + len(run), "entries must be applied in order"
+        self.last_applied, self._last_stamp_ms = run.last_index, run.stamps[1]
+        outcomes = self._state_machine.apply(run)
+        self.sessions.remember_all(node_id, incarnation, sequences, outcomes)
+        if node_id == self.node_id and incarnation == self._incarnation:
+            for sequence, outcome in zip(sequences, outcomes, strict=True):
+                self._writes.applied(sequence, outcome)
+        return True
 
-    def _apply_batch(self, batch: list[tuple[int, int, Entry]]) -> None:
-        if not batch:
+    def _apply_entry(self, index: int, payload: bytes) -> None:
+        if not payload:  # a leader's no-op
             return
-        outcomes = self._state_machine.apply([(index, stamp, entry.command) for index, stamp, entry in batch])
-        for (_, _, entry), outcome in zip(batch, outcomes, strict=True):
-            self.sessions.remember(entry.request, outcome)
-            if entry.origin_id == self.node_id and entry.boot == self._boot:
-                self._writes.applied(entry.sequence, outcome)
-
-    def _apply_configuration(self, index: int, payload: bytes) -> None:
-        configuration = Configuration.decode(payload)
-        self._know_configuration(index, configuration)
+        if payload[0] == CONFIGURATION_BYTE:
+            self._know_configuration(index, Configuration.decode(payload))
+            return
+        entry = entries.decode(payload)
+        if entry.origin_id not in self._origin_ids or self.sessions.begin(entry) is Verdict.DUPLICATE:
+            return
+        self._last_stamp_ms = max(self._last_stamp_ms, entry.stamped_ms)
+        (outcome,) = self._state_machine.apply([(index, self._last_stamp_ms, entry.command)])
+        self.sessions.remember(entry, outcome)
+        if entry.origin_id == self.node_id and entry.incarnation == self._incarnation:
+            self._writes.applied(entry.sequence, outcome)
 
     def _know_configuration(self, index: int, configuration: Configuration) -> None:
         self.applied_configuration = (index, configuration)
@@ -516,15 +547,12 @@ class Replica:
         return not (self._is_saving_snapshot or self.machine.state.is_installing)
 
     def _take_snapshot(self) -> None:
-        index = self.last_applied
-        term = self._log.term_at(index)
-        assert term is not None, "the log holds what was applied until it is compacted"
+        frozen = self.freeze()
         self._is_saving_snapshot = True
         self._unsaved_log_bytes, self._log_bytes = self._log_bytes, 0
-        encode = partial(_encode, self._describe(), self._state_machine.freeze())
-        # Followers that are a little behind shall get entries, not a snapshot.
-        compact_index = max(0, index - self._trailing_entries_count)
-        self._jobs.append(SaveSnapshot(index, term, compact_index, encode))
+        # Followers that are only slightly behind should receive entries, not a snapshot.
+        compact_index = max(0, frozen.index - self._trailing_entries_count)
+        self._jobs.append(SaveSnapshot(frozen.index, frozen.term, compact_index, frozen.encode))
 
     def _describe(self) -> snapshots.Snapshot:
         index, configuration = self.applied_configuration or (0, None)
@@ -535,7 +563,7 @@ class Replica:
             configuration=configuration,
             last_stamp_ms=self._last_stamp_ms,
             sessions=self.sessions.to_data(),
-            state=b"",
+            state=memoryview(b""),
         )
 
     def _restore(self, data: bytes) -> None:
@@ -550,17 +578,19 @@ class Replica:
             self._know_configuration(snapshot.configuration_index, snapshot.configuration)
 
     def _restore_unless_saving(self) -> None:
-        # The log takes no snapshot that is older than the one it has: the own one comes first.
+        # The log rejects a snapshot older than its latest one, so the snapshot being saved must be finished first.
         if self._to_restore is not None and not self._is_saving_snapshot:
             self._jobs.append(self._to_restore)
             self._to_restore = None
 
     def _drop_outgoing_snapshot_if_unused(self) -> None:
-        """Frees the memory of the snapshot that followers were sent, once none needs it."""
+        """Free the memory of the outgoing snapshot once no follower needs it."""
         leading = self.machine.leading
-        if leading is None or all(progress.pace is not Pace.SNAPSHOT for progress in leading.progress.values()):
+        if leading is None or all(
+            progress.pace is not ProgressState.SNAPSHOT for progress in leading.progress.values()
+        ):
             self._outgoing.drop()
 
 
 def _encode(description: snapshots.Snapshot, state: Frozen) -> bytes:
-    return snapshots.encode(msgspec.structs.replace(description, state=state.encode()))
+    return snapshots.encode(msgspec.structs.replace(description, state=memoryview(state.encode())))

@@ -1,50 +1,50 @@
-"""What the parts of the machine share: state, log, the configuration that counts, and the effects of one step."""
+"""Shared state of the machine's parts: state, log, current configuration, and the effects of the current step."""
 
 from typing import TYPE_CHECKING, Final
 
 from nacos_core import limits
 from nacos_core.raft.configuration import CONFIGURATION_BYTE, Configuration
 from nacos_core.raft.effects import Committed, ConfigurationChanged, Effect, RoleChanged, Send
+from nacos_core.raft.election_timeouts import ElectionTimeouts
 from nacos_core.raft.messages import Message
-from nacos_core.raft.patience import Patience
-from nacos_core.raft.state import Chance, Role, State, Timing
+from nacos_core.raft.state import RandomFloat, Role, State, Timing
 
 if TYPE_CHECKING:
     from nacos_core._core import Log
 
 NO_OP: Final = b""
-"""The entry with which a leader begins its term (section 8 of the paper): it commits what earlier terms left."""
+"""The first entry of a leader's term (section 8 of the paper). It also commits the entries of earlier terms."""
 
 
 class Server:
-    """One server, as its parts see it."""
+    """Shared state and basic operations of one server."""
 
-    def __init__(self, *, state: State, log: "Log", timing: Timing, chance: Chance) -> None:
+    def __init__(self, *, state: State, log: "Log", timing: Timing, rng: RandomFloat) -> None:
         self.state = state
         self.log = log
         self.timing = timing
-        self.patience = Patience(timing)
-        self.chance = chance
+        self.election_timeouts = ElectionTimeouts(timing)
+        self.rng = rng
         self.effects: list[Effect] = []
         self.voters: tuple[str, ...] = ()
-        """Those whose votes and logs count now."""
+        """Members that count for majorities now."""
         self.peers: tuple[str, ...] = ()
-        """All other members."""
+        """All other members, with or without a vote."""
         self._name_members()
 
     # --- terms and roles -------------------------------------------------------------------------------------------
 
     @property
     def current_term(self) -> int:
-        """The newest term heard of; durable once ``hard_state_ticket`` is."""
+        """The latest term seen; durable once the log has reached ``hard_state_ticket``."""
         return self.log.term
 
     def save_hard_state(self, term: int, voted_for: str) -> None:
-        """Term and vote go into the log; what rests on them waits for the ticket."""
+        """Write term and vote to the log. Messages that depend on them wait for the returned ticket."""
         self.state.hard_state_ticket = self.log.set_hard_state(term, voted_for)
 
     def become_follower(self, term: int, leader_id: str, now: float) -> None:
-        """Of a newer term, or of the leader of this one."""
+        """Become a follower, either because of a newer term or because ``leader_id`` leads the current one."""
         state = self.state
         if term > self.current_term:
             self.save_hard_state(term, "")
@@ -56,31 +56,36 @@ class Server:
             self.effects.append(RoleChanged(Role.FOLLOWER, term, leader_id))
 
     def reset_election_timer(self, now: float) -> None:
-        """A server that may not stand for election waits for no timeout."""
+        """Start a new random election timeout, or none if this server cannot campaign."""
         self.state.graces_count = 0
-        timeout_seconds = self.patience.election_timeout_seconds(self.chance)
-        self.state.deadline = now + timeout_seconds if self.may_stand() else float("inf")
+        timeout_seconds = self.election_timeouts.election_timeout_seconds(self.rng)
+        self.state.deadline = now + timeout_seconds if self.can_campaign() else float("inf")
 
-    def may_stand(self) -> bool:
-        """Only voters stand for election, and only with a log that is whole and can store a vote."""
+    def can_campaign(self) -> bool:
+        """Return whether this server may campaign: only voters with an intact log that can store a vote."""
         state = self.state
         is_able = not state.is_removed and not state.is_installing and self.log.full is None
         return is_able and state.node_id in self.voters
 
     def hears_leader(self, now: float) -> bool:
-        """The lease: no vote helps to depose a leader that was heard within the shortest timeout (thesis, 4.2.3)."""
+        """Return whether the leader's lease is valid: it was heard within the shortest timeout, so this server votes
+        for nobody else (the thesis, section 4.2.3).
+        """
         state = self.state
         if state.role is Role.LEADER:
             return True
-        is_connected = state.heard_leader[1] != ""
+        is_connected = state.last_leader[1] != ""
         return (
-            state.leader_id != "" and is_connected and now - state.leader_heard_at < self.patience.timeout_min_seconds
+            state.leader_id != ""
+            and is_connected
+            and now - state.leader_heard_at < self.election_timeouts.timeout_min_seconds
         )
 
     def extends_late_timer(self, now: float) -> bool:
-        """Extends a timer that ended late: this process stood still, so messages may lie unread in its sockets.
+        """Extend a timer that fires late, and return whether it was extended.
 
-        They are read before the extended timer ends. A machine that always stalls takes part all the same in the end.
+        A late timer means that this process was paused, so its sockets may contain unread messages, which should be
+        handled first. The number of extensions is limited, so that a machine that is always slow can still take part.
         """
         state, heartbeat_seconds = self.state, self.timing.heartbeat_seconds
         if now - state.deadline < heartbeat_seconds or state.graces_count >= limits.LATE_TIMERS_COUNT_MAX:
@@ -92,17 +97,17 @@ class Server:
     # --- messages --------------------------------------------------------------------------------------------------
 
     def send(self, to: str, message: Message, after_ticket: int = 0) -> None:
-        """Nothing leaves before the term that it speaks of is durable."""
+        """Send a message once the current term and vote are durable."""
         self.effects.append(Send(to, message, max(after_ticket, self.state.hard_state_ticket)))
 
     # --- log and commits -------------------------------------------------------------------------------------------
 
     def is_up_to_date(self, last_log_index: int, last_log_term: int) -> bool:
-        """Section 5.4.1: whether a candidate's log is at least as new as this one."""
+        """Return whether a candidate's log is at least as up to date as this one (section 5.4.1)."""
         return (last_log_term, last_log_index) >= (self.log.last_term, self.log.last_index)
 
     def commit(self, index: int) -> None:
-        """Never goes back, and never beyond what this server has."""
+        """Advance the commit index, at most to the end of this server's log."""
         index = min(index, self.log.last_index)
         if index > self.state.commit_index:
             self.state.commit_index = index
@@ -113,15 +118,15 @@ class Server:
     # --- configuration ---------------------------------------------------------------------------------------------
 
     def majority(self) -> int:
-        """How many voters it takes."""
+        """Return the number of voters that form a majority."""
         return len(self.voters) // 2 + 1
 
     def is_majority(self, node_ids: set[str]) -> bool:
-        """Whether enough of them are voters."""
+        """Return whether these nodes include a majority of the voters."""
         return sum(voter in node_ids for voter in self.voters) >= self.majority()
 
     def take_configurations(self, first_index: int) -> None:
-        """Entries from ``first_index`` on are new: forgets configurations that were cut, takes those that came."""
+        """Update the configurations after the log has changed from ``first_index`` on."""
         state, log = self.state, self.log
         before = state.configuration_index, state.configuration
         kept = [(index, configuration) for index, configuration in state.configurations if index < first_index]
@@ -134,7 +139,7 @@ class Server:
             self.configuration_changed()
 
     def configuration_changed(self) -> None:
-        """Says so, and takes back that this server was removed if it is a member (again)."""
+        """Report the new configuration. Clear the removed flag if this server is a member (again)."""
         state = self.state
         configuration = state.configuration
         self._name_members()
@@ -151,7 +156,7 @@ class Server:
         self.peers = tuple(node_id for node_id in node_ids if node_id != self.state.node_id)
 
     def _forget_old_configurations(self) -> None:
-        # The newest committed one is never cut, so what stood before it is not needed any more.
+        # The newest committed configuration is never truncated, so older ones are no longer needed.
         state = self.state
         while len(state.configurations) > 1 and state.configurations[1][0] <= state.commit_index:
             del state.configurations[0]

@@ -1,19 +1,20 @@
-"""Snapshots: what is in them besides the state, and how one goes to a follower piece by piece."""
+"""Snapshot format, and transfer of snapshots in pieces."""
 
 import msgspec
 
-from nacos_core import limits, long_bytes
+from nacos_core import limits
 from nacos_core.errors import DECODING_ERRORS
 from nacos_core.raft.configuration import Configuration
 from nacos_core.raft.effects import SendSnapshot
 from nacos_core.raft.messages import InstallSnapshot
 from nacos_core.raft.sessions import Outcome
+from nacos_core.replication import chunked_msgpack
 
 SNAPSHOT_VERSION = 1
 
 
 class Snapshot(msgspec.Struct, frozen=True, array_like=True):
-    """Everything that follows from the entries up to ``index``."""
+    """The complete state that results from the entries up to ``index``."""
 
     version: int
     index: int
@@ -21,58 +22,62 @@ class Snapshot(msgspec.Struct, frozen=True, array_like=True):
     configuration: Configuration | None
     last_stamp_ms: int
     sessions: dict[str, tuple[int, int, dict[int, Outcome]]]
-    state: bytes
+    state: memoryview
+    """A part of the decoded bytes: a copy of hundreds of megabytes would delay the start."""
 
 
 _DECODER = msgspec.msgpack.Decoder(Snapshot)
 
 
 def encode(snapshot: Snapshot) -> bytes:
-    """For the log's snapshot file."""
-    return long_bytes.encode(snapshot, "state")
+    """Encode a snapshot for the log's snapshot file."""
+    return chunked_msgpack.encode(snapshot, "state")
 
 
 def decode(data: bytes) -> Snapshot:
-    """Raises ValueError: this is no snapshot of a version that can be read."""
+    """Decode a snapshot. Raise ValueError if it is invalid or its version is not supported."""
     try:
         snapshot = _DECODER.decode(data)
     except DECODING_ERRORS as error:
-        raise ValueError(f"this is no snapshot: {error}") from None
+        raise ValueError(f"invalid snapshot: {error}") from None
     if snapshot.version != SNAPSHOT_VERSION:
         raise ValueError(f"the snapshot has version {snapshot.version}, this program reads {SNAPSHOT_VERSION}")
     return snapshot
 
 
 class Incoming:
-    """The pieces of the snapshot that a leader sends."""
+    """The received pieces of a leader's snapshot."""
 
     def __init__(self) -> None:
         self._pieces: list[bytes] = []
 
     def keep(self, offset: int, data: bytes) -> None:
-        """Offset 0 forgets what was kept before."""
+        """Add a piece. Offset 0 discards the earlier pieces."""
         if offset == 0:
             self._pieces = []
         self._pieces.append(data)
 
     def take(self) -> bytes:
-        """The whole."""
+        """Return and clear the complete snapshot."""
         pieces, self._pieces = self._pieces, []
         return b"".join(pieces)
 
 
 class Outgoing:
-    """The snapshot that followers are being sent; loaded when the first piece is wanted, dropped in the end."""
+    """The snapshot being sent to followers. It is loaded for the first piece and freed when no follower needs it."""
 
     def __init__(self) -> None:
         self._loaded: tuple[int, int, bytes] | None = None
         self._is_loading = False
         self._waiting: dict[str, SendSnapshot] = {}
-        """By receiver: who asks again while the snapshot is being loaded does not get it twice."""
+        """The latest request of each follower. A retry while the snapshot is loading does not send a piece twice."""
 
-    def want(self, effect: SendSnapshot, newest_index: int) -> bool:
-        """Says whether the snapshot has to be loaded for it. Whoever begins gets the newest one: after an older one it
-        would miss entries that are compacted, and begin again without end."""
+    def request_piece(self, effect: SendSnapshot, newest_index: int) -> bool:
+        """Register a requested piece. Return whether the snapshot must be loaded first.
+
+        A follower that starts from offset 0 always gets the newest snapshot: after an older one its next entries could
+        already be compacted, and it would start again and again.
+        """
         self._waiting[effect.to] = effect
         if effect.offset == 0 and self._loaded is not None and self._loaded[0] != newest_index:
             self._loaded = None
@@ -82,14 +87,14 @@ class Outgoing:
         return True
 
     def loaded(self, snapshot: tuple[int, int, bytes] | None) -> None:
-        """Index, term and data."""
+        """Set the loaded snapshot: index, term and data."""
         self._loaded = snapshot
         self._is_loading = False
         if snapshot is None:
             self._waiting = {}
 
     def take_pieces(self) -> list[tuple[str, InstallSnapshot]]:
-        """The pieces that are wanted, with their receivers."""
+        """Return and clear the requested pieces, with their receivers."""
         if self._loaded is None:
             return []
         index, term, data = self._loaded
@@ -103,6 +108,6 @@ class Outgoing:
         return pieces
 
     def drop(self) -> None:
-        """Nobody needs a snapshot any more."""
+        """Free the snapshot."""
         self._loaded = None
         self._waiting = {}

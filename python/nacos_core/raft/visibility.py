@@ -1,13 +1,13 @@
-"""Which changes clients may hear of: those that all live members have applied.
+"""Visibility of changes: clients are notified only of changes that all live members have applied.
 
-Else a client that was notified by one member could read the old content at the next one. Followers report how far they
-have applied the log with their answers to heartbeats, and the leader tells all members up to which entry everybody has.
-Members of older versions send neither: nobody waits for them, and behind such a leader nobody waits at all.
+Otherwise a client notified by one member could read the old content from another one. Followers report their applied
+index in their heartbeat responses, and the leader announces the index that all of them have applied. Members of older
+versions send neither field: a leader does not wait for such a follower, and followers of such a leader do not wait at
+all.
 """
 
 from collections import deque
 from collections.abc import Callable
-from dataclasses import dataclass
 from typing import Final, TypeAlias
 
 import msgspec
@@ -15,28 +15,27 @@ import msgspec
 from nacos_core.raft.messages import Heartbeat, HeartbeatResponse, ReplicaMessage
 
 LATE_SECONDS: Final = 0.05
-"""A time limit that is noticed later than this is extended once: reports may lie unread in the sockets."""
+"""A deadline that is noticed later than this is extended once: the sockets may contain unread reports."""
 
 IsConnected: TypeAlias = Callable[[str], bool]
 
 
-@dataclass(slots=True)
-class _Member:
-    """Another member, as the leader knows it."""
+class _Member(msgspec.Struct):
+    """The leader's view of another member."""
 
     is_awaited: bool
-    """False: it is down, slow or of an older version, and delays nobody until it has caught up."""
+    """Whether entries wait for this member. False: it is down, slow or of an older version, until it has caught up."""
     applied_index: int = 0
     reports: bool = True
 
 
 class Visibility:
-    """Up to ``index`` clients may hear of changes. It never goes back, and never stays behind for long.
+    """The visible index. Clients may be notified of changes up to ``index``, which never decreases.
 
     Args:
-        wait_seconds: after this time an entry becomes visible although a member has not applied it. Such a member is
-            not waited for again until it has caught up.
-        is_connected: whether there is a connection to a member.
+        wait_seconds: an entry becomes visible after this time even if a member has not applied it. Entries then no
+            longer wait for that member until it has caught up.
+        is_connected: returns whether there is a connection to a member.
     """
 
     def __init__(self, wait_seconds: float, is_connected: IsConnected) -> None:
@@ -45,39 +44,39 @@ class Visibility:
         self._is_connected = is_connected
         self._applied_index = 0
         self._waiting: deque[tuple[int, float]] = deque()
-        """Applied and not visible: index, and when it becomes visible in any case."""
+        """Applied entries that are not visible yet: index, and the time at which it becomes visible in any case."""
         self._extended_index = 0
-        """Up to here the time limit was extended."""
+        """Deadlines up to this index were already extended."""
         self._leader_id = ""
         self._is_leading = False
         self._leader_index: int | None = 0
-        """What the leader has told; None: it tells nothing."""
+        """The visible index announced by the leader; None: it runs an older version and announces nothing."""
         self._reported_index = 0
         self._members: dict[str, _Member] = {}
-        """At the leader: all others."""
+        """All other members; only set at the leader."""
         self._others: tuple[str, ...] = ()
         self._announced_index = 0
         self._recent_index = 0
-        """What was visible one or two rounds of heartbeats ago."""
+        """The visible index one or two heartbeat rounds ago."""
         self._round, self._round_index = 0, 0
-        """The newest round, and what was visible when it began."""
+        """The newest heartbeat round, and the visible index when it began."""
 
     @property
     def deadline(self) -> float:
-        """When ``expire`` has something to do; seconds."""
+        """When ``expire`` is due; seconds."""
         return self._waiting[0][1] if self._waiting else float("inf")
 
-    # --- what happens ----------------------------------------------------------------------------------------------
+    # --- events ----------------------------------------------------------------------------------------------------
 
     def follow(self, leader_id: str) -> None:
-        """Another node leads, or none ("")."""
+        """Follow another leader, or none ("")."""
         if self._is_leading or leader_id != self._leader_id:
             self._leader_id, self._is_leading = leader_id, False
             self._leader_index, self._reported_index = 0, 0
             self._members = {}
 
     def lead(self, others: tuple[str, ...]) -> None:
-        """This node leads, and these are the other members."""
+        """Act as the leader of these other members."""
         if not self._is_leading:
             self._leader_id, self._is_leading = "", True
             self._members, self._announced_index, self._round = {}, 0, 0
@@ -89,14 +88,14 @@ class Visibility:
         self._advance()
 
     def applied(self, index: int, now: float) -> None:
-        """This node has applied the log up to ``index``."""
+        """Record that this node has applied the log up to ``index``."""
         if index > self._applied_index:
             self._applied_index = index
             self._waiting.append((index, now + self._wait_seconds))
             self._advance()
 
     def received(self, sender_id: str, message: ReplicaMessage) -> None:
-        """A message of the current term, which the replica has taken."""
+        """Handle a message of the current term that the replica has accepted."""
         match message:
             case Heartbeat() if sender_id == self._leader_id:
                 self._leader_index = message.visible_index
@@ -107,13 +106,13 @@ class Visibility:
         self._advance()
 
     def peer_lost(self, node_id: str) -> None:
-        """The connection to a member has gone."""
+        """Stop waiting for a member whose connection was lost."""
         if node_id in self._members:
             self._members[node_id].is_awaited = False
             self._advance()
 
     def expire(self, now: float) -> None:
-        """Ends the waiting for those that take too long."""
+        """Make overdue entries visible, and stop waiting for the members that have not applied them."""
         if now < self.deadline:
             return
         index, deadline = self._waiting[0]
@@ -126,10 +125,10 @@ class Visibility:
                 member.is_awaited = False
         self._advance(index)
 
-    # --- what is sent ----------------------------------------------------------------------------------------------
+    # --- messages --------------------------------------------------------------------------------------------------
 
     def stamp(self, message: ReplicaMessage) -> ReplicaMessage:
-        """Adds to a message of the replica what others need to know."""
+        """Return the message with the visible or applied index added."""
         match message:
             case Heartbeat():
                 if message.round > self._round:
@@ -141,7 +140,7 @@ class Visibility:
                 return message
 
     def take_messages(self, term: int) -> list[tuple[str, ReplicaMessage]]:
-        """What others wait for and no heartbeat has told them yet, with receivers."""
+        """Return extra messages, with receivers, for an index that no heartbeat has carried yet."""
         if self._is_leading:
             if self.index == self._announced_index:
                 return []
@@ -153,7 +152,7 @@ class Visibility:
         self._reported_index = self._applied_index
         return [(self._leader_id, HeartbeatResponse(term, 0, self._applied_index))]
 
-    # --- rules -----------------------------------------------------------------------------------------------------
+    # --- calculation -----------------------------------------------------------------------------------------------
 
     def _take_report(self, member: _Member, applied_index: int | None) -> None:
         if applied_index is None:

@@ -1,10 +1,9 @@
-"""The writes that this node waits for: kept until they are applied here, sent again when the leader changes.
+"""Pending writes of this node: kept until they are applied here, and sent again when the leader changes.
 
-A write is never reported as failed unless it cannot have happened.
+A write is reported as failed only if it certainly was not and will not be applied.
 """
 
 from collections.abc import Callable, Iterator
-from dataclasses import dataclass
 from typing import TypeAlias
 
 import msgspec
@@ -14,20 +13,19 @@ from nacos_core.errors import DiskFull, NacosCoreError, NotReady, OutcomeUnknown
 from nacos_core.raft.sessions import Outcome
 
 Complete: TypeAlias = Callable[[Outcome | NacosCoreError], None]
-"""Is told the outcome, or the error instead of one."""
+"""Called with the outcome of a write, or with an error."""
 
 
-@dataclass(slots=True)
-class _Write:
+class _Write(msgspec.Struct):
     command: msgspec.Raw
     complete: Complete
     expires_at: float
     sent_count: int = 0
-    send_again_at: float = 0.0
+    retry_at: float = 0.0
 
 
 class Writes:
-    """In the order in which they came, which is that of their numbers."""
+    """The pending writes of this node, in order of their sequence numbers."""
 
     def __init__(self) -> None:
         self._open: dict[int, _Write] = {}
@@ -36,7 +34,7 @@ class Writes:
         self._waiting_bytes = 0
 
     def add(self, command: bytes, complete: Complete, now: float) -> None:
-        """Keeps a write until it is sent."""
+        """Queue a write until it is sent."""
         if self._waiting_bytes + len(command) > limits.PROPOSALS_BYTES_MAX:
             complete(Overloaded("too much is waiting to be written, try again later"))
             return
@@ -48,38 +46,41 @@ class Writes:
 
     @property
     def oldest_open(self) -> int:
-        """No write below it is waited for."""
+        """The lowest sequence number of a pending write."""
         return next(iter(self._open), self._next_sequence)
 
     @property
     def has_unsent(self) -> bool:
-        """Something waits to be sent."""
+        """Whether there are writes to send."""
         return bool(self._unsent)
 
     def take_unsent(self, now: float) -> Iterator[tuple[int, msgspec.Raw]]:
-        """What waits to be sent; it counts as sent from now on."""
+        """Return the writes to send and mark them as sent."""
         unsent, self._unsent = self._unsent, {}
         for sequence in unsent:
             write = self._open.get(sequence)
             if write is not None:
                 write.sent_count += 1
-                write.send_again_at = now + limits.WRITE_RETRY_SECONDS
+                write.retry_at = now + limits.WRITE_RETRY_SECONDS
                 yield sequence, write.command
 
     def send_all_again(self) -> None:
-        """Whether what was sent has arrived is not known any more. What arrives twice is applied once."""
+        """Queue all pending writes again, because it is unknown which have arrived.
+
+        A write that arrives twice is applied once.
+        """
         self._unsent = dict.fromkeys(self._open)
 
     def refuse_unsent(self, error: NacosCoreError) -> None:
-        """Refuse the writes that no leader has seen."""
+        """Refuse the writes that were never sent to a leader."""
         for sequence in list(self._unsent):
             write = self._open.get(sequence)
             if write is not None and write.sent_count == 0:
                 del self._unsent[sequence]
                 self.applied(sequence, error)
 
-    def not_taken(self, sequence: int, *, is_overloaded: bool, is_full: bool = False) -> None:
-        """Whoever it was sent to did not append it."""
+    def handle_refusal(self, sequence: int, *, is_overloaded: bool, is_full: bool = False) -> None:
+        """Handle a refusal: the receiver did not append the write."""
         write = self._open.get(sequence)
         if write is None:
             return
@@ -91,40 +92,40 @@ class Writes:
             write.sent_count -= 1
 
     def applied(self, sequence: int, outcome: Outcome | NacosCoreError) -> None:
-        """Tells whoever waits for it; nothing if nobody does."""
+        """Complete a write; do nothing if it is no longer pending."""
         write = self._open.pop(sequence, None)
         if write is not None:
             self._waiting_bytes -= len(write.command)
             write.complete(outcome)
 
     def open_sequences(self) -> list[int]:
-        """What is waited for."""
+        """Return the sequence numbers of all pending writes."""
         return list(self._open)
 
     def expire(self, now: float) -> None:
-        """Tells those that have waited long enough what is known, and sends again what may be lost."""
+        """Fail expired writes and retry those that may have been lost."""
         for sequence, write in list(self._open.items()):
             if now >= write.expires_at:
                 self._unsent.pop(sequence, None)
                 self.applied(sequence, _gave_up(write, "the write was not confirmed in time"))
-            elif now >= write.send_again_at:
+            elif now >= write.retry_at:
                 self._unsent[sequence] = None
 
-    def give_up(self, reason: str) -> None:
-        """The node stops: nothing more will be known."""
+    def fail_all(self, reason: str) -> None:
+        """Fail all pending writes because the node stops."""
         for sequence, write in list(self._open.items()):
             self.applied(sequence, _gave_up(write, reason))
         self._unsent = {}
 
     @property
     def deadline(self) -> float:
-        """When ``expire`` has something to do; seconds."""
+        """When ``expire`` is due; seconds."""
         if not self._open:
             return float("inf")
         sequence, oldest = next(iter(self._open.items()))
         if sequence in self._unsent:
             return oldest.expires_at
-        return min(oldest.expires_at, oldest.send_again_at)
+        return min(oldest.expires_at, oldest.retry_at)
 
 
 def _gave_up(write: _Write, reason: str) -> NacosCoreError:

@@ -1,6 +1,6 @@
-"""A cluster in one process and one thread, where one seed decides everything: links, disks, faults, clients, time.
+"""Simulate a cluster in one process and one thread. One seed determines links, disks, faults, clients and time.
 
-``Simulation(seed).run()`` plays one cluster and reports what it found; docs/simulation.md says what is promised.
+``Simulation(seed).run()`` runs one cluster and returns a report. docs/simulation.md lists the checked invariants.
 """
 
 from nacos_core.simulation.world import Report, Simulation

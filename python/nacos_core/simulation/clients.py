@@ -1,7 +1,7 @@
-"""Clients: they write and read registers at any node, and keep a history of what they were told.
+"""Clients that write and read registers at any node and record a history of the responses.
 
-What was applied, and in which order, is known here; so every answer can be judged at once. That the judgement is right
-is what the judge in tests/simulation says, which knows nothing but the history.
+The simulation knows which operations were applied, and in which order, so it checks each response immediately. The
+judge in tests/simulation checks the same histories again without this knowledge.
 """
 
 from collections.abc import Callable, Sequence
@@ -22,26 +22,26 @@ if TYPE_CHECKING:
     from nacos_core.raft.sessions import Outcome
 
 PATIENCE_SECONDS: Final = 4.0
-"""More than a node's own: then the node is gone."""
+"""Longer than the timeout of a node: without a response after this time, the node has failed."""
 
 
 @dataclass(frozen=True, slots=True)
 class ClientProfile:
-    """How many there are, and how long each waits on average between an answer and the next call."""
+    """Number of clients, and their average pause between a response and the next call."""
 
     clients_count: int = 4
     keys_count: int = 3
     pause_seconds: float = 0.4
     writes_share: float = 0.6
-    """Of all calls; some of them are swaps, and some of the others read what a node just has."""
+    """Share of writes among all calls, compare-and-swap included. Some of the reads are local reads."""
 
 
 class Clients:
     """All clients of a cluster.
 
     Args:
-        processes: gives those that run now, in a defined order.
-        refused: is told of each operation that has not happened, as a client was told.
+        processes: returns the running processes in a defined order.
+        on_refused: callback for each operation that a node refused.
     """
 
     def __init__(
@@ -49,49 +49,49 @@ class Clients:
         timeline: Timeline,
         profile: ClientProfile,
         processes: Callable[[], Sequence[Process]],
-        refused: Callable[[int], None],
+        on_refused: Callable[[int], None],
     ) -> None:
         self.history = History()
-        self.refused = refused
-        self.floor = 0
-        """The position that some client knows to have been reached: nothing older may be told from then on."""
+        self.on_refused = on_refused
+        self.known_position = 0
+        """The highest position that any client has seen. Later responses must not be older."""
         self.answered_count = 0
         self.refused_count = 0
         self.unknown_count = 0
         self.is_open = True
-        """They go on calling."""
+        """False: clients make no new calls."""
         self._timeline = timeline
         self._profile = profile
         self._processes = processes
         self._next_number = 0
         for client in range(profile.clients_count):
-            chance = timeline.chance(f"client {client}")
-            self._pause(client, chance)
+            rng = timeline.rng(f"client {client}")
+            self._pause(client, rng)
 
     @property
     def calls_count(self) -> int:
-        """Calls that are over."""
+        """Return the number of completed calls."""
         return self.answered_count + self.refused_count + self.unknown_count
 
     def next_number(self) -> int:
-        """A number that no operation had before."""
+        """Return a number that no earlier operation has."""
         self._next_number += 1
         return self._next_number
 
-    def _pause(self, client: int, chance: Random) -> None:
-        self._timeline.after(chance.expovariate(1 / self._profile.pause_seconds), self._call, client, chance)
+    def _pause(self, client: int, rng: Random) -> None:
+        self._timeline.after(rng.expovariate(1 / self._profile.pause_seconds), self._call, client, rng)
 
-    def _call(self, client: int, chance: Random) -> None:
+    def _call(self, client: int, rng: Random) -> None:
         if not self.is_open:
             return
         processes = self._processes()
         if not processes:
-            self._pause(client, chance)
+            self._pause(client, rng)
             return
-        process = processes[chance.randrange(len(processes))]
-        key = f"key{chance.randrange(self._profile.keys_count)}"
-        kind = chance.random()
-        finished = partial(self._pause, client, chance)
+        process = processes[rng.randrange(len(processes))]
+        key = f"key{rng.randrange(self._profile.keys_count)}"
+        kind = rng.random()
+        finished = partial(self._pause, client, rng)
         writes_share = self._profile.writes_share
         if kind < writes_share * 0.75:
             operation = Operation("write", self.next_number(), key, self._next_number)
@@ -99,55 +99,55 @@ class Clients:
             expected = process.registers.values.get(key, 0)
             operation = Operation("swap", self.next_number(), key, self._next_number, expected)
         else:
-            Reading(self, process, key, client, finished, is_local=kind > 0.9).begin()
+            ReadCall(self, process, key, client, finished, is_local=kind > 0.9).begin()
             return
-        Writing(self, process, operation, client, finished).begin()
+        WriteCall(self, process, operation, client, finished).begin()
 
-    def write(self, process: Process, key: str, finished: Callable[[], None]) -> "Writing":
-        """One write of nobody in particular."""
+    def write(self, process: Process, key: str, finished: Callable[[], None]) -> "WriteCall":
+        """Write once, on behalf of no particular client."""
         number = self.next_number()
-        writing = Writing(self, process, Operation("write", number, key, number), -1, finished)
+        writing = WriteCall(self, process, Operation("write", number, key, number), -1, finished)
         writing.begin()
         return writing
 
-    def read(self, process: Process, key: str, finished: Callable[[], None]) -> "Reading":
-        """One linearizable read of nobody in particular."""
-        reading = Reading(self, process, key, -1, finished, is_local=False)
+    def read(self, process: Process, key: str, finished: Callable[[], None]) -> "ReadCall":
+        """Read linearizably once, on behalf of no particular client."""
+        reading = ReadCall(self, process, key, -1, finished, is_local=False)
         reading.begin()
         return reading
 
 
-class _OneCall:
-    """A call that is under way, until it is answered or its node is gone."""
+class _ClientCall:
+    """A pending call. It ends with a response or after the node has failed."""
 
     def __init__(self, clients: Clients, process: Process, call: Call, finished: Callable[[], None]) -> None:
         self.is_answered = False
         self.is_done = False
-        """It was answered with what was asked for."""
+        """The call succeeded."""
         self._clients = clients
         self._process = process
         self._record = call
         self._finished = finished
         self._timeline = process.host.timeline
-        self._floor = clients.floor
-        """What must be seen, as of the beginning of the call."""
+        self._known_position = clients.known_position
+        """The position that was known at the beginning of the call. The response must not be older."""
 
     def _begin(self, call: Callable[[Process], None]) -> None:
         self._process.run(call)
         if not self.is_answered:
-            self._timeline.after(PATIENCE_SECONDS, self._give_up)
+            self._timeline.after(PATIENCE_SECONDS, self._time_out)
 
-    def _give_up(self) -> None:
+    def _time_out(self) -> None:
         if not self.is_answered:
-            self._over(is_known=False)
+            self._finish(is_known=False)
 
-    def _over(self, *, is_known: bool) -> None:
+    def _finish(self, *, is_known: bool) -> None:
         self.is_answered = True
         clients = self._clients
         if self._timeline.is_traced:
             record = self._record
-            what = record.result if is_known else "unknown"
-            self._timeline.note(f"client{record.client}", f"{record.kind} {record.key} {record.value}: {what}")
+            result = record.result if is_known else "unknown"
+            self._timeline.note(f"client{record.client}", f"{record.kind} {record.key} {record.value}: {result}")
         if is_known:
             self._record.returned_at = self._timeline.now
             clients.answered_count += 1
@@ -156,7 +156,7 @@ class _OneCall:
         self._timeline.at(self._timeline.now, self._finished)
 
     def _refused(self, error: NacosCoreError) -> None:
-        """Nothing has happened."""
+        """Complete the call without an effect."""
         self.is_answered = True
         self._clients.refused_count += 1
         if self._timeline.is_traced:
@@ -164,20 +164,20 @@ class _OneCall:
             self._timeline.note(f"client{record.client}", f"{record.kind} {record.key} {record.value}: {error}")
         self._timeline.at(self._timeline.now, self._finished)
 
-    def _seen(self, position: int) -> None:
-        """Linearizability (the thesis, section 6.3): nothing is older than what anybody knew when the call was made."""
-        if position < self._floor:
+    def _check_position(self, position: int) -> None:
+        """Check linearizability (thesis, 6.3): no response is older than a state that was known when the call began."""
+        if position < self._known_position:
             record = self._record
             raise Violation(
                 "Linearizability",
-                f"client {record.client} was told of position {position} by {self._process.node_id} in a {record.kind} "
-                f"that it called at {record.called_at:.6f}, when {self._floor} was known",
+                f"client {record.client} got position {position} from {self._process.node_id} for a {record.kind} "
+                f"called at {record.called_at:.6f}, when {self._known_position} was known",
             )
-        self._clients.floor = max(self._clients.floor, position)
+        self._clients.known_position = max(self._clients.known_position, position)
 
 
-class Writing(_OneCall):
-    """A write or a swap."""
+class WriteCall(_ClientCall):
+    """A write or a compare-and-swap."""
 
     def __init__(
         self, clients: Clients, process: Process, operation: Operation, client: int, finished: Callable[[], None]
@@ -191,7 +191,7 @@ class Writing(_OneCall):
         clients.history.calls.append(call)
 
     def begin(self) -> None:
-        """Hands it to the node."""
+        """Pass the operation to the node."""
         command = state.encode(self._operation)
         timeline = self._timeline
         self._begin(lambda process: process.replica.propose(command, self._complete, timeline.now))
@@ -200,21 +200,21 @@ class Writing(_OneCall):
         if self.is_answered or not self._process.is_alive:
             return
         if isinstance(outcome, OutcomeUnknown):
-            self._over(is_known=False)
+            self._finish(is_known=False)
         elif isinstance(outcome, NacosCoreError):
             self._record.is_refused = True
-            self._clients.refused(self._operation.number)
+            self._clients.on_refused(self._operation.number)
             self._refused(outcome)
         else:
             self.position, has_written = outcome
-            self._seen(self.position)
+            self._check_position(self.position)
             self._record.result = int(has_written)
             self.is_done = True
-            self._over(is_known=True)
+            self._finish(is_known=True)
 
 
-class Reading(_OneCall):
-    """A read, linearizable or of what the node just has."""
+class ReadCall(_ClientCall):
+    """A read: linearizable, or of the local state of a node."""
 
     def __init__(
         self,
@@ -230,10 +230,10 @@ class Reading(_OneCall):
         self._is_local = is_local
 
     def begin(self) -> None:
-        """Asks the node."""
+        """Send the read to the node."""
         if self._is_local:
             self._record.result = self._process.registers.values.get(self._record.key, 0)
-            self._over(is_known=True)
+            self._finish(is_known=True)
         else:
             timeline = self._timeline
             self._begin(lambda process: process.replica.read(self._confirmed, timeline.now))
@@ -245,8 +245,8 @@ class Reading(_OneCall):
             self._refused(error)
             return
         registers = self._process.registers
-        self._seen(registers.position)
+        self._check_position(registers.position)
         self._record.result = registers.values.get(self._record.key, 0)
         self._clients.history.calls.append(self._record)
         self.is_done = True
-        self._over(is_known=True)
+        self._finish(is_known=True)

@@ -1,4 +1,4 @@
-"""The nodes of one simulated cluster, and its operator, who adds, replaces and removes them."""
+"""The nodes of a simulated cluster, and its operator, who adds, replaces and removes them."""
 
 from functools import partial
 from typing import TYPE_CHECKING, Final
@@ -24,13 +24,13 @@ if TYPE_CHECKING:
     from nacos_core.raft.messages import ReplicaMessage
 
 OPERATOR_SECONDS: Final = 0.25
-"""How often the operator looks after what is to be changed."""
+"""Interval at which the operator continues pending membership changes."""
 RETIREMENT_SECONDS: Final = 3.0
-"""How long a removed node goes on before it is switched off."""
+"""Time until a removed node is switched off."""
 
 
 class Cluster(Members[Process]):
-    """Hosts by the ids of their nodes, in the order in which they came."""
+    """Hosts by node id, in the order of their creation."""
 
     def __init__(
         self, timeline: Timeline, links: LinkProfile, node: NodeProfile, nodes_count: int, invariants: Invariants
@@ -41,7 +41,7 @@ class Cluster(Members[Process]):
         self.timeline = timeline
         self.links: Links[ReplicaMessage] = Links(timeline, links, self._deliver)
         self.tasks: list[Change] = []
-        """What the operator is to change, one after the other."""
+        """Membership changes that the operator still has to make, in order."""
         self._profile = node
         self._slots_count = 0
         self._generations: dict[str, int] = {}
@@ -49,18 +49,19 @@ class Cluster(Members[Process]):
         self._first_members = [self._new_member("voter") for _ in range(nodes_count)]
 
     def start(self) -> None:
-        """Starts the first members."""
+        """Start the first members."""
         configuration = Configuration.make("simulated", self._first_members)
         for member in self._first_members:
             self._new_host(member.node_id).start(configuration)
         self.timeline.after(OPERATOR_SECONDS, self._operate)
 
-    # --- looked at -------------------------------------------------------------------------------------------------
+    # --- queries ---------------------------------------------------------------------------------------------------
 
     def may_lose(self, node_id: str) -> bool:
-        """Whether no majority, by anybody's configuration, has lost its disks even then; the same for removing it.
+        """Return whether the node may lose its disk or be removed.
 
-        Whoever is about to get a vote counts like a voter, and whoever is about to be removed does not.
+        This is allowed if, in every node's current configuration, a majority still has its disks afterwards. Nodes that
+        will soon get a vote count as voters. Nodes that will soon be removed do not.
         """
         if node_id in self.lost_ids:
             return False
@@ -71,10 +72,10 @@ class Cluster(Members[Process]):
         staying_counts = [sum(voter not in leaving for voter in some.voters) for some in in_force]
         return bool(in_force) and all(lost_count <= (count - 1) // 2 for count in staying_counts)
 
-    # --- what happens to hosts -------------------------------------------------------------------------------------
+    # --- changes of hosts ------------------------------------------------------------------------------------------
 
     def restart(self, host: Host) -> None:
-        """Starts what does not run; what is damaged does not start, and is replaced."""
+        """Start a host that is not running. Replace it if its disk is damaged."""
         if host.process is not None or host.is_damaged or host.node_id not in self.hosts:
             return
         try:
@@ -87,11 +88,11 @@ class Cluster(Members[Process]):
             self.replace(host)
 
     def restart_later(self, host: Host, delay_seconds: float) -> None:
-        """A while from now."""
+        """Restart a host after a delay."""
         self.timeline.after(delay_seconds, self.restart, host)
 
     def replace(self, host: Host) -> None:
-        """Its disk is lost: an empty node with a new id comes in its place, and has to join."""
+        """Replace a node with a lost disk by an empty one, which has a new id and must join."""
         host.is_damaged = True
         self.lost_ids.add(host.node_id)
         self.hosts.pop(host.node_id, None)
@@ -101,7 +102,7 @@ class Cluster(Members[Process]):
         self.tasks += [AddMember(member), RemoveMember(host.node_id)]
 
     def grow(self, *, is_learner: bool) -> None:
-        """One node more, which is to get a vote sooner or later."""
+        """Add a node, which gets a vote sooner or later."""
         member = self._new_member("learner" if is_learner else "joining")
         self._new_host(member.node_id).start()
         self.tasks.append(AddMember(member))
@@ -109,15 +110,15 @@ class Cluster(Members[Process]):
             self.tasks.append(EnrolMember(member.node_id))
 
     def shrink(self, node_id: str) -> None:
-        """One node less."""
+        """Remove a node."""
         self.tasks.append(RemoveMember(node_id))
 
     def move(self, node_id: str) -> None:
-        """A node gets another address."""
+        """Give a node another address."""
         self._moves_count += 1
         self.tasks.append(MoveMember(node_id, f"moved{self._moves_count}:8848", 9849))
 
-    # --- the rest --------------------------------------------------------------------------------------------------
+    # --- internals -------------------------------------------------------------------------------------------------
 
     def _new_member(self, part: str) -> Member:
         self._slots_count += 1

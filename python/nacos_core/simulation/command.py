@@ -1,64 +1,74 @@
-"""``python -m nacos_core simulate``: plays one seed, or many, and says which of them found something."""
+"""``python -m nacos_core simulate``: run one or many seeds and print which of them failed."""
 
 import argparse
 import sys
 from collections.abc import Sequence
+from typing import Final
 
-from nacos_core.clock import elapsed_seconds
 from nacos_core.simulation.distro import DistroReport, DistroSimulation
 from nacos_core.simulation.nodes import NodesSimulation
 from nacos_core.simulation.timeline import Trace
 from nacos_core.simulation.world import Report, Simulation
+from nacos_core.system.clock import elapsed_seconds
 
 PROGRESS_SEEDS = 10
 
 
 def main(arguments: Sequence[str]) -> int:
-    """Gives the exit code: 0 nothing was found, 1 something was."""
+    """Run the command. Return 0 if all seeds passed, 1 if one failed."""
     parser = argparse.ArgumentParser(
-        prog="nacos-core simulate", description="A cluster with simulated links, disks, clients and faults."
+        prog="nacos-core simulate", description="Simulate a cluster with links, disks, clients and faults."
     )
-    parser.add_argument("--seed", type=int, default=1, metavar="S", help="decides everything (1)")
-    parser.add_argument("--seeds", type=int, metavar="COUNT", help="play so many, from --seed on")
-    parser.add_argument("--nodes", type=int, metavar="COUNT", help="members at the beginning (5; 3 of level distro)")
+    parser.add_argument("--seed", type=int, default=1, metavar="S", help="seed that determines the whole run (1)")
+    parser.add_argument("--seeds", type=int, metavar="COUNT", help="run this number of seeds, starting with --seed")
+    parser.add_argument("--nodes", type=int, metavar="COUNT", help="initial number of members (5; level distro: 3)")
     parser.add_argument("--minutes", type=float, default=0.5, help="simulated time with faults (0.5)")
     parser.add_argument(
         "--level",
-        choices=["a", "b", "distro"],
-        default="a",
-        help="a: the rules of Raft alone (the default); b: real nodes under trio; distro: the rules of Distro alone",
+        choices=[*LEVELS, *LEVEL_ALIASES],
+        default="raft",
+        metavar="LEVEL",
+        help="raft: the Raft implementation only (default); full: complete nodes; distro: the replication of ephemeral "
+        "instances only. a and b are the former names of raft and full",
     )
-    parser.add_argument("--trace", action="store_true", help="print every event, not only the last ones of a failure")
-    parser.add_argument("--history", metavar="FILE", help="write what clients saw, JSON, one call a line")
-    chosen = parser.parse_args(arguments)
-    if chosen.nodes is None:
-        chosen.nodes = 3 if chosen.level == "distro" else 5
-    if chosen.history and chosen.level == "distro":
-        parser.error("clients of level distro have no registers: there is no history of calls")
-    return _play_one(chosen) if chosen.seeds is None else _play_many(chosen)
+    parser.add_argument(
+        "--trace", action="store_true", help="print all events (default: the last events before a failure)"
+    )
+    parser.add_argument(
+        "--history", metavar="FILE", help="write the calls of all clients to FILE, one JSON object per line"
+    )
+    args = parser.parse_args(arguments)
+    args.level = LEVEL_ALIASES.get(args.level, args.level)
+    if args.nodes is None:
+        args.nodes = 3 if args.level == "distro" else 5
+    if args.history and args.level == "distro":
+        parser.error("--history is not available at level distro")
+    return _run_one(args) if args.seeds is None else _run_many(args)
 
 
 Kind = type[Simulation] | type[NodesSimulation] | type[DistroSimulation]
+LEVELS: Final[dict[str, Kind]] = {"raft": Simulation, "full": NodesSimulation, "distro": DistroSimulation}
+LEVEL_ALIASES: Final = {"a": "raft", "b": "full"}
+"""Former names of the levels."""
 
 
-def _simulation(
-    chosen: argparse.Namespace, seed: int, trace: Trace | None = None
+def _create_simulation(
+    args: argparse.Namespace, seed: int, trace: Trace | None = None
 ) -> Simulation | NodesSimulation | DistroSimulation:
-    kinds: dict[str, Kind] = {"a": Simulation, "b": NodesSimulation, "distro": DistroSimulation}
-    kind = kinds[chosen.level]
-    return kind(seed, nodes_count=chosen.nodes, seconds=chosen.minutes * 60, trace=trace)
+    kind = LEVELS[args.level]
+    return kind(seed, nodes_count=args.nodes, seconds=args.minutes * 60, trace=trace)
 
 
-def _play_one(chosen: argparse.Namespace) -> int:
-    trace = Trace(print if chosen.trace else None)
-    report = _simulation(chosen, chosen.seed, trace).run()
-    if chosen.history and isinstance(report, Report):
-        with open(chosen.history, "w") as file:
+def _run_one(args: argparse.Namespace) -> int:
+    trace = Trace(print if args.trace else None)
+    report = _create_simulation(args, args.seed, trace).run()
+    if args.history and isinstance(report, Report):
+        with open(args.history, "w") as file:
             file.write(report.history.lines())
     if report.failure:
-        if not chosen.trace:
+        if not args.trace:
             print("\n".join(trace.lines))
-        print(f"\n{report.details}\nseed {chosen.seed} at {report.simulated_seconds:.6f} s: {report.failure}")
+        print(f"\n{report.details}\nseed {args.seed} at {report.simulated_seconds:.6f} s: {report.failure}")
     faults = ", ".join(f"{count} {kind}" for kind, count in sorted(report.faults.items()))
     print(f"faults: {faults or 'none'}")
     print(f"trace {report.digest}")
@@ -66,23 +76,23 @@ def _play_one(chosen: argparse.Namespace) -> int:
     return 1 if report.failure else 0
 
 
-def _play_many(chosen: argparse.Namespace) -> int:
+def _run_many(args: argparse.Namespace) -> int:
     reports: list[Report | DistroReport] = []
-    begun = elapsed_seconds()
+    started_at = elapsed_seconds()
     failures = 0
-    for seed in range(chosen.seed, chosen.seed + chosen.seeds):
-        report = _simulation(chosen, seed).run()
+    for seed in range(args.seed, args.seed + args.seeds):
+        report = _create_simulation(args, seed).run()
         reports.append(report)
         if isinstance(report, Report):
             report.history.calls.clear()
         if report.failure:
             failures += 1
-            again = f"--level {chosen.level} --seed {seed} --nodes {chosen.nodes} --minutes {chosen.minutes:g}"
-            print(f"seed {seed}: {report.failure}\n  python -m nacos_core simulate {again}", flush=True)
+            replay = f"--level {args.level} --seed {seed} --nodes {args.nodes} --minutes {args.minutes:g}"
+            print(f"seed {seed}: {report.failure}\n  python -m nacos_core simulate {replay}", flush=True)
         if len(reports) % PROGRESS_SEEDS == 0:
-            print(f"\r{len(reports)} of {chosen.seeds} seeds, {failures} failed ", end="", file=sys.stderr, flush=True)
+            print(f"\r{len(reports)} of {args.seeds} seeds, {failures} failed ", end="", file=sys.stderr, flush=True)
     print(file=sys.stderr)
-    seconds = elapsed_seconds() - begun
+    seconds = elapsed_seconds() - started_at
     print(_summary(reports))
     print(f"{sum(report.simulated_seconds for report in reports) / seconds:.0f} simulated s per real s")
     print(f"{failures} seeds failed" if failures else "no seed failed")

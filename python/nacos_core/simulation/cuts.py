@@ -1,4 +1,4 @@
-"""Between whom a fault of the network is: links as pairs of sender and receiver, drawn from the seed."""
+"""Choose the links that a network fault affects. A link is a pair of sender and receiver."""
 
 from collections.abc import Sequence
 from random import Random
@@ -7,27 +7,27 @@ Link = tuple[str, str]
 
 
 def both_ways(one: str, others: Sequence[str]) -> list[Link]:
-    """All links of one node."""
+    """Return all links of a node, in both directions."""
     return [link for other in others for link in ((one, other), (other, one))]
 
 
-def split(chance: Random, one: str, others: Sequence[str]) -> list[Link]:
-    """The links between two halves of a cluster, of any sizes."""
+def split(rng: Random, one: str, others: Sequence[str]) -> list[Link]:
+    """Return the links between two randomly chosen parts of the cluster."""
     others = list(others)
-    chance.shuffle(others)
-    size = chance.randrange(len(others)) if others else 0
+    rng.shuffle(others)
+    size = rng.randrange(len(others)) if others else 0
     here, there = [one, *others[:size]], others[size:]
     return [link for each in here for link in both_ways(each, there)]
 
 
-def one_way(chance: Random, one: str, others: Sequence[str]) -> list[Link]:
-    """All links to one node, or all from it."""
-    is_outward = chance.random() < 0.5
+def one_way(rng: Random, one: str, others: Sequence[str]) -> list[Link]:
+    """Return either all links to a node or all links from it."""
+    is_outward = rng.random() < 0.5
     return [(one, other) if is_outward else (other, one) for other in others]
 
 
-def single(chance: Random, one: str, others: Sequence[str]) -> list[Link]:
-    """What is between one node and some other, in one direction or both; nothing if there is no other."""
+def single(rng: Random, one: str, others: Sequence[str]) -> list[Link]:
+    """Return one or both directions of the link to a random other node; empty if there is no other node."""
     if not others:
         return []
-    return both_ways(one, [chance.choice(others)])[: chance.randrange(1, 3)]
+    return both_ways(one, [rng.choice(others)])[: rng.randrange(1, 3)]

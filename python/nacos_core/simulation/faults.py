@@ -1,38 +1,38 @@
-"""What goes wrong, and when: a schedule drawn from the seed."""
+"""Faults and their schedule, both chosen by the seed."""
 
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Final, cast
 
 from nacos_core.simulation import cuts
 from nacos_core.simulation.cuts import Link
-from nacos_core.simulation.subjects import Cluster, Host
+from nacos_core.simulation.interfaces import Cluster, Host
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
 LEADER_SHARE: Final = 0.4
-"""How often the leader is the one that it happens to."""
+"""Probability that a fault hits the leader."""
 
 
 @dataclass(frozen=True, slots=True)
 class FaultProfile:
-    """Which faults there are, and how long it is on average from one to the next."""
+    """Kinds of faults, and the average time between two faults."""
 
     pause_seconds: float = 1.5
     lasting_seconds: float = 5.0
-    """The longest that links and disks are bad, or a node is down."""
+    """Maximum duration of faults of links and disks, and of the downtime of a node."""
     kinds: "Sequence[str] | None" = None
-    """None: all of them."""
+    """None: all kinds."""
 
 
 class Faults:
-    """Every fault ends by itself; ``stop`` ends them all."""
+    """Schedule of faults. Each fault ends by itself; ``stop`` ends all of them."""
 
     def __init__(self, cluster: Cluster, profile: FaultProfile) -> None:
         self.counts: dict[str, int] = {}
         self._cluster = cluster
         self._timeline = cluster.timeline
-        self._chance = cluster.timeline.chance("faults")
+        self._rng = cluster.timeline.rng("faults")
         self._pause_seconds = profile.pause_seconds
         self._lasting_seconds = profile.lasting_seconds
         self._is_over = False
@@ -61,31 +61,31 @@ class Faults:
         }
         self._kinds = {kind: fault for kind, fault in every.items() if profile.kinds is None or kind in profile.kinds}
         if self._kinds:
-            self._timeline.after(self._chance.expovariate(1 / self._pause_seconds), self._next)
+            self._timeline.after(self._rng.expovariate(1 / self._pause_seconds), self._next)
 
     @property
     def count(self) -> int:
-        """How many there were."""
+        """Return the number of faults so far."""
         return sum(self.counts.values())
 
     def stop(self) -> None:
-        """Everything works again; what is down starts."""
+        """End all faults and start the stopped nodes."""
         self._is_over = True
         cluster = self._cluster
         self._timeline.note("faults", "are over")
-        cluster.links.be_kind()
+        cluster.links.remove_faults()
         for host in list(cluster.hosts.values()):
-            host.disk.be_kind()
+            host.disk.remove_faults()
             if host.process is not None:
                 host.process.stalled_until = 0.0
-            cluster.restart_later(host, self._chance.random())
+            cluster.restart_later(host, self._rng.random())
 
     def _next(self) -> None:
         if self._is_over:
             return
-        self._timeline.after(self._chance.expovariate(1 / self._pause_seconds), self._next)
+        self._timeline.after(self._rng.expovariate(1 / self._pause_seconds), self._next)
         weights = [weight for weight, _ in self._kinds.values()]
-        (kind,) = self._chance.choices(list(self._kinds), weights)
+        (kind,) = self._rng.choices(list(self._kinds), weights)
         host = self._victim()
         if host is not None and self._kinds[kind][1](host):
             self.counts[kind] = self.counts.get(kind, 0) + 1
@@ -93,17 +93,17 @@ class Faults:
 
     def _victim(self) -> Host | None:
         leader = self._cluster.leader()
-        if leader is not None and self._chance.random() < LEADER_SHARE:
+        if leader is not None and self._rng.random() < LEADER_SHARE:
             return cast("Host", leader.host)
         hosts = list(self._cluster.hosts.values())
-        return self._chance.choice(hosts) if hosts else None
+        return self._rng.choice(hosts) if hosts else None
 
     def _seconds(self, low: float) -> float:
         return self._share(low, max(low, self._lasting_seconds))
 
     def _share(self, low: float, high: float) -> float:
-        """More often little than much."""
-        return low + (high - low) * self._chance.random() ** 2
+        """Return a random value that is more often low than high."""
+        return low + (high - low) * self._rng.random() ** 2
 
     # --- processes -------------------------------------------------------------------------------------------------
 
@@ -137,7 +137,7 @@ class Faults:
         return True
 
     def _jump(self, host: Host) -> bool:
-        host.wall_offset_ms += self._chance.randrange(-10_000, 10_000)
+        host.wall_offset_ms += self._rng.randrange(-10_000, 10_000)
         return True
 
     # --- links -----------------------------------------------------------------------------------------------------
@@ -152,11 +152,11 @@ class Faults:
         cluster = self._cluster
         for link in links:
             cluster.links.cut(*link)
-            if self._chance.random() < 0.3:
-                # The end of a connection is noticed, or not.
+            if self._rng.random() < 0.3:
+                # The receiver may notice the end of the connection.
                 receiver = cluster.hosts.get(link[1])
                 if receiver is not None and receiver.process is not None:
-                    self._timeline.after(self._chance.random(), receiver.process.peer_lost, link[0])
+                    self._timeline.after(self._rng.random(), receiver.process.peer_lost, link[0])
         self._mend_later(links, self._seconds(0.1))
         return bool(links)
 
@@ -168,13 +168,13 @@ class Faults:
         return self._cut(self._links_of(host))
 
     def _split(self, host: Host) -> bool:
-        return self._cut(cuts.split(self._chance, host.node_id, self._others(host)))
+        return self._cut(cuts.split(self._rng, host.node_id, self._others(host)))
 
     def _cut_one_way(self, host: Host) -> bool:
-        return self._cut(cuts.one_way(self._chance, host.node_id, self._others(host)))
+        return self._cut(cuts.one_way(self._rng, host.node_id, self._others(host)))
 
     def _cut_link(self, host: Host) -> bool:
-        return self._cut(cuts.single(self._chance, host.node_id, self._others(host)))
+        return self._cut(cuts.single(self._rng, host.node_id, self._others(host)))
 
     def _slow_links(self, host: Host) -> bool:
         links = self._links_of(host)
@@ -194,7 +194,7 @@ class Faults:
     # --- disks -----------------------------------------------------------------------------------------------------
 
     def _slow_disk(self, host: Host) -> bool:
-        host.disk.slowness = self._chance.choice([10.0, 100.0, 300.0])
+        host.disk.slowness = self._rng.choice([10.0, 100.0, 300.0])
         self._timeline.after(self._seconds(0.3), self._speed_up, host)
         return True
 
@@ -227,8 +227,8 @@ class Faults:
         if not self._cluster.may_lose(host.node_id):
             return False
         self._cluster.lost_ids.add(host.node_id)
-        host.crash(is_power_cut=self._chance.random() < 0.5)
-        for _ in range(self._chance.randrange(1, 4)):
+        host.crash(is_power_cut=self._rng.random() < 0.5)
+        for _ in range(self._rng.randrange(1, 4)):
             self._timeline.note(host.node_id, host.disk.damage())
         self._cluster.restart_later(host, self._seconds(0.1))
         return True
@@ -238,7 +238,7 @@ class Faults:
     def _grow(self, host: Host) -> bool:
         if self._cluster.tasks or len(self._cluster.hosts) > 6:
             return False
-        self._cluster.grow(is_learner=self._chance.random() < 0.4)
+        self._cluster.grow(is_learner=self._rng.random() < 0.4)
         return True
 
     def _shrink(self, host: Host) -> bool:
@@ -261,6 +261,6 @@ class Faults:
         if leader is None:
             return False
         others = ["", *self._others(leader.host)]
-        target_id = self._chance.choice(others)
+        target_id = self._rng.choice(others)
         leader.run(lambda process: process.replica.transfer(target_id, self._timeline.now))
         return True

@@ -1,4 +1,4 @@
-"""What clients saw: each call with when it was made, when it was answered, and what is known of it."""
+"""History of the calls of clients: times, arguments and results."""
 
 from typing import Literal
 
@@ -6,33 +6,33 @@ import msgspec
 
 
 class Call(msgspec.Struct, omit_defaults=True):
-    """One call of one client. Times are seconds of the simulation."""
+    """A call of a client. Times are in simulated seconds."""
 
     client: int
     kind: Literal["write", "swap", "read", "acquire", "release"]
     key: str
     called_at: float
     value: int = 0
-    """What was to be written; of all that a client asks for, a number that it gave nothing else."""
+    """The value to write. Each call of a client has its own number."""
     expected: int = 0
-    """What had to stand there for a swap."""
+    """The value that a swap expects."""
     held_ms: int = 0
-    """For how long a lock was to be acquired."""
+    """Requested duration of a lock."""
     returned_at: float | None = None
-    """None: it was never known what became of it. It may have happened at any time since, or never."""
+    """None: the outcome is unknown. The call may take effect at any later time, or never."""
     result: int = 0
-    """What was read; of a swap, whether it wrote; of a lock, its token, or whether it was held when it was released."""
+    """Read: the value. Swap: 1 if it wrote. Acquire: the fencing token. Release: 1 if the lock was held."""
     is_refused: bool = False
-    """It is known that nothing has happened."""
+    """The call certainly had no effect."""
 
 
 class History:
-    """Calls in the order in which they were made known: what changes something when called, reads when answered."""
+    """Calls in the order in which they were recorded: writes when they begin, reads when they end."""
 
     def __init__(self) -> None:
         self.calls: list[Call] = []
 
     def lines(self) -> str:
-        """JSON, one call a line, for a judge of linearizability; what did not happen is left out."""
+        """Return the history for a linearizability checker: one JSON object per line, without refused calls."""
         encode = msgspec.json.encode
         return "".join(encode(call).decode() + "\n" for call in self.calls if not call.is_refused)

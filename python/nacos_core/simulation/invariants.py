@@ -1,6 +1,6 @@
-"""What must never happen, looked at after every step. Cheap: only what has changed since the last look is looked at.
+"""Invariants of Raft, checked after every step. Only changes since the last check are checked, to save time.
 
-Names are those of figure 3 of the paper; those that end in ``Inv`` are of etcd's TLA+ specification of Raft
+Names follow figure 3 of the Raft paper. Names that end in ``Inv`` are from etcd's TLA+ specification of Raft
 (etcd-io/raft, tla/etcdraft.tla).
 """
 
@@ -16,86 +16,86 @@ from nacos_core.raft.messages import (
     RequestVote,
     VoteResponse,
 )
-from nacos_core.simulation.subjects import Process
+from nacos_core.simulation.interfaces import Process
 
 SLICE_BYTES: Final = 1 << 20
 
 
 class Violation(Exception):
-    """Something happened that must never happen."""
+    """An invariant does not hold."""
 
-    def __init__(self, rule: str, what: str) -> None:
-        super().__init__(f"{rule}: {what}")
+    def __init__(self, rule: str, text: str) -> None:
+        super().__init__(f"{rule}: {text}")
         self.rule = rule
 
 
 @dataclass(slots=True)
-class Watched:
-    """What is known of one node, by its id: this outlives its processes."""
+class NodeHistory:
+    """Knowledge about a node. It is stored by node id and survives the node's processes."""
 
-    # What it has promised to others, so that no restart may take it back.
+    # Promises to other nodes. A restart must not revoke them.
     promised_term: int = 0
     promised_votes: dict[int, str] = field(default_factory=dict)
     durable_index: int = 0
-    """The log's entries up to there were durable when its last process ended."""
+    """Entries up to this index were durable when the last process ended."""
 
-    # Its log as it was after the last step.
+    # The log after the last step.
     base_index: int = 0
     terms: dict[int, int] = field(default_factory=dict)
-    """Of each entry behind ``base_index``."""
+    """The term of each entry after ``base_index``."""
     last_index: int = 0
     last_term: int = 0
     configurations: list[tuple[int, Configuration]] = field(default_factory=list)
 
-    # Its process after the last step.
+    # The process after the last step.
     process: Process | None = None
     leading: object = None
     leads_in_term: int = 0
     commit_index: int = 0
     last_applied: int = 0
 
-    def holds(self, index: int, term: int) -> bool:
-        """Whether its log has that entry, or a snapshot that stands for it."""
+    def has_entry(self, index: int, term: int) -> bool:
+        """Return whether the log contains this entry, or a snapshot that covers it."""
         return index <= self.base_index or self.terms.get(index) == term
 
 
 class Invariants:
-    """One for a cluster. Everything it says is a bug, in what is simulated or in the simulation."""
+    """The checker of a cluster. Each violation is a bug in the simulated code or in the simulation."""
 
     def __init__(self) -> None:
         self.elections_count = 0
         self.committed_terms: list[int] = [0]
-        """Of each entry that a leader has committed, by index."""
+        """The term of each committed entry, by index."""
         self.position = 0
-        """Operations that were applied anywhere."""
-        self._nodes: dict[str, Watched] = {}
+        """Number of operations applied by any node."""
+        self._nodes: dict[str, NodeHistory] = {}
         self._leaders: dict[int, tuple[str, int]] = {}
         self._entries: dict[tuple[int, int], tuple[int, bytes]] = {}
-        """By index and term: the term of the entry before, and the payload."""
+        """By index and term: the term of the previous entry, and the payload."""
         self._digests: list[int] = [0]
         self._numbers: set[int] = set()
         self._refused: set[int] = set()
 
-    # --- where steps are looked at ----------------------------------------------------------------------------------
+    # --- events of nodes -------------------------------------------------------------------------------------------
 
-    def started(self, process: Process) -> None:
-        """Looks at what came back from the disk."""
-        node = self._nodes.setdefault(process.node_id, Watched())
+    def on_started(self, process: Process) -> None:
+        """Check the persistent state of a process after its start."""
+        node = self._nodes.setdefault(process.node_id, NodeHistory())
         self._check_promises_kept(node, process)
-        self._read_log_anew(node, process)
+        self._reload_log(node, process)
         node.process, node.leading = process, None
         node.commit_index = process.replica.machine.state.commit_index
         node.last_applied = process.replica.last_applied
         self._check_committed(node, process, 0, [], False)
 
-    def stopped(self, process: Process) -> None:
-        """Remembers what was durable."""
+    def on_stopped(self, process: Process) -> None:
+        """Store which entries were durable at the end of a process."""
         node = self._nodes[process.node_id]
         node.durable_index = process.log.synced_index
         node.process = None
 
-    def stepped(self, process: Process) -> None:
-        """Looks at one node after one step of it."""
+    def on_stepped(self, process: Process) -> None:
+        """Check a node after one of its steps."""
         node = self._nodes[process.node_id]
         replica, log = process.replica, process.log
         configurations = node.configurations
@@ -115,8 +115,8 @@ class Invariants:
         if replica.last_applied != node.last_applied:
             self._check_applied(node, process)
 
-    def sending(self, process: Process, to: str, message: ReplicaMessage) -> None:
-        """Keeps what the message promises; whoever says a term has it on its disk."""
+    def on_sending(self, process: Process, to: str, message: ReplicaMessage) -> None:
+        """Store the promises in a message. A node that sends a term must have it on disk."""
         node = self._nodes[process.node_id]
         match message:
             case VoteResponse(term, is_granted, is_pre_vote):
@@ -135,16 +135,17 @@ class Invariants:
         if term > node.promised_term:
             node.promised_term = term
 
-    def applied(self, process: Process, position: int, digest: int, number: int) -> None:
-        """State Machine Safety (5.4.3): all apply the same operations in the same order, and each of them once."""
+    def on_applied(self, process: Process, position: int, digest: int, number: int) -> None:
+        """Check State Machine Safety (5.4.3): all nodes apply the same operations once, in the same order."""
         if position < len(self._digests):
             if self._digests[position] != digest:
                 raise Violation(
-                    "State Machine Safety", f"{process.node_id} has applied another operation as number {position}"
+                    "State Machine Safety",
+                    f"{process.node_id} has applied a different operation at position {position}",
                 )
             return
         if number == 0:
-            raise Violation("State Machine Safety", f"{process.node_id} restored a state that nobody had")
+            raise Violation("State Machine Safety", f"{process.node_id} restored a state that no node had before")
         if number in self._numbers:
             raise Violation("Applied Once", f"{process.node_id} applied operation {number} for a second time")
         if number in self._refused:
@@ -153,28 +154,28 @@ class Invariants:
         self._digests.append(digest)
         self.position = position
 
-    def refused(self, number: int) -> None:
-        """A client was told that its operation has not happened, so it never does."""
+    def on_refused(self, number: int) -> None:
+        """Check that a refused operation is never applied."""
         self._refused.add(number)
         if number in self._numbers:
             raise Violation("Honest Refusals", f"operation {number} was refused, but it was applied")
 
     def committed_payload(self, index: int) -> bytes:
-        """What stands in an entry that was committed; empty: nothing but its term."""
+        """Return the payload of a committed entry; empty if only its term is known."""
         return self._entries.get((index, self.committed_terms[index]), (0, b""))[1]
 
     def configurations_in_force(self, node_ids: list[str]) -> list[Configuration]:
-        """By what these nodes go, each only once."""
+        """Return the different configurations that these nodes currently use."""
         in_force = (self._nodes[node_id].configurations for node_id in node_ids if node_id in self._nodes)
         return list(dict.fromkeys(configurations[-1][1] for configurations in in_force if configurations))
 
     # --- rules -----------------------------------------------------------------------------------------------------
 
-    def _check_elected(self, node: Watched, process: Process) -> None:
-        """Election Safety (5.2; MoreThanOneLeaderInv, ElectionSafetyInv): one leader a term, for ever."""
+    def _check_elected(self, node: NodeHistory, process: Process) -> None:
+        """Check Election Safety (5.2; MoreThanOneLeaderInv, ElectionSafetyInv): each term has at most one leader."""
         self.elections_count += 1
         term = process.replica.machine.current_term
-        leader = (process.node_id, process.host.boot)
+        leader = (process.node_id, process.host.incarnation)
         other = self._leaders.setdefault(term, leader)
         if other != leader:
             raise Violation("Election Safety", f"{process.node_id} leads in term {term}, and so did {other[0]}")
@@ -182,8 +183,8 @@ class Invariants:
         self._check_votes(node, process.node_id, term)
         self._check_completeness(node, process.node_id)
 
-    def _check_votes(self, node: Watched, node_id: str, term: int) -> None:
-        """A leader has the votes of a majority in the very term that it leads (5.2); its own needs no message."""
+    def _check_votes(self, node: NodeHistory, node_id: str, term: int) -> None:
+        """Check that a leader has the votes of a majority in its own term (5.2). Its own vote needs no message."""
         voters = node.configurations[-1][1].voters if node.configurations else ()
         granted = [
             voter
@@ -194,88 +195,92 @@ class Invariants:
         if len(granted) <= len(voters) // 2:
             raise Violation(
                 "Elected by a Majority",
-                f"{node_id} leads in term {term} with the votes of {', '.join(granted) or 'nobody'}",
+                f"{node_id} leads in term {term} with the votes of {', '.join(granted) or 'no voter'}",
             )
 
-    def _check_completeness(self, node: Watched, node_id: str) -> None:
-        """Leader Completeness (5.4; LeaderCompletenessInv): a leader has every committed entry of earlier terms.
+    def _check_completeness(self, node: NodeHistory, node_id: str) -> None:
+        """Check Leader Completeness (5.4; LeaderCompletenessInv): a leader has all committed entries of earlier terms.
 
-        One look at the newest is enough: by Log Matching all before it are the same too.
+        Checking the newest entry is sufficient, because Log Matching covers all earlier ones.
         """
         index = len(self.committed_terms) - 1
         while self.committed_terms[index] >= node.leads_in_term:
-            index -= 1  # committed by a leader that came after it
-        if not node.holds(index, self.committed_terms[index]):
+            index -= 1  # committed by a later leader
+        if not node.has_entry(index, self.committed_terms[index]):
             raise Violation(
                 "Leader Completeness",
                 f"{node_id} leads in term {node.leads_in_term} without entry {index} of term "
                 f"{self.committed_terms[index]}, which is committed",
             )
 
-    def _check_vote(self, node: Watched, node_id: str, term: int, candidate_id: str) -> None:
-        """One vote a term, whatever happens in between (5.2; figure 2: votedFor is persistent)."""
+    def _check_vote(self, node: NodeHistory, node_id: str, term: int, candidate_id: str) -> None:
+        """Check that a node votes once per term, also after a restart (5.2; figure 2: votedFor is persistent)."""
         other = node.promised_votes.setdefault(term, candidate_id)
         if other != candidate_id:
             raise Violation("One Vote a Term", f"{node_id} votes for {candidate_id} and {other} in term {term}")
 
-    def _check_promises_kept(self, node: Watched, process: Process) -> None:
-        """What was durable comes back after a crash (figure 2: persistent state; CommittedIsDurableInv)."""
+    def _check_promises_kept(self, node: NodeHistory, process: Process) -> None:
+        """Check that durable state survives a crash (figure 2: persistent state; CommittedIsDurableInv)."""
         log = process.log
         if log.term < node.promised_term:
-            raise Violation("Durable Term", f"{process.node_id} is back in term {log.term} < {node.promised_term}")
+            raise Violation("Durable Term", f"{process.node_id} restarted in term {log.term} < {node.promised_term}")
         vote = node.promised_votes.get(log.term, "")
         if vote and log.vote != vote:
             raise Violation(
-                "Durable Vote", f"{process.node_id} has forgotten its vote for {vote} in term {log.term}: {log.vote!r}"
+                "Durable Vote", f"{process.node_id} lost its vote for {vote} in term {log.term}: {log.vote!r}"
             )
         if log.last_index < node.durable_index:
             raise Violation(
-                "Durable Entries", f"{process.node_id} is back with {log.last_index} entries of {node.durable_index}"
+                "Durable Entries", f"{process.node_id} restarted with {log.last_index} of {node.durable_index} entries"
             )
         for index in range(max(log.first_index, node.base_index + 1), node.durable_index + 1):
             if log.term_at(index) != node.terms.get(index):
-                raise Violation("Durable Entries", f"{process.node_id} is back with another entry {index}")
+                raise Violation("Durable Entries", f"{process.node_id} restarted with a different entry {index}")
 
-    def _read_log_anew(self, node: Watched, process: Process) -> None:
+    def _reload_log(self, node: NodeHistory, process: Process) -> None:
         log = process.log
         node.base_index, node.terms = log.first_index - 1, {}
         node.last_index, node.last_term = log.last_index, log.last_term
         applied = process.replica.applied_configuration
         node.configurations = [applied] if applied is not None else []
-        self._take_entries(node, process, log.first_index)
+        self._record_entries(node, process, log.first_index)
 
-    def _log_changed(self, node: Watched, process: Process) -> None:
-        """Leader Append-Only (5.3), and that nobody cuts what it knows to be committed (5.4.3; LogInv)."""
+    def _log_changed(self, node: NodeHistory, process: Process) -> None:
+        """Check Leader Append-Only (5.3), and that no node truncates committed entries (5.4.3; LogInv)."""
         log, terms = process.log, node.terms
         floor = log.first_index - 1
         index = min(log.last_index, node.last_index)
         while index > floor and terms.get(index) != log.term_at(index):
             index -= 1
-        kept = max(index, floor)
-        if kept < node.last_index:
+        kept_index = max(index, floor)
+        if kept_index < node.last_index:
             if node.leading is not None and node.leading is process.replica.machine.leading:
-                raise Violation("Leader Append-Only", f"{process.node_id} leads and cuts its log behind entry {kept}")
-            if kept < node.commit_index:
-                raise Violation("Committed Entries Stay", f"{process.node_id} cuts its log behind entry {kept}")
-            for gone in range(kept + 1, node.last_index + 1):
-                terms.pop(gone, None)
-            node.durable_index = min(node.durable_index, kept)
+                raise Violation(
+                    "Leader Append-Only", f"{process.node_id} truncates its log after entry {kept_index} while it leads"
+                )
+            if kept_index < node.commit_index:
+                raise Violation(
+                    "Committed Entries Stay", f"{process.node_id} truncates its log after entry {kept_index}"
+                )
+            for removed_index in range(kept_index + 1, node.last_index + 1):
+                terms.pop(removed_index, None)
+            node.durable_index = min(node.durable_index, kept_index)
         if floor > node.base_index:
-            for gone in range(node.base_index + 1, min(floor, node.last_index) + 1):
-                terms.pop(gone, None)
+            for removed_index in range(node.base_index + 1, min(floor, node.last_index) + 1):
+                terms.pop(removed_index, None)
             node.base_index = floor
         node.last_index, node.last_term = log.last_index, log.last_term
-        node.configurations = [known for known in node.configurations if known[0] <= kept]
+        node.configurations = [known for known in node.configurations if known[0] <= kept_index]
         replica = process.replica
         if replica.applied_configuration is not None:
-            # It may have come with a snapshot, in place of what stood in the log.
+            # The configuration may have come with a snapshot instead of a log entry.
             later = [known for known in node.configurations if known[0] > replica.last_applied]
             node.configurations = [replica.applied_configuration, *later]
-        self._take_entries(node, process, kept + 1)
+        self._record_entries(node, process, kept_index + 1)
         self._check_configuration(node, process)
 
-    def _take_entries(self, node: Watched, process: Process, first_index: int) -> None:
-        """Log Matching (5.3; LogMatchingInv): an index and a term name one entry, and everything before it."""
+    def _record_entries(self, node: NodeHistory, process: Process, first_index: int) -> None:
+        """Check Log Matching (5.3; LogMatchingInv): index and term identify an entry and all entries before it."""
         node_id, log, index = process.node_id, process.log, first_index
         before = node.terms.get(index - 1) if index - 1 > node.base_index else log.term_at(index - 1)
         while index <= node.last_index:
@@ -285,20 +290,27 @@ class Invariants:
                     self._entries[(at, term)] = (before or 0, payload)
                     self._check_change(node, process, at, term, payload)
                 elif known[1] != payload:
-                    raise Violation("Log Matching", f"{node_id} has another entry {at} of term {term}")
+                    raise Violation("Log Matching", f"{node_id} has a different entry {at} of term {term}")
                 elif before is not None and known[0] != before:
-                    raise Violation("Log Matching", f"{node_id} has entry {at} of term {term} behind one of {before}")
+                    raise Violation(
+                        "Log Matching", f"{node_id} has entry {at} of term {term} after one of term {before}"
+                    )
                 if before is not None and term < before:
-                    raise Violation("Log Matching", f"{node_id} has entry {at} of term {term} behind one of {before}")
+                    raise Violation(
+                        "Log Matching", f"{node_id} has entry {at} of term {term} after one of term {before}"
+                    )
                 node.terms[at] = before = term
                 newest_index = node.configurations[-1][0] if node.configurations else 0
                 if payload and payload[0] == CONFIGURATION_BYTE and at > newest_index:
                     node.configurations.append((at, Configuration.decode(payload)))
                 index = at + 1
 
-    def _check_change(self, node: Watched, process: Process, index: int, term: int, payload: bytes) -> None:
-        """One voter changes at a time (the thesis, section 4.1), after an entry of the own term is committed
-        (D. Ongaro, raft-dev, July 2015); looked at when the leader appends it."""
+    def _check_change(self, node: NodeHistory, process: Process, index: int, term: int, payload: bytes) -> None:
+        """Check a membership change when the leader appends it.
+
+        Only one voter may change at a time (thesis, 4.1), and only after the leader has committed an entry of its own
+        term (D. Ongaro, raft-dev, July 2015).
+        """
         if index == 1 or payload[:1] != bytes((CONFIGURATION_BYTE,)) or not node.configurations:
             return
         node_id, commit_index = process.node_id, process.replica.machine.state.commit_index
@@ -306,43 +318,47 @@ class Invariants:
         if before_index > commit_index:
             raise Violation("One Change at a Time", f"{node_id} appends {index} before {before_index} is committed")
         if process.log.term_at(commit_index) != term:
-            raise Violation("No Change Before the No-op", f"{node_id} appends {index} before it has committed anything")
+            raise Violation(
+                "No Change Before the No-op", f"{node_id} appends {index} before it has committed an entry of its term"
+            )
         if len(set(before.voters) ^ set(Configuration.decode(payload).voters)) > 1:
-            raise Violation("One Change at a Time", f"{node_id} moves more than one vote with entry {index}")
+            raise Violation("One Change at a Time", f"{node_id} changes more than one voter in entry {index}")
 
-    def _check_configuration(self, node: Watched, process: Process) -> None:
-        """A configuration counts from the moment it stands in the log (the thesis, section 4.1)."""
+    def _check_configuration(self, node: NodeHistory, process: Process) -> None:
+        """Check that a node uses the newest configuration in its log, even if it is not committed (thesis, 4.1)."""
         in_force = process.replica.machine.state.configuration
         if node.configurations and in_force != node.configurations[-1][1]:
-            raise Violation("Newest Configuration Counts", f"{process.node_id} goes by another one than its log's last")
+            raise Violation(
+                "Newest Configuration Counts", f"{process.node_id} does not use the last configuration in its log"
+            )
 
     def _check_committed(
         self,
-        node: Watched,
+        node: NodeHistory,
         process: Process,
         before: int,
         configurations_before: list[tuple[int, Configuration]],
         may_be_first: bool,
     ) -> None:
-        """All commit the same entries (5.4.3; LogInv), nobody takes it back, and a leader is the first to know."""
+        """Check that all nodes commit the same entries (5.4.3; LogInv) permanently, and that a leader is the first."""
         after, node_id = node.commit_index, process.node_id
         if after < before:
-            raise Violation("Monotonic Commit", f"{node_id} goes back from {before} to {after}")
+            raise Violation("Monotonic Commit", f"{node_id} lowers its commit index from {before} to {after}")
         committed = self.committed_terms
         for index in range(max(before, node.base_index) + 1, min(after + 1, len(committed))):
             if node.terms.get(index) != committed[index]:
                 raise Violation(
                     "State Machine Safety",
-                    f"{node_id} commits entry {index} of term {node.terms.get(index)}, another one is of term "
-                    f"{committed[index]}",
+                    f"{node_id} commits entry {index} of term {node.terms.get(index)}, another node committed it "
+                    f"with term {committed[index]}",
                 )
         if after < len(committed):
             return
         if not may_be_first:
-            raise Violation("State Machine Safety", f"{node_id} commits entry {after}, which no leader has committed")
+            raise Violation("State Machine Safety", f"{node_id} commits entry {after} before any leader")
         if node.leading is not None and node.terms.get(after) != node.leads_in_term:
             raise Violation(
-                "Own Term by Counting", f"{node_id} commits entry {after}, which is of an older term (5.4.2)"
+                "Own Term by Counting", f"{node_id} commits entry {after} of an older term by counting (5.4.2)"
             )
         self._check_durable(node, node_id, after, configurations_before)
         committed += [node.terms.get(index, 0) for index in range(len(committed), after + 1)]
@@ -352,23 +368,24 @@ class Invariants:
 
     def _check_durable(
         self,
-        node: Watched,
+        node: NodeHistory,
         node_id: str,
         index: int,
         configurations_before: list[tuple[int, Configuration]],
     ) -> None:
-        """What is committed is durable on a majority of the voters in force (5.3; QuorumLogInv)."""
-        term, holders = node.terms.get(index, 0), list[str]()
+        """Check that committed entries are durable on a majority of the current voters (5.3; QuorumLogInv)."""
+        term, durable_on = node.terms.get(index, 0), list[str]()
         for configurations in (node.configurations, configurations_before):
             if not configurations:
                 continue
             configuration = configurations[-1][1]
             voters = configuration.voters
-            holders = [voter for voter in voters if self._has_durably(voter, index, term)]
-            if len(holders) > len(voters) // 2:
+            durable_on = [voter for voter in voters if self._has_durably(voter, index, term)]
+            if len(durable_on) > len(voters) // 2:
                 return
         raise Violation(
-            "Committed Is Durable", f"{node_id} commits entry {index}, which only {', '.join(holders) or 'nobody'} has"
+            "Committed Is Durable",
+            f"{node_id} commits entry {index}, which is durable only on {', '.join(durable_on) or 'no voter'}",
         )
 
     def _has_durably(self, node_id: str, index: int, term: int) -> bool:
@@ -376,10 +393,10 @@ class Invariants:
         if node is None:
             return False
         durable_index = node.process.log.synced_index if node.process is not None else node.durable_index
-        return index <= durable_index and node.holds(index, term)
+        return index <= durable_index and node.has_entry(index, term)
 
-    def _check_applied(self, node: Watched, process: Process) -> None:
-        """Nobody applies what is not committed (figure 2: lastApplied), or goes back."""
+    def _check_applied(self, node: NodeHistory, process: Process) -> None:
+        """Check that a node applies only committed entries (figure 2: lastApplied), and never goes back."""
         last_applied = process.replica.last_applied
         if last_applied < node.last_applied:
             raise Violation("Monotonic Applied", f"{process.node_id} goes back to {last_applied}")

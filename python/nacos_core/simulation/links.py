@@ -1,4 +1,4 @@
-"""The network: every message crosses as bytes, late, lost, twice, out of order, or not at all."""
+"""The simulated network. Messages are serialized, and may be delayed, lost, duplicated or reordered."""
 
 from collections.abc import Callable
 from dataclasses import dataclass, replace
@@ -10,7 +10,7 @@ from nacos_core.raft.messages import Forward, ForwardRefused, ReplicaMessage
 from nacos_core.simulation.timeline import Timeline
 
 Deliver = Callable[[str, str, bytes], None]
-"""Sender, receiver, and the message."""
+"""Callback with sender, receiver and message."""
 
 decode: Final = msgspec.msgpack.Decoder(ReplicaMessage).decode
 _encode: Final = msgspec.msgpack.Encoder().encode
@@ -19,27 +19,30 @@ Message = TypeVar("Message")
 
 @dataclass(frozen=True, slots=True)
 class LinkProfile:
-    """What links do when no fault is at work: delays from ``delay_min_seconds`` on, some much later."""
+    """Behaviour of links without faults: the range of delays, loss, duplication and order."""
 
     delay_min_seconds: float = 0.0005
     delay_max_seconds: float = 0.003
     loss: float = 0.0
-    """Share of messages that get lost."""
+    """Share of lost messages."""
     duplication: float = 0.0
     is_ordered: bool = True
-    """As on one connection: no message overtakes another."""
+    """Deliver messages in order, as on one connection."""
 
 
 def is_single(message: object) -> bool:
-    """A connection brings nothing twice. Raft itself would stand it, but a refusal is one of the only copy."""
+    """Return whether a message is never duplicated.
+
+    A connection duplicates no message. Raft would tolerate it, but a refusal must refer to the only copy.
+    """
     return isinstance(message, Forward | ForwardRefused)
 
 
 class Links(Generic[Message]):
-    """One link from each node to each other.
+    """One link per direction between all nodes.
 
     Args:
-        is_single: which messages never arrive twice.
+        is_single: returns whether a message is never duplicated.
     """
 
     def __init__(
@@ -54,7 +57,7 @@ class Links(Generic[Message]):
         self.sent_count = 0
         self._timeline = timeline
         self._deliver = deliver
-        self._random = timeline.chance("links").random
+        self._random = timeline.rng("links").random
         self._cut: set[tuple[str, str]] = set()
         self._slow: dict[tuple[str, str], float] = {}
         self._lossy: dict[tuple[str, str], float] = {}
@@ -63,34 +66,34 @@ class Links(Generic[Message]):
         self._kind_since = 0.0
 
     def good_since(self, sender_id: str, receiver_id: str) -> float:
-        """Since when nothing has been wrong with that direction, nor held up; infinite: something is."""
+        """Return the time since which this direction has had no faults or delayed messages; infinite during a fault."""
         link = (sender_id, receiver_id)
         is_bad = link in self._cut or link in self._slow or link in self._lossy or self.profile.loss > 0
         return float("inf") if is_bad else max(self._kind_since, self._changed_at.get(link, 0.0))
 
     def is_cut(self, sender_id: str, receiver_id: str) -> bool:
-        """Nothing arrives in that direction."""
+        """Return whether all messages in this direction are dropped."""
         return (sender_id, receiver_id) in self._cut
 
     # --- faults ----------------------------------------------------------------------------------------------------
 
     def cut(self, sender_id: str, receiver_id: str) -> None:
-        """Nothing arrives any more in that direction, nor what is on its way."""
+        """Drop all messages in this direction, also those in transit."""
         self._cut.add((sender_id, receiver_id))
         self._changed_at[(sender_id, receiver_id)] = self._timeline.now
 
     def slow(self, sender_id: str, receiver_id: str, extra_seconds: float) -> None:
-        """Everything takes up to so much longer."""
+        """Delay messages by up to ``extra_seconds``."""
         self._slow[(sender_id, receiver_id)] = extra_seconds
         self._changed_at[(sender_id, receiver_id)] = self._timeline.now
 
     def lose(self, sender_id: str, receiver_id: str, share: float) -> None:
-        """That share gets lost, more than anyway."""
+        """Lose this share of the messages instead of the usual one."""
         self._lossy[(sender_id, receiver_id)] = share
         self._changed_at[(sender_id, receiver_id)] = self._timeline.now
 
     def mend(self, sender_id: str, receiver_id: str) -> None:
-        """The link is as new."""
+        """Remove all faults of the link."""
         link = (sender_id, receiver_id)
         self._changed_at[link] = max(self._timeline.now, self._last_arrival.get(link, 0.0))
         self._cut.discard(link)
@@ -98,15 +101,15 @@ class Links(Generic[Message]):
         self._lossy.pop(link, None)
 
     def mend_all(self) -> None:
-        """All links are as new."""
+        """Remove all faults of all links."""
         for link in {*self._cut, *self._slow, *self._lossy}:
             self._changed_at[link] = max(self._timeline.now, self._last_arrival.get(link, 0.0))
         self._cut.clear()
         self._slow.clear()
         self._lossy.clear()
 
-    def be_kind(self) -> None:
-        """From now on nothing is lost or doubled."""
+    def remove_faults(self) -> None:
+        """Remove all faults. From now on no message is lost or duplicated."""
         self.mend_all()
         if self.profile.loss:
             self._kind_since = self._timeline.now
@@ -115,20 +118,20 @@ class Links(Generic[Message]):
     # --- messages --------------------------------------------------------------------------------------------------
 
     def send(self, sender_id: str, receiver_id: str, message: Message) -> None:
-        """It arrives later, or never, or more than once."""
+        """Send a message. It arrives later, never, or more than once."""
         self.sent_count += 1
         link = (sender_id, receiver_id)
         if self._timeline.is_traced:
             self._timeline.note(sender_id, f"-> {receiver_id} {describe(message)}")
         if link in self._cut:
             return
-        profile, chance = self.profile, self._random
+        profile, rng = self.profile, self._random
         loss = self._lossy.get(link, profile.loss) if self._lossy else profile.loss
-        if loss and chance() < loss:
+        if loss and rng() < loss:
             return
         data = _encode(message)
         self._send_once(link, data)
-        if profile.duplication and not self._is_single(message) and chance() < profile.duplication:
+        if profile.duplication and not self._is_single(message) and rng() < profile.duplication:
             self._send_once(link, data)
 
     def _send_once(self, link: tuple[str, str], data: bytes) -> None:
@@ -149,7 +152,7 @@ class Links(Generic[Message]):
 
 
 def describe(message: Any) -> str:
-    """Kind and fields, with the bytes of entries by their count."""
+    """Return the type and the fields of a message. Bytes are shown by their length."""
     fields = (getattr(message, name) for name in message.__struct_fields__)
     return f"{type(message).__name__} {' '.join(_short(field) for field in fields)}"
 

@@ -1,45 +1,45 @@
-"""Who runs, who leads and who is a member: asked of every cluster whose nodes are servers of Raft."""
+"""Queries about running processes, leader and members, for all clusters of Raft replicas."""
 
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Generic, Protocol, TypeVar
 
 from nacos_core.raft.configuration import Configuration
-from nacos_core.simulation import subjects
+from nacos_core.simulation import interfaces
 
 if TYPE_CHECKING:
     from nacos_core.raft.replica import Replica
 
-P = TypeVar("P", bound=subjects.Process)
+P = TypeVar("P", bound=interfaces.Process)
 P_co = TypeVar("P_co", covariant=True)
 
 
 class Host(Protocol[P_co]):
-    """A machine."""
+    """A host of a process."""
 
     @property
     def process(self) -> P_co | None:
-        """None: it does not run."""
+        """Return the running process; None if there is none."""
 
 
 class Members(Generic[P]):
-    """What can be seen of a cluster from outside."""
+    """A cluster as seen from outside."""
 
     hosts: Mapping[str, Host[P]]
-    """By the ids of their nodes, in a defined order."""
+    """Hosts by node id, in a defined order."""
     lost_ids: set[str]
-    """Nodes whose disks are lost."""
+    """Nodes with lost disks."""
 
     def processes(self) -> Sequence[P]:
-        """Those that run, in the order of their hosts."""
+        """Return the running processes, in the order of their hosts."""
         return [process for host in self.hosts.values() if (process := host.process) is not None]
 
     def leader(self) -> P | None:
-        """Who leads in the newest term, as far as anybody does."""
+        """Return the leader of the highest term; None if there is none."""
         leaders = [process for process in self.processes() if process.replica.is_leader]
         return max(leaders, key=lambda process: process.replica.machine.current_term, default=None)
 
     def configuration(self) -> Configuration | None:
-        """The leader's, once it is committed."""
+        """Return the leader's configuration if it is committed."""
         leader = self.leader()
         if leader is None:
             return None
@@ -47,13 +47,13 @@ class Members(Generic[P]):
         return state.configuration if state.commit_index >= state.configuration_index else None
 
     def members(self) -> Sequence[P]:
-        """Those that run and are members."""
+        """Return the running processes that are members."""
         configuration = self.configuration()
         node_ids = () if configuration is None else configuration.node_ids
         return [process for process in self.processes() if process.node_id in node_ids]
 
     def has_one_leader(self) -> bool:
-        """All members whose disks are not lost run, and follow the same leader in its term."""
+        """Return whether all members with intact disks are running and follow the same leader in its term."""
         leader, configuration = self.leader(), self.configuration()
         if leader is None or configuration is None:
             return False
@@ -65,7 +65,7 @@ class Members(Generic[P]):
         )
 
     def describe(self) -> str:
-        """One clause for each process."""
+        """Return a one-line summary of each process."""
         return "; ".join(
             _describe(process.node_id, process.replica, process.log.last_index) for process in self.processes()
         )
@@ -73,7 +73,7 @@ class Members(Generic[P]):
 
 def _describe(node_id: str, replica: "Replica", last_index: int) -> str:
     return (
-        f"{node_id} {replica.machine.state.role.value} of {replica.leader_id or 'nobody'} in term "
+        f"{node_id} {replica.machine.state.role.value} of {replica.leader_id or 'no leader'} in term "
         f"{replica.machine.current_term}, committed {replica.commit_index} of {last_index}, "
         f"applied {replica.last_applied}"
     )

@@ -1,4 +1,4 @@
-"""One node: the disk that stays, and the process that comes and goes. It does what the driver on trio does."""
+"""One node: a persistent disk and the processes that use it. It replaces the trio driver of a real node."""
 
 from collections.abc import Callable
 from contextlib import suppress
@@ -19,21 +19,21 @@ from nacos_core.simulation.state import Registers
 from nacos_core.simulation.timeline import Timeline
 
 EPOCH_MS: Final = 1_700_000_000_000
-"""Wall time at the beginning."""
+"""Wall-clock time at the start of the simulation."""
 JOB_SECONDS_MAX: Final = 0.02
 APPLY_PAUSE_SHARE: Final = 0.1
-"""How often other events come before committed entries are applied."""
+"""Probability that other events come before committed entries are applied."""
 APPLY_PAUSE_SECONDS_MAX: Final = 0.005
 
 ROOM_SECONDS: Final = 0.25
-"""How often a log whose disk is full tries to go on."""
+"""Retry interval of a log on a full disk."""
 WAKE_SECONDS: Final = 0.0001
-"""Within so long a process that stood still notices what it has missed."""
+"""Maximum time until a stalled process notices missed events."""
 
 
 @dataclass(frozen=True, slots=True)
 class NodeProfile:
-    """How the nodes of a cluster are set up."""
+    """Configuration of the nodes of a cluster."""
 
     timing: Timing = field(default_factory=Timing)
     disk: DiskProfile = field(default_factory=DiskProfile)
@@ -41,74 +41,76 @@ class NodeProfile:
     trailing_entries_count: int = 20
 
 
-class Watcher(Protocol):
-    """Looks on and raises ``Violation`` for what must never happen."""
+class Checker(Protocol):
+    """Checker of invariants. It raises ``Violation``."""
 
-    def started(self, process: "Process") -> None:
-        """It has read its log and is about to take part."""
+    def on_started(self, process: "Process") -> None:
+        """Handle the start of a process that has read its log."""
 
-    def sending(self, process: "Process", to: str, message: ReplicaMessage) -> None:
-        """The message leaves now."""
+    def on_sending(self, process: "Process", to: str, message: ReplicaMessage) -> None:
+        """Handle a message that is sent now."""
 
-    def applied(self, process: "Process", position: int, digest: int, number: int) -> None:
-        """An operation was applied, or (``number`` 0) a snapshot restored."""
+    def on_applied(self, process: "Process", position: int, digest: int, number: int) -> None:
+        """Handle an applied operation, or a restored snapshot (``number`` is 0)."""
 
-    def stepped(self, process: "Process") -> None:
-        """Something has happened to it."""
+    def on_stepped(self, process: "Process") -> None:
+        """Handle the end of a step of the process."""
 
-    def stopped(self, process: "Process") -> None:
-        """It is gone; its log can still be looked at."""
+    def on_stopped(self, process: "Process") -> None:
+        """Handle the end of the process. Its log is still readable."""
 
 
 class Host:
-    """A machine with its disk. ``node_id`` stands on the disk: an empty one gets a new id."""
+    """A machine with its disk. The disk stores ``node_id``; an empty disk gets a new id."""
 
     def __init__(
-        self, timeline: Timeline, links: Links[ReplicaMessage], watcher: Watcher, profile: NodeProfile, node_id: str
+        self, timeline: Timeline, links: Links[ReplicaMessage], checker: Checker, profile: NodeProfile, node_id: str
     ) -> None:
         self.node_id = node_id
         self.process: Process | None = None
         self.is_damaged = False
-        """Its disk is lost: it does not start any more."""
+        """The disk is lost, and the host never starts again."""
         self.wall_offset_ms = 0
-        self.boot = 0
+        self.incarnation = 0
         self.failed: Callable[[Host], None] = lambda host: None
-        """Is called when its process has stopped because of its disk."""
+        """Callback after the process has stopped because of its disk."""
         self.timeline = timeline
         self.links = links
-        self.watcher = watcher
+        self.checker = checker
         self.profile = profile
-        self.chance = timeline.chance(f"node {node_id}")
-        self.disk = Disk(timeline.chance(f"disk {node_id}"), profile.disk)
+        self.rng = timeline.rng(f"node {node_id}")
+        self.disk = Disk(timeline.rng(f"disk {node_id}"), profile.disk)
 
     def start(self, configuration: Configuration | None = None) -> "Process":
-        """Starts a process, with a first configuration for an empty log, if there is one.
+        """Start a process. ``configuration`` is the first configuration for an empty log.
 
         Raises:
             LogError: the disk is damaged.
         """
-        assert self.process is None, "one process uses a disk"
+        assert self.process is None, "only one process may use a disk"
         log = self.disk.open_log()
         if configuration is not None:
             bootstrap(log, configuration)
             log.sync()
-        self.boot += 1
+        self.incarnation += 1
         self.process = Process(self, log)
-        self.timeline.note(self.node_id, f"starts, boot {self.boot}, term {log.term}, last entry {log.last_index}")
-        self.watcher.started(self.process)
+        self.timeline.note(
+            self.node_id, f"starts, incarnation {self.incarnation}, term {log.term}, last entry {log.last_index}"
+        )
+        self.checker.on_started(self.process)
         self.process.start()
         return self.process
 
     def crash(self, *, is_power_cut: bool) -> None:
-        """The process is gone, whatever it was doing; nobody is told anything."""
+        """End the process at once, without any notification."""
         process, self.process = self.process, None
         if process is None:
             return
         self.timeline.note(self.node_id, "loses power" if is_power_cut else "is killed")
         process.is_alive = False
-        self.watcher.stopped(process)
+        self.checker.on_stopped(process)
         if is_power_cut and process.is_syncing:
-            # In the middle of a sync: a part of it gets to the disk.
+            # A power cut during a sync writes a part of its data.
             self.disk.stop_within(4)
             with suppress(LogFailed):
                 process.log.complete_sync()
@@ -116,7 +118,7 @@ class Host:
 
 
 class Process:
-    """One boot of a node: a replica, and what its driver would do."""
+    """One incarnation of a node: a replica, and the tasks of its driver."""
 
     def __init__(self, host: Host, log: Log) -> None:
         self.host = host
@@ -125,65 +127,65 @@ class Process:
         self.is_alive = True
         self.is_syncing = False
         self.stalled_until = 0.0
-        """It does not run until then: what comes meanwhile waits."""
+        """The process is stalled until this time. Events wait until then."""
         self.registers = Registers(self._applied)
         self._timeline = host.timeline
         self._timer_at = float("inf")
         self._is_to_apply = False
         self.replica = Replica(
             node_id=host.node_id,
-            boot=host.boot,
+            incarnation=host.incarnation,
             log=log,
             state_machine=self.registers,
             wall_clock=self._wall_clock,
-            chance=host.chance.random,
+            rng=host.rng.random,
             timing=host.profile.timing,
             snapshot_log_bytes=host.profile.snapshot_log_bytes,
             trailing_entries_count=host.profile.trailing_entries_count,
         )
 
-    # --- what happens ----------------------------------------------------------------------------------------------
+    # --- events ----------------------------------------------------------------------------------------------------
 
     def start(self) -> None:
-        """Begins to take part."""
+        """Start the replica."""
         self.replica.start(self._timeline.now)
-        self.settle()
+        self.process_events()
 
     def receive(self, sender_id: str, data: bytes) -> None:
-        """A message has come."""
+        """Handle a message."""
         if self._may_run(self.receive, sender_id, data):
             self.replica.receive(sender_id, decode(data), self._timeline.now)
-            self.settle()
+            self.process_events()
 
     def peer_lost(self, node_id: str) -> None:
-        """The connection to a peer has gone."""
+        """Handle the loss of the connection to a peer."""
         if self._may_run(self.peer_lost, node_id):
             self.replica.peer_lost(node_id, self._timeline.now)
-            self.settle()
+            self.process_events()
 
     def run(self, call: Callable[["Process"], None]) -> None:
-        """Whatever else somebody wants of the replica."""
+        """Run ``call`` with this process, then process its events."""
         if self._may_run(self.run, call):
             call(self)
-            self.settle()
+            self.process_events()
 
-    def settle(self) -> None:
-        """Carries out what the last step left to do, and has itself looked at."""
+    def process_events(self) -> None:
+        """Apply entries, run jobs, send messages, sync and set the timer, as the last step requires. Then check it."""
         replica, now = self.replica, self._timeline.now
         replica.flush(now)
         if replica.has_work and not self._is_to_apply:
-            if self.host.chance.random() < APPLY_PAUSE_SHARE:
+            if self.host.rng.random() < APPLY_PAUSE_SHARE:
                 self._is_to_apply = True
-                self._timeline.after(self.host.chance.random() * APPLY_PAUSE_SECONDS_MAX, self._apply_later)
+                self._timeline.after(self.host.rng.random() * APPLY_PAUSE_SECONDS_MAX, self._apply_later)
             else:
                 self._apply()
         for job in replica.take_jobs():
-            self._timeline.after(self.host.chance.random() * JOB_SECONDS_MAX, self._carry_out, job)
+            self._timeline.after(self.host.rng.random() * JOB_SECONDS_MAX, self._run_job, job)
         outbox = replica.take_outbox()
         if outbox:
-            watcher, links = self.host.watcher, self.host.links
+            checker, links = self.host.checker, self.host.links
             for to, message in outbox:
-                watcher.sending(self, to, message)
+                checker.on_sending(self, to, message)
                 links.send(self.node_id, to, message)
         if not self.is_syncing and self.log.begin_sync():
             self.is_syncing = True
@@ -191,10 +193,10 @@ class Process:
         deadline = replica.deadline
         if deadline < self._timer_at:
             self._timer_at = deadline
-            self._timeline.at(deadline, self._timer_fires, deadline)
-        self.host.watcher.stepped(self)
+            self._timeline.at(deadline, self._on_timer, deadline)
+        self.host.checker.on_stepped(self)
 
-    # --- its own events --------------------------------------------------------------------------------------------
+    # --- internal events -------------------------------------------------------------------------------------------
 
     def _may_run(self, call: Callable[..., None], *arguments: Any) -> bool:
         if not self.is_alive:
@@ -205,25 +207,25 @@ class Process:
         return True
 
     def _order_seconds(self, call: Callable[..., None]) -> float:
-        # When it runs again, what has come meanwhile is noticed in any order, except that of one sender's messages.
-        return WAKE_SECONDS / 2 if call == self.receive else self.host.chance.choice((0.0, WAKE_SECONDS))
+        # After a stall, events are handled in random order, except for messages, which keep the order of their sender.
+        return WAKE_SECONDS / 2 if call == self.receive else self.host.rng.choice((0.0, WAKE_SECONDS))
 
-    def _timer_fires(self, time: float) -> None:
-        if time != self._timer_at or not self._may_run(self._timer_fires, time):
+    def _on_timer(self, time: float) -> None:
+        if time != self._timer_at or not self._may_run(self._on_timer, time):
             return
         now = self._timeline.now
         self._timer_at = float("inf")
         if now >= self.replica.deadline:
             self.replica.tick(now)
-            self.settle()
+            self.process_events()
         else:
-            # It was put off meanwhile, as each heartbeat does.
+            # The deadline was extended meanwhile, as each heartbeat does.
             self._timer_at = self.replica.deadline
             if self._timer_at < float("inf"):
-                self._timeline.at(self._timer_at, self._timer_fires, self._timer_at)
+                self._timeline.at(self._timer_at, self._on_timer, self._timer_at)
 
     def _complete_sync(self) -> None:
-        # The disk goes on while the process does not run, but nobody hears of it.
+        # The disk continues during a stall, but the process learns the result only afterwards.
         if not self._may_run(self._complete_sync):
             return
         self.is_syncing = False
@@ -236,7 +238,7 @@ class Process:
             self.is_syncing = True
             self._timeline.after(ROOM_SECONDS, self._complete_sync)
         self.replica.poll_log(self._timeline.now)
-        self.settle()
+        self.process_events()
 
     def _fail(self, error: Exception) -> None:
         self._timeline.note(self.node_id, f"stops: {error}")
@@ -247,7 +249,7 @@ class Process:
         if self._may_run(self._apply_later):
             self._is_to_apply = False
             self._apply()
-            self.settle()
+            self.process_events()
 
     def _apply(self) -> None:
         replica = self.replica
@@ -256,8 +258,8 @@ class Process:
             if not replica.has_to_apply:
                 break
 
-    def _carry_out(self, job: Job) -> None:
-        if not self._may_run(self._carry_out, job):
+    def _run_job(self, job: Job) -> None:
+        if not self._may_run(self._run_job, job):
             return
         replica, log = self.replica, self.log
         try:
@@ -276,16 +278,16 @@ class Process:
             if isinstance(job, SaveSnapshot):
                 replica.snapshot_not_saved(self._timeline.now)
             else:
-                self._timeline.after(limits.DISK_FULL_RETRY_SECONDS, self._carry_out, job)
+                self._timeline.after(limits.DISK_FULL_RETRY_SECONDS, self._run_job, job)
         except LogError as error:
             self._fail(error)
             return
         if self._timeline.is_traced:
-            self._timeline.note(self.node_id, f"has done {type(job).__name__}, snapshot {log.snapshot_index}")
-        self.settle()
+            self._timeline.note(self.node_id, f"completed {type(job).__name__}, snapshot {log.snapshot_index}")
+        self.process_events()
 
     def _applied(self, position: int, digest: int, number: int) -> None:
-        self.host.watcher.applied(self, position, digest, number)
+        self.host.checker.on_applied(self, position, digest, number)
 
     def _wall_clock(self) -> int:
         return EPOCH_MS + int(self._timeline.now * 1000) + self.host.wall_offset_ms

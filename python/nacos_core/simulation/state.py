@@ -1,4 +1,4 @@
-"""What the simulated log is for: a handful of registers, and an account of what was applied to them."""
+"""State machine of the simulation: some registers, and a digest of all applied operations."""
 
 import zlib
 from collections.abc import Callable, Sequence
@@ -8,7 +8,7 @@ import msgspec
 
 
 class Operation(msgspec.Struct, frozen=True, array_like=True):
-    """Write ``value``; "swap" does so only where ``expected`` stands. ``number`` is never used again."""
+    """A write of ``value``. A "swap" writes only if the current value is ``expected``. ``number`` is unique."""
 
     kind: Literal["write", "swap"]
     number: int
@@ -18,26 +18,26 @@ class Operation(msgspec.Struct, frozen=True, array_like=True):
 
 
 class Applied(NamedTuple):
-    """What a client is told: how many operations were applied with its own, and whether it wrote."""
+    """Result for the client: the number of operations applied so far, and whether this one wrote."""
 
     position: int
     has_written: bool
 
 
 class Frozen(NamedTuple):
-    """The registers as they were."""
+    """A copy of the registers."""
 
     values: dict[str, int]
     position: int
     digest: int
 
     def encode(self) -> bytes:
-        """For ``Registers.restore``."""
+        """Serialize the copy for ``Registers.restore``."""
         return msgspec.msgpack.encode(self)
 
 
 Watch = Callable[[int, int, int], None]
-"""Is told of each operation: position, digest of all until then, its number (0: a snapshot was restored)."""
+"""Callback per operation: position, digest of all operations so far, operation number (0: a restored snapshot)."""
 
 encode = msgspec.msgpack.Encoder().encode
 _decode = msgspec.msgpack.Decoder(Operation).decode
@@ -45,7 +45,7 @@ _decode_frozen = msgspec.msgpack.Decoder(tuple[dict[str, int], int, int]).decode
 
 
 class Registers:
-    """``position`` operations were applied; ``digest`` tells them and their order."""
+    """Registers after ``position`` operations. ``digest`` identifies the operations and their order."""
 
     def __init__(self, watch: Watch) -> None:
         self.values: dict[str, int] = {}
@@ -53,11 +53,11 @@ class Registers:
         self.digest = 0
         self._watch = watch
 
-    def apply(self, batch: Sequence[tuple[int, int, msgspec.Raw]]) -> list[tuple[int, bool]]:
-        """As ``StateMachine.apply``."""
+    def apply(self, batch: Sequence[tuple[int, int, bytes | msgspec.Raw]]) -> list[tuple[int, bool]]:
+        """Implement ``StateMachine.apply``."""
         return [self._apply(stamped_ms, command) for _, stamped_ms, command in batch]
 
-    def _apply(self, stamped_ms: int, command: msgspec.Raw) -> tuple[int, bool]:
+    def _apply(self, stamped_ms: int, command: bytes | msgspec.Raw) -> tuple[int, bool]:
         operation = _decode(command)
         may_write = operation.kind == "write" or self.values.get(operation.key, 0) == operation.expected
         if may_write:
@@ -68,10 +68,10 @@ class Registers:
         return (self.position, may_write)
 
     def freeze(self) -> Frozen:
-        """As ``StateMachine.freeze``."""
+        """Implement ``StateMachine.freeze``."""
         return Frozen(dict(self.values), self.position, self.digest)
 
-    def restore(self, data: bytes) -> None:
-        """As ``StateMachine.restore``."""
+    def restore(self, data: bytes | memoryview) -> None:
+        """Implement ``StateMachine.restore``."""
         self.values, self.position, self.digest = _decode_frozen(data)
         self._watch(self.position, self.digest, 0)

@@ -1,4 +1,4 @@
-"""Simulated time: what is to happen when, where chance comes from, and what has happened so far."""
+"""Simulated time: scheduled events, random numbers and the trace."""
 
 import hashlib
 import heapq
@@ -11,7 +11,7 @@ TRACE_LINES_KEPT: Final = 400
 
 
 class Trace:
-    """One line an event. Keeps the last ones, and a digest of all of them."""
+    """A trace with one line per event. It keeps the last lines and a digest of all lines."""
 
     def __init__(self, write: Callable[[str], None] | None = None) -> None:
         self.lines: deque[str] = deque(maxlen=TRACE_LINES_KEPT)
@@ -19,7 +19,7 @@ class Trace:
         self._write = write
 
     def add(self, line: str) -> None:
-        """One more event."""
+        """Add an event."""
         self.lines.append(line)
         self._digest.update(line.encode() + b"\n")
         if self._write is not None:
@@ -27,15 +27,15 @@ class Trace:
 
     @property
     def digest(self) -> str:
-        """Of every line so far: two runs that agree in it were the same."""
+        """Return the digest of all lines. Runs with the same digest were identical."""
         return self._digest.hexdigest()
 
 
 class Timeline:
-    """Calls in the order of their times; those of one time in the order in which they were put in.
+    """Scheduled calls in the order of their times. Calls with the same time keep the order in which they were added.
 
     Args:
-        trace: None saves the time that it takes to describe events.
+        trace: None saves the time for the description of events.
     """
 
     def __init__(self, seed: int, trace: Trace | None = None) -> None:
@@ -46,26 +46,26 @@ class Timeline:
         self._heap: list[tuple[float, int, Callable[..., None], tuple[Any, ...]]] = []
         self._next_number = 0
 
-    def chance(self, name: str) -> random.Random:
-        """A stream of chance of its own for each purpose: a draw more in one shifts no other."""
+    def rng(self, name: str) -> random.Random:
+        """Return random numbers for one purpose. An additional draw for one purpose does not change the others."""
         return random.Random(f"{self._seed}/{name}")
 
     def at(self, time: float, call: Callable[..., None], *arguments: Any) -> None:
-        """Calls at that time."""
+        """Schedule a call at ``time``."""
         self._next_number += 1
         heapq.heappush(self._heap, (time, self._next_number, call, arguments))
 
     def after(self, delay_seconds: float, call: Callable[..., None], *arguments: Any) -> None:
-        """Calls a while later."""
+        """Schedule a call after ``delay_seconds``."""
         self.at(self.now + delay_seconds, call, *arguments)
 
     @property
     def next_time(self) -> float:
-        """When something is to happen next."""
+        """Return the time of the next scheduled call."""
         return self._heap[0][0] if self._heap else float("inf")
 
     def run_until(self, end: float) -> None:
-        """Lets everything happen that is due until then."""
+        """Run all calls that are due until ``end``."""
         heap = self._heap
         while heap and heap[0][0] <= end:
             self.now, _, call, arguments = heapq.heappop(heap)
@@ -75,10 +75,10 @@ class Timeline:
 
     @property
     def is_traced(self) -> bool:
-        """Whether it is worth the time to describe an event."""
+        """Return whether events are traced, so that callers describe them only if necessary."""
         return self._trace is not None
 
-    def note(self, who: str, what: str) -> None:
-        """One line of the trace: when, who, what."""
+    def note(self, source: str, text: str) -> None:
+        """Add a line to the trace: time, source, text."""
         if self._trace is not None:
-            self._trace.add(f"{self.now:.6f} {who} {what}")
+            self._trace.add(f"{self.now:.6f} {source} {text}")

@@ -1,4 +1,4 @@
-"""What came of one seed, whichever way it was played."""
+"""The result of one seed, for every kind of simulation."""
 
 import traceback
 from collections.abc import Iterator
@@ -11,11 +11,11 @@ from nacos_core.simulation.timeline import Timeline, Trace
 
 @dataclass(slots=True)
 class Verdict:
-    """Whether a rule was broken, and how much there was to break it."""
+    """Whether an invariant was violated, with statistics of the run."""
 
     seed: int
     failure: str = ""
-    """The rule that was broken and how; empty: none was."""
+    """The violated invariant with details; empty if there is none."""
     rule: str = ""
     details: str = ""
     simulated_seconds: float = 0.0
@@ -24,11 +24,11 @@ class Verdict:
     faults: dict[str, int] = field(default_factory=dict)
     calls_count: int = 0
     digest: str = ""
-    """Of the trace, if there was one."""
+    """Digest of the trace, if there is one."""
 
     @contextmanager
-    def judged(self, timeline: Timeline, trace: Trace | None) -> Iterator[None]:
-        """Takes down what ends the block, be it a violation or an error of the code that is played."""
+    def record_result(self, timeline: Timeline, trace: Trace | None) -> Iterator[None]:
+        """Record the outcome of the block: a violation, or any other error of the simulated code."""
         try:
             yield
         except Exception as error:

@@ -1,4 +1,4 @@
-"""One simulation: a cluster, its clients, its faults, and the verdict on what happened."""
+"""One simulation: a cluster, its clients, its faults and the report."""
 
 from dataclasses import dataclass, field
 from random import Random
@@ -17,12 +17,12 @@ from nacos_core.simulation.timeline import Timeline, Trace
 from nacos_core.simulation.verdict import Verdict
 
 CALLS_PER_SECOND_MIN: Final = 100 / 30
-"""What is promised of 30 simulated seconds."""
+"""A run makes at least 100 calls in 30 simulated seconds."""
 
 
 @dataclass(frozen=True, slots=True)
 class Profile:
-    """What kind of cluster it is, and what it has to suffer."""
+    """Configuration of a simulated cluster and its faults."""
 
     links: LinkProfile = field(default_factory=LinkProfile)
     node: NodeProfile = field(default_factory=NodeProfile)
@@ -30,28 +30,28 @@ class Profile:
     faults: FaultProfile = field(default_factory=FaultProfile)
 
     @staticmethod
-    def drawn(chance: Random) -> "Profile":
-        """Links that are near or far, good or bad; disks that are fast or slow; snapshots often or seldom."""
-        near = chance.choice([0.0002, 0.001, 0.005])
+    def from_rng(rng: Random) -> "Profile":
+        """Choose random links (near or far, good or bad), disks (fast or slow) and snapshot intervals."""
+        near = rng.choice([0.0002, 0.001, 0.005])
         links = LinkProfile(
             delay_min_seconds=near,
-            delay_max_seconds=near * chance.choice([2, 5, 10]),
-            loss=chance.choice([0.0, 0.0, 0.01, 0.05]),
-            duplication=chance.choice([0.0, 0.0, 0.02]),
-            is_ordered=chance.random() < 0.5,
+            delay_max_seconds=near * rng.choice([2, 5, 10]),
+            loss=rng.choice([0.0, 0.0, 0.01, 0.05]),
+            duplication=rng.choice([0.0, 0.0, 0.02]),
+            is_ordered=rng.random() < 0.5,
         )
-        disk = DiskProfile(0.0002, chance.choice([0.001, 0.005, 0.02]))
+        disk = DiskProfile(0.0002, rng.choice([0.001, 0.005, 0.02]))
         node = NodeProfile(
             disk=disk,
-            snapshot_log_bytes=chance.choice([1024, 4096, 1 << 20]),
-            trailing_entries_count=chance.choice([0, 5, 50]),
+            snapshot_log_bytes=rng.choice([1024, 4096, 1 << 20]),
+            trailing_entries_count=rng.choice([0, 5, 50]),
         )
         return Profile(links=links, node=node)
 
 
 @dataclass(slots=True)
 class Report(Verdict):
-    """What clients and voters did."""
+    """Result of a seed, with the numbers of responses and elections."""
 
     answered_count: int = 0
     unknown_count: int = 0
@@ -60,11 +60,11 @@ class Report(Verdict):
 
 
 class Simulation:
-    """A cluster of ``nodes_count`` for ``seconds`` with faults, and as long as it takes to heal without.
+    """A cluster that runs for ``seconds`` with faults, and then without faults until it has recovered.
 
     Args:
-        profile: None lets the seed draw it.
-        trace: takes a line for each event; None is faster.
+        profile: None: chosen by the seed.
+        trace: receives a line per event; None is faster.
     """
 
     def __init__(
@@ -80,19 +80,19 @@ class Simulation:
         self.seconds = seconds
         self.trace = trace
         self.timeline = Timeline(seed, trace)
-        self.profile = profile or Profile.drawn(self.timeline.chance("profile"))
+        self.profile = profile or Profile.from_rng(self.timeline.rng("profile"))
         self.invariants = Invariants()
         self.cluster = Cluster(self.timeline, self.profile.links, self.profile.node, nodes_count, self.invariants)
-        self.clients = Clients(self.timeline, self.profile.clients, self.cluster.processes, self.invariants.refused)
+        self.clients = Clients(self.timeline, self.profile.clients, self.cluster.processes, self.invariants.on_refused)
         self.faults = Faults(self.cluster, self.profile.faults)
 
     def run(self) -> Report:
-        """Plays it to the end, or to the first thing that must not happen."""
+        """Run the simulation until its end or the first violation."""
         report = Report(self.seed, history=self.clients.history, faults=self.faults.counts)
-        with report.judged(self.timeline, self.trace):
+        with report.record_result(self.timeline, self.trace):
             self.cluster.start()
             self.timeline.run_until(self.seconds)
-            # A seed whose faults left the clients little to do goes on until they have done enough.
+            # If faults left the clients little to do, continue until they have made enough calls.
             while (
                 self.clients.calls_count < self.seconds * CALLS_PER_SECOND_MIN and self.timeline.now < 2 * self.seconds
             ):

@@ -1,8 +1,8 @@
-// Judges histories of registers and locks: are they linearizable, key by key?
+// A linearizability checker for histories of registers and locks. Each key is checked separately.
 //
-// Each argument is a file with one call a line, as nacos_core.simulation writes them. Prints a line for each file:
-// "linearizable", "not linearizable: key ...", or "undecided: key ..." after a minute. Exits with 1 unless all are
-// linearizable.
+// Each argument is a file with one JSON call per line, as written by nacos_core.simulation. The program prints one line
+// per file: "linearizable", "not linearizable: KEY", or "undecided: KEY" after a minute. The exit code is 1 unless all
+// files are linearizable.
 package main
 
 import (
@@ -29,7 +29,7 @@ type call struct {
 	Result     int      `json:"result"`
 }
 
-// A register of one key that begins with 0.
+// A register for one key with the initial value 0.
 var register = porcupine.Model{
 	Init: func() interface{} { return 0 },
 	Step: func(state, input, output interface{}) (bool, interface{}) {
@@ -58,14 +58,14 @@ var register = porcupine.Model{
 	},
 }
 
-// A lock of one key: who acquires it has it until somebody releases it or its time is over, and then it is anybody's.
+// A lock for one key. Its owner has it until a release by any client, or until it expires.
 //
-// When its time is over is only known within the call that acquired it, and only where all clocks show the same.
+// The expiry time is only known within the duration of the call that acquired the lock, and only if all clocks are equal.
 type lock struct {
 	isHeld    bool
-	overFrom  int64 // nanoseconds: its time is over then at the earliest,
-	overUntil int64 // and then at the latest
-	token     int   // the highest that anybody was told
+	overFrom  int64 // earliest expiry in nanoseconds
+	overUntil int64 // latest expiry in nanoseconds
+	token     int   // highest token returned so far
 }
 
 const millisecond = int64(time.Millisecond)
@@ -78,11 +78,11 @@ var locks = porcupine.Model{
 		mayBeFree := !held.isHeld || returned >= held.overFrom
 		mayBeHeld := held.isHeld && called <= held.overUntil
 		free := lock{token: held.token}
-		// Clocks show whole milliseconds.
+		// Clocks have a resolution of one millisecond.
 		acquired := lock{true, called + (made.HeldMs-1)*millisecond, math.MaxInt64, held.token}
 		switch {
 		case made.Kind == "acquire" && made.ReturnedAt == nil:
-			return true, acquired // if it was not, then it comes after all others
+			return true, acquired // a call without an effect is placed after all others
 		case made.Kind == "acquire" && made.Result == 0:
 			return mayBeHeld, held
 		case made.Kind == "acquire":
@@ -103,7 +103,7 @@ var locks = porcupine.Model{
 	},
 }
 
-// What was never answered may have happened at any time since it was called.
+// An unconfirmed call may have taken effect at any time after its start.
 func (made call) returned() int64 {
 	if made.ReturnedAt == nil {
 		return math.MaxInt64
@@ -133,7 +133,7 @@ func load(path string) (map[string][]porcupine.Operation, error) {
 			return nil, fmt.Errorf("%s: %w", path, err)
 		}
 		if made.Kind == "read" && made.ReturnedAt == nil {
-			continue // it changed nothing, and nobody was told anything
+			continue // a read without a result has no effect
 		}
 		operations[made.Key] = append(operations[made.Key], porcupine.Operation{
 			ClientId: made.Client, Input: made, Call: nanoseconds(made.CalledAt), Return: made.returned(),

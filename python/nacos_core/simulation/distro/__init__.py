@@ -1,6 +1,6 @@
-"""Nodes that tell each other who publishes what: the rules of Distro and the registry of the core, on the event heap.
+"""Simulate the replication of ephemeral instances: the rules of Distro with the registry of the core.
 
-``DistroSimulation(seed).run()`` plays one cluster; docs/simulation.md says what is promised.
+``DistroSimulation(seed).run()`` runs one cluster. docs/simulation.md lists the checked invariants.
 """
 
 from nacos_core.simulation.distro.world import DistroReport, DistroSimulation

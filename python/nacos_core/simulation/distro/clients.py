@@ -1,4 +1,5 @@
-"""Publishers over connections and over beats, and subscribers. All of them go elsewhere when their node is no use."""
+"""Publishers over gRPC connections and over HTTP heartbeats, and subscribers. All of them change nodes after a
+failure."""
 
 import json
 from abc import ABC, abstractmethod
@@ -16,27 +17,27 @@ if TYPE_CHECKING:
 
 BEAT_SECONDS: Final = 5.0
 PATIENCE_SECONDS: Final = 3.0
-"""So long a client waits for a node that stands still, before it takes it for dead."""
-Answered = Callable[[Process | None, bytes | None], None]
-"""Which process was asked, and the body of its answer, if there was one."""
+"""Time after which a client gives up a stalled node."""
+OnResponse = Callable[[Process | None, bytes | None], None]
+"""Callback with the process that received the request, and the body of its response; None: no response."""
 SERVICES: Final = ("orders", "prices", "stock", "users")
 
 
 @dataclass(frozen=True, slots=True)
 class ClientProfile:
-    """How many clients of each kind there are, and how often they do something."""
+    """Number of clients of each kind, and the frequency of their actions."""
 
     connections_count: int = 6
     addresses_count: int = 5
     subscribers_count: int = 4
     pause_seconds: float = 4.0
-    """From one thing that a client does to the next, on average."""
+    """Average pause between two actions of a client."""
     late_close_seconds_max: float = 4.0
-    """How much later than its client a node may notice that a connection is closed."""
+    """Maximum delay until a node notices that a connection was closed."""
 
 
 class Client(ABC):
-    """What all of them have in common: the node that they use, and what they do when it is gone."""
+    """Base class of the clients: the current node, and the choice of another one after a failure."""
 
     def __init__(self, cluster: "Cluster", facts: Facts, name: str, profile: ClientProfile) -> None:
         self.cluster = cluster
@@ -44,50 +45,50 @@ class Client(ABC):
         self.name = name
         self.profile = profile
         self.process: Process | None = None
-        self.is_resting = False
-        """It does nothing new."""
+        self.is_idle = False
+        """The client starts no new actions."""
         self.timeline = cluster.timeline
-        self.chance: Random = cluster.timeline.chance(f"client {name}")
-        self.timeline.after(0.5 + self.chance.random(), self.live)
+        self.rng: Random = cluster.timeline.rng(f"client {name}")
+        self.timeline.after(0.5 + self.rng.random(), self.run_next_action)
 
-    def live(self) -> None:
-        """From time to time, it looks after its node and does something."""
-        self.timeline.after(self.chance.expovariate(1 / self.profile.pause_seconds), self.live)
-        if not self.is_resting:
+    def run_next_action(self) -> None:
+        """Act, and schedule the next action."""
+        self.timeline.after(self.rng.expovariate(1 / self.profile.pause_seconds), self.run_next_action)
+        if not self.is_idle:
             self.cluster.operations_count += 1
             self.act()
 
     @abstractmethod
     def act(self) -> None:
-        """Something of its own choice."""
+        """Perform a random action."""
 
     def choose(self, but: Process | None = None) -> Process | None:
-        """A node that can be reached, another one than that if there is one."""
+        """Return a random reachable node; not ``but`` if there is another one."""
         reachable = [process for process in self.cluster.processes() if self.cluster.is_reachable(process)]
         others = [process for process in reachable if process is not but] or reachable
-        return self.chance.choice(others) if others else None
+        return self.rng.choice(others) if others else None
 
-    def has(self, process: Process) -> bool:
-        """That process is still there, and can be reached."""
+    def is_usable(self, process: Process) -> bool:
+        """Return whether the process is running and reachable."""
         return process.is_alive and process.is_running and self.cluster.is_reachable(process)
 
 
-class Connected(Client):
-    """Publishes over one connection, which it makes anew elsewhere when it is lost."""
+class GrpcPublisher(Client):
+    """Publishes over one connection, and opens a new one to another node when it is lost."""
 
     def __init__(self, cluster: "Cluster", facts: Facts, name: str, profile: ClientProfile, ip: str) -> None:
         super().__init__(cluster, facts, name, profile)
         self.ip = ip
         self.wanted: set[str] = set()
         self.connection: Connection | None = None
-        self.timeline.after(0.6, self._look)
+        self.timeline.after(0.6, self._check_connection)
 
     def act(self) -> None:
-        """Registers, changes, leaves, roams or dies."""
-        what = self.chance.choices(("add", "change", "remove", "roam", "die"), (5, 3, 2, 2, 1))[0]
-        self.timeline.note(self.name, what)
-        service = self.chance.choice(SERVICES)
-        match what:
+        """Register, change or remove an instance, change the node, or disconnect."""
+        action = self.rng.choices(("add", "change", "remove", "roam", "die"), (5, 3, 2, 2, 1))[0]
+        self.timeline.note(self.name, action)
+        service = self.rng.choice(SERVICES)
+        match action:
             case "add" | "change":
                 self.wanted.add(service)
                 if self.connection is not None:
@@ -100,37 +101,37 @@ class Connected(Client):
                 self._roam()
             case _:
                 self.wanted.clear()
-                self.lose()
+                self.drop_connection()
 
-    def lose(self) -> None:
-        """The connection is gone, as far as the client knows; the node learns it later."""
+    def drop_connection(self) -> None:
+        """Drop the connection. The node notices this later."""
         connection, self.connection = self.connection, None
         if connection is not None:
-            connection.close_later(self.chance.random() ** 2 * self.profile.late_close_seconds_max)
+            connection.close_later(self.rng.random() ** 2 * self.profile.late_close_seconds_max)
 
     def _roam(self) -> None:
-        # As clients do it: the new connection first, or the old one closed first.
+        # Clients either open the new connection first or close the old one first.
         old = self.connection
         if old is None:
             return
         self.connection = None
-        if self.chance.random() < 0.3:
+        if self.rng.random() < 0.3:
             old.close_later(0.0)
         else:
             self._connect(but=old.process)
-            old.close_later(self.chance.random() * self.profile.late_close_seconds_max)
+            old.close_later(self.rng.random() * self.profile.late_close_seconds_max)
 
-    def _look(self) -> None:
-        """Looks after the connection."""
-        self.timeline.after(0.3 + self.chance.random() * 0.7, self._look)
+    def _check_connection(self) -> None:
+        """Detect a lost connection, and open a new one if necessary."""
+        self.timeline.after(0.3 + self.rng.random() * 0.7, self._check_connection)
         connection = self.connection
         if connection is not None:
-            if self.has(connection.process):
+            if self.is_usable(connection.process):
                 connection.seen_at = self.timeline.now
             elif not connection.process.is_alive or self.timeline.now - connection.seen_at > PATIENCE_SECONDS:
                 self.timeline.note(self.name, "loses its connection")
-                self.lose()
-        if self.connection is None and (self.wanted or not self.is_resting):
+                self.drop_connection()
+        if self.connection is None and (self.wanted or not self.is_idle):
             self._connect()
 
     def _connect(self, but: Process | None = None) -> None:
@@ -144,9 +145,9 @@ class Connected(Client):
 
 
 class Connection:
-    """To one process, with what was registered over it."""
+    """A connection to one process, with the registrations made over it."""
 
-    def __init__(self, client: Connected, process: Process) -> None:
+    def __init__(self, client: GrpcPublisher, process: Process) -> None:
         self.process = process
         self.seen_at = client.timeline.now
         self._client = client
@@ -155,15 +156,15 @@ class Connection:
         self._registrations: dict[str, Registration] = {}
 
     def register(self, service: str) -> None:
-        """In place of what it has there."""
+        """Register an instance in place of the previous one."""
         self.process.run(self._register, service, self._client.facts.next_version())
 
     def deregister(self, service: str) -> None:
-        """Nothing there any more."""
+        """Remove the instance."""
         self.process.run(self._deregister, service)
 
     def close_later(self, delay_seconds: float) -> None:
-        """So long it takes until the node notices."""
+        """Close the connection. The node notices this after ``delay_seconds``."""
         self._client.timeline.after(delay_seconds, self.process.run, self._close)
 
     def _register(self, service: str, version: int) -> None:
@@ -177,7 +178,7 @@ class Connection:
         self._registrations[service] = client.facts.registered((service, f"{client.ip}:80"), process, version)
         if known is not None:
             client.facts.end(known)
-        process.settle()
+        process.process_events()
 
     def _deregister(self, service: str) -> None:
         if self.process.is_leaving:
@@ -186,7 +187,7 @@ class Connection:
         if known is not None:
             self.process.hub.naming.deregister(self._publisher, NAMESPACE, GROUP, service, self.process.wall_clock())
             self._client.facts.end(known)
-            self.process.settle()
+            self.process.process_events()
 
     def _close(self) -> None:
         if self._publisher in self.process.local_publishers:
@@ -195,45 +196,45 @@ class Connection:
         for known in self._registrations.values():
             self._client.facts.end(known)
         self._registrations.clear()
-        self.process.settle()
+        self.process.process_events()
 
 
-class Beating(Client):
-    """An address that registers and beats over HTTP, at any node, and registers again when it is not known."""
+class HttpPublisher(Client):
+    """Registers and sends heartbeats over HTTP to any node. It registers again if the node does not know it."""
 
     def __init__(self, cluster: "Cluster", facts: Facts, name: str, profile: ClientProfile, ip: str) -> None:
         super().__init__(cluster, facts, name, profile)
         self.ip = ip
-        self.service = self.chance.choice(SERVICES)
+        self.service = self.rng.choice(SERVICES)
         self.version = 0
-        """0: it offers nothing."""
+        """0: no instance is registered."""
         self.registration: Registration | None = None
         self._round = 0
         self._is_leaving = False
-        """It waits for the answer to its last word."""
-        self._asks_count = 0
-        """Requests that were not answered yet: it says nothing new before that."""
+        """Waiting for the response to the deregistration."""
+        self._pending_requests_count = 0
+        """Pending requests. The client sends no other request before their responses."""
 
     def act(self) -> None:
-        """Comes, changes, goes in good order, or falls silent."""
-        if self._is_leaving or self._asks_count:
+        """Register, change or deregister the instance, change the node, or stop the heartbeats."""
+        if self._is_leaving or self._pending_requests_count:
             return
-        what = self.chance.choices(("add", "change", "roam", "remove", "die"), (5, 1, 3, 1, 1))[0]
-        if what == "change" or (what == "add" and not self.version):
-            self.timeline.note(self.name, what)
+        action = self.rng.choices(("add", "change", "roam", "remove", "die"), (5, 1, 3, 1, 1))[0]
+        if action == "change" or (action == "add" and not self.version):
+            self.timeline.note(self.name, action)
             self.version = self.facts.next_version()
             self._begin_round()
-        elif what == "roam":
+        elif action == "roam":
             self.process = self.choose(self.process)
-        elif self.version and what in ("remove", "die"):
-            self.timeline.note(self.name, what)
+        elif self.version and action in ("remove", "die"):
+            self.timeline.note(self.name, action)
             self.version = 0
             self._round += 1
             if self.registration is not None:
                 self.facts.end(self.registration, is_silent=True)
-            if what == "remove":
+            if action == "remove":
                 self._is_leaving = True
-                self._ask("DELETE", "/nacos/v1/ns/instance", f"{self._name()}&ephemeral=true", self._removed)
+                self._request("DELETE", "/nacos/v1/ns/instance", f"{self._name()}&ephemeral=true", self._removed)
 
     def _name(self) -> str:
         return f"serviceName={self.service}&ip={self.ip}&port=80"
@@ -242,33 +243,33 @@ class Beating(Client):
         self._round += 1
         self._register(self._round)
 
-    def _ask(self, method: str, path: str, parameters: str, done: Answered) -> None:
+    def _request(self, method: str, path: str, parameters: str, done: OnResponse) -> None:
         process = self.process
-        if process is None or not self.has(process):
+        if process is None or not self.is_usable(process):
             process = self.process = self.choose(process)
         if process is None:
             self.timeline.after(0.3, done, None, None)
             return
-        asked = process
-        answers: list[bytes | None] = []
+        receiver = process
+        responses: list[bytes | None] = []
 
-        def answered(body: bytes | None) -> None:
-            if not answers:
-                answers.append(body)
-                self._asks_count -= 1
-                done(asked, body)
+        def on_response(body: bytes | None) -> None:
+            if not responses:
+                responses.append(body)
+                self._pending_requests_count -= 1
+                done(receiver, body)
 
-        self._asks_count += 1
+        self._pending_requests_count += 1
 
-        def ask() -> None:
-            if not answers:
-                asked.request(method, path, parameters, answered)
+        def send() -> None:
+            if not responses:
+                receiver.request(method, path, parameters, on_response)
 
-        process.run(ask)
-        self.timeline.after(PATIENCE_SECONDS, answered, None)
+        process.run(send)
+        self.timeline.after(PATIENCE_SECONDS, on_response, None)
 
-    def _register(self, round_: int) -> None:
-        if round_ != self._round:
+    def _register(self, round_number: int) -> None:
+        if round_number != self._round:
             return
         version = self.version
         metadata = f"&metadata=%7B%22version%22%3A%22{version}%22%7D"
@@ -276,14 +277,14 @@ class Beating(Client):
         def done(process: Process | None, body: bytes | None) -> None:
             if body == b"ok" and process is not None:
                 self._registered(process, version)
-            if round_ == self._round:
-                again = self._beat if body == b"ok" else self._register
-                self._later(again, round_, is_done=body == b"ok")
+            if round_number == self._round:
+                next_call = self._beat if body == b"ok" else self._register
+                self._later(next_call, round_number, is_done=body == b"ok")
 
-        self._ask("POST", "/nacos/v1/ns/instance", f"{self._name()}&ephemeral=true{metadata}", done)
+        self._request("POST", "/nacos/v1/ns/instance", f"{self._name()}&ephemeral=true{metadata}", done)
 
-    def _beat(self, round_: int) -> None:
-        if round_ != self._round:
+    def _beat(self, round_number: int) -> None:
+        if round_number != self._round:
             return
 
         def done(process: Process | None, body: bytes | None) -> None:
@@ -291,18 +292,18 @@ class Beating(Client):
             if is_known and process is not None and self.registration is not None:
                 self.registration.beat_at = self.timeline.now
                 self.registration.process = process
-            if round_ == self._round and body is not None and not is_known:
-                self.timeline.note(self.name, "is not known")
-                self._register(round_)
-            elif round_ == self._round:
-                self._later(self._beat, round_, is_done=is_known)
+            if round_number == self._round and body is not None and not is_known:
+                self.timeline.note(self.name, "must register again")
+                self._register(round_number)
+            elif round_number == self._round:
+                self._later(self._beat, round_number, is_done=is_known)
 
-        self._ask("PUT", "/nacos/v1/ns/instance/beat", self._name(), done)
+        self._request("PUT", "/nacos/v1/ns/instance/beat", self._name(), done)
 
-    def _later(self, call: Callable[[int], None], round_: int, *, is_done: bool) -> None:
+    def _later(self, call: Callable[[int], None], round_number: int, *, is_done: bool) -> None:
         if not is_done:
             self.process = self.choose(self.process)
-        self.timeline.after(BEAT_SECONDS if is_done else 0.3 + self.chance.random(), call, round_)
+        self.timeline.after(BEAT_SECONDS if is_done else 0.3 + self.rng.random(), call, round_number)
 
     def _registered(self, process: Process, version: int) -> None:
         known = self.registration
@@ -311,7 +312,7 @@ class Beating(Client):
         if known is not None:
             self.facts.end(known)
         if not self.version:
-            # It was answered late, after the client had gone.
+            # The response arrived after the client had removed its instance.
             self.facts.end(self.registration, is_silent=True)
 
     def _removed(self, process: Process | None, body: bytes | None) -> None:
@@ -319,24 +320,24 @@ class Beating(Client):
 
 
 class Subscriber(Client):
-    """Remembers what it was last told of each service."""
+    """Stores the latest instance list of each service."""
 
     def __init__(self, cluster: "Cluster", facts: Facts, name: str, profile: ClientProfile) -> None:
         super().__init__(cluster, facts, name, profile)
         self.lists: dict[str, Listing] = {}
         self.stamps: dict[str, int] = {}
         self._seen_at = 0.0
-        self.timeline.after(0.7, self._look)
+        self.timeline.after(0.7, self._check_node)
 
     def act(self) -> None:
-        """Sometimes goes to another node."""
-        if self.chance.random() < 0.2:
+        """Change to another node in some cases."""
+        if self.rng.random() < 0.2:
             self._subscribe(self.choose(self.process))
 
-    def _look(self) -> None:
-        self.timeline.after(0.3 + self.chance.random() * 0.7, self._look)
+    def _check_node(self) -> None:
+        self.timeline.after(0.3 + self.rng.random() * 0.7, self._check_node)
         process = self.process
-        if process is not None and self.has(process):
+        if process is not None and self.is_usable(process):
             self._seen_at = self.timeline.now
         elif process is None or not process.is_alive or self.timeline.now - self._seen_at > PATIENCE_SECONDS:
             self._subscribe(self.choose(process))
@@ -345,20 +346,20 @@ class Subscriber(Client):
         if process is None or not process.is_serving or not process.is_running:
             return
         if self.process is not None:
-            for tellers in self.process.subscribers.values():
-                tellers.pop(self.name, None)
+            for handlers in self.process.subscribers.values():
+                handlers.pop(self.name, None)
         self.process = process
         self.timeline.note(self.name, f"subscribes at {process.node_id}")
         for service in SERVICES:
-            process.subscribers.setdefault(service, {})[self.name] = self._teller(process, service)
-            self._told(process, service, *process.read(service))
+            process.subscribers.setdefault(service, {})[self.name] = self._push_handler(process, service)
+            self._on_push(process, service, *process.read(service))
 
-    def _teller(self, process: Process, service: str) -> Callable[[Listing, int], None]:
-        return lambda listing, stamp: self._told(process, service, listing, stamp)
+    def _push_handler(self, process: Process, service: str) -> Callable[[Listing, int], None]:
+        return lambda listing, stamp: self._on_push(process, service, listing, stamp)
 
-    def _told(self, process: Process, service: str, listing: Listing, stamp: int) -> None:
+    def _on_push(self, process: Process, service: str, listing: Listing, stamp: int) -> None:
         self.cluster.pushes_count += 1
         before = self.lists.get(service, {})
-        self.cluster.watcher.told(self, process, service, before, listing, self.stamps.get(service, 0), stamp)
+        self.cluster.checker.on_push(self.name, process, service, before, listing, self.stamps.get(service, 0), stamp)
         self.lists[service] = listing
         self.stamps[service] = stamp

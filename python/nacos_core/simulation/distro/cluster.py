@@ -1,22 +1,22 @@
-"""The nodes of one simulated cluster, and who can reach whom."""
+"""The nodes of a simulated cluster, and their reachability."""
 
 from collections.abc import Sequence
 
 from nacos_core.simulation.distro.facts import Facts
+from nacos_core.simulation.distro.invariants import Invariants
 from nacos_core.simulation.distro.network import Network
 from nacos_core.simulation.distro.node import Host, NodeProfile, Process
-from nacos_core.simulation.distro.watching import Watching
 from nacos_core.simulation.links import LinkProfile
 from nacos_core.simulation.timeline import Timeline
 
 LEAVE_SECONDS = 0.2
-"""From the last word of a node that stops until it closes its connections."""
+"""Time between the last message of a stopping node and the end of its connections."""
 CLOSE_SECONDS = 0.2
-"""From then until it is gone: so long what it might still say arrives."""
+"""Time between the end of the connections and the end of the process, so that messages in transit arrive."""
 
 
 class Cluster:
-    """Hosts by the ids of their nodes; all are voters."""
+    """Hosts by node id. All of them are voters."""
 
     def __init__(
         self,
@@ -32,41 +32,41 @@ class Cluster:
         self.network = Network(timeline, links, self.hosts)
         self.facts = facts
         self.operations_count = 0
-        """What clients have done."""
+        """Number of client actions."""
         self.pushes_count = 0
         self.has_jumped = False
-        """Some clock was set."""
+        """At least one wall clock was changed."""
         self.services = services
         self._repairs_count = 0
         self.unreachable: dict[str, float] = {}
-        """Nodes that clients cannot reach, and until when."""
+        """Nodes that clients cannot reach, with the end of this fault."""
         self.ended_at = 0.0
-        """When a process last ended with what it alone knew."""
+        """When the last process ended. Data that only this process had may be lost."""
         self.disturbed_at = 0.0
-        """When something last went wrong, or was mended."""
-        self.watcher = Watching(self, facts)
+        """Time of the last start or end of a fault."""
+        self.checker = Invariants(self, facts)
         self._names = tuple(f"n{number}" for number in range(1, nodes_count + 1))
         for name in self._names:
-            self.hosts[name] = Host(timeline, self.network, self.watcher, node, name)
+            self.hosts[name] = Host(timeline, self.network, self.checker, node, name)
 
     def start(self) -> None:
-        """Starts all of them, at about the same time."""
-        chance = self.timeline.chance("start")
+        """Start all nodes at about the same time."""
+        rng = self.timeline.rng("start")
         for host in self.hosts.values():
-            self.timeline.after(chance.random() * 0.3, self.restart, host)
+            self.timeline.after(rng.random() * 0.3, self.restart, host)
         self.network.start()
-        self.timeline.after(1.0, self.watcher.look)
+        self.timeline.after(1.0, self.checker.check_all)
 
     def processes(self) -> Sequence[Process]:
-        """Those that run."""
+        """Return the running processes."""
         return [host.process for host in self.hosts.values() if host.process is not None]
 
     def is_reachable(self, process: Process) -> bool:
-        """For clients."""
+        """Return whether clients can reach the process."""
         return self.unreachable.get(process.node_id, 0.0) <= self.timeline.now
 
     def good_since(self) -> float:
-        """Since when all nodes have run, and reached each other; infinite: they do not."""
+        """Return the time since which all nodes have been running and connected; infinite if they are not."""
         processes = self.processes()
         if len(processes) < len(self.hosts):
             return float("inf")
@@ -75,23 +75,23 @@ class Cluster:
 
     @property
     def repairs_count(self) -> int:
-        """How often a node found that it differed from a holder, as nodes count it."""
+        """Return how often nodes found a difference from an owner's records and repaired it."""
         return self._repairs_count + sum(map(_repairs, self.processes()))
 
-    # --- what happens to hosts -------------------------------------------------------------------------------------
+    # --- changes of hosts ------------------------------------------------------------------------------------------
 
     def restart(self, host: Host) -> None:
-        """Starts what does not run."""
+        """Start a host that is not running."""
         if host.process is None:
             self.disturbed_at = self.timeline.now
             host.start(self._names)
 
     def restart_later(self, host: Host, delay_seconds: float) -> None:
-        """A while from now."""
+        """Restart a host after a delay."""
         self.timeline.after(delay_seconds, self.restart, host)
 
     def crash(self, host: Host) -> None:
-        """The process is gone at once."""
+        """End the process at once."""
         self.disturbed_at = self.timeline.now
         reached = [each for each in self.processes() if host.process and self._is_good(each, host.process)]
         process = host.end()
@@ -101,7 +101,7 @@ class Cluster:
             self.facts.process_ended(process, reached)
 
     def leave(self, host: Host) -> None:
-        """The process stops in good order."""
+        """Stop the process gracefully."""
         process = host.process
         if process is not None:
             process.leave()

@@ -1,4 +1,4 @@
-"""What is true: which registrations are in force, at which process, whatever the nodes believe."""
+"""The true state: current registrations and their processes, regardless of the state of the nodes."""
 
 from collections.abc import Iterable
 from dataclasses import dataclass, field
@@ -10,7 +10,7 @@ if TYPE_CHECKING:
     from nacos_core.simulation.distro.node import Process
 
 BEATING_SECONDS: Final = 14.0
-"""An address whose last beat was answered no longer ago is alive: nodes wait for 30 s."""
+"""An address is certainly alive if its last heartbeat was confirmed within this time. Nodes wait for 30 s."""
 
 Key = tuple[str, str]
 """Service and address."""
@@ -18,68 +18,68 @@ Key = tuple[str, str]
 
 @dataclass(slots=True)
 class Registration:
-    """What one client has registered at one process."""
+    """A registration of a client at a process."""
 
     key: Key
     process: "Process"
-    """That took it; of an address, the last that answered a beat."""
+    """The process that accepted it; for an address, the last one that confirmed a heartbeat."""
     version: int
     since: float
     is_address: bool = False
     beat_at: float = 0.0
-    """Of an address: when the last beat was answered."""
+    """Time of the last confirmed heartbeat of an address."""
     ended_at: float | None = None
-    """When the process learned that it is over."""
+    """Time when the process learned the end of the registration."""
 
 
 @dataclass(slots=True)
 class Instance:
-    """All that is known of one address in one service."""
+    """State of one address of a service."""
 
     registrations: list[Registration] = field(default_factory=list)
     gone_at: float = 0.0
-    """When the last registration ended."""
+    """Time when the last registration ended."""
     is_silent: bool = False
-    """It ended without a word: nodes find out when beats are missing."""
+    """The registration ended without a deregistration. Nodes notice the missing heartbeats."""
 
 
 @dataclass(frozen=True, slots=True)
 class Orphan:
-    """A registration whose process has ended, and not its client."""
+    """A registration whose process has ended, but whose client may still be alive."""
 
     ended_at: float
     reached: frozenset["Process"]
-    """Who had heard that process up to then."""
+    """Processes that were connected to the ended process."""
 
 
 class Facts:
-    """One for a cluster."""
+    """The facts of a cluster."""
 
     def __init__(self, timeline: Timeline) -> None:
         self.instances: dict[Key, Instance] = {}
-        self.holders: dict[int, tuple[str, int]] = {}
-        """The node, and its boot, that took each registration."""
+        self.owners: dict[int, tuple[str, int]] = {}
+        """The node and incarnation that accepted each registration."""
         self.orphans: dict[int, Orphan] = {}
-        """By version; of connections, whose clients may come back within the grace."""
+        """By version. Only registrations over connections, whose clients may return within the grace period."""
         self._timeline = timeline
         self._versions_count = 0
 
     def next_version(self) -> int:
-        """Names one more registration."""
+        """Return the version for a new registration."""
         self._versions_count += 1
         return self._versions_count
 
     def registered(self, key: Key, process: "Process", version: int, *, is_address: bool = False) -> Registration:
-        """A process has taken it."""
+        """Record a registration that a process has accepted."""
         instance = self.instances.setdefault(key, Instance())
         now = self._timeline.now
         registration = Registration(key, process, version, now, is_address, now)
         instance.registrations.append(registration)
-        self.holders[version] = (process.node_id, process.boot)
+        self.owners[version] = (process.node_id, process.incarnation)
         return registration
 
     def end(self, registration: Registration, *, is_silent: bool = False) -> None:
-        """Its process has learned that it is over, or is over itself; ``is_silent``: nobody has learned it."""
+        """Record the end of a registration. ``is_silent``: no process was informed."""
         if registration.ended_at is not None:
             return
         now = registration.ended_at = self._timeline.now
@@ -90,7 +90,7 @@ class Facts:
             instance.gone_at = now
 
     def process_ended(self, process: "Process", reached: Iterable["Process"]) -> None:
-        """All that was registered over connections to it is over; addresses go on beating elsewhere."""
+        """End all registrations over connections to this process. Addresses send their heartbeats to other nodes."""
         orphan = Orphan(self._timeline.now, frozenset(reached))
         for instance in self.instances.values():
             for registration in [each for each in instance.registrations if each.process is process]:
@@ -99,7 +99,7 @@ class Facts:
                     self.end(registration)
 
     def live(self, key: Key) -> Registration | None:
-        """The newest registration in force, if it is certain that its client lives."""
+        """Return the latest registration if its client is certainly alive."""
         instance = self.instances.get(key)
         if instance is None or not instance.registrations:
             return None
@@ -109,12 +109,12 @@ class Facts:
         return newest
 
     def is_over(self, key: Key) -> bool:
-        """Nobody has it registered any more."""
+        """Return whether there is no registration any more."""
         instance = self.instances.get(key)
         return instance is None or not instance.registrations
 
     def truth(self, services: "tuple[str, ...]") -> dict[str, dict[str, int]]:
-        """What every list should say: versions by service and address."""
+        """Return the correct content of all lists: versions by service and address."""
         lists: dict[str, dict[str, int]] = {service: {} for service in services}
         for (service, address), instance in sorted(self.instances.items()):
             if instance.registrations:

@@ -1,4 +1,4 @@
-"""What goes wrong, and when: a schedule drawn from the seed, on the scale of graces."""
+"""Faults and their schedule, chosen by the seed. Their durations are similar to the grace periods."""
 
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
@@ -14,23 +14,23 @@ JUMP_MS_MAX: Final = 10_000
 
 @dataclass(frozen=True, slots=True)
 class FaultProfile:
-    """Which faults there are, and how long it is on average from one to the next."""
+    """Kinds of faults, and the average time between two faults."""
 
     pause_seconds: float = 4.0
     lasting_seconds: float = 30.0
-    """The longest that links are bad, or a node is down; longer than any grace of a connection."""
+    """Maximum duration of link faults and downtimes; longer than the grace period of connections."""
     kinds: Sequence[str] | None = None
-    """None: all of them."""
+    """None: all kinds."""
 
 
 class Faults:
-    """Every fault ends by itself; ``stop`` ends them all."""
+    """Schedule of faults. Each fault ends by itself; ``stop`` ends all of them."""
 
     def __init__(self, cluster: Cluster, profile: FaultProfile, seconds: float) -> None:
         self.counts: dict[str, int] = {}
         self._cluster = cluster
         self._timeline = cluster.timeline
-        self._chance = cluster.timeline.chance("faults")
+        self._rng = cluster.timeline.rng("faults")
         self._profile = profile
         self._seconds_max = seconds
         self._is_over = False
@@ -51,36 +51,36 @@ class Faults:
         }
         self._kinds = {kind: fault for kind, fault in every.items() if profile.kinds is None or kind in profile.kinds}
         if self._kinds:
-            self._timeline.after(2.0 + self._chance.expovariate(1 / profile.pause_seconds), self._next)
+            self._timeline.after(2.0 + self._rng.expovariate(1 / profile.pause_seconds), self._next)
 
     def stop(self) -> None:
-        """Everything works again; what is down starts."""
+        """End all faults and start the stopped nodes."""
         self._is_over = True
         cluster = self._cluster
         self._timeline.note("faults", "are over")
-        cluster.network.links.be_kind()
+        cluster.network.links.remove_faults()
         cluster.unreachable.clear()
         cluster.disturbed_at = self._timeline.now
         for host in cluster.hosts.values():
             cluster.restart(host)
-            # Who is just about to leave comes back, too.
+            # Nodes that are stopping now must be started again, too.
             cluster.restart_later(host, LEAVE_SECONDS + CLOSE_SECONDS + 0.1)
 
     def _next(self) -> None:
         if self._is_over:
             return
-        self._timeline.after(self._chance.expovariate(1 / self._profile.pause_seconds), self._next)
+        self._timeline.after(self._rng.expovariate(1 / self._profile.pause_seconds), self._next)
         weights = [weight for weight, _ in self._kinds.values()]
-        (kind,) = self._chance.choices(list(self._kinds), weights)
-        host = self._chance.choice(list(self._cluster.hosts.values()))
+        (kind,) = self._rng.choices(list(self._kinds), weights)
+        host = self._rng.choice(list(self._cluster.hosts.values()))
         self._timeline.note("faults", f"{kind} at {host.node_id}")
         if self._kinds[kind][1](host):
             self.counts[kind] = self.counts.get(kind, 0) + 1
             self._cluster.disturbed_at = self._timeline.now
 
     def _seconds(self, low: float) -> float:
-        """More often short than long."""
-        return low + max(0.0, self._profile.lasting_seconds - low) * self._chance.random() ** 2
+        """Return a random duration that is more often short than long."""
+        return low + max(0.0, self._profile.lasting_seconds - low) * self._rng.random() ** 2
 
     # --- processes -------------------------------------------------------------------------------------------------
 
@@ -105,12 +105,12 @@ class Faults:
     def _stall(self, host: Host) -> bool:
         if host.process is None or not host.process.is_running:
             return False
-        seconds = self._chance.choice((0.5, 2.0, 5.0, 12.0, 25.0)) * (0.5 + self._chance.random())
+        seconds = self._rng.choice((0.5, 2.0, 5.0, 12.0, 25.0)) * (0.5 + self._rng.random())
         host.process.stall(min(seconds, self._profile.lasting_seconds, self._seconds_max - self._timeline.now))
         return True
 
     def _jump(self, host: Host) -> bool:
-        host.wall_offset_ms += self._chance.randrange(-JUMP_MS_MAX, JUMP_MS_MAX)
+        host.wall_offset_ms += self._rng.randrange(-JUMP_MS_MAX, JUMP_MS_MAX)
         self._cluster.has_jumped = True
         return True
 
@@ -130,8 +130,8 @@ class Faults:
         network = self._cluster.network
         for link in links:
             network.links.cut(*link)
-            if self._chance.random() < 0.5:
-                # The end of a connection is noticed, or not.
+            if self._rng.random() < 0.5:
+                # The nodes may notice the end of the connection.
                 network.disconnect(*link, notice_seconds_max=2.0)
         self._mend_later(links, self._seconds(0.5))
         return bool(links)
@@ -145,35 +145,35 @@ class Faults:
         self._cluster.network.links.mend(*link)
 
     def _isolate(self, host: Host) -> bool:
-        if self._chance.random() < 0.3:
+        if self._rng.random() < 0.3:
             self._cut_clients_off(host)
         return self._cut(self._links_of(host))
 
     def _split(self, host: Host) -> bool:
-        return self._cut(cuts.split(self._chance, host.node_id, self._others(host)))
+        return self._cut(cuts.split(self._rng, host.node_id, self._others(host)))
 
     def _cut_one_way(self, host: Host) -> bool:
-        return self._cut(cuts.one_way(self._chance, host.node_id, self._others(host)))
+        return self._cut(cuts.one_way(self._rng, host.node_id, self._others(host)))
 
     def _cut_link(self, host: Host) -> bool:
-        return self._cut(cuts.single(self._chance, host.node_id, self._others(host)))
+        return self._cut(cuts.single(self._rng, host.node_id, self._others(host)))
 
     def _disconnect(self, host: Host) -> bool:
         others = self._others(host)
         if others:
-            self._cluster.network.disconnect(host.node_id, self._chance.choice(others))
+            self._cluster.network.disconnect(host.node_id, self._rng.choice(others))
         return bool(others)
 
     def _slow_links(self, host: Host) -> bool:
         links = self._links_of(host)
         for link in links:
-            self._cluster.network.links.slow(*link, extra_seconds=self._chance.choice((0.1, 0.5, 2.0)))
+            self._cluster.network.links.slow(*link, extra_seconds=self._rng.choice((0.1, 0.5, 2.0)))
         self._mend_later(links, self._seconds(0.5))
         return True
 
     def _lose_messages(self, host: Host) -> bool:
         links = self._links_of(host)
-        share = self._chance.choice((0.05, 0.2, 0.5))
+        share = self._rng.choice((0.05, 0.2, 0.5))
         for link in links:
             self._cluster.network.links.lose(*link, share=share)
         self._mend_later(links, self._seconds(0.5))

@@ -1,64 +1,92 @@
-"""Between nodes: links that lose and delay, connections over them that come and go, questions and their answers."""
+"""Connections between nodes over simulated links, with requests and responses."""
 
-from collections.abc import Callable
-from typing import TYPE_CHECKING, Final, TypeAlias
+from collections.abc import Callable, Mapping
+from typing import Any, Final, Protocol, TypeAlias
 
 import msgspec
 
-from nacos_core.distro.events import Linked, Unlinked
+from nacos_core.distro.events import Event, Linked, Unlinked
 from nacos_core.distro.forwarding import Forward, Forwarded
 from nacos_core.distro.messages import DistroMessage, Load, Page
 from nacos_core.simulation.links import LinkProfile, Links
 from nacos_core.simulation.timeline import Timeline
 
-if TYPE_CHECKING:
-    from nacos_core.simulation.distro.node import Host, Process
-
 CONNECT_SECONDS: Final = 0.2
-"""How often a node tries to reach those that it is not connected to."""
+"""Average interval of connection attempts to disconnected nodes."""
 
 
-class Question(msgspec.Struct, frozen=True, array_like=True, tag_field="message", tag="question", gc=False):
-    """One member asks another one."""
+class Request(msgspec.Struct, frozen=True, array_like=True, tag_field="message", tag="request", gc=False):
+    """A request of a node to another one."""
 
     number: int
     body: Load | Forward
 
 
-class Answer(msgspec.Struct, frozen=True, array_like=True, tag_field="message", tag="answer", gc=False):
-    """What came of it; None: it is refused."""
+class Response(msgspec.Struct, frozen=True, array_like=True, tag_field="message", tag="response", gc=False):
+    """The response to a request; None: it was refused."""
 
     number: int
     body: Page | Forwarded | None
 
 
-Between: TypeAlias = DistroMessage | Question | Answer
-_decode = msgspec.msgpack.Decoder(Between).decode
+NodeMessage: TypeAlias = DistroMessage | Request | Response
+_decode = msgspec.msgpack.Decoder(NodeMessage).decode
+
+
+class Peer(Protocol):
+    """A process at one end of a connection."""
+
+    running_since: float
+
+    @property
+    def node_id(self) -> str:
+        """Id of its node."""
+
+    @property
+    def is_running(self) -> bool:
+        """It is neither stalled nor stopped."""
+
+    def run(self, call: Callable[..., None], *arguments: Any) -> None:
+        """Call a function unless the process has ended; after a stall if it is stalled."""
+
+    def receive(self, sender_id: str, message: NodeMessage) -> None:
+        """Handle a message."""
+
+    def handle_event(self, event: Event) -> None:
+        """Handle a change of a connection."""
+
+
+class PeerHost(Protocol):
+    """A host that runs a process, or none."""
+
+    @property
+    def process(self) -> Peer | None:
+        """The running process."""
 
 
 class Network:
     """All connections between the processes of a cluster."""
 
-    def __init__(self, timeline: Timeline, profile: LinkProfile, hosts: dict[str, "Host"]) -> None:
-        self.links: Links[Between] = Links(
-            timeline, profile, self._deliver, lambda message: isinstance(message, Question | Answer)
+    def __init__(self, timeline: Timeline, profile: LinkProfile, hosts: Mapping[str, PeerHost]) -> None:
+        self.links: Links[NodeMessage] = Links(
+            timeline, profile, self._deliver, lambda message: isinstance(message, Request | Response)
         )
         self._timeline = timeline
         self._hosts = hosts
-        self._chance = timeline.chance("connections")
+        self._rng = timeline.rng("connections")
         self._connected: dict[tuple[str, str], float] = {}
-        """Both ways round, and since when."""
+        """Start time of each connection, stored for both directions."""
         self._waiting: dict[int, Callable[[Page | Forwarded | None], None]] = {}
         self._questions_count = 0
 
     def start(self) -> None:
-        """From now on connections are made."""
+        """Start to connect the nodes."""
         self._timeline.after(CONNECT_SECONDS, self._connect)
 
-    # --- looked at -------------------------------------------------------------------------------------------------
+    # --- queries ---------------------------------------------------------------------------------------------------
 
-    def good_since(self, one: "Process", other: "Process") -> float:
-        """Since when both have run, and have been connected by links without faults; infinite: they are not."""
+    def good_since(self, one: Peer, other: Peer) -> float:
+        """Return the time since which both have been running and connected without faults; infinite if they are not."""
         connected_at = self._connected.get((one.node_id, other.node_id))
         if connected_at is None or not (one.is_running and other.is_running):
             return float("inf")
@@ -68,32 +96,32 @@ class Network:
 
     # --- messages --------------------------------------------------------------------------------------------------
 
-    def send(self, sender: "Process", to: str, message: Between) -> None:
-        """It goes nowhere if there is no connection."""
+    def send(self, sender: Peer, to: str, message: NodeMessage) -> None:
+        """Send a message. It is dropped if there is no connection."""
         if (sender.node_id, to) in self._connected:
             self.links.send(sender.node_id, to, message)
 
-    def ask(
+    def request(
         self,
-        asking: "Process",
+        sender: Peer,
         to: str,
         body: Load | Forward,
         limit_seconds: float,
         done: Callable[[Page | Forwarded | None], None],
     ) -> None:
-        """``done`` is called once, with None if there was no answer in time."""
+        """Send a request. ``done`` is called once with the response, or with None after the timeout."""
         self._questions_count += 1
         number = self._questions_count
         self._waiting[number] = done
-        self.send(asking, to, Question(number, body))
-        is_connected = (asking.node_id, to) in self._connected
-        self._timeline.after(limit_seconds if is_connected else 0.001, asking.run, self._answered, number, None)
+        self.send(sender, to, Request(number, body))
+        is_connected = (sender.node_id, to) in self._connected
+        self._timeline.after(limit_seconds if is_connected else 0.001, sender.run, self._on_response, number, None)
 
-    def answered(self, answer: Answer) -> None:
-        """An answer has come to whoever asked."""
-        self._answered(answer.number, answer.body)
+    def on_response(self, response: Response) -> None:
+        """Pass a response to the sender of the request."""
+        self._on_response(response.number, response.body)
 
-    def _answered(self, number: int, body: Page | Forwarded | None) -> None:
+    def _on_response(self, number: int, body: Page | Forwarded | None) -> None:
         done = self._waiting.pop(number, None)
         if done is not None:
             done(body)
@@ -106,7 +134,7 @@ class Network:
     # --- connections -----------------------------------------------------------------------------------------------
 
     def disconnect(self, one_id: str, other_id: str, *, notice_seconds_max: float = 0.1) -> None:
-        """The connection breaks, and both ends notice sooner or later."""
+        """Close a connection. Each end notices this after a random delay."""
         if self._connected.pop((one_id, other_id), None) is None:
             return
         del self._connected[other_id, one_id]
@@ -114,20 +142,20 @@ class Network:
         for end, far in ((one_id, other_id), (other_id, one_id)):
             process = self._hosts[end].process
             if process is not None:
-                delay = self._chance.random() * notice_seconds_max
+                delay = self._rng.random() * notice_seconds_max
                 self._timeline.after(delay, self._notice_lost, process, far)
 
     def disconnect_all(self, node_id: str) -> None:
-        """All its connections break."""
+        """Close all connections of a node."""
         for other_id in [other_id for one_id, other_id in self._connected if one_id == node_id]:
             self.disconnect(node_id, other_id)
 
-    def _notice_lost(self, process: "Process", far_id: str) -> None:
+    def _notice_lost(self, process: Peer, far_id: str) -> None:
         if (process.node_id, far_id) not in self._connected:
-            process.take(Unlinked(far_id))
+            process.handle_event(Unlinked(far_id))
 
     def _connect(self) -> None:
-        self._timeline.after(CONNECT_SECONDS * (0.5 + self._chance.random()), self._connect)
+        self._timeline.after(CONNECT_SECONDS * (0.5 + self._rng.random()), self._connect)
         running = [host.process for host in self._hosts.values() if host.process is not None]
         for place, one in enumerate(running):
             for other in running[place + 1 :]:
@@ -135,5 +163,5 @@ class Network:
                 is_cut = self.links.is_cut(*pair) or self.links.is_cut(other.node_id, one.node_id)
                 if pair not in self._connected and not is_cut and one.is_running and other.is_running:
                     self._connected[pair] = self._connected[other.node_id, one.node_id] = self._timeline.now
-                    one.take(Linked(other.node_id))
-                    other.take(Linked(one.node_id))
+                    one.handle_event(Linked(other.node_id))
+                    other.handle_event(Linked(one.node_id))

@@ -1,4 +1,4 @@
-"""The same with real nodes: drivers, wire and stores as they are, in one thread under trio's mock clock."""
+"""Simulation of complete nodes: the real drivers, protocols and stores, in one thread under trio's mock clock."""
 
 from nacos_core.simulation.nodes.world import NodesSimulation
 

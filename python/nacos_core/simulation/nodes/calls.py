@@ -1,4 +1,4 @@
-"""What clients ask for, each time with what is known of the outcome."""
+"""Calls of clients, with their outcomes."""
 
 from collections.abc import Awaitable, Callable
 from typing import Literal
@@ -9,12 +9,12 @@ from nacos_core._core import LogError
 from nacos_core.errors import CasMismatch, CommandRefused, NacosCoreError, OutcomeUnknown
 from nacos_core.simulation.clients import PATIENCE_SECONDS
 from nacos_core.simulation.history import Call, History
-from nacos_core.simulation.nodes.machine import Process, running
+from nacos_core.simulation.nodes.machine import Process, current_process
 from nacos_core.simulation.nodes.scheduling import TrioTimeline
 
 
 class Calls:
-    """Those of all clients of a cluster."""
+    """The calls of all clients of a cluster."""
 
     def __init__(self, timeline: TrioTimeline) -> None:
         self.history = History()
@@ -26,25 +26,25 @@ class Calls:
 
     @property
     def count(self) -> int:
-        """Calls that are over."""
+        """Return the number of completed calls."""
         return self.answered_count + self.refused_count + self.unknown_count
 
     def next_number(self) -> int:
-        """A number that nothing else has."""
+        """Return a number that was not used before."""
         self._next_number += 1
         return self._next_number
 
     def new(self, client: int, kind: Literal["write", "swap", "read", "acquire", "release"], key: str) -> Call:
-        """A call that is made now; its ``value`` is a number that no other one has."""
+        """Create a call that starts now. Its ``value`` is unique."""
         return Call(client, kind, key, trio.current_time(), self.next_number())
 
-    async def make(self, process: Process, call: Call, ask: Callable[[], Awaitable[int]]) -> bool:
-        """Waits for the result, as ``Call.result`` has it; says whether it is known. Keeps what is known otherwise."""
-        running.set(process)
+    async def make(self, process: Process, call: Call, send: Callable[[], Awaitable[int]]) -> bool:
+        """Run ``send`` and record its outcome in ``call``. Return whether the call completed with a result."""
+        current_process.set(process)
         outcome = "unknown"
         try:
             with trio.move_on_after(PATIENCE_SECONDS):
-                call.result = await ask()
+                call.result = await send()
                 outcome = "done"
         except CasMismatch:
             outcome = "done"
@@ -55,10 +55,10 @@ class Calls:
         except NacosCoreError as error:
             outcome = f"refused: {error}"
         except LogError:
-            # The node has lost its disk under the call.
+            # The disk of the node failed during the call.
             pass
         finally:
-            running.set(None)
+            current_process.set(None)
         if not process.is_alive:
             outcome = "unknown"
         self._timeline.note(f"client{call.client}", f"{call.kind} {call.key} {call.value}: {outcome} {call.result}")

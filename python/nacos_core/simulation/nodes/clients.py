@@ -1,4 +1,4 @@
-"""Clients inside the process: they publish and read configurations at any node, and listen at all of them."""
+"""Clients that publish and read configurations at any node, and listen at all nodes."""
 
 from functools import partial
 from random import Random
@@ -11,9 +11,9 @@ from nacos_core.errors import NacosCoreError
 from nacos_core.simulation.clients import PATIENCE_SECONDS
 from nacos_core.simulation.history import Call, History
 from nacos_core.simulation.invariants import Violation
-from nacos_core.simulation.nodes.crowd import Crowd, Setting
+from nacos_core.simulation.nodes.client_pool import ClientPool, PoolSettings
 from nacos_core.simulation.nodes.ledger import Ledger
-from nacos_core.simulation.nodes.machine import Process, running
+from nacos_core.simulation.nodes.machine import Process, current_process
 
 SERVICE: Final = "orders"
 REGISTER_SHARE: Final = 0.05
@@ -21,36 +21,36 @@ REGISTER_CALLS: Final = ("write", "swap", "read")
 
 
 def value_of(view: ConfigView | None) -> int:
-    """0: nothing was published."""
+    """Return the value of a configuration; 0 if it does not exist."""
     return 0 if view is None else int(view.content)
 
 
-class NodesClients(Crowd):
-    """All clients of a cluster."""
+class NodesClients(ClientPool):
+    """All clients that use configurations."""
 
-    def __init__(self, setting: Setting) -> None:
-        super().__init__(setting)
+    def __init__(self, settings: PoolSettings) -> None:
+        super().__init__(settings)
         self.keys = [f"key{number}" for number in range(self._profile.keys_count)]
-        self.heard: dict[tuple[str, int], dict[str, int]] = {}
-        """By node and boot: what the listener of each key was told last."""
+        self.notified: dict[tuple[str, int], dict[str, int]] = {}
+        """By node and incarnation: the last value that the listener of each key received."""
 
     async def run(self) -> None:
-        """Runs until ``is_open`` is taken away."""
+        """Run until ``is_open`` is cleared."""
         async with trio.open_nursery() as nursery:
             for client in range(self._profile.clients_count):
                 call = partial(self._call, client)
-                nursery.start_soon(self._call_on, f"client {client}", call)
+                nursery.start_soon(self._run_client, f"client {client}", call)
 
     async def listen(self, process: Process, key: str) -> None:
-        """Listens at one node until cancelled."""
-        running.set(process)
-        heard = self.heard.setdefault((process.node_id, process.host.boot), {})
+        """Listen at one node until cancelled."""
+        current_process.set(process)
+        notified = self.notified.setdefault((process.node_id, process.host.incarnation), {})
         async with process.node.config.listen(key) as states:
             async for view in states:
-                heard[key] = value_of(view)
+                notified[key] = value_of(view)
 
     async def write(self, process: Process, key: str, client: int = -1) -> bool:
-        """One write; says whether it is known to be done."""
+        """Write once. Return whether it certainly succeeded."""
         call = self._calls.new(client, "write", key)
         self._calls.history.calls.append(call)
 
@@ -61,7 +61,7 @@ class NodesClients(Crowd):
         return await self._calls.make(process, call, write)
 
     async def swap(self, process: Process, key: str, client: int) -> bool:
-        """One write on the condition that what this node has is still the truth."""
+        """Write if the value that this node knows is still current."""
         call = self._calls.new(client, "swap", key)
         view = process.node.config.get(key)
         call.expected = value_of(view)
@@ -78,7 +78,7 @@ class NodesClients(Crowd):
         return await self._calls.make(process, call, swap)
 
     async def read(self, process: Process, key: str, client: int = -1) -> bool:
-        """One linearizable read."""
+        """Read once, linearizably."""
         call = self._calls.new(client, "read", key)
         call.value = 0
 
@@ -90,11 +90,11 @@ class NodesClients(Crowd):
             self._calls.history.calls.append(call)
         return is_done
 
-    async def _call(self, client: int, process: Process, chance: Random) -> None:
-        key = self.keys[chance.randrange(len(self.keys))]
-        kind = chance.random()
+    async def _call(self, client: int, process: Process, rng: Random) -> None:
+        key = self.keys[rng.randrange(len(self.keys))]
+        kind = rng.random()
         if kind < REGISTER_SHARE:
-            await self._register(process, chance)
+            await self._register(process, rng)
         elif kind < 0.45:
             await self.write(process, key, client)
         elif kind < 0.6:
@@ -102,41 +102,48 @@ class NodesClients(Crowd):
         else:
             await self.read(process, key, client)
 
-    async def _register(self, process: Process, chance: Random) -> None:
-        """Persistent instances: not in the history, but the same everywhere at the end."""
-        naming, port = process.node.naming, chance.randrange(1, 6)
-        running.set(process)
+    async def _register(self, process: Process, rng: Random) -> None:
+        """Register or remove persistent instances. The history omits them, but all nodes must agree at the end."""
+        naming, port = process.node.naming, rng.randrange(1, 6)
+        current_process.set(process)
         try:
             with trio.move_on_after(PATIENCE_SECONDS):
-                if chance.random() < 0.6:
-                    await naming.register(SERVICE, "10.0.0.1", port, ephemeral=False, weight=chance.randrange(1, 9))
+                if rng.random() < 0.6:
+                    await naming.register(SERVICE, "10.0.0.1", port, ephemeral=False, weight=rng.randrange(1, 9))
                 else:
                     await naming.deregister(SERVICE, "10.0.0.1", port, ephemeral=False)
         except (NacosCoreError, LogError) as error:
             self._timeline.note("client", f"instance {port}: {error}")
         finally:
-            running.set(None)
+            current_process.set(None)
 
 
 def check_history(history: History, ledger: Ledger) -> None:
-    """Linearizability, with the log as the witness of the order.
+    """Check linearizability with the order of the log.
 
-    Every value is written once, and the log says when. So it is enough that each answer is explained by the log, and
-    that nobody is told of something older than what was known when the call was made (the thesis, section 6.3).
+    Every value is written once, and the log contains the position of the write. So it is sufficient that the log
+    explains each response, and that no response is older than a state known when the call began (thesis, 6.3).
 
     Raises:
-        Violation: something does not fit.
+        Violation: a response contradicts the log.
     """
     positions = ledger.positions
     of_registers = [call for call in history.calls if call.kind in REGISTER_CALLS]
     calls = [call for call in of_registers if not call.is_refused]
     for call in of_registers:
         if call.is_refused and call.value in ledger.publishes:
-            raise Violation("Refused Is Not Done", f"{call.kind} {call.key} {call.value} was refused and is there")
+            raise Violation(
+                "Refused Is Not Done", f"{call.kind} {call.key} {call.value} was refused, but it is in the log"
+            )
         if call.returned_at is not None and call.value and call.value not in ledger.publishes:
-            raise Violation("Acknowledged Stays", f"{call.kind} {call.key} {call.value} was answered and is not there")
+            raise Violation(
+                "Acknowledged Stays", f"{call.kind} {call.key} {call.value} was acknowledged, but it is not in the log"
+            )
         if call.returned_at is not None and call.value and bool(call.result) != (call.value in positions):
-            raise Violation("Acknowledged Stays", f"{call.kind} {call.key} {call.value}: {call.result} is not so")
+            raise Violation(
+                "Acknowledged Stays",
+                f"{call.kind} {call.key} {call.value}: the result {call.result} contradicts the log",
+            )
     known: list[tuple[float, str, int]] = []
     for call in calls:
         if call.returned_at is None:
@@ -148,17 +155,17 @@ def check_history(history: History, ledger: Ledger) -> None:
         if call.returned_at is None:
             continue
         position = _position(call, positions)
-        floor = max((at for time, key, at in known if key == call.key and time < call.called_at), default=0)
-        if position is not None and position < floor:
+        known_position = max((at for time, key, at in known if key == call.key and time < call.called_at), default=0)
+        if position is not None and position < known_position:
             raise Violation(
                 "Linearizability",
-                f"client {call.client} was told of entry {position} by a {call.kind} of {call.key} that it called at "
-                f"{call.called_at:.6f}, when entry {floor} was known",
+                f"client {call.client} got entry {position} for a {call.kind} of {call.key} called at "
+                f"{call.called_at:.6f}, when entry {known_position} was known",
             )
 
 
 def _position(call: Call, positions: dict[int, int]) -> int | None:
-    """Where the log has what the call was told of; None where it was told of nothing."""
+    """Return the log position of the value in a response; None if the response contains no value."""
     if call.kind == "read":
         value = call.result
     elif call.result:
@@ -166,5 +173,5 @@ def _position(call: Call, positions: dict[int, int]) -> int | None:
     else:
         return None
     if value and value not in positions:
-        raise Violation("Acknowledged Stays", f"{call.kind} of {call.key} told of {value}, which is nowhere in the log")
+        raise Violation("Acknowledged Stays", f"{call.kind} of {call.key} returned {value}, which is not in the log")
     return positions.get(value, 0)

@@ -1,4 +1,4 @@
-"""The machines of one simulated cluster, and its operator, who adds, replaces, moves and removes them."""
+"""The machines of a simulated cluster, and its operator, who adds, replaces, moves and removes them."""
 
 import traceback
 from collections.abc import Awaitable, Callable
@@ -14,30 +14,30 @@ from nacos_core.raft.configuration import AddMember, Configuration, Member, Remo
 from nacos_core.simulation.invariants import Invariants, Violation
 from nacos_core.simulation.members import Members
 from nacos_core.simulation.node import NodeProfile
-from nacos_core.simulation.nodes.machine import Machine, Process, running
+from nacos_core.simulation.nodes.machine import Machine, Process, current_process
 from nacos_core.simulation.nodes.network import Wiring
 from nacos_core.simulation.nodes.scheduling import TrioTimeline
 
 OPERATOR_SECONDS: Final = 0.25
-"""How often the operator looks after what is to be changed."""
+"""Interval at which the operator continues pending tasks."""
 RETIREMENT_SECONDS: Final = 3.0
-"""How long a removed node goes on before it is switched off."""
+"""Time until a removed node is switched off."""
 REPAIR_SECONDS: Final = 1.0
-"""After a failed sync: how long until the machine is back."""
+"""Time until a machine restarts after a failed sync."""
 
 
 @dataclass(frozen=True, slots=True)
 class Task:
-    """Something that the operator asks for until it is so."""
+    """A change that the operator requests until it has taken effect."""
 
-    what: str
+    description: str
     is_done: Callable[[Configuration], bool]
     do: Callable[[Process], Awaitable[object]]
     after: Callable[[], None] = lambda: None
 
 
 class NodesCluster(Members[Process]):
-    """Machines by the ids of their nodes, in the order in which they came."""
+    """Machines by node id, in the order of their creation."""
 
     def __init__(
         self,
@@ -48,19 +48,19 @@ class NodesCluster(Members[Process]):
         nodes_count: int,
         invariants: Invariants,
         nursery: trio.Nursery,
-        greet: Callable[[Process, trio.Nursery], None],
+        on_ready: Callable[[Process, trio.Nursery], None],
     ) -> None:
         self.hosts: dict[str, Machine] = {}
         self.lost_ids: set[str] = set()
         self.timeline = timeline
         self.links = wiring
         self.tasks: list[Task] = []
-        """What the operator is to do, one after the other."""
+        """Pending tasks of the operator, in order."""
         self.invariants = invariants
         self._profile = profile
         self._nursery = nursery
-        self._greet = greet
-        self._chance = timeline.chance("operator")
+        self._on_ready = on_ready
+        self._rng = timeline.rng("operator")
         self._slots_count = nodes_count
         self._generations: dict[str, int] = {}
         self._moves_count = 0
@@ -70,18 +70,19 @@ class NodesCluster(Members[Process]):
             self._new_machine(name, name, cluster=listed).start()
         nursery.start_soon(self._operate)
 
-    # --- looked at -------------------------------------------------------------------------------------------------
+    # --- queries ---------------------------------------------------------------------------------------------------
 
     @property
     def has_begun(self) -> bool:
-        """A majority has the first configuration."""
+        """Return whether a majority has the first configuration."""
         return len(self.invariants.committed_terms) > 1
 
     def may_lose(self, node_id: str) -> bool:
-        """Whether no majority, by anybody's configuration, has lost its disks even then; the same for removing it.
+        """Return whether the node may lose its disk or be removed.
 
-        Whoever is about to get a vote counts like a voter. Before the cluster has begun, none may: the first node would
-        begin another one.
+        This is allowed if, in every node's current configuration, a majority still has its disks afterwards. Nodes that
+        will soon get a vote count as voters. No node may be lost before the cluster has started, because the first node
+        would then start another cluster.
         """
         if not self.has_begun:
             return False
@@ -90,26 +91,28 @@ class NodesCluster(Members[Process]):
         lost_count = len(lost & {node_id for configuration in in_force for node_id in configuration.node_ids})
         return bool(in_force) and all(lost_count <= (len(some.voters) - 1) // 2 for some in in_force)
 
-    # --- what happens to machines ----------------------------------------------------------------------------------
+    # --- changes of machines ---------------------------------------------------------------------------------------
 
-    def started(self, process: Process) -> None:
-        """As ``Owner.started``."""
+    def on_started(self, process: Process) -> None:
+        """Implement ``Owner.on_started``."""
         log, host = process.log, process.host
-        self.timeline.note(host.node_id, f"starts, boot {host.boot}, term {log.term}, last entry {log.last_index}")
-        self.invariants.started(process)
+        self.timeline.note(
+            host.node_id, f"starts, incarnation {host.incarnation}, term {log.term}, last entry {log.last_index}"
+        )
+        self.invariants.on_started(process)
         if process.node_id in self.lost_ids:
             self.lost_ids.discard(process.node_id)
 
-    def ready(self, process: Process, nursery: trio.Nursery) -> None:
-        """As ``Owner.ready``."""
-        self._greet(process, nursery)
+    def on_ready(self, process: Process, nursery: trio.Nursery) -> None:
+        """Implement ``Owner.on_ready``."""
+        self._on_ready(process, nursery)
 
-    def stopped(self, process: Process) -> None:
-        """As ``Owner.stopped``."""
-        self.invariants.stopped(process)
+    def on_stopped(self, process: Process) -> None:
+        """Implement ``Owner.on_stopped``."""
+        self.invariants.on_stopped(process)
 
-    def failed(self, machine: Machine, error: Exception) -> None:
-        """As ``Owner.failed``: what is damaged is replaced, what could not write comes back."""
+    def on_failed(self, machine: Machine, error: Exception) -> None:
+        """Implement ``Owner.on_failed``: replace a lost disk, and restart after a failed write."""
         self.timeline.note(machine.node_id, f"stops: {error}")
         if machine.process is not None:
             machine.crash(is_power_cut=True)
@@ -120,22 +123,22 @@ class NodesCluster(Members[Process]):
             details = "".join(traceback.format_exception(error))
             raise Violation("Starts Again", f"{machine.node_id} does not start: {error}\n{details}")
 
-    def left(self, machine: Machine) -> None:
-        """As ``Owner.left``."""
+    def on_left(self, machine: Machine) -> None:
+        """Implement ``Owner.on_left``."""
         self.timeline.note(machine.node_id, "has stopped")
-        self.restart_later(machine, REPAIR_SECONDS * self._chance.random())
+        self.restart_later(machine, REPAIR_SECONDS * self._rng.random())
 
     def restart(self, host: Machine) -> None:
-        """Starts what does not run; what is damaged does not start, and is replaced."""
+        """Start a machine that is not running and not damaged."""
         if host.process is None and not host.is_starting and not host.is_damaged and host.node_id in self.hosts:
             host.start()
 
     def restart_later(self, host: Machine, delay_seconds: float) -> None:
-        """A while from now."""
+        """Restart a machine after a delay."""
         self.timeline.after(delay_seconds, self.restart, host)
 
     def replace(self, host: Machine) -> None:
-        """Its disk is lost: an empty one comes in its place, under the same name, and has to join under a new id."""
+        """Replace a machine with a lost disk by an empty one. It keeps the host name, but joins with a new node id."""
         if host.node_id not in self.hosts:
             return
         host.is_damaged = True
@@ -145,11 +148,11 @@ class NodesCluster(Members[Process]):
         machine = self._new_machine(slot, host.host_name, cluster=self._list_for(host))
         machine.start()
         self._enrol(machine)
-        # Who joins at the address of a lost one takes its place; but the lost one may have been about to move.
+        # A node that joins at the address of a lost one replaces it. But the lost one may have been about to move.
         self._remove(host.node_id, lambda: None)
 
     def grow(self, *, is_learner: bool) -> None:
-        """One node more, which gets a vote once it has caught up, or once the operator says so."""
+        """Add a node. It gets a vote once it has caught up; a learner gets it from the operator."""
         self._slots_count += 1
         name = f"n{self._slots_count}"
         members = self.configuration()
@@ -159,20 +162,20 @@ class NodesCluster(Members[Process]):
         if is_learner:
             machine = self._new_machine(name, name, cluster=self._list_with(f"{name}:8848"))
         else:
-            machine = self._new_machine(name, name, cluster=None, join=self._chance.choice(contacts))
+            machine = self._new_machine(name, name, cluster=None, join=self._rng.choice(contacts))
         machine.start()
         self._enrol(machine)
 
     def shrink(self, node_id: str) -> None:
-        """One node less."""
+        """Remove a node."""
 
         def retire() -> None:
             self.timeline.after(RETIREMENT_SECONDS, self._retire, node_id)
 
         self._remove(node_id, retire)
 
-    def take_again(self, node_id: str) -> None:
-        """A member is removed and goes on running; then it is taken in again, with all that it has."""
+    def add_again(self, node_id: str) -> None:
+        """Remove a running member, and add it again with all its data."""
         host = self.hosts[node_id]
 
         async def add(process: Process) -> None:
@@ -184,10 +187,10 @@ class NodesCluster(Members[Process]):
             return members.find(node_id) is not None or node_id in self.lost_ids
 
         self._remove(node_id, lambda: None)
-        self.tasks.append(Task(f"take {node_id} in again", is_over, add))
+        self.tasks.append(Task(f"add {node_id} again", is_over, add))
 
     def move(self, node_id: str) -> None:
-        """A machine gets another name, under which its node comes back."""
+        """Restart a machine under another host name."""
         host = self.hosts[node_id]
         if host.is_starting or host.is_damaged:
             return
@@ -202,16 +205,16 @@ class NodesCluster(Members[Process]):
         self.restart_later(host, 0.2)
 
     def hand_over(self, target_id: str) -> bool:
-        """The operator wants another leader."""
+        """Request a leadership transfer."""
         leader = self.leader()
         if leader is None:
             return False
         cluster = leader.node.cluster
         assert cluster is not None, "it has peers"
-        self._nursery.start_soon(self._ask, leader, lambda process: cluster.hand_over(target_id))
+        self._nursery.start_soon(self._run_command, leader, lambda process: cluster.hand_over(target_id))
         return True
 
-    # --- the rest --------------------------------------------------------------------------------------------------
+    # --- internals -------------------------------------------------------------------------------------------------
 
     def _new_machine(self, slot: str, host_name: str, *, cluster: str | None, join: str | None = None) -> Machine:
         generation = self._generations[slot] = self._generations.get(slot, 0) + 1
@@ -229,7 +232,7 @@ class NodesCluster(Members[Process]):
         return machine
 
     def _list_for(self, lost: Machine) -> str:
-        """The list that it had, unless all others on it have gone or moved: an empty node knows of nobody else."""
+        """Return the member list of a lost machine. If all members on it are gone or have moved, return a new list."""
         listed = (lost.cluster or "").split(",")
         is_of_use = any(host.address in listed for host in self.hosts.values())
         return lost.cluster if lost.cluster and is_of_use else self._list_with(lost.address)
@@ -256,7 +259,7 @@ class NodesCluster(Members[Process]):
                 await process.node.cluster.add(machine.address)
 
         def is_over(members: Configuration) -> bool:
-            # It may be lost in its turn; then it is its successor that counts.
+            # If this machine is lost as well, only its replacement matters.
             return machine.is_damaged or is_done(members)
 
         self.tasks.append(Task(f"enrol {machine.node_id}", is_over, add))
@@ -272,24 +275,24 @@ class NodesCluster(Members[Process]):
                 self.tasks.pop(0)
                 task.after()
             else:
-                await self._ask(self._chance.choice(processes), task.do)
+                await self._run_command(self._rng.choice(processes), task.do)
 
-    async def _ask(self, process: Process, do: Callable[[Process], Awaitable[object]]) -> None:
-        """The operator's command at one node; whatever comes of it, it is tried again until it is so."""
-        running.set(process)
+    async def _run_command(self, process: Process, do: Callable[[Process], Awaitable[object]]) -> None:
+        """Run a command of the operator at one node. Errors are ignored, because the operator tries again."""
+        current_process.set(process)
         try:
             with trio.move_on_after(2.0):
                 await do(process)
         except (NacosCoreError, LogFailed) as error:
-            self.timeline.note("operator", f"{process.node_id} says: {error}")
+            self.timeline.note("operator", f"{process.node_id} refused: {error}")
         finally:
-            running.set(None)
+            current_process.set(None)
 
     def _retire(self, node_id: str) -> None:
         host = self.hosts.pop(node_id, None)
         if host is not None:
             host.crash(is_power_cut=False)
-        # Whoever was removed before it had heard of its cluster is empty, and as long as it ran it asked to join like
-        # any other empty node. The operator has not promised to switch it off first, so he removes it once more.
+        # A node that was removed before it learned of its cluster is empty, and asked to join while it was running. The
+        # operator did not switch it off before the removal, so it must be removed again.
         if any(some.find(node_id) is not None for some in self.invariants.configurations_in_force(list(self.hosts))):
             self._remove(node_id, lambda: None)

@@ -1,12 +1,12 @@
-"""The same faults, for real nodes."""
+"""Faults of complete nodes."""
 
 from nacos_core.simulation.faults import FaultProfile, Faults
+from nacos_core.simulation.interfaces import Host
 from nacos_core.simulation.nodes.cluster import NodesCluster
-from nacos_core.simulation.subjects import Host
 
 
 class NodesFaults(Faults):
-    """A stalled machine neither sends nor takes anything and its disk does not answer; only its timers go on."""
+    """A stalled machine sends and receives nothing, and its disk does not respond. Only its timers continue."""
 
     def __init__(self, cluster: NodesCluster, profile: FaultProfile) -> None:
         super().__init__(cluster, profile)
@@ -14,16 +14,16 @@ class NodesFaults(Faults):
         if profile.kinds is None or "clean stop" in profile.kinds:
             self._kinds["clean stop"] = (6, self._stop)
         if profile.kinds is None or "returned node" in profile.kinds:
-            self._kinds["returned node"] = (3, self._take_again)
+            self._kinds["returned node"] = (3, self._add_again)
 
-    def _take_again(self, host: Host) -> bool:
-        # In the order of ``_shrink``; it has what it had, so no disk is lost with it.
+    def _add_again(self, host: Host) -> bool:
+        # The same conditions as in ``_shrink``. The node keeps its data, so no disk is lost.
         configuration = self._nodes.configuration()
         if self._nodes.tasks or configuration is None or len(configuration.voters) <= 3:
             return False
         if configuration.find(host.node_id) is None or not self._nodes.may_lose(host.node_id):
             return False
-        self._nodes.take_again(host.node_id)
+        self._nodes.add_again(host.node_id)
         return True
 
     def _stop(self, host: Host) -> bool:
@@ -32,9 +32,9 @@ class NodesFaults(Faults):
         return machine.process is not None
 
     def _move(self, host: Host) -> bool:
-        # The list with which a node was started names its address. As long as the lists differ no cluster begins, and
-        # that is promised: whoever moves a machine before has to start all nodes anew with another list.
+        # The member list of a node contains its own address. A cluster forms only if all lists are equal. Moving a
+        # machine earlier would require a restart of all nodes with another list.
         return self._nodes.has_begun and super()._move(host)
 
     def _transfer(self, host: Host) -> bool:
-        return self._nodes.hand_over(self._chance.choice(["", *self._nodes.hosts]))
+        return self._nodes.hand_over(self._rng.choice(["", *self._nodes.hosts]))

@@ -1,4 +1,4 @@
-"""After the faults stop: whatever has happened, the cluster must become whole again, serve, and be one."""
+"""Check that the cluster recovers, serves requests and has equal data after the faults have ended."""
 
 from collections.abc import Awaitable, Callable
 from functools import partial
@@ -16,8 +16,8 @@ from nacos_core.simulation.nodes.grays import GRAY_KEY, GrayClients
 from nacos_core.simulation.nodes.ledger import Ledger
 from nacos_core.simulation.nodes.locking import LockClients, check_locks
 from nacos_core.simulation.nodes.machine import Process
-from nacos_core.simulation.nodes.meaning import PUBLIC
 from nacos_core.simulation.nodes.quotas import QuotaClients
+from nacos_core.simulation.nodes.reference_model import PUBLIC
 
 REPAIR_SECONDS: Final = 20.0
 HEALED_KEY: Final = "healed"
@@ -25,7 +25,7 @@ EXPIRY_SECONDS: Final = LOCK_EXPIRY_SECONDS + 1.0
 
 
 class NodesHealing:
-    """Waits for one thing after the other, each within a bounded time."""
+    """A sequence of conditions. Each must become true within its time limit."""
 
     def __init__(
         self,
@@ -46,10 +46,10 @@ class NodesHealing:
         self._quotas = quotas
 
     async def check(self) -> None:
-        """Raises Violation: it did not heal."""
-        await self._wait("one leader whom all members follow", LEADER_SECONDS, self._cluster.has_one_leader)
-        await self._wait("every lost node replaced and every change of members made", REPAIR_SECONDS, self._is_repaired)
-        await self._wait("one leader whom all members follow", LEADER_SECONDS, self._cluster.has_one_leader)
+        """Raise Violation if the cluster does not recover."""
+        await self._wait("one leader that all members follow", LEADER_SECONDS, self._cluster.has_one_leader)
+        await self._wait("all lost nodes replaced and all membership changes made", REPAIR_SECONDS, self._is_repaired)
+        await self._wait("one leader that all members follow", LEADER_SECONDS, self._cluster.has_one_leader)
         self._clients.is_open = self._lockers.is_open = self._grays.is_open = self._quotas.is_open = False
         for node_id in [process.node_id for process in self._cluster.members()]:
             await self._try(f"a write at {node_id}", partial(self._call, self._clients.write, node_id, HEALED_KEY))
@@ -58,26 +58,28 @@ class NodesHealing:
             await self._try(
                 f"a configuration for each client at {node_id}", partial(self._call, self._read_all, node_id, GRAY_KEY)
             )
-        await self._wait("no lock whose time is over", EXPIRY_SECONDS, self._is_nothing_overdue)
+        await self._wait("no expired locks", EXPIRY_SECONDS, self._is_nothing_overdue)
         await self._wait("all members with all entries", EQUAL_SECONDS, self._are_equal)
         self._check_stores()
 
-    async def _wait(self, what: str, seconds: float, is_so: Callable[[], bool]) -> None:
+    async def _wait(self, condition: str, seconds: float, is_so: Callable[[], bool]) -> None:
         end = trio.current_time() + seconds
         while not is_so():
             if trio.current_time() >= end:
-                raise Violation("Heals", f"{seconds:g} s after the faults there is not {what}: {self._describe()}")
+                raise Violation(
+                    "Heals", f"not reached within {seconds:g} s after the faults: {condition}: {self._describe()}"
+                )
             await trio.sleep(STEP_SECONDS)
 
-    async def _try(self, what: str, attempt: Callable[[], Awaitable[bool]]) -> None:
+    async def _try(self, operation: str, attempt: Callable[[], Awaitable[bool]]) -> None:
         end = trio.current_time() + SERVE_SECONDS
         while not await attempt():
             if trio.current_time() >= end:
-                raise Violation("Heals", f"{SERVE_SECONDS:g} s were not enough for {what}: {self._describe()}")
+                raise Violation("Heals", f"{operation} did not succeed within {SERVE_SECONDS:g} s: {self._describe()}")
             await trio.sleep(STEP_SECONDS)
 
     async def _call(self, call: Callable[[Process, str], Awaitable[bool]], node_id: str, key: str) -> bool:
-        """At whichever process the node has now: one that was asked to stop may leave after the faults are over."""
+        """Call the current process of a node. A node that was asked to stop may still restart after the faults."""
         process = self._cluster.hosts[node_id].process
         return process is not None and await call(process, key)
 
@@ -107,7 +109,7 @@ class NodesHealing:
         )
 
     def _is_nothing_overdue(self) -> bool:
-        """The leader has the log drop what has expired by its clock."""
+        """Return whether all expired locks were removed. The leader removes them through the log, by its own clock."""
         leader = self._cluster.leader()
         return leader is not None and all(
             leader.host.wall_ms() < held.until_ms
@@ -115,7 +117,7 @@ class NodesHealing:
         )
 
     def _check_stores(self) -> None:
-        """All members hold what the log says, with every write that a client was told of, and so do listeners."""
+        """Check that all members and their listeners have the state of the log, with every acknowledged write."""
         check_history(self._history, self._ledger)
         check_locks(self._history, self._ledger)
         values = self._ledger.state.values
@@ -124,24 +126,25 @@ class NodesHealing:
         for process in members:
             self._quotas.check(self._ledger, process)
             if process.node.identity.cluster_id != first.node.identity.cluster_id:
-                raise Violation("Heals", f"{process.node_id} does not remember its cluster")
-            heard = self._clients.heard.get((process.node_id, process.host.boot), {})
+                raise Violation("Heals", f"{process.node_id} lost its cluster id")
+            notified = self._clients.notified.get((process.node_id, process.host.incarnation), {})
             for key in [*self._clients.keys, HEALED_KEY]:
                 view, of_first = process.node.config.get(key), first.node.config.get(key)
                 value = value_of(view)
                 if value != values.get((PUBLIC, key), 0):
                     raise Violation(
-                        "Heals", f"{process.node_id} has {value} for {key}, the log says {values.get((PUBLIC, key), 0)}"
+                        "Heals", f"{process.node_id} has {value} for {key}, the log has {values.get((PUBLIC, key), 0)}"
                     )
                 if view is not None and of_first is not None and view.md5 != of_first.md5:
-                    raise Violation("Heals", f"the md5 of {key} is another one at {process.node_id}")
-                if heard.get(key, 0) != value:
+                    raise Violation("Heals", f"{process.node_id} has a different md5 for {key}")
+                if notified.get(key, 0) != value:
                     raise Violation(
-                        "Listeners Hear", f"{process.node_id} told {heard.get(key)} of {key}, where {value} stands"
+                        "Listeners Hear",
+                        f"{process.node_id} last notified {notified.get(key)} for {key}, but has {value}",
                     )
             if process.node.naming.list(SERVICE).hosts != first.node.naming.list(SERVICE).hosts:
                 raise Violation("Heals", f"{process.node_id} and {first.node_id} have different instances")
 
     def _describe(self) -> str:
-        to_do = ", ".join(task.what for task in self._cluster.tasks) or "nothing"
+        to_do = ", ".join(task.description for task in self._cluster.tasks) or "nothing"
         return f"{self._cluster.describe()}; to do: {to_do}"

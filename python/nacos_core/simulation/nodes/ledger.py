@@ -1,122 +1,82 @@
-"""What the log says must be applied, and what must come of it; every node is held against it whenever it applies.
+"""The expected effects of the log, compared with each node whenever it applies entries.
 
-Which entries count, and what commands mean, is said once more for it (``requests``, ``meaning``): by no rule of nodes.
+Which entries take effect, and what they change, is implemented separately for this check (``requests``,
+``reference_model``). It shares no code with the nodes.
 """
 
 from bisect import bisect_right
 from collections.abc import Sequence
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING, Final, NoReturn
+from typing import TYPE_CHECKING, NoReturn
 
-from nacos_core.commands import AcquireLock, Command, ExpireLocks, PublishConfig, PublishGray, ReleaseLock
-from nacos_core.commands import decode as decode_command
 from nacos_core.raft import entries
 from nacos_core.raft.configuration import CONFIGURATION_BYTE, Configuration
+from nacos_core.replication.commands import AcquireLock, Command, ExpireLocks, PublishConfig, PublishGray, ReleaseLock
+from nacos_core.replication.commands import decode as decode_command
+from nacos_core.replication.state_machine import RawOutcome
 from nacos_core.simulation.invariants import Invariants, Violation
-from nacos_core.simulation.nodes.meaning import REFUSED, UNSAID, Expected, State, apply
+from nacos_core.simulation.nodes.recorder import RESTORED, Applied
+from nacos_core.simulation.nodes.reference_model import REFUSED, UNPREDICTED, Expected, State, apply
 from nacos_core.simulation.nodes.requests import Requests
-from nacos_core.state_machine import RawOutcome
 
 if TYPE_CHECKING:
-    import msgspec
-
-    from nacos_core.raft.replica import Frozen, StateMachine
     from nacos_core.simulation.nodes.machine import Process
-
-RESTORED: Final = None
-
-
-@dataclass(frozen=True, slots=True)
-class Applied:
-    """Something that a node has applied."""
-
-    index: int
-    stamped_ms: int
-    outcome: RawOutcome
-
-
-class Witness:
-    """A node's state machine, with a note of everything that happens to it."""
-
-    def __init__(self, state_machine: "StateMachine") -> None:
-        self.notes: list[Applied | None] = []
-        """Since they were last looked at; ``RESTORED`` where a snapshot took the place of the state."""
-        self.position = 0
-        """What was applied when it was last looked at."""
-        self._state_machine = state_machine
-
-    def apply(self, batch: "Sequence[tuple[int, int, msgspec.Raw]]") -> list[RawOutcome]:
-        """As ``StateMachine.apply``."""
-        outcomes: list[RawOutcome] = self._state_machine.apply(batch)
-        self.notes += [
-            Applied(index, stamped_ms, outcome) for (index, stamped_ms, _), outcome in zip(batch, outcomes, strict=True)
-        ]
-        return outcomes
-
-    def freeze(self) -> "Frozen":
-        """As ``StateMachine.freeze``."""
-        return self._state_machine.freeze()
-
-    def restore(self, data: bytes) -> None:
-        """As ``StateMachine.restore``."""
-        self._state_machine.restore(data)
-        self.notes.append(RESTORED)
 
 
 @dataclass(slots=True)
-class Line:
-    """One entry that counts."""
+class Record:
+    """An entry that takes effect."""
 
     index: int
     stamped_ms: int
     command: Command
     expected: Expected
-    """Where nothing was known beforehand: what came of it at the first node."""
+    """The expected outcome. If it cannot be predicted, the outcome at the first node."""
     before: State
     after: State
 
 
 @dataclass
 class Ledger:
-    """All entries that count, in their order, as far as anybody has applied them."""
+    """All entries that take effect, in order, up to the highest applied index."""
 
     invariants: Invariants
     state: State = field(default_factory=State)
-    """After all of them."""
+    """State after all entries."""
     publishes: dict[int, int] = field(default_factory=dict)
-    """Where each value was to be written, whether it was or not: what one client asked for once."""
+    """Index of each requested write by value, whether it succeeded or not."""
     positions: dict[int, int] = field(default_factory=dict)
-    """Where each value was written, of those that were."""
+    """Index of each successful write by value."""
     acquisitions: dict[tuple[str, int], int] = field(default_factory=dict)
-    """The same of locks, by key and time: no two clients ask for the same time."""
+    """Index of each lock request by key and duration. Each request has a different duration."""
 
     def __post_init__(self) -> None:
-        self._lines: list[Line] = []
+        self._lines: list[Record] = []
         self._indexes: list[int] = []
         self._read_index = 0
         self._stamped_ms = 0
         self._requests = Requests()
 
-    def find(self, index: int) -> Line | None:
-        """The line of one entry; None if it does not count."""
+    def find(self, index: int) -> Record | None:
+        """Return the record of an entry; None if it has no effect."""
         at = bisect_right(self._indexes, index) - 1
         return self._lines[at] if at >= 0 and self._indexes[at] == index else None
 
     def state_at(self, index: int) -> State:
-        """What the log has come to with that entry."""
+        """Return the state after this entry."""
         at = bisect_right(self._indexes, index) - 1
         return self._lines[at].after if at >= 0 else State()
 
-    # --- what nodes do ---------------------------------------------------------------------------------------------
+    # --- checks of nodes-------------------------------------------------------------------------------------------
 
-    def stepped(self, process: "Process", lock_keys: Sequence[str]) -> None:
-        """Looks at what a node has applied in one step."""
-        witness, last_applied = process.witness, process.replica.last_applied
-        if last_applied == witness.position and not witness.notes:
+    def on_stepped(self, process: "Process", lock_keys: Sequence[str]) -> None:
+        """Check the entries that a node applied in its last step."""
+        recorder, last_applied = process.recorder, process.replica.last_applied
+        if last_applied == recorder.position and not recorder.notes:
             return
         self._read(last_applied)
-        position, notes = witness.position, witness.notes
-        witness.position, witness.notes = last_applied, []
+        position, notes = recorder.position, recorder.notes
+        recorder.position, recorder.notes = last_applied, []
         for note in notes:
             if note is RESTORED:
                 position = process.log.snapshot_index
@@ -128,46 +88,47 @@ class Ledger:
         self._check_holders(process, lock_keys)
 
     def _check_next(self, process: "Process", position: int, index: int) -> None:
-        """Between two entries that a node has applied there is none that counts."""
+        """Check that a node has skipped no entry that takes effect."""
         at = bisect_right(self._indexes, position)
         if at < len(self._indexes) and self._indexes[at] < index:
-            left_out = self._lines[at]
+            skipped = self._lines[at]
             raise Violation(
                 "Nothing Is Left Out",
-                f"{process.node_id} has not applied entry {left_out.index}, {left_out.command}, and goes on behind it",
+                f"{process.node_id} skipped entry {skipped.index}, {skipped.command}",
             )
 
     def _check_applied(self, process: "Process", applied: Applied) -> None:
         line = self.find(applied.index)
         if line is None:
             raise Violation(
-                "Applied Once", f"{process.node_id} applies entry {applied.index}, which has happened or was given up"
+                "Applied Once",
+                f"{process.node_id} applies entry {applied.index}, which was already applied or given up",
             )
         if applied.stamped_ms != line.stamped_ms:
             raise Violation(
                 "State Machine Safety",
-                f"{process.node_id} applies entry {applied.index} as of {applied.stamped_ms}, not {line.stamped_ms}",
+                f"{process.node_id} applies entry {applied.index} at {applied.stamped_ms}, not {line.stamped_ms}",
             )
         outcome: Expected = applied.outcome
-        if line.expected is UNSAID:
+        if line.expected is UNPREDICTED:
             line.expected = outcome
         if isinstance(outcome, list) and line.expected is REFUSED:
             return
         if outcome != line.expected:
-            _object(process.node_id, line, applied.outcome)
+            _raise_violation(process.node_id, line, applied.outcome)
 
     def _check_holders(self, process: "Process", lock_keys: Sequence[str]) -> None:
-        locks, now_ms = self.state_at(process.witness.position).locks, process.host.wall_ms()
+        locks, now_ms = self.state_at(process.recorder.position).locks, process.host.wall_ms()
         for key in lock_keys:
             held, lock = locks.get(key), process.node.locks.holder(key)
             token = held.token if held is not None and now_ms < held.until_ms else 0
             if (lock.token if lock is not None else 0) != token:
                 raise Violation(
                     "Locks Are As The Log Says",
-                    f"{process.node_id} has {lock} of {key} after entry {process.witness.position}, the log {held}",
+                    f"{process.node_id} has {lock} for {key} after entry {process.recorder.position}, expected {held}",
                 )
 
-    # --- what the log says -----------------------------------------------------------------------------------------
+    # --- reading the log -------------------------------------------------------------------------------------------
 
     def _read(self, index: int) -> None:
         for at in range(self._read_index + 1, index + 1):
@@ -187,11 +148,11 @@ class Ledger:
         self.state, expected = apply(before, index, self._stamped_ms, command)
         if isinstance(command, PublishConfig) and expected is not REFUSED:
             self.positions[int(command.content)] = index
-        self._lines.append(Line(index, self._stamped_ms, command, expected, before, self.state))
+        self._lines.append(Record(index, self._stamped_ms, command, expected, before, self.state))
         self._indexes.append(index)
 
     def _check_asked(self, index: int, command: Command) -> None:
-        """Every client asks for something else each time: what counts twice was sent twice, under whatever number."""
+        """Check that no request takes effect twice. All requests have different values."""
         match command:
             case PublishConfig() | PublishGray():
                 other = self.publishes.setdefault(int(command.content), index)
@@ -200,12 +161,12 @@ class Ledger:
             case _:
                 return
         if other != index:
-            raise Violation("Asked For Once", f"{command} counts as entry {other} and as entry {index}")
+            raise Violation("Asked For Once", f"{command} takes effect as entry {other} and as entry {index}")
 
 
-def _object(node_id: str, line: Line, outcome: RawOutcome) -> NoReturn:
-    """Names the rule that a wrong outcome breaks."""
-    what = f"{node_id} says {outcome!r} of entry {line.index}, {line.command}: it must be {line.expected!r}"
+def _raise_violation(node_id: str, line: Record, outcome: RawOutcome) -> NoReturn:
+    """Raise Violation with the rule that a wrong outcome breaks."""
+    text = f"{node_id} returned {outcome!r} for entry {line.index}, {line.command}; expected {line.expected!r}"
     match line.command:
         case AcquireLock() if line.expected == 0:
             rule = "Mutual Exclusion"
@@ -219,4 +180,4 @@ def _object(node_id: str, line: Line, outcome: RawOutcome) -> NoReturn:
             rule = "Only What Is Over Expires"
         case _:
             rule = "State Machine Safety"
-    raise Violation(rule, f"{what}, stamped {line.stamped_ms}, after {line.before}")
+    raise Violation(rule, f"{text}, stamped {line.stamped_ms}, after {line.before}")

@@ -1,4 +1,4 @@
-"""One machine: the disk that stays, and the node that runs on it now and then, with all its drivers."""
+"""One machine: a persistent disk, and the complete nodes that run on it."""
 
 from collections.abc import Callable
 from contextlib import suppress
@@ -10,15 +10,15 @@ import trio
 
 from nacos_core._core import Log, LogError, LogFailed, LogFull
 from nacos_core.errors import NacosCoreError
-from nacos_core.identity import IDENTITY_FILE, Identity
 from nacos_core.node import Node, run_node
+from nacos_core.runtime import Arguments, Result, Runtime
 from nacos_core.settings import Settings
 from nacos_core.simulation.disks import Disk
 from nacos_core.simulation.node import EPOCH_MS, JOB_SECONDS_MAX, NodeProfile
-from nacos_core.simulation.nodes.ledger import Witness
 from nacos_core.simulation.nodes.network import SimulatedNetwork, Wiring
+from nacos_core.simulation.nodes.recorder import StateMachineRecorder
 from nacos_core.simulation.nodes.storage import SimulatedStorage
-from nacos_core.surroundings import Arguments, Result, Surroundings
+from nacos_core.system.identity import IDENTITY_FILE, Identity
 
 if TYPE_CHECKING:
     from nacos_core.raft.replica import Replica, StateMachine
@@ -26,34 +26,34 @@ if TYPE_CHECKING:
 CLIENT_PORT: Final = 8848
 SECRET: Final = b"the secret of a simulated cluster"
 
-running: "Final[ContextVar[Process | None]]" = ContextVar("running", default=None)
-"""Of which process a task is a part."""
+current_process: "Final[ContextVar[Process | None]]" = ContextVar("current_process", default=None)
+"""The process that the current task belongs to."""
 
 
 class Owner(Protocol):
-    """Whom a machine belongs to."""
+    """The owner of a machine, which is notified of its events."""
 
-    def started(self, process: "Process") -> None:
-        """The node is put together and about to take part."""
+    def on_started(self, process: "Process") -> None:
+        """Handle the start of a node before it takes part in the cluster."""
 
-    def ready(self, process: "Process", nursery: trio.Nursery) -> None:
-        """It serves; the tasks of that nursery end with it."""
+    def on_ready(self, process: "Process", nursery: trio.Nursery) -> None:
+        """Handle a node that now serves. The tasks in ``nursery`` end with it."""
 
-    def stopped(self, process: "Process") -> None:
-        """It is gone; its log can still be looked at."""
+    def on_stopped(self, process: "Process") -> None:
+        """Handle the end of a node. Its log is still readable."""
 
-    def failed(self, machine: "Machine", error: Exception) -> None:
-        """It has ended by itself."""
+    def on_failed(self, machine: "Machine", error: Exception) -> None:
+        """Handle a node that ended because of an error."""
 
-    def left(self, machine: "Machine") -> None:
-        """It has ended as it was asked to."""
+    def on_left(self, machine: "Machine") -> None:
+        """Handle a node that ended as requested."""
 
 
 class Machine:
-    """A machine with its disk. ``node_id`` stands on the disk: an empty one gets a new id.
+    """A machine with its disk. The disk stores ``node_id``; an empty disk gets a new id.
 
     Args:
-        host_name: under which its peers know it.
+        host_name: name that peers use to connect.
         cluster, join: as in ``Settings``.
     """
 
@@ -73,15 +73,15 @@ class Machine:
         self.host_name = host_name
         self.process: Process | None = None
         self.is_damaged = False
-        """Its disk is lost: it does not start any more."""
+        """The disk is lost, and the machine never starts again."""
         self.is_starting = False
         self.wall_offset_ms = 0
-        self.boot = 0
+        self.incarnation = 0
         self.cluster = cluster
         self.wiring = wiring
         self.timeline = wiring.timeline
-        self.chance = self.timeline.chance(f"node {node_id}")
-        self.disk = Disk(self.timeline.chance(f"disk {node_id}"), profile.disk)
+        self.rng = self.timeline.rng(f"node {node_id}")
+        self.disk = Disk(self.timeline.rng(f"disk {node_id}"), profile.disk)
         self._join = join
         self._nursery = nursery
         self._owner = owner
@@ -92,32 +92,32 @@ class Machine:
 
     @property
     def address(self) -> str:
-        """As lists of members name it."""
+        """Return the address as used in member lists."""
         return f"{self.host_name}:{CLIENT_PORT}"
 
     def wall_ms(self) -> int:
-        """What its clock shows."""
+        """Return the time of its wall clock."""
         return EPOCH_MS + int(trio.current_time() * 1000) + self.wall_offset_ms
 
     def start(self) -> None:
-        """Starts a process, now; it can be talked to once ``process`` is there."""
-        assert self.process is None, "one process uses a disk"
+        """Start a process. It is usable as soon as ``process`` is set."""
+        assert self.process is None, "only one process may use a disk"
         self.is_starting = True
         self.wiring.unpowered.discard(self.node_id)
         self.wiring.stalled_until.pop(self.node_id, None)
-        self.disk.mend()  # the last process may have ended in order before the fault that was meant for it
+        self.disk.mend()  # the last process may have ended before its disk fault took effect
         self._nursery.start_soon(self._run)
 
     def crash(self, *, is_power_cut: bool) -> None:
-        """The process is gone, whatever it was doing; nobody is told anything."""
+        """End the process at once, without any notification."""
         process, self.process = self.process, None
         if process is None:
             return
         self.timeline.note(self.node_id, "loses power" if is_power_cut else "is killed")
-        self._owner.stopped(process)
+        self._owner.on_stopped(process)
         process.is_alive = False
         if is_power_cut and process.is_syncing:
-            # In the middle of a sync: a part of it gets to the disk.
+            # A power cut during a sync writes a part of its data.
             self.disk.stop_within(4)
             with suppress(LogFailed):
                 process.log.complete_sync()
@@ -129,51 +129,51 @@ class Machine:
         process.scope.cancel()
 
     def stop(self) -> None:
-        """The node is asked to end, as by SIGTERM: it hands over first, and writes down what it knows."""
+        """Stop the node gracefully, as SIGTERM does: it transfers its leadership and saves its state."""
         if self.process is not None:
-            self.timeline.note(self.node_id, "is asked to stop")
+            self.timeline.note(self.node_id, "stops gracefully")
             self.process.leaving.set()
 
     def fail(self, error: Exception) -> None:
-        """Its node ends by itself. Called as soon as the disk says so, when the log can still be looked at."""
+        """Handle a disk error that ends the node. It is called immediately, while the log is still readable."""
         if self.process is not None or self.is_starting:
             self.is_starting = False
-            self._owner.failed(self, error)
+            self._owner.on_failed(self, error)
 
     async def _run(self) -> None:
         scope = trio.CancelScope()
         failure: Exception | None = None
         process: Process | None = None
-        witness: Witness | None = None
+        recorder: StateMachineRecorder | None = None
 
-        def show(state_machine: "StateMachine") -> Witness:
-            nonlocal witness
-            witness = Witness(state_machine)
-            return witness
+        def show(state_machine: "StateMachine") -> StateMachineRecorder:
+            nonlocal recorder
+            recorder = StateMachineRecorder(state_machine)
+            return recorder
 
         def announce(node: Node) -> None:
             nonlocal process
-            assert witness is not None, "a node shows what it applies to"
+            assert recorder is not None, "the node wraps its state machine first"
             log, sync = self._storage.log, self._storage.sync
-            assert log is not None, "a node opens its log first"
-            assert sync is not None, "a node opens its log first"
-            process = self.process = Process(self, node, log, scope, witness)
-            process.look_at_log = sync.look
-            process.is_in_sync = lambda: sync.is_syncing
-            running.set(process)
+            assert log is not None, "the node opens its log first"
+            assert sync is not None, "the node opens its log first"
+            process = self.process = Process(self, node, log, scope, recorder)
+            process.wake_sync = sync.look
+            process.check_syncing = lambda: sync.is_syncing
+            current_process.set(process)
             self.is_starting = False
-            self.boot = node.identity.boot
-            self._owner.started(process)
+            self.incarnation = node.identity.incarnation
+            self._owner.on_started(process)
 
         with scope:
             try:
                 async with (
-                    run_node(self._settings(), announce=announce, surroundings=self._surroundings(show)),
+                    run_node(self._settings(), announce=announce, runtime=self._runtime(show)),
                     trio.open_nursery() as nursery,
                 ):
-                    assert process is not None, "a node is announced before it is ready"
+                    assert process is not None, "the node announces itself before it is ready"
                     process.nursery = nursery
-                    self._owner.ready(process, nursery)
+                    self._owner.on_ready(process, nursery)
                     try:
                         await process.leaving.wait()
                     finally:
@@ -182,11 +182,11 @@ class Machine:
             except (NacosCoreError, LogError, BaseExceptionGroup) as error:
                 failure = _foreseen(error)
             finally:
-                running.set(None)
+                current_process.set(None)
         if failure is not None and (process is None or process.is_alive):
             self.fail(failure)
         elif process is not None and process.leaving.is_set() and self.process is None:
-            self._owner.left(self)
+            self._owner.on_left(self)
 
     def _settings(self) -> Settings:
         return Settings(
@@ -201,22 +201,22 @@ class Machine:
             trailing_entries_count=self._profile.trailing_entries_count,
         )
 
-    def _surroundings(self, show: "Callable[[StateMachine], StateMachine]") -> Surroundings:
-        return Surroundings(
+    def _runtime(self, show: "Callable[[StateMachine], StateMachine]") -> Runtime:
+        return Runtime(
             storage=self._storage,
             network=SimulatedNetwork(self.wiring, self.node_id),
             wall_clock=self.wall_ms,
-            entropy=self.chance.randbytes,
-            aside=self._aside,
+            random_bytes=self.rng.randbytes,
+            run_in_thread=self._run_in_thread,
             cpu_seconds=lambda: 0.0,
             is_strict=True,
             shown=show,
         )
 
-    async def _aside(
+    async def _run_in_thread(
         self, call: Callable[[*Arguments], Result], /, *arguments: *Arguments, abandon_on_cancel: bool = False
     ) -> Result:
-        await trio.sleep(self.chance.random() * JOB_SECONDS_MAX)
+        await trio.sleep(self.rng.random() * JOB_SECONDS_MAX)
         try:
             result = call(*arguments)
         except LogFull:
@@ -232,41 +232,43 @@ class Machine:
     def _leave(self) -> None:
         process, self.process = self.process, None
         if process is not None:
-            self._owner.stopped(process)
+            self._owner.on_stopped(process)
             process.is_alive = False
             self.wiring.die(self.node_id, is_power_cut=False)
 
 
 class Process:
-    """One boot of a node."""
+    """One incarnation of a node."""
 
-    def __init__(self, host: Machine, node: Node, log: Log, scope: trio.CancelScope, witness: Witness) -> None:
+    def __init__(
+        self, host: Machine, node: Node, log: Log, scope: trio.CancelScope, recorder: StateMachineRecorder
+    ) -> None:
         self.host = host
         self.node = node
         self.node_id = host.node_id
         self.log = log
         self.scope = scope
-        self.witness = witness
+        self.recorder = recorder
         self.nursery: trio.Nursery | None = None
-        """For tasks that end with it, while it serves."""
+        """For tasks that end with the node. None while it does not serve."""
         self.is_alive = True
         self.leaving = trio.Event()
-        self.look_at_log: Callable[[], None] = lambda: None
-        self.is_in_sync: Callable[[], bool] = lambda: False
+        self.wake_sync: Callable[[], None] = lambda: None
+        self.check_syncing: Callable[[], bool] = lambda: False
 
     @property
     def replica(self) -> "Replica":
-        """The node as a server of Raft."""
+        """Return the Raft replica of the node."""
         return self.node.raft
 
     @property
     def is_syncing(self) -> bool:
-        """The disk is at work."""
-        return self.is_in_sync()
+        """Return whether a sync is running."""
+        return self.check_syncing()
 
     @property
     def stalled_until(self) -> float:
-        """Until then its machine sends nothing and takes nothing, nor does its disk say that it has written."""
+        """The machine is stalled until this time: it sends and receives nothing, and its disk does not respond."""
         return self.host.wiring.stalled_until.get(self.node_id, 0.0)
 
     @stalled_until.setter
@@ -274,12 +276,12 @@ class Process:
         self.host.wiring.stalled_until[self.node_id] = time
 
     def peer_lost(self, node_id: str) -> None:
-        """Its connections with that peer break."""
+        """Break the connections to a peer."""
         self.host.wiring.reset(self.node_id, node_id)
 
 
 def _foreseen(error: BaseException) -> Exception:
-    """The first of those that a node ends with when its disk fails; raises what is none of them."""
+    """Return the first expected error of a node with a failed disk. Raise any other error."""
     if isinstance(error, BaseExceptionGroup):
         foreseen = [_foreseen(each) for each in error.exceptions]
         return foreseen[0]

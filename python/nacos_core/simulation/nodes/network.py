@@ -1,4 +1,4 @@
-"""Streams between simulated machines, as TCP gives them: late, stalled, broken, refused, never with bytes missing."""
+"""Simulated TCP streams between machines: delayed, stalled, broken or refused, but without missing bytes."""
 
 from collections import deque
 from collections.abc import Callable
@@ -13,34 +13,34 @@ from nacos_core.simulation.links import LinkProfile
 from nacos_core.simulation.nodes.scheduling import TrioTimeline
 
 WINDOW_BYTES: Final = 256 * 1024
-"""What may be under way before a sender has to wait."""
+"""Data in transit after which a sender must wait."""
 RETRANSMISSION_SECONDS: Final = 0.2
-"""Doubled at each try."""
+"""First retransmission timeout. It doubles with each attempt."""
 UNACKNOWLEDGED_SECONDS: Final = 2.0
-"""After so long the sender gives the connection up; see ``limits.PEER_UNACKNOWLEDGED_MS``."""
+"""Time without an acknowledgement after which the sender closes the connection (``limits.PEER_UNACKNOWLEDGED_MS``)."""
 NOTICE_SECONDS: Final = (1.0, 3.0)
-"""When one end finds out, by its probes or by what is not acknowledged, that the other one is out of reach."""
+"""Time until one end notices, by probes or missing acknowledgements, that the other one is unreachable."""
 DIAL_AGAIN_SECONDS: Final = 1.0
 
 Watch = Callable[[str, str, int, bytes], None]
-"""Sender, receiver, how often it has sent on that connection before, and what it sends now: whole frames."""
+"""Callback with sender, receiver, number of earlier sends on the connection, and the data: complete frames."""
 
 
 class Wiring:
-    """All links, ports and connections of one world. Machines go by the ids of their nodes."""
+    """All links, ports and connections of a simulation. Machines are identified by node id."""
 
     def __init__(self, timeline: TrioTimeline, profile: LinkProfile, watch: Watch) -> None:
         self.sent_count = 0
         self.hosts: dict[str, str] = {}
-        """By host name: the machine that has it now."""
+        """Node ids by host name."""
         self.unpowered: set[str] = set()
-        """Machines that are off: whoever dials them hears nothing at all."""
+        """Machines without power. They do not respond to connection attempts."""
         self.stalled_until: dict[str, float] = {}
-        """Machines that neither send nor take anything for a while."""
+        """Machines that temporarily send and receive nothing."""
         self.ports: dict[PeerAddress, Port] = {}
         self.watch = watch
         self.timeline = timeline
-        self.chance = timeline.chance("wiring")
+        self.rng = timeline.rng("wiring")
         self._profile = profile
         self._cut_since: dict[tuple[str, str], float] = {}
         self._slow: dict[tuple[str, str], float] = {}
@@ -50,24 +50,24 @@ class Wiring:
     # --- faults ----------------------------------------------------------------------------------------------------
 
     def cut(self, sender_id: str, receiver_id: str) -> None:
-        """Nothing arrives any more in that direction; what is sent waits, and both ends notice sooner or later."""
+        """Stop all data in this direction. It waits until the link is mended; both ends notice the fault later."""
         if (sender_id, receiver_id) in self._cut_since:
             return
         self._cut_since[sender_id, receiver_id] = self.timeline.now
         for end in self._open:
             if {end.owner, end.peer} == {sender_id, receiver_id}:
-                self.timeline.after(self.chance.uniform(*NOTICE_SECONDS), self._notice, end, self.timeline.now)
+                self.timeline.after(self.rng.uniform(*NOTICE_SECONDS), self._notice, end, self.timeline.now)
 
     def slow(self, sender_id: str, receiver_id: str, extra_seconds: float) -> None:
-        """Everything takes up to so much longer."""
+        """Delay data by up to ``extra_seconds``."""
         self._slow[sender_id, receiver_id] = extra_seconds
 
     def lose(self, sender_id: str, receiver_id: str, share: float) -> None:
-        """That share of what is sent has to be sent again."""
+        """Let this share of the data be retransmitted."""
         self._lossy[sender_id, receiver_id] = share
 
     def mend(self, sender_id: str, receiver_id: str) -> None:
-        """The link is as new; what waited arrives."""
+        """Remove all faults of the link, and deliver waiting data."""
         link = (sender_id, receiver_id)
         self._slow.pop(link, None)
         self._lossy.pop(link, None)
@@ -76,38 +76,38 @@ class Wiring:
                 if (end.owner, end.peer) == link:
                     end.send_again()
 
-    def be_kind(self) -> None:
-        """All links are as new, and nothing is lost from now on."""
+    def remove_faults(self) -> None:
+        """Remove all faults of all links, and lose no more data."""
         for link in list(dict.fromkeys([*self._cut_since, *self._slow, *self._lossy])):
             self.mend(*link)
         self.stalled_until.clear()
         self._profile = LinkProfile(self._profile.delay_min_seconds, self._profile.delay_max_seconds)
 
     def reset(self, receiver_id: str, sender_id: str) -> None:
-        """One machine finds its connections with another one broken."""
+        """Break the connections from ``sender_id`` at the side of ``receiver_id``."""
         for end in list(self._open):
             if (end.owner, end.peer) == (receiver_id, sender_id):
                 end.break_()
 
     def die(self, owner: str, *, is_power_cut: bool) -> None:
-        """The process of that machine is gone. Its system closes the connections, if it still runs."""
+        """End all connections of a process. Without a power cut, the operating system closes them properly."""
         for end in list(self._open):
             if end.owner == owner:
                 end.die()
                 if is_power_cut:
-                    self.timeline.after(self.chance.uniform(*NOTICE_SECONDS), end.other.break_)
+                    self.timeline.after(self.rng.uniform(*NOTICE_SECONDS), end.other.break_)
                 else:
                     end.transmit(None)
 
     # --- links -----------------------------------------------------------------------------------------------------
 
     def is_cut(self, sender_id: str, receiver_id: str) -> bool:
-        """Whether nothing arrives in that direction."""
+        """Return whether this direction is cut."""
         return (sender_id, receiver_id) in self._cut_since
 
     def delay_seconds(self, sender_id: str, receiver_id: str) -> float:
-        """How long the next piece takes; more than ``UNACKNOWLEDGED_SECONDS`` breaks the connection."""
-        link, profile, random = (sender_id, receiver_id), self._profile, self.chance.random
+        """Return the delay of the next data. A delay above ``UNACKNOWLEDGED_SECONDS`` breaks the connection."""
+        link, profile, random = (sender_id, receiver_id), self._profile, self.rng.random
         seconds = profile.delay_min_seconds + (profile.delay_max_seconds - profile.delay_min_seconds) * random()
         if self._slow:
             seconds += self._slow.get(link, 0.0) * random()
@@ -118,16 +118,16 @@ class Wiring:
             wait *= 2
         return seconds
 
-    def connect(self, dialling: str, accepting: str, port: "Port") -> "End":
-        """A connection; gives the end of whoever dialled."""
-        here, there = End(self, dialling, accepting), End(self, accepting, dialling)
+    def connect(self, client_id: str, server_id: str, port: "Port") -> "End":
+        """Open a connection and return the client's end."""
+        here, there = End(self, client_id, server_id), End(self, server_id, client_id)
         here.other, there.other = there, here
         self._open[here] = self._open[there] = None
-        port.waiting.send_nowait(Connection(there, f"{dialling}:1", False))
+        port.waiting.send_nowait(Connection(there, f"{client_id}:1", False))
         return here
 
     def closed(self, end: "End") -> None:
-        """Nobody uses that end any more."""
+        """Remove an end that is not used any more."""
         self._open.pop(end, None)
 
     def _notice(self, end: "End", since: float) -> None:
@@ -137,7 +137,7 @@ class Wiring:
 
 
 class End(trio.abc.Stream):
-    """One end of a connection. What it sends lies in ``_sent`` until it arrives, in order."""
+    """One end of a connection. ``_sent`` contains sent data in order until it arrives."""
 
     other: "End"
 
@@ -147,9 +147,9 @@ class End(trio.abc.Stream):
         self._wiring = wiring
         self._sends_count = 0
         self._sent: deque[bytes | None] = deque()
-        """None: the end of the stream."""
+        """None marks the end of the stream."""
         self._held_count = 0
-        """Of those, what was to arrive while the link was cut."""
+        """Number of these pieces that were due while the link was cut."""
         self._last_arrival = 0.0
         self._unread = bytearray()
         self._unread_by_other = 0
@@ -160,10 +160,10 @@ class End(trio.abc.Stream):
         self._readable = trio.Event()
         self._writable = trio.Event()
 
-    # --- for the node ----------------------------------------------------------------------------------------------
+    # --- used by the node-------------------------------------------------------------------------------------------
 
     async def send_all(self, data: bytes | bytearray | memoryview) -> None:
-        """As ``trio.abc.SendStream``."""
+        """Implement ``trio.abc.SendStream``."""
         await trio.lowlevel.checkpoint()
         self._check()
         while self._unread_by_other > WINDOW_BYTES:
@@ -177,12 +177,12 @@ class End(trio.abc.Stream):
             self.transmit(sent)
 
     async def wait_send_all_might_not_block(self) -> None:
-        """As ``trio.abc.SendStream``."""
+        """Implement ``trio.abc.SendStream``."""
         await trio.lowlevel.checkpoint()
         self._check()
 
     async def receive_some(self, max_bytes: int | None = None) -> bytes:
-        """As ``trio.abc.ReceiveStream``."""
+        """Implement ``trio.abc.ReceiveStream``."""
         await trio.lowlevel.checkpoint()
         while True:
             self._check()
@@ -197,7 +197,7 @@ class End(trio.abc.Stream):
             await self._readable.wait()
 
     async def aclose(self) -> None:
-        """As ``trio.abc.AsyncResource``."""
+        """Implement ``trio.abc.AsyncResource``."""
         if not self._is_closed:
             self._is_closed = True
             self._wake()
@@ -216,10 +216,10 @@ class End(trio.abc.Stream):
         self._readable.set()
         self._writable.set()
 
-    # --- for the network -------------------------------------------------------------------------------------------
+    # --- used by the network----------------------------------------------------------------------------------------
 
     def transmit(self, piece: bytes | None) -> None:
-        """It arrives later, behind what was sent before."""
+        """Send data after all earlier data."""
         wiring = self._wiring
         wiring.sent_count += 1
         self._sent.append(piece)
@@ -234,23 +234,23 @@ class End(trio.abc.Stream):
         wiring.timeline.at(self._last_arrival, self._arrive)
 
     def send_again(self) -> None:
-        """The link is mended."""
+        """Deliver waiting data after the link was mended."""
         held, self._held_count = self._held_count, 0
         wiring = self._wiring
         for _ in range(held):
-            wiring.timeline.after(wiring.chance.random() * RETRANSMISSION_SECONDS, self._arrive)
+            wiring.timeline.after(wiring.rng.random() * RETRANSMISSION_SECONDS, self._arrive)
 
     def break_(self) -> None:
-        """This end finds the connection broken. The other one finds out by its probes, if by nothing else."""
+        """Break the connection at this end. The other end notices it by its probes at the latest."""
         if self._is_broken or self._is_closed:
             return
         self._is_broken = True
         self._wake()
         self._wiring.closed(self)
-        self._wiring.timeline.after(self._wiring.chance.uniform(*NOTICE_SECONDS), self.other.break_)
+        self._wiring.timeline.after(self._wiring.rng.uniform(*NOTICE_SECONDS), self.other.break_)
 
     def die(self) -> None:
-        """The process is gone: nothing that it does counts any more."""
+        """End the process of this end. Its later actions have no effect."""
         self._is_dead = True
         self._wiring.closed(self)
 
@@ -259,7 +259,7 @@ class End(trio.abc.Stream):
         self.other.break_()
 
     def _arrive(self) -> None:
-        """The oldest piece that is under way is there."""
+        """Deliver the oldest data in transit."""
         wiring, other = self._wiring, self.other
         if not self._sent:
             return
@@ -272,7 +272,7 @@ class End(trio.abc.Stream):
             return
         piece = self._sent.popleft()
         if piece is not None and (other._is_closed or other._is_broken or other._is_dead):
-            # Whoever listens no more says so, unless it is off.
+            # A closed receiver responds with a reset, unless its machine has no power.
             if self.peer not in wiring.unpowered:
                 wiring.timeline.after(wiring.delay_seconds(self.peer, self.owner), self.break_)
         elif piece is None:
@@ -288,16 +288,16 @@ class End(trio.abc.Stream):
 
 
 class Port:
-    """Where one machine takes connections."""
+    """A listening port of a machine."""
 
     def __init__(self, wiring: Wiring, address: PeerAddress) -> None:
         self.address = address
-        """As ``Listener.address``."""
+        """Implement ``Listener.address``."""
         self.waiting, self._accepted = trio.open_memory_channel[Connection](1000)
         self._wiring = wiring
 
     async def serve(self, handler: Handler) -> None:
-        """As ``Listener.serve``."""
+        """Implement ``Listener.serve``."""
         try:
             async with trio.open_nursery() as nursery:
                 async for connection in self._accepted:
@@ -306,26 +306,26 @@ class Port:
             self.close()
 
     def close(self) -> None:
-        """As ``Listener.close``."""
+        """Implement ``Listener.close``."""
         if self._wiring.ports.get(self.address) is self:
             del self._wiring.ports[self.address]
 
 
 class SimulatedNetwork:
-    """The network as one process sees it."""
+    """The network interface of one process."""
 
     def __init__(self, wiring: Wiring, node_id: str) -> None:
         self._wiring = wiring
         self._node_id = node_id
 
     async def dial(self, address: PeerAddress) -> Connection:
-        """As ``Network.dial``; it waits, and tries again, as long as nothing comes back."""
+        """Implement ``Network.dial``. Retry while there is no response."""
         wiring, own_id = self._wiring, self._node_id
         while True:
             other_id = wiring.hosts.get(address.host)
             await trio.sleep(wiring.delay_seconds(own_id, other_id or ""))
             if other_id is None:
-                raise OSError(0, "there is no such host")
+                raise OSError(0, "unknown host")
             is_reached = not wiring.is_cut(own_id, other_id) and other_id not in wiring.unpowered
             is_stalled = trio.current_time() < wiring.stalled_until.get(other_id, 0.0)
             if is_reached and not wiring.is_cut(other_id, own_id) and not is_stalled:
@@ -338,8 +338,8 @@ class SimulatedNetwork:
         return Connection(wiring.connect(own_id, other_id, port), str(address), False)
 
     def listen(self, address: PeerAddress) -> Port:
-        """As ``Network.listen``."""
+        """Implement ``Network.listen``."""
         if address in self._wiring.ports:
-            raise StartError(f"cannot listen on {address}: it is taken")
+            raise StartError(f"cannot listen on {address}: the port is in use")
         port = self._wiring.ports[address] = Port(self._wiring, address)
         return port

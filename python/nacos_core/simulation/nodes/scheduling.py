@@ -1,4 +1,4 @@
-"""Makes trio do the same things in the same order whenever the seed is the same, and lets time jump."""
+"""Deterministic scheduling of trio tasks by a seed, with simulated time."""
 
 from collections.abc import Awaitable, Callable
 from random import Random
@@ -12,15 +12,15 @@ from nacos_core.simulation.timeline import Timeline, Trace
 
 Result = TypeVar("Result")
 
-SWITCH, CHANCE = "_ALLOW_DETERMINISTIC_SCHEDULING", "_r"
-"""What trio offers for it, and only to those who look: the tests of trio itself use both."""
+SWITCH, RNG = "_ALLOW_DETERMINISTIC_SCHEDULING", "_r"
+"""Internal names of trio for deterministic scheduling. The tests of trio use them, too."""
 
 
-def run(main: Callable[[], Awaitable[Result]], chance: Random, instrument: trio.abc.Instrument) -> Result:
-    """As ``trio.run``, with simulated time from 0 on; ``chance`` decides which of several ready tasks runs first."""
-    before = {name: getattr(_run, name) for name in (SWITCH, CHANCE)}
+def run(main: Callable[[], Awaitable[Result]], rng: Random, instrument: trio.abc.Instrument) -> Result:
+    """Run ``main`` like ``trio.run``, with simulated time from 0. ``rng`` determines the order of ready tasks."""
+    before = {name: getattr(_run, name) for name in (SWITCH, RNG)}
     setattr(_run, SWITCH, True)
-    setattr(_run, CHANCE, chance)
+    setattr(_run, RNG, rng)
     try:
         return trio.run(main, clock=trio.testing.MockClock(autojump_threshold=0.0), instruments=[instrument])
     finally:
@@ -29,7 +29,7 @@ def run(main: Callable[[], Awaitable[Result]], chance: Random, instrument: trio.
 
 
 class TrioTimeline(Timeline):
-    """Events among tasks: ``run`` lets them happen when trio's clock has come to them."""
+    """A timeline for use with trio tasks. ``run`` executes the calls when trio's clock reaches their times."""
 
     def __init__(self, seed: int, trace: Trace | None = None) -> None:
         super().__init__(seed, trace)
@@ -38,23 +38,23 @@ class TrioTimeline(Timeline):
         self._sleeps_until = float("inf")
 
     def at(self, time: float, call: Callable[..., None], *arguments: object) -> None:
-        """As ``Timeline.at``, from any task."""
+        """Schedule a call at ``time``, from any task."""
         super().at(time, call, *arguments)
         if time < self._sleeps_until:
             self._sooner.set()
 
     def after(self, delay_seconds: float, call: Callable[..., None], *arguments: object) -> None:
-        """As ``Timeline.after``, from any task."""
-        self._look_at_clock()
+        """Schedule a call after ``delay_seconds``, from any task."""
+        self._update_clock()
         super().after(delay_seconds, call, *arguments)
 
-    def note(self, who: str, what: str) -> None:
-        """As ``Timeline.note``, from any task."""
-        self._look_at_clock()
-        super().note(who, what)
+    def note(self, source: str, text: str) -> None:
+        """Add a line to the trace, from any task."""
+        self._update_clock()
+        super().note(source, text)
 
     async def run(self) -> None:
-        """Runs until cancelled."""
+        """Run due calls until cancelled."""
         self._is_running = True
         while True:
             self.run_until(trio.current_time())
@@ -64,6 +64,6 @@ class TrioTimeline(Timeline):
                 await self._sooner.wait()
             self._sleeps_until = -float("inf")
 
-    def _look_at_clock(self) -> None:
+    def _update_clock(self) -> None:
         if self._is_running:
             self.now = trio.current_time()

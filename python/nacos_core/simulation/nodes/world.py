@@ -1,4 +1,4 @@
-"""One simulation with real nodes: a cluster, its clients, its faults, and the verdict on what happened."""
+"""One simulation of complete nodes: a cluster, its clients, its faults and the report."""
 
 import logging
 import zlib
@@ -10,20 +10,20 @@ from struct import unpack_from
 import msgspec
 import trio
 
-from nacos_core.peers.protocol import PROTOCOL, Tell
+from nacos_core.peers.protocol import PROTOCOL, Notify
 from nacos_core.simulation.clients import ClientProfile
 from nacos_core.simulation.invariants import Invariants, Violation
 from nacos_core.simulation.links import describe
 from nacos_core.simulation.nodes.calls import Calls
+from nacos_core.simulation.nodes.client_pool import PoolSettings
 from nacos_core.simulation.nodes.clients import NodesClients
 from nacos_core.simulation.nodes.cluster import NodesCluster
-from nacos_core.simulation.nodes.crowd import Setting
 from nacos_core.simulation.nodes.faults import NodesFaults
 from nacos_core.simulation.nodes.grays import GrayClients
 from nacos_core.simulation.nodes.healing import HEALED_KEY, NodesHealing
 from nacos_core.simulation.nodes.ledger import Ledger
 from nacos_core.simulation.nodes.locking import LOCK_KEYS, LockClients
-from nacos_core.simulation.nodes.machine import Process, running
+from nacos_core.simulation.nodes.machine import Process, current_process
 from nacos_core.simulation.nodes.network import Wiring
 from nacos_core.simulation.nodes.quotas import QuotaClients
 from nacos_core.simulation.nodes.scheduling import TrioTimeline, run
@@ -31,19 +31,19 @@ from nacos_core.simulation.timeline import Trace
 from nacos_core.simulation.world import Profile, Report
 
 HANDSHAKE_SENDS = 2
-"""Of each side, before the frames of the protocol."""
+"""Number of sends of each side before the first frame."""
 CLIENTS_COUNT = 6
-"""A call waits while there is no leader, and its client with it: so many that every seed has a hundred calls."""
+"""Clients wait while there is no leader. With this number, every seed still has at least 100 calls."""
 
 _decode = msgspec.msgpack.Decoder(PROTOCOL.frame_type()).decode
 
 
 class NodesSimulation(trio.abc.Instrument):
-    """A cluster of ``nodes_count`` real nodes for ``seconds`` with faults, and as long as it takes to heal without.
+    """A cluster of complete nodes that runs for ``seconds`` with faults, and then until it has recovered.
 
     Args:
-        profile: None lets the seed draw it; that of links without duplicates and order, as streams have neither.
-        trace: takes a line for each event; None is faster.
+        profile: None: chosen by the seed. Duplication and order of links are ignored, because streams prevent both.
+        trace: receives a line per event; None is faster.
     """
 
     def __init__(
@@ -59,8 +59,8 @@ class NodesSimulation(trio.abc.Instrument):
         self.seconds = seconds
         self.trace = trace
         self.timeline = TrioTimeline(seed, trace)
-        drawn = replace(Profile.drawn(self.timeline.chance("profile")), clients=ClientProfile(CLIENTS_COUNT))
-        self.profile = profile or drawn
+        chosen = replace(Profile.from_rng(self.timeline.rng("profile")), clients=ClientProfile(CLIENTS_COUNT))
+        self.profile = profile or chosen
         self.invariants = Invariants()
         self.ledger = Ledger(self.invariants)
         self._nodes_count = nodes_count
@@ -69,11 +69,11 @@ class NodesSimulation(trio.abc.Instrument):
         self._scope = trio.CancelScope()
 
     def run(self) -> Report:
-        """Plays it to the end, or to the first thing that must not happen. Not inside another run of trio."""
+        """Run the simulation until its end or the first violation. It must not be called from a trio task."""
         report = self._report
-        with report.judged(self.timeline, self.trace):
+        with report.record_result(self.timeline, self.trace):
             with _quiet():
-                run(self._play, self.timeline.chance("scheduling"), self)
+                run(self._play, self.timeline.rng("scheduling"), self)
             if self._violation is not None:
                 raise self._violation
         report.elections_count = self.invariants.elections_count
@@ -85,7 +85,7 @@ class NodesSimulation(trio.abc.Instrument):
         with self._scope:
             async with trio.open_nursery() as nursery:
 
-                def greet(process: Process, of_process: trio.Nursery) -> None:
+                def on_ready(process: Process, of_process: trio.Nursery) -> None:
                     for key in [*clients.keys, HEALED_KEY]:
                         of_process.start_soon(clients.listen, process, key)
 
@@ -97,14 +97,14 @@ class NodesSimulation(trio.abc.Instrument):
                     nodes_count=self._nodes_count,
                     invariants=self.invariants,
                     nursery=nursery,
-                    greet=greet,
+                    on_ready=on_ready,
                 )
                 calls = Calls(timeline)
-                setting = Setting(timeline, self.profile.clients, calls, cluster.processes)
-                clients = NodesClients(setting)
-                grays = GrayClients(setting, self.ledger)
-                quotas = QuotaClients(setting)
-                lockers = LockClients(setting)
+                settings = PoolSettings(timeline, self.profile.clients, calls, cluster.processes)
+                clients = NodesClients(settings)
+                grays = GrayClients(settings, self.ledger)
+                quotas = QuotaClients(settings)
+                lockers = LockClients(settings)
                 faults = NodesFaults(cluster, self.profile.faults)
                 report.history, report.faults = calls.history, faults.counts
                 nursery.start_soon(clients.run)
@@ -126,19 +126,19 @@ class NodesSimulation(trio.abc.Instrument):
                         process.node.abandon()
                 nursery.cancel_scope.cancel()
 
-    # --- looking on ------------------------------------------------------------------------------------------------
+    # --- checks ----------------------------------------------------------------------------------------------------
 
     def after_task_step(self, task: trio.lowlevel.Task) -> None:
-        """As ``trio.abc.Instrument``: looks at the node of which the task is a part."""
-        process = task.context.get(running)
+        """Implement ``trio.abc.Instrument``: check the node that the task belongs to."""
+        process = task.context.get(current_process)
         if process is None or not process.is_alive or self._violation is not None:
             return
-        process.look_at_log()
+        process.wake_sync()
         try:
-            self.invariants.stepped(process)
-            self.ledger.stepped(process, LOCK_KEYS)
+            self.invariants.on_stepped(process)
+            self.ledger.on_stepped(process, LOCK_KEYS)
         except Violation as violation:
-            # What an instrument raises, trio only logs.
+            # trio only logs exceptions of instruments, so store the violation and cancel the run.
             self._violation = violation
             self._scope.cancel()
 
@@ -156,16 +156,16 @@ class NodesSimulation(trio.abc.Instrument):
             try:
                 frame = _decode(memoryview(data)[position - length : position])
             except msgspec.ValidationError:
-                return  # a side that refuses the other one at last
-            if type(frame) is Tell:
+                return  # the last message of a handshake that was refused
+            if type(frame) is Notify:
                 if is_traced:
                     self.timeline.note(sender_id, f"-> {receiver_id} {describe(frame.message)}")
-                self.invariants.sending(host.process, receiver_id, frame.message)
+                self.invariants.on_sending(host.process, receiver_id, frame.message)
 
 
 @contextmanager
 def _quiet() -> Iterator[None]:
-    """What nodes log of crashed peers is of no interest here, and there is much of it."""
+    """Silence the log of the nodes, which mostly reports crashed peers."""
     logger = logging.getLogger("nacos_core")
     before = logger.level
     logger.setLevel(logging.CRITICAL)

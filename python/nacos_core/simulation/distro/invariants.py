@@ -1,30 +1,28 @@
-"""What must never happen, looked at after every change of a list, and every half second.
+"""Invariants of ephemeral instances, checked after every change of a list and every half second.
 
-Nobody believes what nodes say of each other here: facts are what clients did, and which links and processes worked.
+The checks use only facts: the actions of clients, and which links and processes worked. They ignore what nodes claim.
 """
 
-from typing import TYPE_CHECKING, Final
+from collections.abc import Sequence
+from typing import Final, Protocol
 
 from nacos_core import limits
 from nacos_core.simulation.distro.facts import Facts, Key, Registration
-from nacos_core.simulation.distro.network import CONNECT_SECONDS
-from nacos_core.simulation.distro.node import GROUP, NAMESPACE, Listing, Process
+from nacos_core.simulation.distro.network import CONNECT_SECONDS, Network
+from nacos_core.simulation.distro.node import GROUP, NAMESPACE, Host, Listing, Process
 from nacos_core.simulation.invariants import Violation
-
-if TYPE_CHECKING:
-    from nacos_core.simulation.distro.clients import Subscriber
-    from nacos_core.simulation.distro.cluster import Cluster
+from nacos_core.simulation.timeline import Timeline
 
 LOOK_SECONDS: Final = 0.5
 SERVE_SLACK_SECONDS: Final = 1.5
 PROMPT_SECONDS: Final = 0.1
-"""Over links without faults a change takes no longer, beside the delay of the link."""
+"""Maximum time for a change over links without faults, plus the delay of the link."""
 REPAIR_SECONDS: Final = 2 * limits.DISTRO_VERIFY_SECONDS + 3.0
-"""After a fault has ended, within so long what was lost is found by comparing."""
+"""Maximum time until lost changes are repaired by verification after the end of a fault."""
 SILENT_SECONDS: Final = limits.DISTRO_HEARTBEAT_SECONDS + 1.0
-"""Since a node that ends was last heard: the grace counts from then."""
+"""Maximum age of the last message of a node when it ends. The grace period starts with this message."""
 RETURN_SECONDS: Final = 2.0
-"""Longer than a message is late."""
+"""Longer than the maximum delay of a message."""
 GRACE_SECONDS: Final = {False: limits.DISTRO_CONNECTION_GRACE_SECONDS, True: limits.DISTRO_ADDRESS_GRACE_SECONDS}
 GONE_SECONDS: Final = (
     limits.DISTRO_CONNECTION_GRACE_SECONDS
@@ -32,17 +30,34 @@ GONE_SECONDS: Final = (
     + limits.DISTRO_VERIFY_SECONDS
     + 2 * limits.DISTRO_HEARTBEAT_SECONDS
 )
-"""The longest that what is gone is listed while a majority is seen."""
+"""Maximum time for which a removed instance stays listed at a node that sees a majority."""
 GONE_ADDRESS_SECONDS: Final = GONE_SECONDS + limits.DISTRO_BEAT_DELETE_SECONDS
 
 VersionKey = tuple[str, str, str, int, str]
 Version = tuple[int, str, int, int]
 
 
-class Watching:
-    """One for a cluster."""
+class CheckedCluster(Protocol):
+    """The parts of a cluster that the checks need."""
 
-    def __init__(self, cluster: "Cluster", facts: Facts) -> None:
+    timeline: Timeline
+    network: Network
+    hosts: dict[str, Host]
+    services: tuple[str, ...]
+    has_jumped: bool
+    disturbed_at: float
+
+    def processes(self) -> Sequence[Process]:
+        """Return the running processes."""
+
+    def good_since(self) -> float:
+        """Return the time since which all nodes have been running and connected."""
+
+
+class Invariants:
+    """The checker of a cluster."""
+
+    def __init__(self, cluster: CheckedCluster, facts: Facts) -> None:
         self._cluster = cluster
         self._facts = facts
         self._timeline = cluster.timeline
@@ -52,14 +67,14 @@ class Watching:
 
     # --- lists -----------------------------------------------------------------------------------------------------
 
-    def doubled(self, process: Process, service: str, address: str, versions: set[int]) -> None:
-        """One Line Each, but for what a client has over two connections to one node."""
-        holders = {self._facts.holders[version] for version in versions}
-        if len(holders) > 1 or len(versions) == 1:
+    def on_duplicate(self, process: Process, service: str, address: str, versions: set[int]) -> None:
+        """Check One Line Each. A client with two connections to one node may be listed twice."""
+        owners = {self._facts.owners[version] for version in versions}
+        if len(owners) > 1 or len(versions) == 1:
             raise Violation("One Line Each", f"{process.node_id} lists {address} twice in {service}")
 
-    def listed(self, process: Process, service: str, before: Listing, after: Listing) -> None:
-        """Live Instances Stay: one leaves a list only if its holder could not be heard for the whole grace."""
+    def on_list_changed(self, process: Process, service: str, before: Listing, after: Listing) -> None:
+        """Check Live Instances Stay: a node may drop one only after its owner was unreachable for the grace period."""
         for address in after.keys() - before.keys():
             self._listed_since[process, service, address] = self._timeline.now
         for address, shown in before.items():
@@ -67,57 +82,57 @@ class Watching:
                 continue
             live = self._facts.live((service, address))
             if self._timeline.is_traced:
-                self._timeline.note(process.node_id, f"lists {address} in {service} no more")
+                self._timeline.note(process.node_id, f"drops {address} from {service}")
             if live is None:
                 self._check_grace(process, service, address, shown.version)
             if live is None or (live.is_address and not self._shares_beats(process, live)):
                 continue
             is_known = shown.version == live.version
-            heard_seconds = self._timeline.now - self._heard_at(process, live.process)
+            silent_seconds = self._timeline.now - self._last_message_from(process, live.process)
             is_alone = live.process is not process and not self._sees_majority(process)
-            if is_known and (heard_seconds < GRACE_SECONDS[live.is_address] or is_alone):
+            if is_known and (silent_seconds < GRACE_SECONDS[live.is_address] or is_alone):
                 raise Violation(
                     "Live Instances Stay",
-                    f"{process.node_id} lists {address} in {service} no more, which is alive at {live.process.node_id}"
-                    f" since {live.since:.3f}; that was heard {heard_seconds:.3f} s ago, and "
-                    f"{'no' if is_alone else 'a'} majority was heard",
+                    f"{process.node_id} dropped {address} from {service}, which is alive at {live.process.node_id} "
+                    f"since {live.since:.3f}; last message from there {silent_seconds:.3f} s ago, "
+                    f"{'no majority' if is_alone else 'a majority'} was reachable",
                 )
             self._check_known(process, live, is_listed=False)
 
-    def served(self, process: Process) -> None:
-        """Load Before Serve: who serves knows all that it could have been told since it has started."""
+    def on_serving(self, process: Process) -> None:
+        """Check Load Before Serve: a node that starts serving has everything that it could have loaded."""
         for service, listing in process.lists.items():
             self._listed_since.update(((process, service, address), self._timeline.now) for address in listing)
-        asked = [other for other in self._cluster.processes() if self._could_ask(process, other)]
+        sources = [other for other in self._cluster.processes() if self._could_ask(process, other)]
         for key in self._facts.instances:
             live = self._facts.live(key)
             if live is None or key[1] in process.lists.get(key[0], {}) or live.is_address:
                 continue
             if live.process.is_leaving:
-                continue  # it says nothing any more, and its clients are about to go elsewhere
-            # What somebody has heard of since may have been heard after it was asked.
-            is_known_to_all = all(self._has_listed(other, key, process.started_at) for other in asked)
-            if asked and is_known_to_all and live.since < process.started_at:
+                continue  # it sends no more messages, and its clients will change nodes
+            # A source may have received later registrations after the load.
+            is_known_to_all = all(self._has_listed(other, key, process.started_at) for other in sources)
+            if sources and is_known_to_all and live.since < process.started_at:
                 raise Violation(
                     "Load Before Serve",
-                    f"{process.node_id} serves without {key[1]} in {key[0]}, which all list that it could have asked; "
-                    f"it serves because: {process.machine.loading.reason}",
+                    f"{process.node_id} serves without {key[1]} in {key[0]}, which all nodes listed that it could load "
+                    f"from; reason for serving: {process.machine.loading.reason}",
                 )
             good_since = self._cluster.network.good_since(process, live.process)
-            # Who has only just been reached has not said yet that it could be asked.
+            # A node that was connected only recently has not reported yet that it can supply records.
             was_reached_at = good_since + 1.5 * self._cluster.network.links.profile.delay_max_seconds
             is_early = good_since < process.started_at + 2 * CONNECT_SECONDS and was_reached_at < self._timeline.now
             if live.since < process.started_at and is_early:
                 raise Violation(
                     "Load Before Serve",
                     f"{process.node_id} serves without {key[1]} in {key[0]}, alive at {live.process.node_id} since "
-                    f"{live.since:.3f}, connected since {good_since:.3f}; it serves because: "
+                    f"{live.since:.3f}, connected since {good_since:.3f}; reason for serving: "
                     f"{process.machine.loading.reason}",
                 )
 
-    def told(
+    def on_push(
         self,
-        subscriber: "Subscriber",
+        subscriber: str,
         process: Process,
         service: str,
         before: Listing,
@@ -125,12 +140,12 @@ class Watching:
         stamp_before: int,
         stamp: int,
     ) -> None:
-        """Nothing Shrinks, and Times Rise: what subscribers are told."""
+        """Check pushes to subscribers: live instances stay listed, and timestamps do not decrease (Times Rise)."""
         if process.served_at is None:
-            raise Violation("Load Before Serve", f"{process.node_id} pushes while it loads")
+            raise Violation("Load Before Serve", f"{process.node_id} pushes before it has loaded")
         if stamp < stamp_before and not self._cluster.has_jumped:
             raise Violation(
-                "Times Rise", f"lastRefTime of {service} went back from {stamp_before} to {stamp} at {subscriber.name}"
+                "Times Rise", f"lastRefTime of {service} went back from {stamp_before} to {stamp} at {subscriber}"
             )
         for address in before:
             live = self._facts.live((service, address))
@@ -139,45 +154,45 @@ class Watching:
 
     # --- records ---------------------------------------------------------------------------------------------------
 
-    def applying(self, process: Process) -> None:
-        """Remembers what it has."""
+    def before_apply(self, process: Process) -> None:
+        """Store the current records before a change."""
         self._versions[process] = self._found(process)
 
-    def applied(self, process: Process) -> None:
-        """Versions Rise: nothing newer is overwritten by what is older; Removals Stay: nor does it return."""
+    def after_apply(self, process: Process) -> None:
+        """Check Versions Rise (no older record replaces a newer one) and Removals Stay (no removed record returns)."""
         known, found = self._versions[process], self._found(process)
         for key, version in found.items():
             before = known.get(key, version)
             if version < before:
-                raise Violation("Versions Rise", f"{process.node_id} had {before} of {key}, now {version}")
+                raise Violation("Versions Rise", f"{process.node_id} replaced {before} of {key} by the older {version}")
         now, lost = self._timeline.now, self._lost.setdefault(process, {})
         for key, version in found.items():
             lost_at, lost_version = lost.get(key, (-RETURN_SECONDS, version))
-            # What was out of reach for long may have been dropped, and be heard of once more.
+            # Records that were unreachable for longer may have been dropped and received again.
             if (
                 key not in known
                 and version <= lost_version
                 and now - lost_at < RETURN_SECONDS
                 and key[1] == "connection"
             ):
-                raise Violation("Removals Stay", f"{process.node_id} has {key} again, which its holder has removed")
+                raise Violation("Removals Stay", f"{process.node_id} has {key} again after its owner removed it")
         lost.update((key, (now, version)) for key, version in known.items() if key not in found)
 
     def _found(self, process: Process) -> dict[VersionKey, Version]:
         found: dict[VersionKey, Version] = {}
         for service in self._cluster.services:
             for each in process.hub.distro.publishers(NAMESPACE, GROUP, service):
-                # An address is the same whoever holds it.
-                holder = (each.node_id, each.boot) if each.kind == "connection" else ("", 0)
-                key = (service, each.kind, *holder, each.publisher)
-                found[key] = (each.epoch, each.node_id, each.boot, each.revision)
+                # The identity of an address does not depend on its owner.
+                owner = (each.node_id, each.incarnation) if each.kind == "connection" else ("", 0)
+                key = (service, each.kind, *owner, each.publisher)
+                found[key] = (each.epoch, each.node_id, each.incarnation, each.revision)
         return found
 
-    # --- now and then ----------------------------------------------------------------------------------------------
+    # --- periodic checks ---------------------------------------------------------------------------------------------
 
-    def look(self) -> None:
-        """Looks at every node that serves, and at those that do not yet."""
-        self._timeline.after(LOOK_SECONDS, self.look)
+    def check_all(self) -> None:
+        """Check all running nodes."""
+        self._timeline.after(LOOK_SECONDS, self.check_all)
         for process in self._cluster.processes():
             if not process.is_running or process.is_leaving:
                 continue
@@ -198,7 +213,7 @@ class Watching:
             raise Violation("Ready In Time", f"{process.node_id} does not serve {waited:.1f} s after its start")
 
     def _check_known(self, process: Process, live: Registration, *, is_listed: bool) -> None:
-        """Live Instances Are Listed: as soon as whoever lists could know of them."""
+        """Check Live Instances Are Listed: a node lists an instance as soon as it could know it."""
         if is_listed:
             return
         now = self._timeline.now
@@ -212,7 +227,7 @@ class Watching:
 
     def _known_since(self, process: Process, live: Registration) -> float:
         if live.is_address:
-            # Who holds it may be a third node, and who beats where may have changed.
+            # Its owner may be a third node, and the receiver of the heartbeats may have changed.
             return max(self._cluster.disturbed_at, live.since, self._cluster.good_since()) + REPAIR_SECONDS
         if live.process is process:
             return live.since
@@ -223,7 +238,7 @@ class Watching:
         return max(good_since, live.since, process.started_at) + REPAIR_SECONDS
 
     def _check_grace(self, process: Process, service: str, address: str, version: int) -> None:
-        """Grace Is Kept: who had heard a node that ended lists what it held until its clients have had their time."""
+        """Check Grace Is Kept: nodes that were connected to an ended node keep its instances for the grace period."""
         orphan = self._facts.orphans.get(version)
         if orphan is None or process not in orphan.reached:
             return
@@ -231,11 +246,11 @@ class Watching:
         if passed < GRACE_SECONDS[False] - SILENT_SECONDS:
             raise Violation(
                 "Grace Is Kept",
-                f"{process.node_id} lists {address} in {service} no more, {passed:.3f} s after its node has ended",
+                f"{process.node_id} dropped {address} from {service} only {passed:.3f} s after its node ended",
             )
 
     def _check_gone(self, process: Process, service: str, address: str, gone_at: float, *, is_silent: bool) -> None:
-        """Gone Instances Go: within the bound, while a majority is seen."""
+        """Check Gone Instances Go: removed instances disappear within the limit while a majority is reachable."""
         majority_since = process.majority_since
         if majority_since is None:
             return
@@ -244,13 +259,16 @@ class Watching:
         if self._timeline.now > since + bound:
             raise Violation(
                 "Gone Instances Go",
-                f"{process.node_id} lists {address} in {service}, gone since {gone_at:.3f}, for "
-                f"{self._timeline.now - since:.1f} s, and has seen a majority since {majority_since:.3f}",
+                f"{process.node_id} lists {address} in {service} {self._timeline.now - since:.1f} s after it could "
+                f"remove it; removed at {gone_at:.3f}, majority since {majority_since:.3f}",
             )
 
     def _shares_beats(self, process: Process, live: Registration) -> bool:
-        """Where clocks jumped, or beats were heard by a node that this one could not reach all the time, it may have
-        missed them, and lists the instance again as soon as it hears of it."""
+        """Return whether the node received all heartbeats of an address.
+
+        After clock jumps, or without a permanent connection to the node that got the heartbeats, it may have missed
+        some. It then lists the instance again after the next message.
+        """
         if self._cluster.has_jumped:
             return False
         since = self._timeline.now - GRACE_SECONDS[True]
@@ -269,10 +287,10 @@ class Watching:
 
     def _sees_majority(self, process: Process) -> bool:
         recently = self._timeline.now - process.machine.timing.suspicious_seconds - 2.0
-        heard = sum(at >= recently for at in process.heard.values())
-        return (1 + heard) * 2 > len(self._cluster.hosts)
+        reachable_count = sum(at >= recently for at in process.last_message_at.values())
+        return (1 + reachable_count) * 2 > len(self._cluster.hosts)
 
-    def _heard_at(self, process: Process, other: Process) -> float:
+    def _last_message_from(self, process: Process, other: Process) -> float:
         if process is other:
             return self._timeline.now
-        return process.heard.get(other.node_id, -1e9)
+        return process.last_message_at.get(other.node_id, -1e9)

@@ -1,10 +1,10 @@
-"""What the commands of simulated clients mean, said once more: what each must come to when the log has come to it."""
+"""A second, simple implementation of the simulated commands: the expected state and outcome after each entry."""
 
 import hashlib
 from collections.abc import Mapping
 from typing import Final, NamedTuple, TypeVar
 
-from nacos_core.commands import (
+from nacos_core.replication.commands import (
     AcquireLock,
     Command,
     ExpireLocks,
@@ -17,76 +17,78 @@ from nacos_core.commands import (
     SetConfigQuota,
     SetQuotaDefaults,
 )
-from nacos_core.state_machine import RawOutcome
+from nacos_core.replication.state_machine import RawOutcome
 
 Key = TypeVar("Key")
 Thing = TypeVar("Thing")
 
 PUBLIC: Final = "public"
-PLACES: Final = 10_000
-"""Of the clients of a configuration, whatever their addresses: a release for so many percent takes a share of them."""
+HASH_PLACES: Final = 10_000
+"""Clients are hashed to this number of places. A percentage release selects a share of them."""
 
 
 Name = tuple[str, str]
-"""Of a configuration: namespace and data id."""
+"""Namespace and data id of a configuration."""
 
 
 class Held(NamedTuple):
-    """A lock that somebody has. Its time is over with the first command that is stamped ``until_ms`` or later."""
+    """A held lock. It expires with the first command stamped ``until_ms`` or later."""
 
     token: int
     until_ms: int
 
 
 class Release(NamedTuple):
-    """A version for some clients."""
+    """A gray release of a configuration."""
 
     priority: int
     kind: str
     rule: str
     value: int
 
-    def takes(self, key: str, group: str, ip: str) -> bool:
-        """Whether it is for who reads from that address (docs/gray.md)."""
+    def matches(self, key: str, group: str, ip: str) -> bool:
+        """Return whether the release applies to a client at this address (docs/gray.md)."""
         if self.kind == "beta":
             return ip in self.rule.split(",")
         name = "\x02".join((key, group, ip)).encode()
-        place = int.from_bytes(hashlib.md5(name, usedforsecurity=False).digest()[:8]) % PLACES
-        return self.kind == "percent" and place < float(self.rule) / 100 * PLACES
+        place = int.from_bytes(hashlib.md5(name, usedforsecurity=False).digest()[:8]) % HASH_PLACES
+        return self.kind == "percent" and place < float(self.rule) / 100 * HASH_PLACES
 
 
-class Unsaid:
-    """An outcome of which nothing is known beforehand."""
+class Unpredicted:
+    """An outcome that cannot be predicted."""
 
 
-UNSAID: Final = Unsaid()
+UNPREDICTED: Final = Unpredicted()
 REFUSED: Final = ("refused",)
-"""It changes nothing; in which words that is said is not looked at."""
+"""The command changes nothing. The text of the refusal is not checked."""
 
-Expected = RawOutcome | Unsaid | tuple[str, ...]
+Expected = RawOutcome | Unpredicted | tuple[str, ...]
 
 
 class State(NamedTuple):
-    """What commands have come to. Never changed: another one comes in its place."""
+    """State after some commands. It is immutable."""
 
     values: Mapping[Name, int] = {}
-    """Of each configuration what all get for whom there is no release."""
+    """The value of each configuration for clients without a gray release."""
     releases: Mapping[Name, Mapping[str, Release]] = {}
-    """Of each configuration, by name."""
+    """Gray releases of each configuration, by name."""
     locks: Mapping[str, Held] = {}
     quotas: Mapping[str, int] = {}
-    """Of namespaces that have one of their own; that of the others is never reached here."""
+    """Quotas of namespaces that have their own. The default quota is never reached in the simulation."""
     is_quota_enforced: bool = False
 
     def read(self, key: str, group: str, ip: str) -> int:
-        """What a client at that address gets; 0: nothing."""
+        """Return the value for a client at this address; 0 if there is none."""
         name = (PUBLIC, key)
         tried = sorted(self.releases.get(name, {}).items(), key=lambda named: (-named[1].priority, named[0]))
-        return next((release.value for _, release in tried if release.takes(key, group, ip)), self.values.get(name, 0))
+        return next(
+            (release.value for _, release in tried if release.matches(key, group, ip)), self.values.get(name, 0)
+        )
 
 
 def apply(state: State, index: int, stamped_ms: int, command: Command) -> tuple[State, Expected]:
-    """Gives what a command makes of a state, and what must come of it at every node."""
+    """Return the state after a command, and the outcome that every node must report."""
     match command:
         case PublishConfig():
             return _publish(state, command)
@@ -110,7 +112,7 @@ def apply(state: State, index: int, stamped_ms: int, command: Command) -> tuple[
             left = {key: held for key, held in state.locks.items() if stamped_ms < held.until_ms}
             return state._replace(locks=left), len(state.locks) - len(left)
         case _:
-            return state, UNSAID
+            return state, UNPREDICTED
 
 
 def _publish(state: State, command: PublishConfig) -> tuple[State, Expected]:
@@ -124,7 +126,7 @@ def _publish(state: State, command: PublishConfig) -> tuple[State, Expected]:
 
 
 def _has_room(state: State, namespace: str) -> bool:
-    """Whether there may be one configuration more (docs/quotas.md)."""
+    """Return whether the quota allows another configuration (docs/quotas.md)."""
     if not state.is_quota_enforced or namespace not in state.quotas:
         return True
     return sum(name[0] == namespace for name in state.values) < state.quotas[namespace]
@@ -160,5 +162,5 @@ def _with_releases(state: State, name: Name, releases: Mapping[str, Release]) ->
 
 
 def md5_of(value: int) -> str:
-    """As clients are told it."""
+    """Return the MD5 that clients receive for this value."""
     return hashlib.md5(str(value).encode(), usedforsecurity=False).hexdigest()

@@ -1,4 +1,4 @@
-"""What a follower does with a leader's entries, heartbeats and snapshots (figures 2 and 13 of the paper)."""
+"""How a follower handles entries, heartbeats and snapshots of its leader (figures 2 and 13 of the paper)."""
 
 from nacos_core._core import Appended, LogFull, unpack
 from nacos_core.raft.configuration import CONFIGURATION_BYTE, Configuration
@@ -15,70 +15,74 @@ from nacos_core.raft.messages import (
 from nacos_core.raft.server import Server
 
 
-class Following:
-    """The part of a follower that takes what its leader sends. The term has been looked at before."""
+class Follower:
+    """The follower's part of a server. The caller has already checked the term of each message."""
 
     def __init__(self, server: Server) -> None:
         self._server = server
         self._incoming = (0, 0, 0)
-        """The leader's term, and index and term of the snapshot whose pieces are coming in. Another leader's snapshot
-        may consist of other bytes, though it ends with the same entry."""
+        """Term of the leader, then index and term of the snapshot that is being received. Snapshots of two leaders may
+        differ in their bytes even if they end with the same entry.
+        """
         self._received_bytes = 0
 
     def entries_sent(self, leader_id: str, message: AppendEntries) -> None:
-        """Appends what fits, cuts what differs, and answers once that is durable (section 5.3)."""
+        """Append new entries, truncate conflicting ones, and respond once the log is durable (section 5.3)."""
         server = self._server
         if server.state.is_installing:
             return
         if message.prev_log_index < server.state.commit_index and message.last_index <= server.state.commit_index:
-            # Committed entries agree; an old message must not be looked up in what was compacted.
+            # Committed entries are known to match. Looking them up could fail, because they may be compacted.
             self._answer(leader_id, message, server.state.commit_index)
             return
         _check_configurations(message.entries)
         prev_log_index, prev_log_term = message.prev_log_index, message.prev_log_term
         try:
             if message.entries:
-                answer = server.log.try_append_packed(prev_log_index, prev_log_term, message.entries)
-            else:  # the leader only asks whether the logs agree there
-                answer = server.log.try_append(prev_log_index, prev_log_term, ())
+                result = server.log.try_append_packed(prev_log_index, prev_log_term, message.entries)
+            else:  # a probe: the leader checks whether the logs match at this entry
+                result = server.log.try_append(prev_log_index, prev_log_term, ())
         except LogFull:
-            # Without an answer the leader sends the entries again, now and then, until there is room.
+            # Without a response the leader retries from time to time until there is space.
             server.state.is_refusing = True
             return
         server.state.is_refusing = False
-        if not isinstance(answer, Appended):
+        if not isinstance(result, Appended):
             server.send(
                 leader_id,
                 AppendResponse(
                     server.current_term,
                     False,
                     message.prev_log_index,
-                    answer.last_index,
-                    answer.term or 0,
-                    answer.first_index or 0,
+                    result.last_index,
+                    result.term or 0,
+                    result.first_index or 0,
                 ),
             )
             return
         if message.entries:
-            # Committed entries stay as they are, and those that are compacted could not be read again.
+            # Skip committed entries: they cannot change, and compacted ones cannot be read again.
             server.take_configurations(max(message.prev_log_index, server.state.commit_index) + 1)
-        self._answer(leader_id, message, answer.last_index)
-        server.commit(min(message.leader_commit, answer.last_index))
+        self._answer(leader_id, message, result.last_index)
+        server.commit(min(message.leader_commit, result.last_index))
 
-    def heartbeat_sent(self, leader_id: str, message: Heartbeat) -> None:
-        """The leader lives, and says what is committed of what it knows to match here."""
+    def handle_heartbeat(self, leader_id: str, message: Heartbeat) -> None:
+        """Advance the commit index.
+
+        The leader sends an index only up to which it knows that this log matches its own.
+        """
         server = self._server
         if not server.state.is_installing:
             server.commit(message.commit_index)
         if message.round:
             server.send(leader_id, HeartbeatResponse(server.current_term, message.round))
 
-    def snapshot_sent(self, leader_id: str, message: InstallSnapshot) -> None:
-        """Keeps the pieces as they come; the last one has the snapshot installed."""
+    def handle_install_snapshot(self, leader_id: str, message: InstallSnapshot) -> None:
+        """Collect the pieces of a snapshot and install it after the last one."""
         server = self._server
         identity = (message.term, message.snapshot_index, message.snapshot_term)
         if message.snapshot_index <= server.state.commit_index:
-            # What is known to be committed may still be on its way to the own disk.
+            # Some of the committed entries may not be durable here yet, so the response waits for the log's ticket.
             response = SnapshotResponse(server.current_term, message.snapshot_index, 0, True)
             server.send(leader_id, response, server.log.ticket)
             return
@@ -93,12 +97,12 @@ class Following:
                 server.state.is_installing = True
                 server.effects.append(InstallKeptSnapshot(message.snapshot_index, message.snapshot_term))
                 return
-        # A piece that came twice, or not in its turn, is answered with where the next one has to begin.
+        # Response to a duplicate or reordered piece: the offset at which the next piece must begin.
         response = SnapshotResponse(server.current_term, message.snapshot_index, self._received_bytes, False)
         server.send(leader_id, response)
 
     def snapshot_installed(self, index: int, configuration: Configuration, now: float) -> None:
-        """The stores hold the snapshot, and the log begins behind it or agrees with it."""
+        """Continue after a snapshot: the log now begins after it, or matches it."""
         server = self._server
         state = server.state
         state.is_installing = False
@@ -112,8 +116,11 @@ class Following:
         if state.leader_id:
             server.send(state.leader_id, SnapshotResponse(server.current_term, index, 0, True), server.log.ticket)
 
-    def not_a_member(self, message: NotMember, now: float) -> None:
-        """Believed only if it speaks of a newer configuration than the own. Whoever believes it asks for no votes."""
+    def handle_not_member(self, message: NotMember, now: float) -> None:
+        """Accept the removal only if it comes from a newer configuration than this server's.
+
+        A removed server never campaigns.
+        """
         server = self._server
         if message.configuration_index > server.state.configuration_index and not server.state.is_removed:
             server.become_follower(server.current_term, "", now)
@@ -128,8 +135,8 @@ class Following:
 
 
 def _check_configurations(packed: bytes) -> None:
-    """Raises ValueError for a configuration that cannot be read, while the log can still do without it."""
-    if CONFIGURATION_BYTE not in packed:  # most often: entries need not be looked at
+    """Raise ValueError for an invalid configuration before it is appended to the log."""
+    if CONFIGURATION_BYTE not in packed:  # the common case: skip decoding the entries
         return
     for _, payload in unpack(packed):
         if payload[:1] == bytes((CONFIGURATION_BYTE,)):

@@ -1,4 +1,4 @@
-"""What faults happen to, whichever way the nodes are simulated."""
+"""Interfaces that faults use, for every kind of simulated node."""
 
 from collections.abc import Mapping, Sequence
 from typing import Any, Protocol
@@ -11,114 +11,114 @@ from nacos_core.simulation.timeline import Timeline
 
 
 class Links(Protocol):
-    """The network."""
+    """The simulated network."""
 
     def cut(self, sender_id: str, receiver_id: str) -> None:
-        """Nothing arrives any more in that direction."""
+        """Drop all messages in this direction."""
 
     def slow(self, sender_id: str, receiver_id: str, extra_seconds: float) -> None:
-        """Everything takes up to so much longer."""
+        """Delay messages by up to ``extra_seconds``."""
 
     def lose(self, sender_id: str, receiver_id: str, share: float) -> None:
-        """That share gets lost."""
+        """Lose this share of the messages."""
 
     def mend(self, sender_id: str, receiver_id: str) -> None:
-        """The link is as new."""
+        """Remove all faults of the link."""
 
-    def be_kind(self) -> None:
-        """From now on nothing is lost."""
+    def remove_faults(self) -> None:
+        """Remove all faults and lose no more messages."""
 
 
 class Process(Protocol):
-    """A node that runs."""
+    """A running node."""
 
     stalled_until: float
 
     @property
     def node_id(self) -> str:
-        """What stands on the disk."""
+        """Return the node id, which is stored on the disk."""
 
     @property
     def host(self) -> "Host":
-        """Where it runs."""
+        """Return the host of the process."""
 
     @property
     def replica(self) -> Replica:
-        """The node as a server of Raft."""
+        """Return the Raft replica of the node."""
 
     @property
     def log(self) -> Log:
-        """Its log, open."""
+        """Return the open log."""
 
     def peer_lost(self, node_id: str) -> None:
-        """It notices that a connection has gone."""
+        """Handle the loss of the connection to a peer."""
 
 
 class Host(Protocol):
     """A machine with its disk."""
 
     wall_offset_ms: int
-    boot: int
+    incarnation: int
     is_damaged: bool
-    """Its disk is lost: it does not start any more."""
+    """The disk is lost, and the host never starts again."""
 
     @property
     def node_id(self) -> str:
-        """What stands on its disk."""
+        """Return the node id, which is stored on the disk."""
 
     @property
     def disk(self) -> Disk:
-        """It stays when the process goes."""
+        """Return the disk, which survives the process."""
 
     @property
     def process(self) -> Process | None:
-        """None: it does not run."""
+        """Return the running process; None if there is none."""
 
     def crash(self, *, is_power_cut: bool) -> None:
-        """The process is gone."""
+        """End the process at once."""
 
 
 class Cluster(Protocol):
-    """All of them, and their operator."""
+    """All hosts of a cluster, and their operator."""
 
     lost_ids: set[str]
 
     @property
     def timeline(self) -> Timeline:
-        """Simulated time."""
+        """Return the source of simulated time."""
 
     @property
     def links(self) -> Links:
-        """Between the machines."""
+        """Return the links between the hosts."""
 
     @property
     def hosts(self) -> Mapping[str, Any]:
-        """By the ids of their nodes, in a defined order."""
+        """Return the hosts by node id, in a defined order."""
 
     @property
     def tasks(self) -> Sequence[object]:
-        """What the operator has still to do."""
+        """Return the membership changes that the operator still has to make."""
 
     def leader(self) -> Any:
-        """The process that leads, if any."""
+        """Return the process of the leader; None if there is none."""
 
     def configuration(self) -> Configuration | None:
-        """The leader's, once it is committed."""
+        """Return the leader's configuration if it is committed."""
 
     def may_lose(self, node_id: str) -> bool:
-        """Whether that is not too many."""
+        """Return whether the node may lose its disk or be removed without the loss of a majority."""
 
     def restart_later(self, host: Any, delay_seconds: float) -> None:
-        """A while from now."""
+        """Restart a host after a delay."""
 
     def replace(self, host: Any) -> None:
-        """Its disk is lost."""
+        """Replace a node with a lost disk."""
 
     def grow(self, *, is_learner: bool) -> None:
-        """One node more."""
+        """Add a node."""
 
     def shrink(self, node_id: str) -> None:
-        """One node less."""
+        """Remove a node."""
 
     def move(self, node_id: str) -> None:
-        """A node gets another address."""
+        """Give a node another address."""

@@ -1,0 +1,1 @@
+"""Raft commands: their encoding, how they are proposed, and how they change the stores."""

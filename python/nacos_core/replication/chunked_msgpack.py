@@ -1,0 +1,34 @@
+"""Encoding of msgpack with a very long byte string. The bytes are copied in pieces, so that other threads can run.
+
+A snapshot may have hundreds of megabytes. The ordinary encoder copies them without releasing the interpreter, which
+would block all requests.
+"""
+
+import io
+
+import msgspec
+
+from nacos_core import limits
+
+_ARRAY, _ARRAY_LENGTH_MAX = 0x90, 15
+_BYTES = b"\xc6"
+"""Type byte of msgpack "bin 32", which is followed by a big-endian length of 4 bytes."""
+
+_encode = msgspec.msgpack.Encoder().encode
+
+
+def encode(whole: msgspec.Struct, name: str) -> bytes:
+    """Encode an array-like struct so that ``msgspec`` can decode it. ``name`` is the field with the long bytes."""
+    fields = msgspec.structs.astuple(whole)
+    at = whole.__struct_fields__.index(name)
+    long = fields[at]
+    assert len(fields) <= _ARRAY_LENGTH_MAX, "longer arrays need another type byte"
+    written = io.BytesIO()
+    written.write(bytes([_ARRAY + len(fields)]))
+    written.writelines(map(_encode, fields[:at]))
+    written.write(_BYTES + len(long).to_bytes(4, "big"))
+    view = memoryview(long)
+    for first in range(0, len(long), limits.COPIED_BYTES):
+        written.write(view[first : first + limits.COPIED_BYTES])
+    written.writelines(map(_encode, fields[at + 1 :]))
+    return written.getvalue()  # returned without a copy
