@@ -1,1 +1,1 @@
-"""Who may: passwords, tokens and what a request says about its sender. No trio and no IO in here."""
+"""Authentication and authorization: passwords, tokens and the identity of requests. No trio and no IO."""

@@ -1,4 +1,4 @@
-"""How often an address may guess passwords, and which passwords are known to be right or wrong."""
+"""Limits for guessing passwords, and a cache of passwords that were checked."""
 
 import hashlib
 import hmac
@@ -8,51 +8,52 @@ from nacos_core.auth.identity import Password
 
 
 class FailedLogins:
-    """Counts wrong passwords by address in windows of fixed length. Each password counts once.
+    """Counts wrong passwords by address in windows of fixed length. The caller reports each wrong password once.
 
-    A right one takes back what was wrong for the same user alone: else whoever has a password could try those of others
-    without end.
+    A correct password clears only the failures of the same user. Otherwise an attacker with one password could guess
+    those of other users without limit.
     """
 
     def __init__(self) -> None:
         self._windows: dict[str, tuple[float, list[str]]] = {}
-        """When it ends, and for whom each password was wrong."""
+        """End of the window, and the user of each wrong password."""
 
     def wait_seconds(self, address: str, user: str, now: float) -> float:
-        """How long this address has to wait before its next try for a user; 0 if it may try now."""
+        """Return the time until this address may try another password for a user; 0 if it may try now."""
         ends_at, users = self._windows.get(address, (0.0, []))
         is_over = users.count(user) >= limits.LOGIN_FAILURES_MAX or len(users) >= limits.LOGIN_FAILURES_OF_ADDRESS_MAX
         return ends_at - now if now < ends_at and is_over else 0.0
 
     def failed(self, address: str, user: str, now: float) -> None:
-        """A wrong password came from there."""
+        """Count a wrong password."""
         ends_at, users = self._windows.pop(address, (0.0, []))
         if ends_at <= now:
             ends_at, users = now + limits.LOGIN_FAILURE_WINDOW_SECONDS, []
         if len(self._windows) >= limits.LOGIN_ADDRESSES_COUNT_MAX:
             del self._windows[next(iter(self._windows))]
-        # Nobody has a longer name.
+        # No account has a longer name.
         self._windows[address] = (ends_at, [*users, user[: limits.ACCOUNT_NAME_CHARACTERS_MAX]])
 
     def succeeded(self, address: str, user: str) -> None:
-        """The right password came from there."""
+        """Clear the failures of this user from this address."""
         if address in self._windows:
             ends_at, users = self._windows[address]
             self._windows[address] = (ends_at, [each for each in users if each != user])
 
 
-class SlowLane:
-    """Lets an address that guessed too often try one more password every few seconds.
+class LoginQueue:
+    """Rate limit for addresses with too many failures: one more password every few seconds.
 
-    Each new password gets a turn, so that a right one is let in after a bounded time although others go on guessing.
+    Each new password gets a place in the queue. A correct one is therefore accepted after a bounded time, even if
+    others behind the same address go on guessing.
     """
 
     def __init__(self) -> None:
         self._addresses: dict[str, tuple[float, dict[bytes, float]]] = {}
-        """When the next turn is free, and the time of each turn that was given, by the digest of a login."""
+        """By address: time of the next free turn, and the assigned turns by digest of the login."""
 
     def wait_seconds(self, address: str, login: bytes, now: float) -> float:
-        """Return the time until the turn of a login; 0: it is now, and the login must be checked."""
+        """Return the time until the turn of a login. 0 means that the caller must check the login now."""
         next_at, turns = self._addresses.pop(address, (now, {}))
         turns = {each: at for each, at in turns.items() if now < at + limits.LOGIN_TURN_KEPT_SECONDS}
         if login not in turns and len(turns) < limits.LOGIN_TURNS_COUNT_MAX:
@@ -68,10 +69,10 @@ class SlowLane:
 
 
 class CheckedPasswords:
-    """Remembers which user names and passwords were right or wrong, by a keyed digest and never in clear.
+    """Remembers which logins were correct or wrong. It stores keyed digests, never passwords.
 
-    The hash that they were compared with is a part of the digest: a new password of the user makes all of them unknown.
-    Wrong ones have a table of their own, so that guessing does not displace right ones.
+    The digest covers the password hash that the login was compared with. A new password of the user therefore
+    invalidates all entries. Wrong logins have a table of their own, so that guessing does not evict correct ones.
     """
 
     def __init__(self, key: bytes) -> None:
@@ -81,14 +82,14 @@ class CheckedPasswords:
         """Both in the order of their last use."""
 
     def remember(self, login: Password, password_hash: str, *, is_right: bool) -> None:
-        """Keep the result of a check; the one that was not used for the longest time makes room."""
+        """Store the result of a check. A full table evicts the login that was not used for the longest time."""
         known = self._right if is_right else self._wrong
         if len(known) >= limits.PASSWORD_CACHE_COUNT_MAX:
             del known[next(iter(known))]
         known[self.digest(login, password_hash)] = None
 
     def recall(self, login: Password, password_hash: str) -> bool | None:
-        """Return whether the password is right; None if it was not checked."""
+        """Return whether the password is correct, or None if it was not checked yet."""
         digest = self.digest(login, password_hash)
         for known, is_right in ((self._right, True), (self._wrong, False)):
             if digest in known:
@@ -98,6 +99,6 @@ class CheckedPasswords:
         return None
 
     def digest(self, login: Password, password_hash: str) -> bytes:
-        """Return what stands for a login in memory."""
+        """Return the keyed digest of a login."""
         text = f"{password_hash}:{len(login.user)}:{login.user}{login.password}".encode("utf-8", "surrogatepass")
         return hmac.digest(self._key, text, hashlib.sha256)

@@ -1,4 +1,4 @@
-"""What a request says about who sent it (protocol/semantics.md section 6, "Identity sources")."""
+"""The credentials in a request (protocol/semantics.md section 6, "Identity sources")."""
 
 import base64
 from collections.abc import Mapping
@@ -8,12 +8,12 @@ from typing import Final, TypeAlias
 from nacos_core.limits import CREDENTIAL_CHARACTERS_MAX
 
 ADMINISTRATOR: Final = "nacos"
-"""The name of the one who may do everything."""
+"""Name of the administrator."""
 
 
 @dataclass(frozen=True, slots=True)
 class Token:
-    """A token that a login gave."""
+    """An access token, issued by a login."""
 
     text: str = field(repr=False)
 
@@ -29,27 +29,30 @@ class Password:
 Identity: TypeAlias = Token | Password | None
 
 
-def identity_of(headers: Mapping[str, str], parameters: Mapping[str, str]) -> Identity:
-    """``headers`` must have names in lower case. A token comes before a password, a header before a parameter."""
+def read_identity(headers: Mapping[str, str], parameters: Mapping[str, str]) -> Identity:
+    """Return the credentials of a request. ``headers`` must have lower-case names.
+
+    A token has precedence over a password, and a header over a parameter.
+    """
     token = headers.get("accesstoken") or parameters.get("accessToken") or _bearer(headers.get("authorization", ""))
     token = token or _bearer(parameters.get("Authorization", ""))
     if token:
         return Token(token)
     user = headers.get("username") or parameters.get("username")
     password = headers.get("password") or parameters.get("password")
-    # Last, because proxies with a login of their own hand on what was for them.
-    return login_of(user, password) or _basic(headers.get("authorization", ""))
+    # Basic authentication comes last: proxies with their own login forward a header that was meant for them.
+    return read_login(user, password) or _basic(headers.get("authorization", ""))
 
 
-def login_of(user: str | None, password: str | None) -> Password | None:
-    """A user name and password of sensible length, or None."""
+def read_login(user: str | None, password: str | None) -> Password | None:
+    """Return the login, or None if the user name or the password is missing or too long."""
     if not user or not password or max(len(user), len(password)) > CREDENTIAL_CHARACTERS_MAX:
         return None
     return Password(user, password)
 
 
 def _basic(authorization: str) -> Password | None:
-    """The user name and password of basic authentication (RFC 7617)."""
+    """Return the login of basic authentication (RFC 7617)."""
     scheme, _, encoded = authorization.partition(" ")
     if scheme.lower() != "basic":
         return None
@@ -57,7 +60,7 @@ def _basic(authorization: str) -> Password | None:
         user, _, password = base64.b64decode(encoded.strip(), validate=True).decode().partition(":")
     except ValueError:  # binascii.Error and UnicodeDecodeError
         return None
-    return login_of(user, password)
+    return read_login(user, password)
 
 
 def _bearer(authorization: str) -> str:

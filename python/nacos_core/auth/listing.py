@@ -1,8 +1,8 @@
-"""Which names are like what somebody looks for."""
+"""Search patterns for names."""
 
 
-def is_like(name: str, pattern: str) -> bool:
-    """Whether the whole name is like the pattern, in which ``*`` stands for any text."""
+def matches_pattern(name: str, pattern: str) -> bool:
+    """Return whether the whole name matches the pattern, in which ``*`` stands for any text."""
     first, *rest = pattern.split("*")
     if not rest:
         return name == first

@@ -1,11 +1,13 @@
-"""Slow salted hashes of passwords: scrypt (RFC 7914), with its costs in the stored text so that they can be raised."""
+"""Slow salted password hashes: scrypt (RFC 7914). The hash text includes its costs, so that they can be raised."""
 
 import base64
 import hashlib
 import hmac
 from typing import Final
 
-# OWASP's Password Storage Cheat Sheet: N = 2^14, r = 8, p = 5; 16 MiB while it runs.
+from nacos_core.auth.bcrypt_hashes import is_bcrypt, verify_bcrypt
+
+# Recommended by OWASP's Password Storage Cheat Sheet: N = 2^14, r = 8, p = 5. Hashing needs 16 MiB of memory.
 LOG2_N: Final = 14
 BLOCK_SIZE: Final = 8
 PARALLEL: Final = 5
@@ -16,21 +18,23 @@ _SCHEME: Final = "scrypt"
 
 
 def hash_password(password: str, salt: bytes) -> str:
-    """Takes some hundred milliseconds of one core; ``salt`` must be random, once for each password."""
+    """Hash a password; this takes some hundred milliseconds of one core. Each password needs a new random ``salt``."""
     digest = _digest(password, salt, LOG2_N, BLOCK_SIZE, PARALLEL)
     costs = f"{LOG2_N}${BLOCK_SIZE}${PARALLEL}"
     return f"{_SCHEME}${costs}${base64.b64encode(salt).decode()}${base64.b64encode(digest).decode()}"
 
 
 def verify_password(password: str, stored: str) -> bool:
-    """Takes the same time whether it is right or wrong.
+    """Return whether the password is correct. The duration does not depend on the result.
 
     Raises:
-        ValueError: ``stored`` is no hash that this module made.
+        ValueError: ``stored`` was made neither by this module nor by Nacos.
     """
+    if is_bcrypt(stored):
+        return verify_bcrypt(password, stored)
     scheme, log2_n, block_size, parallel, salt, digest = stored.split("$")
     if scheme != _SCHEME:
-        raise ValueError(f"unknown kind of password hash {scheme!r}")
+        raise ValueError(f"unknown type of password hash {scheme!r}, expected {_SCHEME!r}")
     made = _digest(password, base64.b64decode(salt), int(log2_n), int(block_size), int(parallel))
     return hmac.compare_digest(made, base64.b64decode(digest))
 

@@ -1,4 +1,4 @@
-"""What users and roles may be called, and which of them are not to be touched (protocol/semantics.md section 6)."""
+"""Rules for accounts: names, passwords, permissions and access tokens (protocol/semantics.md section 6)."""
 
 import re
 from typing import Final
@@ -8,25 +8,30 @@ from nacos_core.auth.identity import ADMINISTRATOR
 from nacos_core.errors import InvalidParameter
 
 ADMINISTRATOR_ROLE: Final = "ROLE_ADMIN"
-"""The role of the administrator; nobody else has it."""
+"""Role of administrators. The first one, ``nacos``, always has it."""
+READER_ROLE: Final = "ROLE_READ_ALL"
+"""Role of users who may read everything, also what only administrators can read otherwise, and change nothing."""
+BUILT_IN_PERMISSIONS: Final = {READER_ROLE: ("r", "*:*")}
+"""Action and resource by role. They cannot be changed."""
 
+_DAY_MS: Final = 86_400_000
 _is_name = re.compile(r"[^\s\x00-\x1f\x7f]+").fullmatch
 
 
 class AccountRefused(InvalidParameter):
-    """A user, a role or a permission cannot be made, changed or removed like that."""
+    """A user, role or permission is invalid or protected."""
 
 
 def check_new_user(name: str) -> None:
-    """Raises ``AccountRefused`` for a name that cannot be used, or the administrator's."""
+    """Raise ``AccountRefused`` for an invalid name, or the name of the administrator."""
     _check_name("username", name)
     if name == ADMINISTRATOR:
-        text = f"User `{ADMINISTRATOR}` is the administrator: POST /nacos/v3/auth/user/admin makes it if there is none"
+        text = f"User `{ADMINISTRATOR}` is the administrator: create it with POST /nacos/v3/auth/user/admin"
         raise AccountRefused(text)
 
 
 def check_password(password: str) -> None:
-    """Raises ``AccountRefused`` for one that is blank, or longer than any login may be."""
+    """Raise ``AccountRefused`` for a blank password, or one that is too long to log in with."""
     if not password.strip():
         raise AccountRefused("the password is blank")
     if len(password) > limits.CREDENTIAL_CHARACTERS_MAX:
@@ -34,20 +39,37 @@ def check_password(password: str) -> None:
 
 
 def check_new_role(role: str) -> None:
-    """Raises ``AccountRefused`` for a name that cannot be used, or the administrator's role."""
+    """Raise ``AccountRefused`` for an invalid name."""
     _check_name("role", role)
-    if role == ADMINISTRATOR_ROLE:
-        raise AccountRefused(f"role '{ADMINISTRATOR_ROLE}' is not permitted to create!")
 
 
-def check_role_to_end(role: str) -> None:
-    """Raises ``AccountRefused`` for the administrator's role."""
-    if role == ADMINISTRATOR_ROLE:
+def check_role_removable(role: str, user: str) -> None:
+    """Raise ``AccountRefused`` if ``nacos`` would lose the role of administrators. Empty ``user``: all users."""
+    if role == ADMINISTRATOR_ROLE and user in ("", ADMINISTRATOR):
         raise AccountRefused(f"role '{ADMINISTRATOR_ROLE}' is not permitted to delete!")
 
 
+def check_role_changeable(role: str) -> None:
+    """Raise ``AccountRefused`` for a role whose permissions are built in."""
+    if role in (ADMINISTRATOR_ROLE, READER_ROLE):
+        raise AccountRefused(f"the permissions of the role '{role}' cannot be changed: use another role")
+
+
+def check_new_token(name: str, role: str, expires_ms: int, now_ms: int) -> None:
+    """Raise ``AccountRefused`` for an invalid name, role or end of an access token. The role may be empty."""
+    _check_name("name", name)
+    if role:
+        check_new_role(role)
+    days = (expires_ms - now_ms) / _DAY_MS
+    if not 0 < days <= limits.ACCESS_TOKEN_DAYS_MAX:
+        text = (
+            f"the end of the token is {days:.1f} days from now, it must be within {limits.ACCESS_TOKEN_DAYS_MAX} days"
+        )
+        raise AccountRefused(text)
+
+
 def check_permission(resource: str, action: str) -> None:
-    """Raises ``AccountRefused`` for what the core could not read."""
+    """Raise ``AccountRefused`` for a permission that the core cannot parse."""
     if len(resource) > limits.PERMISSION_CHARACTERS_MAX:
         raise AccountRefused(f"the resource is too long, over {limits.PERMISSION_CHARACTERS_MAX} characters")
     try:

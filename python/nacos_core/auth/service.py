@@ -1,4 +1,4 @@
-"""Turns what is asked for into a command about users, or says why that makes no sense."""
+"""Builds the commands that change users, roles, permissions and access tokens."""
 
 import base64
 from collections.abc import Callable
@@ -6,77 +6,89 @@ from typing import TYPE_CHECKING
 
 from nacos_core import limits
 from nacos_core.auth import rules
+from nacos_core.auth.access_tokens import create_secret, digest_of
 from nacos_core.auth.accounts import ADMINISTRATOR_EXISTS, Accounts
+from nacos_core.auth.bcrypt_hashes import check_bcrypt
 from nacos_core.auth.identity import ADMINISTRATOR
 from nacos_core.auth.passwords import SALT_BYTES, hash_password
 from nacos_core.auth.rules import AccountRefused
-from nacos_core.commands import (
+from nacos_core.errors import Overloaded
+from nacos_core.replication.commands import (
+    AddToken,
     BindRole,
     CreateUser,
     ForbidRole,
     PermitRole,
+    RemoveToken,
     RemoveUser,
     SetAdministrator,
     SetPassword,
     UnbindRole,
 )
-from nacos_core.errors import Overloaded
 
 if TYPE_CHECKING:
-    from nacos_core.surroundings import Aside
+    from nacos_core.runtime import ThreadRunner
 
 _PASSWORD_BYTES = 18
 
 
 class AccountService:
-    """Commands about users, roles and permissions.
+    """Builder of the commands about users, roles, permissions and access tokens.
 
-    Every method that gives a command raises ``AccountRefused``, which says what cannot be done.
+    Every method that builds a command raises ``AccountRefused`` if the request is invalid.
 
     Args:
-        aside: has passwords hashed, which takes some hundred milliseconds and 16 MiB each: one after the other.
+        run_in_thread: runs password hashing, one call at a time. Each takes some hundred milliseconds and 16 MiB.
     """
 
-    def __init__(self, accounts: Accounts, entropy: Callable[[int], bytes], aside: "Aside") -> None:
+    def __init__(self, accounts: Accounts, random_bytes: Callable[[int], bytes], run_in_thread: "ThreadRunner") -> None:
         self.known = accounts
-        """As they are now."""
-        self._entropy = entropy
-        self._aside = aside
+        """Current accounts."""
+        self._random_bytes = random_bytes
+        self._run_in_thread = run_in_thread
         self._changing: set[str] = set()
-        """Users who are changing their own passwords."""
+        """Users whose change of their own password is in progress."""
 
-    def made_up_password(self) -> str:
-        """One that nobody can guess."""
-        return base64.urlsafe_b64encode(self._entropy(_PASSWORD_BYTES)).decode()
+    def generate_password(self) -> str:
+        """Return a random password."""
+        return base64.urlsafe_b64encode(self._random_bytes(_PASSWORD_BYTES)).decode()
 
-    async def first_administrator(self, password: str) -> SetAdministrator:
-        """The command that makes the administrator, if there is none."""
+    async def build_create_administrator(self, password: str) -> SetAdministrator:
+        """Build the command that creates the administrator. There must be none yet."""
         if self.known.administrator is not None:
             raise AccountRefused(ADMINISTRATOR_EXISTS)
         return await self._administrator(password, only_if_none=True)
 
-    async def creation(self, user: str, password: str) -> CreateUser:
-        """The command that makes a user."""
+    async def build_create_user(self, user: str, password: str) -> CreateUser:
+        """Build the command that creates a user."""
         rules.check_new_user(user)
         rules.check_password(password)
         if self.known.password_hash(user) is not None:
             raise AccountRefused(f"user '{user}' already exist!")
         return CreateUser(user, await self._hash(password))
 
-    async def password_change(self, user: str, password: str) -> SetPassword | SetAdministrator:
-        """The command that gives a user another password, as the administrator wants it."""
+    def build_import_user(self, user: str, password_hash: str) -> CreateUser:
+        """Build the command that creates a user with the password hash that Nacos has stored."""
+        rules.check_new_user(user)
+        check_bcrypt(password_hash)
+        return CreateUser(user, password_hash)
+
+    async def build_set_password(self, user: str, password: str) -> SetPassword | SetAdministrator:
+        """Build the command with which an administrator sets the password of a user."""
         rules.check_password(password)
-        if self.known.is_administrator(user):
+        if self.known.is_first_administrator(user):
             return await self._administrator(password, only_if_none=False)
         if self.known.password_hash(user) is None:
             raise AccountRefused(f"user {user} not exist!")
         return SetPassword(user, await self._hash(password))
 
-    async def own_password_change(self, user: str, password: str) -> SetPassword:
-        """As ``password_change``, by the user: refused if the administrator gives it another one meanwhile.
+    async def build_set_own_password(self, user: str, password: str) -> SetPassword:
+        """Build the command with which users change their own password.
+
+        The log refuses it if the administrator sets another password in the meantime.
 
         Raises:
-            Overloaded: the user does that already. Everybody may, and must not keep the node busy with it.
+            Overloaded: a change by this user is in progress. Hashing is expensive, and every user may call this.
         """
         rules.check_password(password)
         old_password_hash = self.known.password_hash(user)
@@ -90,35 +102,50 @@ class AccountService:
         finally:
             self._changing.remove(user)
 
-    def removal(self, user: str) -> RemoveUser:
-        """The command that removes a user."""
+    def build_remove_user(self, user: str) -> RemoveUser:
+        """Build the command that removes a user."""
         if user == ADMINISTRATOR:
             raise AccountRefused(f"cannot delete admin: {user}")
         return RemoveUser(user)
 
-    def binding(self, role: str, user: str) -> BindRole:
-        """The command that gives a user a role."""
+    def build_bind_role(self, role: str, user: str) -> BindRole:
+        """Build the command that gives a user a role."""
         rules.check_new_role(role)
-        return BindRole(role, user)
+        return BindRole(role, user, is_built_in=role == rules.READER_ROLE)
 
-    def unbinding(self, role: str, user: str) -> UnbindRole:
-        """The command that takes a role from a user, or without a name from all."""
-        rules.check_role_to_end(role)
+    def build_unbind_role(self, role: str, user: str) -> UnbindRole:
+        """Build the command that takes a role from a user. An empty ``user`` removes the role from all users."""
+        rules.check_role_removable(role, user)
         return UnbindRole(role, user)
 
-    def permission(self, role: str, resource: str, action: str) -> PermitRole:
-        """The command that lets a role do something."""
+    def build_grant_permission(
+        self, role: str, resource: str, action: str, *, creates_role: bool = False
+    ) -> PermitRole:
+        """Build the command that grants a permission to a role."""
+        rules.check_role_changeable(role)
         rules.check_permission(resource, action)
-        return PermitRole(role, resource, action)
+        if creates_role:
+            rules.check_new_role(role)
+        return PermitRole(role, resource, action, creates_role)
 
-    def permission_end(self, role: str, resource: str, action: str) -> ForbidRole:
-        """The command that takes a permission from a role."""
+    def build_revoke_permission(self, role: str, resource: str, action: str) -> ForbidRole:
+        """Build the command that revokes a permission of a role."""
         return ForbidRole(role, resource, action)
+
+    def build_add_token(self, name: str, role: str, expires_ms: int, now_ms: int) -> tuple[AddToken, str]:
+        """Build the command that adds an access token, and return it with the secret, which is not stored."""
+        rules.check_new_token(name, role, expires_ms, now_ms)
+        secret = create_secret(self._random_bytes)
+        return AddToken(name, role, digest_of(secret), expires_ms), secret
+
+    def build_remove_token(self, name: str) -> RemoveToken:
+        """Build the command that removes an access token."""
+        return RemoveToken(name)
 
     async def _administrator(self, password: str, *, only_if_none: bool) -> SetAdministrator:
         rules.check_password(password)
-        token_key = self._entropy(limits.KEY_BYTES_MIN)
+        token_key = self._random_bytes(limits.KEY_BYTES_MIN)
         return SetAdministrator(ADMINISTRATOR, await self._hash(password), token_key, only_if_none)
 
     async def _hash(self, password: str) -> str:
-        return await self._aside(hash_password, password, self._entropy(SALT_BYTES))
+        return await self._run_in_thread(hash_password, password, self._random_bytes(SALT_BYTES))

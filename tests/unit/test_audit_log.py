@@ -1,0 +1,101 @@
+"""The audit log of a node: files of limited size, and searches in them."""
+
+from __future__ import annotations
+
+import errno
+import json
+from typing import TYPE_CHECKING
+
+import pytest
+import trio
+
+from nacos_core import limits
+from nacos_core.auth.audit import AuditEntry, AuditQuery, describe
+from nacos_core.drivers.audit import AuditLog
+from nacos_core.replication import commands
+from nacos_core.system.storage import Folder
+
+if TYPE_CHECKING:
+    from pathlib import Path
+
+LAST = 2**63
+
+
+def make_log(folder: Path) -> AuditLog:
+    storage = Folder(folder, is_lasting=False)
+    return AuditLog(storage=storage, wall_clock=lambda: 1000, run_in_thread=trio.to_thread.run_sync)
+
+
+def add(log: AuditLog, *, user: str = "ann", object: str = "a") -> int:
+    number = log.next_id()
+    log.add(AuditEntry(number, "", user, "10.0.0.1", "config.publish", object))
+    return number
+
+
+def file_sizes(folder: Path) -> dict[str, int]:
+    return {path.name: path.stat().st_size for path in folder.glob("audit*")}
+
+
+async def test_search_returns_the_newest_matches_first(tmp_path: Path) -> None:
+    log = make_log(tmp_path)
+    numbers = [add(log, user=user, object=object) for user, object in (("ann", "a"), ("bob", "a"), ("ann", "b"))]
+    assert numbers == [1_000_000, 1_000_001, 1_000_002], "entries of one millisecond have different ids"
+    assert [each.id for each in await log.find(AuditQuery(LAST, 2))] == [1_000_002, 1_000_001]
+    assert [each.id for each in await log.find(AuditQuery(LAST, 9, user="ann"))] == [1_000_002, 1_000_000]
+    assert [each.id for each in await log.find(AuditQuery(1_000_002, 9, user="ann", object="a"))] == [1_000_000]
+
+
+async def test_files_are_rotated_and_bounded(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(limits, "AUDIT_FILE_BYTES", 500)
+    monkeypatch.setattr(limits, "AUDIT_FILES_COUNT", 3)
+    log = make_log(tmp_path)
+    for _ in range(30):
+        newest = add(log)
+        found = await log.find(AuditQuery(LAST, 100))
+    sizes = file_sizes(tmp_path)
+    assert sorted(sizes) == ["audit.1.jsonl", "audit.2.jsonl", "audit.jsonl"]
+    assert max(sizes.values()) <= 500
+    assert 3 < len(found) < 30
+    assert [each.id for each in found] == list(range(newest, newest - len(found), -1)), "the oldest ones are gone"
+
+
+async def test_entries_survive_a_full_disk_and_an_incomplete_line(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    (tmp_path / "audit.jsonl").write_bytes(b'{"id": 1, "ti')
+    log = make_log(tmp_path)
+
+    def refuse(*_: object) -> None:
+        raise OSError(errno.ENOSPC, "No space left on device")
+
+    with monkeypatch.context() as patch:
+        patch.setattr(Folder, "append", refuse)
+        monkeypatch.setattr(limits, "AUDIT_WAITING_COUNT_MAX", 2)
+        kept = [add(log), add(log)]
+        add(log)
+        assert await log.find(AuditQuery(LAST, 9)) == []
+        assert log.lost_count == 1
+    log.close()
+    lines = (tmp_path / "audit.jsonl").read_text().splitlines()[1:]
+    assert [json.loads(line)["id"] for line in lines] == kept
+    add(log)
+    assert [each.id for each in await log.find(AuditQuery(LAST, 9))] == kept[::-1], "nothing is written after the end"
+
+
+@pytest.mark.parametrize(
+    "command",
+    [
+        commands.CreateUser("ann", "secret"),
+        commands.SetPassword("ann", "secret", "secret"),
+        commands.SetAdministrator("nacos", "secret", b"secret"),
+        commands.AddToken("ci", "deploys", b"secret", 1),
+        commands.ChangeMetadata("dev", "G", "orders", b'{"change":"cluster.update","cluster":{"pwd":"secret"}}'),
+        commands.PublishConfig("dev", "G", "a", b"secret", "text"),
+        commands.PublishGray("dev", "G", "a", "beta", 1, "beta", "10.0.0.1", b"secret", "text"),
+    ],
+)
+def test_description_of_a_change_has_no_secret(command: commands.Command) -> None:
+    action, object, detail = describe(command)
+    assert action
+    assert object
+    assert "secret" not in f"{action}{object}{detail}"
