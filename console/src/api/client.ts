@@ -1,0 +1,143 @@
+/** Typed requests to the node. The types come from its API document (`npm run types`). */
+
+import type { paths } from "../../build/api";
+
+type Method = "get" | "post" | "put" | "delete";
+type PathsWith<M extends Method> = {
+  [P in keyof paths]: paths[P] extends { [K in M]: { responses: unknown } } ? P : never;
+}[keyof paths];
+type Operation<P extends keyof paths, M extends Method> = paths[P] extends { [K in M]: infer O } ? O : never;
+type QueryOf<O> = O extends { parameters: { query?: infer Q } }
+  ? [Exclude<Q, undefined>] extends [never]
+    ? Record<string, never>
+    : Exclude<Q, undefined>
+  : never;
+type FormOf<O> = O extends { requestBody?: { content: { "application/x-www-form-urlencoded": infer F } } } ? F : object;
+type Content<O> = O extends { responses: { 200: { content: { "application/json": infer C } } } } ? C : unknown;
+/** Data of a response: results carry it in `data`. */
+type DataOf<O> = Content<O> extends { code: number } ? Exclude<Content<O>["data" & keyof Content<O>], undefined> : Content<O>;
+export type Data<P extends keyof paths, M extends Method = "get"> = DataOf<Operation<P, M>>;
+
+/** Everything that can go wrong with a request. */
+export class ApiError extends Error {
+  /** HTTP status; 0: the node did not answer. */
+  readonly status: number;
+  /** Code of the result; 0: the response has none. */
+  readonly code: number;
+
+  constructor(status: number, code: number, message: string) {
+    super(message);
+    this.name = "ApiError";
+    this.status = status;
+    this.code = code;
+  }
+
+  /** Someone else changed the resource (`casMd5`). */
+  get isConflict(): boolean {
+    return this.code === 20005;
+  }
+
+  get isMissing(): boolean {
+    return this.status === 404 || this.code === 20004;
+  }
+
+  get isForbidden(): boolean {
+    return this.status === 403;
+  }
+
+  /** The request had no valid token. */
+  get isLoginNeeded(): boolean {
+    return this.status === 403 && LOGIN_NEEDED.test(this.message);
+  }
+}
+
+const LOGIN_NEEDED = /^(user not found!|token expired!|token invalid!|unknown user!)$/i;
+
+interface Login {
+  /** Return the token of the user; null if there is none. */
+  token(): string | null;
+  /** Called when the node wants a new login. The promise ends after the next one; without it, the request fails. */
+  expired(): Promise<void> | undefined;
+}
+let login: Login = { token: () => null, expired: () => undefined };
+
+export function useLogin(given: Login): void {
+  login = given;
+}
+
+type Values = Record<string, string | number | boolean | undefined>;
+
+function encode(values: object): URLSearchParams {
+  const given = Object.entries(values as Values).filter((pair) => pair[1] !== undefined);
+  return new URLSearchParams(given.map(([name, value]) => [name, String(value)]));
+}
+
+/**
+ * Send a request and return its response. Every failure is an `ApiError`. If the login has expired, the request waits
+ * for the next one, so that nothing is lost.
+ */
+export async function send(method: string, path: string, init: RequestInit = {}): Promise<Response> {
+  const headers = new Headers(init.headers);
+  const token = login.token();
+  if (token) headers.set("accessToken", token);
+  let response: Response;
+  try {
+    response = await fetch(path, { credentials: "omit", ...init, method, headers, cache: "no-store" });
+  } catch (error) {
+    if (init.signal?.aborted) throw error;
+    throw new ApiError(0, 0, "The node does not answer.");
+  }
+  if (response.ok) return response;
+  const { code, message } = explain(await response.text());
+  const error = new ApiError(response.status, code, message || `HTTP ${response.status}`);
+  if (!error.isLoginNeeded) throw error;
+  if (login.token() === token) {
+    const nextLogin = login.expired();
+    if (!nextLogin) throw error;
+    await nextLogin;
+    init.signal?.throwIfAborted();
+  }
+  return send(method, path, init);
+}
+
+/** Return code and message of an error: a result, an error page, or a text. */
+function explain(text: string): { code: number; message: string } {
+  try {
+    const { code = 0, message = "", data } = JSON.parse(text);
+    // The data of a result says more than its message, which only names the code.
+    return { code, message: typeof data === "string" && data ? data : message };
+  } catch {
+    return { code: 0, message: text.trim().slice(0, 500) };
+  }
+}
+
+async function read(response: Response): Promise<unknown> {
+  const body = await response.json();
+  if (typeof body !== "object" || body === null || !("code" in body)) return body;
+  if (body.code !== 0) throw new ApiError(response.status, body.code, body.data || body.message);
+  return body.data;
+}
+
+/** `api.get(path, query)` and the like return the data of the response. */
+export const api = {
+  async get<P extends PathsWith<"get">>(
+    path: P,
+    query: QueryOf<Operation<P, "get">>,
+    signal?: AbortSignal,
+  ): Promise<Data<P>> {
+    const text = encode(query ?? {}).toString();
+    return (await read(await send("GET", path + (text && `?${text}`), signal ? { signal } : {}))) as Data<P>;
+  },
+  async post<P extends PathsWith<"post">>(path: P, form: FormOf<Operation<P, "post">>): Promise<Data<P, "post">> {
+    return (await read(await send("POST", path, { body: encode(form as object) }))) as Data<P, "post">;
+  },
+  async put<P extends PathsWith<"put">>(path: P, form: FormOf<Operation<P, "put">>): Promise<Data<P, "put">> {
+    return (await read(await send("PUT", path, { body: encode(form as object) }))) as Data<P, "put">;
+  },
+  async delete<P extends PathsWith<"delete">>(
+    path: P,
+    query: QueryOf<Operation<P, "delete">>,
+  ): Promise<Data<P, "delete">> {
+    return (await read(await send("DELETE", `${path}?${encode(query ?? {})}`))) as Data<P, "delete">;
+  },
+};

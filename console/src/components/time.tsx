@@ -1,0 +1,37 @@
+import { signal } from "@preact/signals";
+import { language } from "../texts";
+import { t } from "./texts";
+
+const now = signal(Date.now());
+setInterval(() => document.hidden || (now.value = Date.now()), 30_000);
+
+const UNITS = [
+  ["year", 31_536_000],
+  ["month", 2_592_000],
+  ["day", 86_400],
+  ["hour", 3600],
+  ["minute", 60],
+] as const;
+
+/** Return a time such as "3 hours ago". */
+export function relativeTime(ms: number): string {
+  const seconds = (ms - now.value) / 1000;
+  const unit = UNITS.find(([, length]) => Math.abs(seconds) >= length);
+  if (!unit) return t("now");
+  const format = new Intl.RelativeTimeFormat(language.value, { numeric: "auto", style: "short" });
+  return format.format(Math.trunc(seconds / unit[1]), unit[0]);
+}
+
+/** Return date and time in the zone of the browser. */
+export function fullTime(ms: number): string {
+  return new Date(ms).toLocaleString(language.value, { dateStyle: "medium", timeStyle: "medium" });
+}
+
+/** A relative time that stays current; the full one is its tooltip. */
+export function Time({ ms }: { ms: number }) {
+  return (
+    <time dateTime={new Date(ms).toISOString()} title={fullTime(ms)}>
+      {relativeTime(ms)}
+    </time>
+  );
+}

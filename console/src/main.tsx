@@ -1,0 +1,28 @@
+import { render } from "preact";
+import { signal } from "@preact/signals";
+import { Failure, toApiError } from "./components/data";
+import { address } from "./address";
+import { loadSession } from "./session";
+import { VIEWS } from "./views";
+import { App } from "./shell/shell";
+import type { ApiError } from "./api/client";
+import "./styles/base.css";
+import "./styles/components.css";
+import "./styles/shell.css";
+
+const error = signal<ApiError | undefined>(undefined);
+
+function start(): void {
+  error.value = undefined;
+  loadSession().catch((failure: unknown) => (error.value = toApiError(failure)));
+}
+
+function Root() {
+  return error.value ? <Failure error={error.value} retry={start} /> : <App />;
+}
+
+render(<Root />, document.getElementById("app") as HTMLElement);
+start();
+// The view is loaded beside the session, not after it.
+const path = address.peek().path;
+void (VIEWS.find((view) => view.path === path) ?? VIEWS[0])?.load().catch(() => undefined);

@@ -1,0 +1,66 @@
+/** The login. It covers the view, so the address and unsaved work stay, and the view appears after the login. */
+
+import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
+import { ApiError } from "../api/client";
+import { TextField } from "../components/fields";
+import { findSignIn, isExpired, logIn, signInProblem } from "../session";
+import { Brand } from "./shell";
+import { t } from "./texts";
+
+function describeProblem(): string {
+  if (!signInProblem.value) return "";
+  return signInProblem.value === "noAccess" ? t("noAccess") : t("failed");
+}
+
+export function Login() {
+  const [user, setUser] = useState("");
+  const [password, setPassword] = useState("");
+  const [error, setError] = useState(describeProblem);
+  const [signIn, setSignIn] = useState<string>();
+  const [isRunning, setIsRunning] = useState(false);
+  const dialog = useRef<HTMLDialogElement>(null);
+  useLayoutEffect(() => dialog.current?.showModal(), []); // above other dialogs
+  useEffect(() => void findSignIn().then(setSignIn, () => undefined), []);
+  const submit = async (event: Event) => {
+    event.preventDefault();
+    setIsRunning(true);
+    setError("");
+    try {
+      await logIn(user, password);
+    } catch (failure) {
+      const isWrong = failure instanceof ApiError && failure.isForbidden;
+      setError(isWrong ? t("wrongPassword") : String((failure as Error).message));
+      setIsRunning(false);
+    }
+  };
+  return (
+    <dialog ref={dialog} class="login" aria-label={t("logIn")} onCancel={(event) => event.preventDefault()}>
+      <form onSubmit={submit}>
+        <Brand />
+        <TextField label={t("user")} value={user} onInput={setUser} autocomplete="username" isRequired hasFocus />
+        <TextField
+          label={t("password")}
+          type="password"
+          value={password}
+          onInput={setPassword}
+          autocomplete="current-password"
+          isRequired
+        />
+        {error && (
+          <p class="error" role="alert">
+            {error}
+          </p>
+        )}
+        <button type="submit" class="primary" disabled={isRunning}>
+          {t("logIn")}
+        </button>
+        {signIn && (
+          // After an expired login, unsaved work stays in this tab: the new one passes the token on.
+          <a class="button" href={signIn} {...(isExpired.value && { target: "_blank" })}>
+            {t("signIn")}
+          </a>
+        )}
+      </form>
+    </dialog>
+  );
+}

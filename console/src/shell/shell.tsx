@@ -1,0 +1,159 @@
+/** The frame of all views: menu, header, and the current view. */
+
+import type { ComponentType } from "preact";
+import { useEffect, useState } from "preact/hooks";
+import { ALL_NAMESPACES, address, href, namespace, queryValue, setQuery } from "../address";
+import { IconButton } from "../components/buttons";
+import { Empty, Loading } from "../components/data";
+import { Overlays } from "../components/dialog";
+import { Icon } from "../components/icons";
+import { isHelpOpen, ShortcutHelp, useShortcut } from "../components/shortcuts";
+import { isExpired, isLoggedIn, logOut, session } from "../session";
+import { language, setLanguage, translate } from "../texts";
+import { isAllowed, SECTIONS, type Section, type View, VIEWS } from "../views";
+import { Login } from "./login";
+import { NamespaceChooser } from "./namespaces";
+import { t } from "./texts";
+import { isDark, switchTheme } from "./theme";
+
+export function Brand() {
+  return (
+    <span class="brand">
+      <svg width="20" height="20" viewBox="0 0 32 32" aria-hidden="true">
+        <path d="M9 23V9l14 14V9" />
+      </svg>
+      nacos-core
+    </span>
+  );
+}
+
+export function App() {
+  if (session.value === undefined) return <Loading />;
+  return (
+    <>
+      {session.value && <Shell key={session.value.username} />}
+      {(session.value === null || isExpired.value) && <Login />}
+      <Overlays />
+    </>
+  );
+}
+
+function Shell() {
+  const [isMenuOpen, setIsMenuOpen] = useState(false);
+  const allowed = VIEWS.filter(isAllowed);
+  const path = address.value.path || allowed.find((each) => each.section)?.path;
+  const view = allowed.find((each) => each.path === path);
+
+  useEffect(() => setIsMenuOpen(false), [path]);
+  useEffect(() => {
+    document.title = view ? `${translate(view.title)} – nacos-core` : "nacos-core";
+  }, [view, language.value]);
+  useEffect(() => {
+    if (view?.namespaces === "one" && namespace() === ALL_NAMESPACES) setQuery({ namespace: undefined });
+  }, [view]);
+  useShortcut("?", t("shortcuts"), () => (isHelpOpen.value = true));
+  useShortcut("/", t("focusSearch"), () => document.querySelector<HTMLElement>("[data-main-search=true]")?.focus());
+
+  return (
+    <div class="shell">
+      <a class="skip" href="#content" onClick={(event) => (event.preventDefault(), document.getElementById("content")?.focus())}>
+        {t("skip")}
+      </a>
+      <aside class={isMenuOpen ? "menu open" : "menu"}>
+        <a class="home" href={href("")}>
+          <Brand />
+        </a>
+        <Menu views={allowed} current={view?.section ? view.path : view?.parent} />
+        <small class="version">{session.value?.version}</small>
+      </aside>
+      {isMenuOpen && <div class="shade" onClick={() => setIsMenuOpen(false)} />}
+      <header class="top">
+        <span class="only-small">
+          <IconButton icon="menu" label={t("menu")} isPressed={isMenuOpen} onClick={() => setIsMenuOpen(!isMenuOpen)} />
+        </span>
+        {view && view.namespaces !== "none" && <NamespaceChooser withAll={view.namespaces === "one or all"} />}
+        <span class="space" />
+        <IconButton
+          icon="language"
+          label={t("language")}
+          onClick={() => setLanguage(language.value === "zh" ? "en" : "zh")}
+        />
+        <IconButton
+          icon={isDark.value ? "sun" : "moon"}
+          label={isDark.value ? t("themeLight") : t("themeDark")}
+          onClick={switchTheme}
+        />
+        {isLoggedIn.value && (
+          <IconButton icon="logout" label={t("logOut", { name: session.value?.username ?? "" })} onClick={logOut} />
+        )}
+      </header>
+      <main id="content" tabIndex={-1}>
+        {view ? <Content key={view.path} view={view} /> : <NoView />}
+      </main>
+      <ShortcutHelp title={t("shortcuts")} />
+    </div>
+  );
+}
+
+function Menu({ views, current }: { views: readonly View[]; current: string | undefined }) {
+  return (
+    <nav aria-label={t("navigation")}>
+      {(Object.keys(SECTIONS) as Section[]).map((section) => {
+        const items = views.filter((each) => each.section === section);
+        if (!items.length) return null;
+        return (
+          <section key={section}>
+            <h2>{translate(SECTIONS[section])}</h2>
+            {items.map((each) => (
+              <a key={each.path} href={menuHref(each)} aria-current={each.path === current ? "page" : undefined}>
+                {each.icon && <Icon name={each.icon} />}
+                {translate(each.title)}
+              </a>
+            ))}
+          </section>
+        );
+      })}
+    </nav>
+  );
+}
+
+function menuHref(view: View): string {
+  const isAll = queryValue("namespace") === ALL_NAMESPACES;
+  return href(view.path, isAll && view.namespaces === "one" ? { namespace: undefined } : {});
+}
+
+const loaded = new Map<string, ComponentType>();
+
+function Content({ view }: { view: View }) {
+  const [Loaded, setLoaded] = useState<ComponentType | undefined>(() => loaded.get(view.path));
+  const [hasFailed, setHasFailed] = useState(false);
+  useEffect(() => {
+    if (Loaded) return;
+    view.load().then(
+      (module) => {
+        loaded.set(view.path, module.default);
+        setLoaded(() => module.default);
+      },
+      () => setHasFailed(true),
+    );
+  }, []);
+  if (hasFailed) {
+    return (
+      <Empty title={t("chunkFailed")}>
+        <button type="button" onClick={() => location.reload()}>
+          {t("reload")}
+        </button>
+      </Empty>
+    );
+  }
+  return Loaded ? <Loaded /> : <Loading />;
+}
+
+function NoView() {
+  return (
+    <Empty title={t("noView")}>
+      <p>{t("noViewText")}</p>
+      <a href={href("")}>{t("toFirstView")}</a>
+    </Empty>
+  );
+}

@@ -1,0 +1,35 @@
+import { textsOf } from "../texts";
+
+export const t = textsOf({
+  allNamespaces: ["All namespaces", "所有命名空间"],
+  chunkFailed: [
+    "This part of the console could not be loaded. The server may have been updated: load the page again.",
+    "无法加载控制台的此部分。服务器可能已更新，请重新加载页面。",
+  ],
+  failed: ["The sign-in has failed. Please try again.", "登录失败，请重试。"],
+  focusSearch: ["Search", "搜索"],
+  language: ["切换到中文", "Switch to English"],
+  logIn: ["Log in", "登录"],
+  logOut: ["Log out {name}", "退出登录 {name}"],
+  menu: ["Menu", "菜单"],
+  namespace: ["Namespace", "命名空间"],
+  navigation: ["Views", "导航"],
+  noAccess: [
+    "You are signed in, but your groups have no access to this server. Ask its administrator.",
+    "登录成功，但您所在的组无权访问此服务器。请联系管理员。",
+  ],
+  noNamespace: ["No namespace matches", "没有匹配的命名空间"],
+  noView: ["There is no such page", "页面不存在"],
+  noViewText: ["Choose one from the menu.", "请从菜单中选择。"],
+  password: ["Password", "密码"],
+  reload: ["Load again", "重新加载"],
+  searchNamespace: ["Search namespaces", "搜索命名空间"],
+  shortcuts: ["Keyboard shortcuts", "键盘快捷键"],
+  signIn: ["Sign in with your organization", "使用组织账号登录"],
+  skip: ["Skip to content", "跳到内容"],
+  themeDark: ["Dark colours", "深色主题"],
+  themeLight: ["Light colours", "浅色主题"],
+  toFirstView: ["Go to the start page", "返回首页"],
+  user: ["User", "用户名"],
+  wrongPassword: ["User or password is wrong.", "用户名或密码错误。"],
+});

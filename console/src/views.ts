@@ -1,0 +1,59 @@
+/** Views. A folder in `views/` with a file `view.ts` is a view: nothing else has to be changed to add one. */
+
+import type { ComponentType } from "preact";
+import type { IconName } from "./components/icons";
+import { hasPassword, may, readsAll } from "./session";
+import type { Text } from "./texts";
+
+export interface View {
+  /** Address below /nacos/ui/: one word, such as `configs`. */
+  path: string;
+  title: Text;
+  icon?: IconName;
+  /** Group in the menu. Without one, the view is only opened by links. */
+  section?: Section;
+  /** Place within the group; lower ones first. */
+  place?: number;
+  /** The menu item that is marked while this view is open, if it has none of its own. */
+  parent?: string;
+  /**
+   * Who can use it: readers of configurations or services in any namespace, administrators and users who may read
+   * everything (`all`), or users with a password here. Default: everyone. Views for `all` hide their buttons for changes unless
+   * `isAdministrator()`.
+   */
+  needs?: "config" | "naming" | "all" | "password";
+  /** Namespaces that the chooser in the header offers. `none` hides it. */
+  namespaces: "one" | "one or all" | "none";
+  load: () => Promise<{ default: ComponentType }>;
+}
+
+/** Check a view while it is written. */
+export function defineView(view: View): View {
+  return view;
+}
+
+export const SECTIONS = {
+  configs: ["Configuration", "配置管理"],
+  services: ["Services", "服务管理"],
+  cluster: ["Operation", "运维"],
+  access: ["Access", "权限"],
+} satisfies Record<string, Text>;
+export type Section = keyof typeof SECTIONS;
+
+/** Views that are not in the menu come last. */
+function placeOf(view: View): number {
+  const section = view.section ? Object.keys(SECTIONS).indexOf(view.section) : Infinity;
+  return section * 1000 + (view.place ?? 0);
+}
+
+const modules = import.meta.glob<{ default: View | View[] }>("./views/*/view.ts", { eager: true });
+
+export const VIEWS: readonly View[] = Object.values(modules)
+  .flatMap((module) => module.default)
+  .sort((a, b) => placeOf(a) - placeOf(b));
+
+export function isAllowed(view: View): boolean {
+  if (view.needs === "all") return readsAll();
+  if (view.needs === "password") return hasPassword.value;
+  return view.needs === undefined || may("r", view.needs, "*");
+}

@@ -1,0 +1,52 @@
+/** Permissions in words, and the resources that stand for them: `namespace:group:type/name`. */
+
+import { DEFAULT_NAMESPACE } from "../../address";
+import type { Data } from "../../api/client";
+import { session } from "../../session";
+import { t } from "./texts";
+
+export type Accounts = Data<"/nacos/v3/console/accounts">;
+export type User = Accounts["users"][number];
+export type Role = Accounts["roles"][number];
+export type Permission = Role["permissions"][number];
+export type Kind = "*" | "config" | "naming";
+
+export const ACTIONS = { r: "read", w: "write", rw: "readWrite" } as const;
+
+/** Return a permission such as "read all configurations in dev". */
+export function describe({ resource, action }: Permission): string {
+  const [namespace = "", group = "*", what = "*", ...more] = resource.split(":");
+  const [kind = "*", name = "*"] = what.split("/");
+  const doing = action in ACTIONS ? t(ACTIONS[action as keyof typeof ACTIONS]) : action;
+  if (more.length || !(kind in WHOLE)) return `${doing} ${resource}`;
+  const place = namespaceName(namespace || DEFAULT_NAMESPACE);
+  return t("permission", {
+    action: doing,
+    what: name === "*" ? t(WHOLE[kind as Kind]) : t(kind === "config" ? "configs" : "services", { name }),
+    where: group === "*" || !group ? place : t("place", { namespace: place, group }),
+  });
+}
+
+const WHOLE = { "*": "all", config: "allConfigs", naming: "allServices" } as const;
+
+function namespaceName(id: string): string {
+  if (id === "*") return t("allNamespaces");
+  return session.value?.namespaces.find((each) => each.namespace === id)?.name ?? id;
+}
+
+/** Return several permissions as one sentence. */
+export function summarize(permissions: readonly Permission[]): string {
+  const text = permissions.map(describe).join("; ");
+  return text.charAt(0).toUpperCase() + text.slice(1);
+}
+
+/** Return the resource for the values of a form. Empty ones stand for all. */
+export function resourceOf(namespace: string, group: string, kind: Kind, name: string): string {
+  const what = kind === "*" ? "*" : `${kind}/${name.trim() || "*"}`;
+  return `${namespace === DEFAULT_NAMESPACE ? "" : namespace}:${group.trim() || "*"}:${what}`;
+}
+
+/** Return all permissions of a user. */
+export function permissionsOf(user: User, roles: readonly Role[]): Permission[] {
+  return roles.filter((each) => user.roles.includes(each.role)).flatMap((each) => each.permissions);
+}

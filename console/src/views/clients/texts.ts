@@ -1,0 +1,30 @@
+import { textsOf } from "../../texts";
+
+export const t = textsOf({
+  address: ["Address", "地址"],
+  application: ["Application", "应用"],
+  clients: ["Clients", "客户端"],
+  config: ["Configuration", "配置"],
+  configs: ["Configurations", "监听的配置"],
+  group: ["Group", "分组"],
+  instance: ["Instance", "实例"],
+  instances: ["Instances", "注册的实例"],
+  md5: ["MD5 of its version", "其版本的 MD5"],
+  namespace: ["Namespace", "命名空间"],
+  noClients: ["No client is connected", "没有已连接的客户端"],
+  noClientsHelp: [
+    "Clients that only use HTTP have no connection and are not listed.",
+    "仅使用 HTTP 的客户端没有连接，不在此列出。",
+  ],
+  noConfigs: ["It listens to no configuration", "未监听任何配置"],
+  node: ["Node", "节点"],
+  noInstances: ["It has registered no instance", "未注册任何实例"],
+  noMatch: ["Nothing matches this search", "没有符合搜索条件的内容"],
+  noSubscriptions: ["It subscribes to no service", "未订阅任何服务"],
+  noVersion: ["none", "无"],
+  parts: ["What the client uses", "客户端使用的内容"],
+  search: ["Find a client", "查找客户端"],
+  service: ["Service", "服务"],
+  subscriptions: ["Subscriptions", "订阅的服务"],
+  version: ["Version", "版本"],
+});

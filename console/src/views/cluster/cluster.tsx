@@ -1,0 +1,168 @@
+/** Members of the cluster, and charts of the node that serves this page. */
+
+import { api, type Data } from "../../api/client";
+import { ActionButton } from "../../components/buttons";
+import { Show, useData } from "../../components/data";
+import { confirm, toast } from "../../components/dialog";
+import { formatBytes, formatNumber } from "../../components/numbers";
+import { isAdministrator } from "../../session";
+import { Charts } from "./charts";
+import "./cluster.css";
+import { t } from "./texts";
+
+type Cluster = Data<"/nacos/v3/console/core/cluster/overview">;
+type Member = Cluster["members"][number];
+
+/** The members answer one after the other, so under load the numbers always differ a little. */
+const LAG_SHOWN = 100;
+
+export default function ClusterView() {
+  const cluster = useData((signal) => api.get("/nacos/v3/console/core/cluster/overview", {}, signal), [], {
+    refreshSeconds: 5,
+  });
+  return (
+    <div class="view cluster" tabIndex={0}>
+      <header>
+        <h1>{t("title")}</h1>
+      </header>
+      <Show of={cluster}>
+        {(found) => (
+          <>
+            <Summary cluster={found} />
+            <div class="members">
+              {found.members.map((member) => (
+                <MemberCard key={member.nodeId} member={member} cluster={found} reload={cluster.reload} />
+              ))}
+            </div>
+            <Charts address={found.members.find((each) => each.isThis)?.address ?? ""} />
+          </>
+        )}
+      </Show>
+    </div>
+  );
+}
+
+/** Return everything that an operator should look at. */
+function problemsOf(cluster: Cluster): string[] {
+  const { members } = cluster;
+  const versions = new Set(members.flatMap((each) => each.version ?? []));
+  return [
+    ...(cluster.isReady ? [] : [t("notReady", { reason: cluster.state })]),
+    ...(cluster.diskFull ? [t("diskFull", { reason: cluster.diskFull })] : []),
+    ...(members.some((each) => each.isLeader) && cluster.seesMajority ? [] : [t("noLeader")]),
+    ...members.filter((each) => each.state === "DOWN").map((each) => t("down", { address: each.address })),
+    ...members.filter((each) => each.state === "SUSPICIOUS").map((each) => t("suspicious", { address: each.address })),
+    ...(versions.size > 1 ? [t("versions")] : []),
+  ];
+}
+
+function Summary({ cluster }: { cluster: Cluster }) {
+  const problems = problemsOf(cluster);
+  if (problems.length) {
+    return (
+      <div role="status" class="problems">
+        {problems.map((each) => (
+          <p key={each} class="notice">
+            {each}
+          </p>
+        ))}
+      </div>
+    );
+  }
+  return (
+    <p class="muted" role="status">
+      {cluster.standsAlone ? t("single") : t("well", { count: cluster.members.length })}
+    </p>
+  );
+}
+
+interface CardProps {
+  member: Member;
+  cluster: Cluster;
+  reload: () => void;
+}
+
+function MemberCard({ member, cluster, reload }: CardProps) {
+  const { address } = member;
+  const number = (value: number | null) => (value === null ? t("unknown") : formatNumber(value));
+  const isOnly = cluster.members.length === 1;
+
+  const lead = async () => {
+    const question = { title: t("makeLeaderTitle", { address }), text: t("makeLeaderText"), action: t("makeLeader") };
+    if (!(await confirm(question))) return;
+    await api.post("/nacos/v3/admin/core/raft/transfer", { member: member.nodeId });
+    toast(t("transferred", { address }));
+    reload();
+  };
+  const remove = async () => {
+    const question = {
+      title: t("removeTitle", { address }),
+      text: t("removeText"),
+      action: t("remove"),
+      isDangerous: true,
+      typed: address,
+    };
+    if (!(await confirm(question))) return;
+    await api.delete("/nacos/v3/admin/core/cluster/member", { member: member.nodeId });
+    toast(t("removed", { address }));
+    reload();
+  };
+
+  return (
+    <section class="member" aria-label={address}>
+      <header>
+        <h2>{address}</h2>
+        <span class="space" />
+        {member.isLeader && !isOnly && <span class="tag">{t("leader")}</span>}
+        {member.part !== "voter" && <span class="tag">{t("learner")}</span>}
+        <State state={member.state} />
+      </header>
+      <dl class="details">
+        <dt>{t("log")}</dt>
+        <dd>
+          {number(member.appliedIndex)}
+          {(member.lag ?? 0) >= LAG_SHOWN && <span class="tag warn">{t("behind", { count: member.lag ?? 0 })}</span>}
+        </dd>
+        {!isOnly && (
+          <>
+            <dt>{t("term")}</dt>
+            <dd>{number(member.term)}</dd>
+          </>
+        )}
+        <dt>{t("instances")}</dt>
+        <dd>
+          {number(member.instances)}
+          {!isOnly && !member.isThis && <Consistency member={member} />}
+        </dd>
+        <dt>{t("clients")}</dt>
+        <dd>{number(member.clients)}</dd>
+        <dt>{t("memory")}</dt>
+        <dd>{member.memoryBytes === null ? t("unknown") : formatBytes(member.memoryBytes)}</dd>
+        <dt>{t("version")}</dt>
+        <dd>{member.version ?? t("unknown")}</dd>
+      </dl>
+      {Boolean(member.stalls) && <p class="muted">{t("busy", { count: member.stalls ?? 0 })}</p>}
+      {!isOnly && (
+        <footer>
+          {isAdministrator() && !member.isLeader && member.part === "voter" && member.state === "UP" && (
+            <ActionButton text={t("makeLeader")} onClick={lead} />
+          )}
+          {isAdministrator() && <ActionButton text={t("remove")} kind="danger" onClick={remove} />}
+          {member.isThis && <small>{t("thisNode")}</small>}
+        </footer>
+      )}
+    </section>
+  );
+}
+
+function State({ state }: { state: string }) {
+  if (state === "UP") return <span class="tag good">{t("isUp")}</span>;
+  return state === "DOWN" ? <span class="tag bad">{t("isDown")}</span> : <span class="tag warn">{t("isSilent")}</span>;
+}
+
+/** How far the instances of a member have arrived at this node. */
+function Consistency({ member }: { member: Member }) {
+  if (member.missingChanges) return <span class="tag warn">{t("changes", { count: member.missingChanges })}</span>;
+  if (member.isConsistent === null) return <span class="muted">{t("unchecked")}</span>;
+  return member.isConsistent ? <span class="muted">{t("verified")}</span> : <span class="tag warn">{t("differs")}</span>;
+}

@@ -1,0 +1,211 @@
+/** Compare the configurations of two namespaces, and copy some of them. */
+
+import { useState } from "preact/hooks";
+import { address, href, namespace, queryValue, setQuery } from "../../address";
+import { currentVersion, forEachConfig, publishVersion, type Refusal } from "../../api/configs";
+import { ActionButton } from "../../components/buttons";
+import { Empty, Show, useData } from "../../components/data";
+import { Dialog, toast } from "../../components/dialog";
+import { Difference } from "../../components/editor";
+import { Choice, SearchField } from "../../components/fields";
+import { Filters } from "../../components/filters";
+import { Icon } from "../../components/icons";
+import { Refusals } from "../../components/refusals";
+import { useLocalRows } from "../../components/rows";
+import { type Column, type Selection, Table, useSelection } from "../../components/table";
+import { may, session } from "../../session";
+import { loadPairs, type Pair, type State } from "./pairs";
+import { t } from "./texts";
+import "./compare.css";
+
+export default function Compare() {
+  const here = namespace();
+  const others = (session.value?.namespaces ?? []).filter((each) => each.namespace !== here && each.config.includes("r"));
+  const there = queryValue("with") === here ? "" : queryValue("with");
+  return (
+    <div class="view">
+      <header>
+        <h1>{t("title")}</h1>
+        <span class="muted">{t("nameWith", { name: here })}</span>
+        <Choice
+          label={t("other")}
+          value={there}
+          onChange={(value) => setQuery({ with: value, at: undefined })}
+          options={[
+            { value: "", text: t("choose") },
+            ...others.map((each) => ({ value: each.namespace, text: each.name || each.namespace })),
+          ]}
+        />
+        {there && (
+          <a class="button" href={href("compare", { namespace: there, with: here })}>
+            <Icon name="refresh" />
+            {t("swap")}
+          </a>
+        )}
+      </header>
+      {there ? <Pairs key={`${here}\n${there}`} here={here} there={there} /> : <Empty title={t("chooseText")} />}
+    </div>
+  );
+}
+
+interface Sides {
+  here: string;
+  there: string;
+}
+
+const keyOfPair = (pair: Pair) => `${pair.groupName}\n${pair.dataId}`;
+
+function Pairs({ here, there }: Sides) {
+  const pairs = useData((signal) => loadPairs(here, there, signal), [here, there]);
+  const [state, name] = [queryValue("show", "changes"), queryValue("name")];
+  const [refused, setRefused] = useState<readonly Refusal[]>([]);
+  const selection = useSelection<Pair>();
+  const shown = pairs.data?.filter(
+    (each) => (state === "changes" ? each.state !== "equal" : state === "all" || each.state === state) && each.dataId.includes(name),
+  );
+  const rows = useLocalRows(shown, (pair, column) => (column === "state" ? pair.state : pair.dataId), state + name);
+  const opened = pairs.data?.find((each) => keyOfPair(each) === queryValue("open"));
+  const count = (wanted: State) => pairs.data?.filter((each) => each.state === wanted).length ?? 0;
+  const filter = (key: string) => (value: string) => setQuery({ [key]: value, at: undefined });
+  return (
+    <>
+      <Filters count={shown?.length}>
+        <SearchField label={t("name")} value={name} onSearch={filter("name")} isMain />
+        <Choice
+          label={t("show")}
+          value={state}
+          onChange={filter("show")}
+          options={[
+            { value: "changes", text: t("changes") },
+            { value: "different", text: `${t("different")} (${count("different")})` },
+            { value: "here", text: `${t("onlyIn", { name: here })} (${count("here")})` },
+            { value: "there", text: `${t("onlyIn", { name: there })} (${count("there")})` },
+            { value: "all", text: t("all") },
+          ]}
+        />
+      </Filters>
+      <CopyBar
+        here={here}
+        there={there}
+        selection={selection}
+        onEnd={(failed) => {
+          setRefused(failed);
+          pairs.reload();
+        }}
+      />
+      <Refusals refused={refused} />
+      <Table
+        label={t("title")}
+        columns={columnsOf(here, there)}
+        rows={{ ...rows, error: pairs.error, reload: pairs.reload }}
+        rowKey={keyOfPair}
+        rowName={(pair) => pair.dataId}
+        rowHref={(pair) => href("compare", { ...Object.fromEntries(address.value.query), open: keyOfPair(pair) })}
+        selection={selection}
+        empty={<Empty title={state === "changes" && !name ? t("allEqual") : t("none")} />}
+      />
+      {opened && <PairDialog here={here} there={there} pair={opened} />}
+    </>
+  );
+}
+
+function StateTag({ pair, here, there }: Sides & { pair: Pair }) {
+  const [text, kind] = {
+    here: [t("onlyIn", { name: here }), "good"],
+    there: [t("onlyIn", { name: there }), ""],
+    different: [t("different"), "warn"],
+    equal: [t("equal"), ""],
+  }[pair.state];
+  return <span class={`tag ${kind}`}>{text}</span>;
+}
+
+function columnsOf(here: string, there: string): Column<Pair>[] {
+  return [
+    { name: "name", title: t("name"), width: "minmax(130px, 2fr)", cell: (pair) => pair.dataId, isSortable: true },
+    { name: "group", title: t("group"), width: "minmax(90px, 1fr)", cell: (pair) => pair.groupName, isOptional: true },
+    {
+      name: "state",
+      title: t("state"),
+      width: "minmax(120px, 1fr)",
+      cell: (pair) => <StateTag pair={pair} here={here} there={there} />,
+      isSortable: true,
+    },
+  ];
+}
+
+function PairDialog({ here, there, pair }: Sides & { pair: Pair }) {
+  const key = { groupName: pair.groupName, dataId: pair.dataId };
+  const both = useData(
+    (signal) =>
+      Promise.all([here, there].map((namespaceId) => currentVersion({ namespaceId, ...key }, signal))),
+    [here, there, keyOfPair(pair)],
+  );
+  return (
+    <Dialog title={pair.dataId} isWide onClose={() => setQuery({ open: undefined })}>
+      <Show of={both}>
+        {([own, other]) => (
+          <Difference
+            labels={[there, here]}
+            before={other?.content ?? ""}
+            after={own?.content ?? ""}
+            type={(own ?? other)?.type ?? "text"}
+          />
+        )}
+      </Show>
+    </Dialog>
+  );
+}
+
+interface CopyProps extends Sides {
+  selection: Selection<Pair>;
+  onEnd: (refused: readonly Refusal[]) => void;
+}
+
+/** Copy the selected configurations from here to there. What happens to each is shown first. */
+function CopyBar({ here, there, selection, onEnd }: CopyProps) {
+  const [isOpen, setIsOpen] = useState(false);
+  const selected = [...selection.value.values()];
+  const copied = selected.filter((pair) => pair.here && pair.state !== "equal");
+  if (!selected.length) return null;
+  const copy = async () => {
+    const items = copied.map((pair) => ({ pair, key: { namespaceId: there, groupName: pair.groupName, dataId: pair.dataId } }));
+    const refused = await forEachConfig(items, async ({ pair, key }) => {
+      const version = await currentVersion({ ...key, namespaceId: here });
+      if (version) await publishVersion(key, version, pair.there);
+    });
+    toast(t("copied", { count: items.length - refused.length }));
+    selection.value = new Map();
+    setIsOpen(false);
+    onEnd(refused);
+  };
+  return (
+    <div class="selection-bar" role="status">
+      {t("selected", { count: selected.length })}
+      <span class="space" />
+      {may("w", "config", there) && (
+        <button type="button" class="primary" disabled={!copied.length} onClick={() => setIsOpen(true)}>
+          {t("copyTo", { name: there })}
+        </button>
+      )}
+      <button type="button" onClick={() => (selection.value = new Map())}>
+        {t("clear")}
+      </button>
+      {isOpen && (
+        <Dialog
+          title={t("copyTitle", { count: copied.length, here, there })}
+          onClose={() => setIsOpen(false)}
+          actions={<ActionButton text={t("copy")} kind="primary" onClick={copy} />}
+        >
+          <ul class="copied">
+            {copied.map((pair) => (
+              <li key={keyOfPair(pair)}>
+                <span>{pair.dataId}</span>
+                {pair.there ? <span class="tag warn">{t("replaces")}</span> : <span class="tag good">{t("isNew")}</span>}
+              </li>
+            ))}
+          </ul>
+        </Dialog>
+      )}
+    </div>
+  );
+}

@@ -1,0 +1,47 @@
+/** Configurations of two namespaces, side by side. */
+
+import { api, type Data } from "../../api/client";
+
+type Summary = Data<"/nacos/v3/console/cs/config/search">["pageItems"][number];
+export type State = "here" | "there" | "different" | "equal";
+
+export interface Pair {
+  groupName: string;
+  dataId: string;
+  /** MD5 in each namespace; empty if it does not exist there. */
+  here: string;
+  there: string;
+  state: State;
+}
+
+const PAGE_SIZE = 1000;
+
+async function loadAll(namespaceId: string, signal: AbortSignal): Promise<Summary[]> {
+  const found: Summary[] = [];
+  for (let pageNo = 1; ; pageNo++) {
+    const page = await api.get("/nacos/v3/console/cs/config/search", { namespaceId, pageNo, pageSize: PAGE_SIZE }, signal);
+    found.push(...page.pageItems);
+    if (!page.pageItems.length || found.length >= page.totalCount) return found;
+  }
+}
+
+function stateOf(here: string, there: string): State {
+  if (!there) return "here";
+  if (!here) return "there";
+  return here === there ? "equal" : "different";
+}
+
+/** Return all configurations of both namespaces in the order of group and name. */
+export async function loadPairs(here: string, there: string, signal: AbortSignal): Promise<Pair[]> {
+  const [own, others] = await Promise.all([loadAll(here, signal), loadAll(there, signal)]);
+  const pairs = new Map<string, Pair>();
+  for (const [name, configs] of [["here", own], ["there", others]] as const) {
+    for (const { groupName, dataId, md5 } of configs) {
+      const key = `${groupName}\n${dataId}`;
+      const pair = pairs.get(key) ?? { groupName, dataId, here: "", there: "", state: "equal" };
+      pairs.set(key, { ...pair, [name]: md5 });
+    }
+  }
+  const found = [...pairs.entries()].sort(([a], [b]) => (a < b ? -1 : 1));
+  return found.map(([, pair]) => ({ ...pair, state: stateOf(pair.here, pair.there) }));
+}

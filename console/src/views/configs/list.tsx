@@ -1,0 +1,191 @@
+/** The list of configurations, over one namespace or all. It shows how a list with filters is built. */
+
+import { ALL_NAMESPACES, href, namespace, queryValue, setQuery } from "../../address";
+import { api, type Data } from "../../api/client";
+import { ActionButton } from "../../components/buttons";
+import { Empty } from "../../components/data";
+import { confirm, toast } from "../../components/dialog";
+import { Choice, SearchField } from "../../components/fields";
+import { Filters } from "../../components/filters";
+import { Icon } from "../../components/icons";
+import { currentOrder, useRemoteRows } from "../../components/rows";
+import { type Column, type Selection, Table, useSelection } from "../../components/table";
+import { Time } from "../../components/time";
+import { may } from "../../session";
+import { exportConfigs } from "../transfer/archives";
+import { t } from "./texts";
+import { TYPES } from "./types";
+
+type Config = Data<"/nacos/v3/console/cs/config/search">["pageItems"][number];
+
+const NO_FILTERS = {
+  name: undefined,
+  group: undefined,
+  content: undefined,
+  tag: undefined,
+  application: undefined,
+  type: undefined,
+};
+
+export default function ConfigList() {
+  const where = namespace();
+  const order = currentOrder();
+  const filters = {
+    dataId: queryValue("name"),
+    groupName: queryValue("group"),
+    content: queryValue("content"),
+    tag: queryValue("tag"),
+    appName: queryValue("application"),
+    type: queryValue("type"),
+  };
+  const { dataId: name, groupName: group, appName: application, ...more } = filters;
+  const isFiltered = Object.values(filters).some(Boolean);
+  const rows = useRemoteRows(
+    async (page, signal) => {
+      const query = { namespaceId: where, ...filters, ...page, orderBy: order.name, descending: order.isDescending };
+      const found = await api.get("/nacos/v3/console/cs/config/search", query, signal);
+      return { count: found.totalCount, rows: found.pageItems };
+    },
+    [where, filters, order],
+  );
+  const selection = useSelection<Config>();
+  const filter = (name: string) => (value: string) => setQuery({ [name]: value, at: undefined });
+
+  return (
+    <div class="view">
+      <header>
+        <h1>{t("title")}</h1>
+        <span class="space" />
+        {where !== ALL_NAMESPACES && (
+          <a class="button" href={href("transfer", { ...more, name, group, application })}>
+            <Icon name="download" />
+            {t("export")}
+          </a>
+        )}
+        {may("w", "config") && (
+          <a class="button primary" href={href("config")}>
+            <Icon name="add" />
+            {t("newConfig")}
+          </a>
+        )}
+      </header>
+      <Filters count={rows.count}>
+        <SearchField label={t("name")} value={filters.dataId} onSearch={filter("name")} isMain />
+        <SearchField label={t("group")} value={filters.groupName} onSearch={filter("group")} />
+        <SearchField label={t("contentSearch")} value={filters.content} onSearch={filter("content")} />
+        <SearchField label={t("tag")} value={filters.tag} onSearch={filter("tag")} />
+        <SearchField label={t("application")} value={filters.appName} onSearch={filter("application")} />
+        <Choice
+          label={t("type")}
+          value={filters.type}
+          onChange={filter("type")}
+          options={[
+            { value: "", text: t("allTypes") },
+            ...Object.entries(TYPES).map(([value, text]) => ({ value, text })),
+          ]}
+        />
+      </Filters>
+      <SelectionBar selection={selection} reload={rows.reload} />
+      <Table
+        label={t("title")}
+        columns={columnsOf(where === ALL_NAMESPACES)}
+        rows={rows}
+        rowKey={(row) => `${row.namespaceId}\n${row.groupName}\n${row.dataId}`}
+        rowName={(row) => row.dataId}
+        rowHref={configHref}
+        selection={selection}
+        empty={
+          isFiltered ? (
+            <Empty title={t("noMatch")}>
+              <button type="button" onClick={() => setQuery(NO_FILTERS)}>
+                {t("resetFilters")}
+              </button>
+            </Empty>
+          ) : (
+            <Empty title={t("none")} />
+          )
+        }
+      />
+    </div>
+  );
+}
+
+function configHref(config: Config): string {
+  return href("config", { namespace: config.namespaceId, group: config.groupName, name: config.dataId });
+}
+
+function columnsOf(hasNamespace: boolean): Column<Config>[] {
+  return [
+    {
+      name: "name",
+      title: t("name"),
+      width: "minmax(150px, 3fr)",
+      cell: (row) => row.dataId,
+      isSortable: true,
+    },
+    {
+      name: "description",
+      title: t("description"),
+      width: "minmax(80px, 2fr)",
+      cell: (row) => <span class="muted">{row.desc}</span>,
+      isOptional: true,
+    },
+    { name: "group", title: t("group"), width: "minmax(90px, 1.7fr)", cell: (row) => row.groupName, isSortable: true },
+    ...(hasNamespace
+      ? [{ name: "namespace", title: t("namespace"), width: "minmax(84px, 1fr)", cell: (row: Config) => row.namespaceId }]
+      : []),
+    {
+      name: "type",
+      title: t("type"),
+      width: "96px",
+      cell: (row) => <span class="tag">{TYPES[row.type as keyof typeof TYPES] ?? row.type}</span>,
+      isSortable: true,
+      isOptional: true,
+    },
+    {
+      name: "time",
+      title: t("changed"),
+      width: "104px",
+      cell: (row) => <Time ms={row.modifyTime} />,
+      isSortable: true,
+      isOptional: hasNamespace,
+    },
+    {
+      name: "user",
+      title: t("author"),
+      width: "minmax(70px, 130px)",
+      cell: (row) => row.createUser,
+      isSortable: true,
+      isOptional: true,
+    },
+  ];
+}
+
+function SelectionBar({ selection, reload }: { selection: Selection<Config>; reload: (() => void) | undefined }) {
+  const count = selection.value.size;
+  if (!count) return null;
+  const ids = [...selection.value.values()].map((each) => each.id);
+  const clear = () => (selection.value = new Map());
+  const remove = async () => {
+    const [first] = selection.value.values();
+    const title = count === 1 && first ? t("removeOne", { name: first.dataId }) : t("removeMany", { count });
+    if (!(await confirm({ title, text: t("removeText"), action: t("remove"), isDangerous: true }))) return;
+    for (const { namespaceId, groupName, dataId } of selection.value.values()) {
+      await api.delete("/nacos/v3/console/cs/config", { namespaceId, groupName, dataId });
+    }
+    toast(t("removed", { count }));
+    clear();
+    reload?.();
+  };
+  return (
+    <div class="selection-bar" role="status">
+      {t("selected", { count })}
+      <span class="space" />
+      <ActionButton text={t("export")} icon="download" onClick={() => exportConfigs({ ids: ids.join() })} />
+      {may("w", "config") && <ActionButton text={t("remove")} icon="trash" kind="danger" onClick={remove} />}
+      <button type="button" onClick={clear}>
+        {t("clear")}
+      </button>
+    </div>
+  );
+}

@@ -1,0 +1,10 @@
+/** Types of configurations with their names. */
+export const TYPES = {
+  text: "Text",
+  yaml: "YAML",
+  properties: "Properties",
+  json: "JSON",
+  xml: "XML",
+  toml: "TOML",
+  html: "HTML",
+} as const;

@@ -1,0 +1,22 @@
+import { defineView } from "../../views";
+
+export default [
+  defineView({
+    path: "configs",
+    title: ["Configurations", "配置列表"],
+    icon: "file",
+    section: "configs",
+    place: 10,
+    needs: "config",
+    namespaces: "one or all",
+    load: () => import("./list"),
+  }),
+  defineView({
+    path: "config",
+    title: ["Configuration", "配置"],
+    parent: "configs",
+    needs: "config",
+    namespaces: "one",
+    load: () => import("./edit"),
+  }),
+];

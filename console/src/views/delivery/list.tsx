@@ -1,0 +1,123 @@
+/** Configurations that clients listen to, those with outdated clients first. */
+
+import { ALL_NAMESPACES, href, namespace, queryValue, setQuery } from "../../address";
+import { api, type Data } from "../../api/client";
+import { keyText } from "../../api/configs";
+import { Empty, useData } from "../../components/data";
+import { Choice, SearchField } from "../../components/fields";
+import { Filters } from "../../components/filters";
+import { useLocalRows } from "../../components/rows";
+import { type Column, Table } from "../../components/table";
+import { Time } from "../../components/time";
+import { t } from "./texts";
+
+type Summary = Data<"/nacos/v3/console/cs/config/delivery/list">["items"][number];
+
+const REFRESH_SECONDS = 5;
+
+export default function DeliveryList() {
+  const where = namespace();
+  const filters = { dataId: queryValue("name"), groupName: queryValue("group"), behind: queryValue("show") === "behind" };
+  const found = useData(
+    (signal) => api.get("/nacos/v3/console/cs/config/delivery/list", { namespaceId: where, ...filters }, signal),
+    [where, ...Object.values(filters)],
+    { refreshSeconds: REFRESH_SECONDS },
+  );
+  const rows = useLocalRows(found.data?.items, place, JSON.stringify([where, filters]));
+  const filter = (name: string) => (value: string) => setQuery({ [name]: value, at: undefined });
+  return (
+    <div class="view">
+      <header>
+        <h1>{t("title")}</h1>
+      </header>
+      <Filters count={found.data?.totalCount}>
+        <SearchField label={t("name")} value={filters.dataId} onSearch={filter("name")} isMain />
+        <SearchField label={t("group")} value={filters.groupName} onSearch={filter("group")} />
+        <Choice
+          label={t("show")}
+          value={queryValue("show")}
+          onChange={filter("show")}
+          options={[
+            { value: "", text: t("allConfigs") },
+            { value: "behind", text: t("onlyBehind") },
+          ]}
+        />
+      </Filters>
+      <Table
+        label={t("title")}
+        columns={columnsOf(where === ALL_NAMESPACES)}
+        rows={{ ...rows, error: found.error, reload: found.reload }}
+        rowKey={keyText}
+        rowHref={(row) => href("receivers", { namespace: row.namespaceId, group: row.groupName, name: row.dataId })}
+        empty={
+          filters.behind ? (
+            <Empty title={t("noneBehind")} />
+          ) : (
+            <Empty title={t("noneListening")}>
+              <p>{t("noneListeningText")}</p>
+            </Empty>
+          )
+        }
+      />
+    </div>
+  );
+}
+
+function place(row: Summary, column: string): string | number {
+  const places: Record<string, string | number> = {
+    name: row.dataId,
+    group: row.groupName,
+    clients: row.clientCount,
+    state: row.exists ? row.behindCount : Infinity,
+    time: row.modifyTime,
+  };
+  return places[column] ?? "";
+}
+
+function State({ row }: { row: Summary }) {
+  if (!row.exists) return <span class="tag bad">{t("missing")}</span>;
+  if (row.behindCount) return <span class="tag warn">{t("behindCount", { count: row.behindCount })}</span>;
+  return <span class="tag good">{t("allCurrent")}</span>;
+}
+
+function columnsOf(hasNamespace: boolean): Column<Summary>[] {
+  return [
+    { name: "name", title: t("name"), width: "minmax(130px, 3fr)", cell: (row) => row.dataId, isSortable: true },
+    {
+      name: "group",
+      title: t("group"),
+      width: "minmax(90px, 1.2fr)",
+      cell: (row) => row.groupName,
+      isSortable: true,
+      isOptional: true,
+    },
+    ...(hasNamespace
+      ? [
+          {
+            name: "namespace",
+            title: t("namespace"),
+            width: "minmax(80px, 1fr)",
+            cell: (row: Summary) => row.namespaceId,
+            isOptional: true,
+          },
+        ]
+      : []),
+    {
+      name: "clients",
+      title: t("clients"),
+      width: "70px",
+      cell: (row) => row.clientCount.toLocaleString(),
+      isSortable: true,
+      isRight: true,
+    },
+    { name: "state", title: t("state"), width: "minmax(110px, 150px)", cell: (row) => <State row={row} />, isSortable: true },
+    {
+      name: "time",
+      title: t("published"),
+      width: "110px",
+      cell: (row) => row.exists && <Time ms={row.modifyTime} />,
+      isSortable: true,
+      isOptional: true,
+    },
+  ];
+}

@@ -1,0 +1,148 @@
+/** Create a gray release, or change its clients and its content. Connected clients that would get it are shown at once. */
+
+import { useEffect, useState } from "preact/hooks";
+import { api } from "../../api/client";
+import type { ConfigKey, ConfigVersion } from "../../api/configs";
+import { ActionButton } from "../../components/buttons";
+import { useData } from "../../components/data";
+import { Dialog, toast } from "../../components/dialog";
+import { Difference, Editor } from "../../components/editor";
+import { SelectField, TextField } from "../../components/fields";
+import { useUnsaved } from "../../components/unsaved";
+import type { GrayVersion } from "./releases";
+import { describe, type Kind, parameterOf, type Rule, ruleOf } from "./rules";
+import { t } from "./texts";
+
+interface FormProps {
+  name: ConfigKey;
+  /** The release to change; none for a new one. */
+  release: GrayVersion | undefined;
+  formal: ConfigVersion | null;
+  /** Names of existing releases. */
+  names: readonly string[];
+  onEnd: () => void;
+}
+
+const FIRST_RULES: Record<Kind, string> = { percent: "10", beta: "", tag: "", label: "" };
+const PAUSE_MS = 300;
+const SHOWN_COUNT = 12;
+
+/** Return a name that no release has yet. */
+function freeName(kind: Kind, names: readonly string[]): string {
+  let [name, number] = [kind as string, 2];
+  while (names.includes(name)) name = `${kind}-${number++}`;
+  return name;
+}
+
+export function ReleaseForm({ name, formal, names, onEnd, ...given }: FormProps) {
+  // Changes of others while the form is open must not pass for seen: `casMd5` refuses to replace them.
+  const [release] = useState(given.release);
+  const [rule, setRule] = useState<Rule>(release ? ruleOf(release.release) : { kind: "percent", text: "10" });
+  const [ownName, setOwnName] = useState("");
+  const [before] = useState(release?.version.content ?? formal?.content ?? "");
+  const [content, setContent] = useState(before);
+  useUnsaved(content !== before);
+  const [isReviewing, setIsReviewing] = useState(false);
+  const type = release?.version.type ?? formal?.type ?? "text";
+  const hasName = rule.kind === "percent" || rule.kind === "label";
+  const grayName = release?.release.grayName ?? (ownName || freeName(rule.kind, names));
+
+  const publish = async () => {
+    const custom = hasName ? { grayName, ...(release && { grayPriority: release.release.priority }) } : {};
+    const condition = release ? { casMd5: release.release.md5 } : {};
+    const form = { ...name, content, type, ...parameterOf(rule), ...custom, ...condition };
+    await api.post("/nacos/v3/console/cs/config", form);
+    toast(t("releasePublished"));
+    onEnd();
+  };
+
+  return (
+    <>
+      <div class="form">
+        <SelectField
+          label={t("selectBy")}
+          value={rule.kind}
+          isDisabled={release !== undefined}
+          onInput={(kind) => setRule({ kind: kind as Kind, text: FIRST_RULES[kind as Kind] })}
+          options={[
+            { value: "percent", text: t("byPercent") },
+            { value: "beta", text: t("byAddress") },
+            { value: "tag", text: t("byTag") },
+            { value: "label", text: t("byLabel") },
+          ]}
+        />
+        <RuleField rule={rule} onChange={(text) => setRule({ ...rule, text })} isDisabled={release?.release.kind === "tag"} />
+        {!release && hasName && (
+          <TextField label={t("releaseName")} value={ownName} onInput={setOwnName} placeholder={grayName} />
+        )}
+      </div>
+      <Preview name={name} rule={rule} />
+      <Editor label={t("content")} initialValue={before} type={type} onChange={setContent} />
+      <div class="release-actions">
+        <button type="button" onClick={onEnd}>
+          {t("cancel")}
+        </button>
+        <button type="button" class="primary" disabled={!rule.text || !content} onClick={() => setIsReviewing(true)}>
+          {t("review")}
+        </button>
+      </div>
+      {isReviewing && (
+        <Dialog
+          title={describe(rule)}
+          isWide
+          onClose={() => setIsReviewing(false)}
+          actions={<ActionButton text={t("publish")} kind="primary" onClick={publish} />}
+        >
+          <Difference labels={[t("formal"), grayName]} before={formal?.content ?? ""} after={content} type={type} />
+        </Dialog>
+      )}
+    </>
+  );
+}
+
+function RuleField({ rule, onChange, isDisabled }: { rule: Rule; onChange: (text: string) => void; isDisabled: boolean }) {
+  const common = { value: rule.text, onInput: onChange, isRequired: true, isDisabled };
+  switch (rule.kind) {
+    case "percent":
+      return <TextField {...common} label={t("share")} type="number" help={t("shareHelp")} />;
+    case "beta":
+      return <TextField {...common} label={t("addresses")} placeholder="10.0.0.1, 10.0.0.2" help={t("commas")} isCode />;
+    case "tag":
+      return <TextField {...common} label={t("tag")} help={t("tagHelp")} isCode />;
+    case "label":
+      return <TextField {...common} label={t("labels")} placeholder="env=test, zone in (a, b)" help={t("labelsHelp")} isCode />;
+  }
+}
+
+/** Connected clients that the rule selects. */
+function Preview({ name, rule }: { name: ConfigKey; rule: Rule }) {
+  const [asked, setAsked] = useState(rule);
+  useEffect(() => {
+    const timer = setTimeout(() => setAsked(rule), PAUSE_MS);
+    return () => clearTimeout(timer);
+  }, [rule]);
+  const delivery = useData(
+    (signal) => api.get("/nacos/v3/console/cs/config/delivery", { ...name, ...parameterOf(asked) }, signal),
+    [asked.kind, asked.text],
+  );
+  if (delivery.error) {
+    return (
+      <p class="notice" role="alert">
+        {delivery.error.message}
+      </p>
+    );
+  }
+  const clients = delivery.data?.clients ?? [];
+  const selected = asked.text ? clients.filter((each) => each.isSelected) : [];
+  return (
+    <div class="release-preview" aria-live="polite">
+      <strong>{t("wouldGetIt", { count: selected.length, all: clients.length })}</strong>
+      {selected.slice(0, SHOWN_COUNT).map((each) => (
+        <span key={each.clientId ?? each.clientIp} class="tag" title={each.clientId ?? ""}>
+          {each.clientIp}
+        </span>
+      ))}
+      {selected.length > SHOWN_COUNT && <span class="muted">{t("more", { count: selected.length - SHOWN_COUNT })}</span>}
+    </div>
+  );
+}

@@ -1,0 +1,36 @@
+/** The rules of gray releases: which clients get them. */
+
+import type { Data } from "../../api/client";
+import { t } from "./texts";
+
+export type Release = Data<"/nacos/v3/console/cs/config/gray/all">[number];
+export type Kind = "percent" | "beta" | "tag" | "label";
+
+export interface Rule {
+  kind: Kind;
+  text: string;
+}
+
+export function ruleOf(release: Release): Rule {
+  return { kind: release.kind as Kind, text: release.rule };
+}
+
+/** Return the parameter of requests that carries the rule. */
+export function parameterOf({ kind, text }: Rule): Record<string, string> {
+  const names = { percent: "grayPercent", beta: "betaIps", tag: "tag", label: "grayLabels" };
+  return { [names[kind]]: text };
+}
+
+/** Describe the clients of a rule. */
+export function describe({ kind, text }: Rule): string {
+  switch (kind) {
+    case "percent":
+      return t("percentOf", { share: text });
+    case "beta":
+      return t("addressesOf", { addresses: text.replaceAll(/\s*,\s*/g, ", ") });
+    case "tag":
+      return t("tagOf", { tag: text });
+    case "label":
+      return t("labelsOf", { labels: text });
+  }
+}

@@ -1,0 +1,181 @@
+/** All namespaces with the number of their resources. A click on one opens it in a dialog. */
+
+import { useState } from "preact/hooks";
+import { ALL_NAMESPACES, DEFAULT_NAMESPACE, href, open, queryValue, setQuery } from "../../address";
+import { api, type Data } from "../../api/client";
+import { ActionButton } from "../../components/buttons";
+import { Empty, Show, useData } from "../../components/data";
+import { confirm, Dialog, toast } from "../../components/dialog";
+import { SearchField, TextField } from "../../components/fields";
+import { Filters } from "../../components/filters";
+import { formatNumber } from "../../components/numbers";
+import { useLocalRows } from "../../components/rows";
+import { Table } from "../../components/table";
+import { isAdministrator, loadSession } from "../../session";
+import "./namespaces.css";
+import { t } from "./texts";
+
+type Usage = Data<"/nacos/v3/console/core/namespace/usage">;
+type Namespace = Usage["namespaces"][number];
+
+/** Value in the address while a new one is created. No namespace can have this id. */
+const NEW = "*";
+
+export default function NamespacesView() {
+  const usage = useData((signal) => api.get("/nacos/v3/console/core/namespace/usage", {}, signal), []);
+  const chosen = queryValue("edit");
+  const close = () => setQuery({ edit: undefined });
+  const finish = (text: string) => {
+    toast(text);
+    close();
+    usage.reload();
+    void loadSession(); // the chooser in the header lists them, too
+  };
+  const existing = usage.data?.namespaces.find((each) => each.namespace === chosen);
+  return (
+    <div class="view">
+      <header>
+        <h1>{t("title")}</h1>
+        <span class="space" />
+        {isAdministrator() && (
+          <ActionButton text={t("newNamespace")} icon="add" kind="primary" onClick={() => setQuery({ edit: NEW })} />
+        )}
+      </header>
+      <Show of={usage}>{(found) => <Namespaces usage={found} />}</Show>
+      {(chosen === NEW || existing) && <Editor key={chosen} namespace={existing} onClose={close} onDone={finish} />}
+    </div>
+  );
+}
+
+function Namespaces({ usage }: { usage: Usage }) {
+  const part = queryValue("name");
+  const isMatch = (each: Namespace) => `${each.name} ${each.namespace}`.toLowerCase().includes(part.toLowerCase());
+  const found = usage.namespaces.filter(isMatch);
+  const rows = useLocalRows(found, (each, column) => each[column as "name" | "configs" | "services"], part);
+  const count = (each: Namespace, view: "configs" | "services") => (
+    <span class="count-link">
+      <a href={href(view, { namespace: each.namespace })}>{formatNumber(each[view])}</a>
+    </span>
+  );
+  return (
+    <>
+      <Filters count={found.length}>
+        <SearchField label={t("name")} value={part} onSearch={(name) => setQuery({ name, at: undefined })} isMain />
+      </Filters>
+      {usage.otherConfigs > 0 && (
+        <p>
+          <a href={href("configs", { namespace: ALL_NAMESPACES })}>{t("others", { count: usage.otherConfigs })}</a>
+        </p>
+      )}
+      <Table
+        label={t("title")}
+        rows={rows}
+        rowKey={(each) => each.namespace}
+        rowHref={(each) => href("namespaces", { edit: each.namespace, name: part })}
+        columns={[
+          { name: "name", title: t("name"), width: "minmax(110px, 2fr)", cell: (each) => each.name, isSortable: true },
+          {
+            name: "id",
+            title: t("id"),
+            width: "minmax(90px, 2fr)",
+            cell: (each) =>
+              each.isCreated || each.namespace === DEFAULT_NAMESPACE ? (
+                <code>{each.namespace}</code>
+              ) : (
+                <span class="tag" title={t("notCreatedHelp")}>
+                  {t("notCreated")}
+                </span>
+              ),
+          },
+          {
+            name: "description",
+            title: t("description"),
+            width: "minmax(100px, 3fr)",
+            cell: (each) => <span class="muted">{each.description}</span>,
+            isOptional: true,
+          },
+          {
+            name: "configs",
+            title: t("configs"),
+            width: "minmax(64px, 136px)",
+            cell: (each) => count(each, "configs"),
+            isSortable: true,
+            isRight: true,
+          },
+          {
+            name: "services",
+            title: t("services"),
+            width: "minmax(64px, 136px)",
+            cell: (each) => count(each, "services"),
+            isSortable: true,
+            isRight: true,
+          },
+        ]}
+        empty={<Empty title={t("noMatch")} />}
+      />
+    </>
+  );
+}
+
+interface EditorProps {
+  /** Undefined: a new one is created. */
+  namespace: Namespace | undefined;
+  onClose: () => void;
+  onDone: (text: string) => void;
+}
+
+function Editor({ namespace, onClose, onDone }: EditorProps) {
+  const [id, setId] = useState(namespace?.namespace ?? "");
+  const [name, setName] = useState(namespace?.name ?? "");
+  const [description, setDescription] = useState(namespace?.description ?? "");
+  const isFixed = namespace?.namespace === DEFAULT_NAMESPACE || !isAdministrator();
+  const isCreated = namespace?.isCreated ?? false;
+
+  const save = async () => {
+    const texts = { namespaceName: name, namespaceDesc: description };
+    if (isCreated) await api.put("/nacos/v3/console/core/namespace", { namespaceId: id, ...texts });
+    else await api.post("/nacos/v3/console/core/namespace", { customNamespaceId: id, ...texts });
+    onDone(t(isCreated ? "saved" : "created", { name }));
+  };
+  const remove = async () => {
+    if (!namespace) return;
+    const { configs, services } = namespace;
+    const question = {
+      title: t("removeTitle", { name: namespace.name }),
+      text: t("removeText", { configs, services }),
+      action: t("remove"),
+      isDangerous: true,
+      typed: namespace.name,
+    };
+    onClose();
+    if (!(await confirm(question))) return open("namespaces", { edit: id });
+    await api.delete("/nacos/v3/console/core/namespace", { namespaceId: id });
+    onDone(t("removed", { name: namespace.name }));
+  };
+
+  return (
+    <Dialog
+      title={namespace?.name ?? t("newNamespace")}
+      onClose={onClose}
+      actions={
+        !isFixed && (
+          <>
+            {isCreated && <ActionButton text={t("remove")} icon="trash" kind="danger" onClick={remove} />}
+            <ActionButton text={t(isCreated ? "save" : "create")} kind="primary" isDisabled={!name} onClick={save} />
+          </>
+        )
+      }
+    >
+      <TextField label={t("name")} value={name} onInput={setName} isDisabled={isFixed} />
+      <TextField
+        label={t("id")}
+        help={namespace ? undefined : t("idHelp")}
+        value={id}
+        onInput={setId}
+        isDisabled={namespace !== undefined}
+        isCode
+      />
+      <TextField label={t("description")} value={description} onInput={setDescription} isDisabled={isFixed} />
+    </Dialog>
+  );
+}

@@ -1,0 +1,189 @@
+/** The clusters of a service with their health checks. */
+
+import { useMemo, useState } from "preact/hooks";
+import { address, href, queryValue, setQuery } from "../../address";
+import { api } from "../../api/client";
+import { ActionButton } from "../../components/buttons";
+import { Empty } from "../../components/data";
+import { Dialog, toast } from "../../components/dialog";
+import { Checkbox, SelectField, TextField } from "../../components/fields";
+import { useLocalRows } from "../../components/rows";
+import { type Column, Table } from "../../components/table";
+import { may } from "../../session";
+import type { ServiceDetail } from "./form";
+import { HealthTag } from "./health";
+import type { Instance, ServiceKey } from "./instances";
+import { MetadataField, metadataJson, metadataText } from "./metadata";
+import { t } from "./texts";
+
+interface HealthChecker {
+  type: "NONE" | "TCP" | "HTTP" | "MYSQL";
+  path?: string;
+  headers?: string;
+  expectedResponseCode?: number;
+  user?: string;
+  pwd?: string;
+  cmd?: string;
+}
+
+type ClusterDetail = ServiceDetail["clusterMap"][string];
+
+interface Row {
+  cluster: ClusterDetail;
+  count: number;
+  healthyCount: number;
+}
+
+interface Props {
+  service: ServiceDetail;
+  serviceKey: ServiceKey;
+  instances: readonly Instance[];
+  reload: () => void;
+}
+
+export function ClusterTable({ service, serviceKey, instances, reload }: Props) {
+  const all = useMemo(() => {
+    const rows = Object.values(service.clusterMap).map((cluster): Row => {
+      const own = instances.filter((each) => each.clusterName === cluster.clusterName);
+      return { cluster, count: own.length, healthyCount: own.filter((each) => each.healthy).length };
+    });
+    return rows.sort((a, b) => (a.cluster.clusterName < b.cluster.clusterName ? -1 : 1));
+  }, [service, instances]);
+  const rows = useLocalRows(all, (row) => row.cluster.clusterName);
+  const opened = service.clusterMap[queryValue("cluster")];
+  const mayWrite = may("w", "naming");
+  const clusterHref = (row: Row) =>
+    href("service", { ...Object.fromEntries(address.value.query), cluster: row.cluster.clusterName });
+  return (
+    <>
+      <Table
+        label={t("clusters")}
+        columns={columns()}
+        rows={rows}
+        rowKey={(row) => row.cluster.clusterName}
+        {...(mayWrite && { rowHref: clusterHref })}
+        empty={<Empty title={t("noInstances")} />}
+      />
+      {opened && mayWrite && (
+        <ClusterForm
+          key={opened.clusterName}
+          cluster={opened}
+          serviceKey={serviceKey}
+          reload={reload}
+          onClose={() => setQuery({ cluster: undefined })}
+        />
+      )}
+    </>
+  );
+}
+
+function checkText({ healthChecker, useInstancePortForCheck, healthyCheckPort }: ClusterDetail): string {
+  const { type } = healthChecker as HealthChecker;
+  if (type === "NONE") return t("noCheck");
+  return `${type} · ${useInstancePortForCheck ? t("instancePort") : healthyCheckPort}`;
+}
+
+function columns(): Column<Row>[] {
+  return [
+    { name: "name", title: t("name"), width: "minmax(90px, 1fr)", cell: (row) => row.cluster.clusterName },
+    {
+      name: "health",
+      title: t("health"),
+      width: "minmax(110px, 1fr)",
+      cell: (row) => <HealthTag count={row.count} healthyCount={row.healthyCount} />,
+    },
+    { name: "instances", title: t("instances"), width: "84px", cell: (row) => row.count.toLocaleString(), isRight: true },
+    {
+      name: "check",
+      title: t("check"),
+      width: "minmax(120px, 1.5fr)",
+      cell: (row) => checkText(row.cluster),
+      isOptional: true,
+    },
+  ];
+}
+
+interface FormProps {
+  cluster: ClusterDetail;
+  serviceKey: ServiceKey;
+  reload: () => void;
+  onClose: () => void;
+}
+
+function ClusterForm({ cluster, serviceKey, reload, onClose }: FormProps) {
+  const [checker, setChecker] = useState(cluster.healthChecker as HealthChecker);
+  const [usesInstancePort, setUsesInstancePort] = useState(cluster.useInstancePortForCheck);
+  const [port, setPort] = useState(String(cluster.healthyCheckPort));
+  const [metadata, setMetadata] = useState(metadataText(cluster.metadata));
+  const change = (changes: Partial<HealthChecker>) => setChecker((before) => ({ ...before, ...changes }));
+
+  const save = async () => {
+    await api.put("/nacos/v3/console/ns/service/cluster", {
+      ...serviceKey,
+      clusterName: cluster.clusterName,
+      healthChecker: JSON.stringify(checker),
+      useInstancePort4Check: usesInstancePort,
+      checkPort: Number(port),
+      metadata: metadataJson(metadata),
+    });
+    toast(t("saved", { name: cluster.clusterName }));
+    reload();
+    onClose();
+  };
+
+  return (
+    <Dialog
+      title={cluster.clusterName}
+      onClose={onClose}
+      actions={<ActionButton text={t("save")} kind="primary" onClick={save} />}
+    >
+      <div class="form">
+        <SelectField
+          label={t("check")}
+          value={checker.type}
+          onInput={(type) => setChecker({ type: type as HealthChecker["type"] })}
+          help={t("checksHelp")}
+          options={[
+            { value: "NONE", text: t("noCheck") },
+            { value: "TCP", text: "TCP" },
+            { value: "HTTP", text: "HTTP" },
+            { value: "MYSQL", text: "MySQL" },
+          ]}
+        />
+        {checker.type === "HTTP" && (
+          <>
+            <TextField label={t("path")} value={checker.path ?? ""} onInput={(path) => change({ path })} placeholder="/" />
+            <TextField
+              label={t("expectedStatus")}
+              type="number"
+              value={String(checker.expectedResponseCode ?? 200)}
+              onInput={(code) => change({ expectedResponseCode: Number(code) })}
+            />
+          </>
+        )}
+        {checker.type === "MYSQL" && (
+          <>
+            <TextField label={t("user")} value={checker.user ?? ""} onInput={(user) => change({ user })} />
+            <TextField
+              label={t("password")}
+              type="password"
+              autocomplete="new-password"
+              value={checker.pwd ?? ""}
+              onInput={(pwd) => change({ pwd })}
+            />
+            <TextField label={t("command")} value={checker.cmd ?? ""} onInput={(cmd) => change({ cmd })} isCode />
+          </>
+        )}
+        {checker.type !== "NONE" && (
+          <>
+            <div class="whole">
+              <Checkbox label={t("usesInstancePort")} isChecked={usesInstancePort} onChange={setUsesInstancePort} />
+            </div>
+            {!usesInstancePort && <TextField label={t("port")} type="number" value={port} onInput={setPort} />}
+          </>
+        )}
+        <MetadataField value={metadata} onInput={setMetadata} />
+      </div>
+    </Dialog>
+  );
+}

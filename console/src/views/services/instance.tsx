@@ -1,0 +1,92 @@
+/** One instance: why it is listed, and its settings. */
+
+import { useState } from "preact/hooks";
+import { api } from "../../api/client";
+import { ActionButton } from "../../components/buttons";
+import { Empty } from "../../components/data";
+import { Dialog, toast } from "../../components/dialog";
+import { Checkbox, TextField } from "../../components/fields";
+import { may } from "../../session";
+import { addressOf, type Instance, isRemovable, nameOf, removeInstances, type ServiceKey } from "./instances";
+import { MetadataField, metadataJson, metadataText } from "./metadata";
+import { t } from "./texts";
+import { Reasons } from "./reasons";
+
+interface Props {
+  /** The instance in the address of the page. */
+  name: string;
+  serviceKey: ServiceKey;
+  /** Undefined: it is not registered any more. */
+  instance: Instance | undefined;
+  reload: () => void;
+  onClose: () => void;
+}
+
+export function InstancePanel({ name, serviceKey, instance, reload, onClose }: Props) {
+  if (!instance) {
+    return (
+      <Dialog title={name} onClose={onClose}>
+        <Empty title={t("gone")} />
+      </Dialog>
+    );
+  }
+  return <Settings serviceKey={serviceKey} instance={instance} reload={reload} onClose={onClose} />;
+}
+
+function Settings({ serviceKey, instance, reload, onClose }: Omit<Props, "name" | "instance"> & { instance: Instance }) {
+  const [weight, setWeight] = useState(String(instance.weight));
+  const [isEnabled, setIsEnabled] = useState(instance.enabled);
+  const [metadata, setMetadata] = useState(metadataText(instance.metadata));
+  const mayWrite = may("w", "naming");
+
+  const save = async () => {
+    const form = { weight: Number(weight), enabled: isEnabled, metadata: metadataJson(metadata) };
+    await api.put("/nacos/v3/console/ns/instance", { ...nameOf(serviceKey, instance), ...form });
+    toast(t("saved", { name: addressOf(instance) }));
+    reload();
+    onClose();
+  };
+  const remove = async () => {
+    if (await removeInstances(serviceKey, [instance])) {
+      reload();
+      onClose();
+    }
+  };
+
+  return (
+    <Dialog
+      title={addressOf(instance)}
+      onClose={onClose}
+      actions={
+        mayWrite && (
+          <>
+            {isRemovable(instance) && <ActionButton text={t("remove")} icon="trash" kind="danger" onClick={remove} />}
+            <span class="space" />
+            <ActionButton text={t("save")} kind="primary" onClick={save} />
+          </>
+        )
+      }
+    >
+      <Reasons serviceKey={serviceKey} instance={instance} />
+      <div class="form">
+        <TextField
+          label={t("weight")}
+          help={t("weightHelp")}
+          type="number"
+          value={weight}
+          onInput={setWeight}
+          isDisabled={!mayWrite}
+        />
+        <MetadataField
+          value={metadata}
+          onInput={setMetadata}
+          help={t("metadataOfClient")}
+          isDisabled={!mayWrite}
+        />
+        <div class="whole">
+          <Checkbox label={t("receives")} isChecked={isEnabled} onChange={setIsEnabled} isDisabled={!mayWrite} />
+        </div>
+      </div>
+    </Dialog>
+  );
+}

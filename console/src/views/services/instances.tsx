@@ -1,0 +1,270 @@
+/** The instances of a service: search, switch on and off, remove. It stays smooth with 10,000 of them. */
+
+import { useMemo } from "preact/hooks";
+import { address, href, queryValue, setQuery } from "../../address";
+import { api } from "../../api/client";
+import { ActionButton } from "../../components/buttons";
+import { Empty } from "../../components/data";
+import { confirm, toast, toastError } from "../../components/dialog";
+import { Choice, SearchField } from "../../components/fields";
+import { Filters } from "../../components/filters";
+import { useLocalRows } from "../../components/rows";
+import { type Column, type Selection, Table, useSelection } from "../../components/table";
+import { may } from "../../session";
+import { InstancePanel } from "./instance";
+import type { Metadata } from "./metadata";
+import { t } from "./texts";
+import "./services.css";
+
+export interface ServiceKey {
+  namespaceId: string;
+  groupName: string;
+  serviceName: string;
+}
+
+export interface Instance {
+  ip: string;
+  port: number;
+  clusterName: string;
+  weight: number;
+  healthy: boolean;
+  enabled: boolean;
+  ephemeral: boolean;
+  metadata: Metadata;
+}
+
+const AT_ONCE_COUNT = 6;
+/** Metadata of ephemeral instances that stay without heartbeats. */
+export const STAYS: Metadata = { enableClientBeat: "true" };
+
+/** Return whether an instance stays until someone removes it. Clients would register others again. */
+export function isRemovable(instance: Instance): boolean {
+  return !instance.ephemeral || instance.metadata["enableClientBeat"] === "true";
+}
+
+export function addressOf({ ip, port }: { ip: string; port: number }): string {
+  return ip.includes(":") ? `[${ip}]:${port}` : `${ip}:${port}`;
+}
+
+function keyOf(instance: Instance): string {
+  return `${addressOf(instance)}/${instance.clusterName}`;
+}
+
+/** Parameters that name an instance in requests. */
+export function nameOf(key: ServiceKey, { ip, port, clusterName }: Instance) {
+  return { ...key, ip, port, clusterName };
+}
+
+/** Return a text by which addresses are in the order of their numbers. */
+function placeOf(instance: Instance): string {
+  return `${instance.ip.replace(/\d+/g, (number) => number.padStart(3, "0"))} ${String(instance.port).padStart(5, "0")}`;
+}
+
+function textOf(instance: Instance): string {
+  const pairs = Object.entries(instance.metadata).map(([name, value]) => `${name}=${value}`);
+  return [addressOf(instance), instance.clusterName, ...pairs].join("\n").toLowerCase();
+}
+
+const STATES: Record<string, (instance: Instance) => boolean> = {
+  healthy: (instance) => instance.healthy,
+  unhealthy: (instance) => !instance.healthy,
+  off: (instance) => !instance.enabled,
+};
+
+interface Props {
+  serviceKey: ServiceKey;
+  instances: readonly Instance[];
+  reload: () => void;
+}
+
+export function InstanceTable({ serviceKey, instances, reload }: Props) {
+  const [part, state, opened] = [queryValue("search"), queryValue("state"), queryValue("instance")];
+  const known = useMemo(
+    () =>
+      instances
+        .map((instance) => ({ instance, place: placeOf(instance), text: textOf(instance) }))
+        .sort((a, b) => (a.place < b.place ? -1 : 1)),
+    [instances],
+  );
+  const found = useMemo(() => {
+    const wanted = part.trim().toLowerCase();
+    const isInState = STATES[state] ?? (() => true);
+    return known.filter((each) => each.text.includes(wanted) && isInState(each.instance)).map((each) => each.instance);
+  }, [known, part, state]);
+  const rows = useLocalRows(found, valueOf, `${part}\n${state}\n`);
+  const selection = useSelection<Instance>();
+  const filter = (name: string) => (value: string) => setQuery({ [name]: value, at: undefined });
+  const openedInstance = opened ? instances.find((each) => keyOf(each) === opened) : undefined;
+  const mayWrite = may("w", "naming");
+
+  const change = async (changed: readonly Instance[], enabled: boolean) => {
+    await forEach(changed, (each) => api.put("/nacos/v3/console/ns/instance", { ...nameOf(serviceKey, each), enabled }));
+    reload();
+  };
+
+  return (
+    <>
+      <Filters count={rows.count}>
+        <SearchField label={t("searchInstances")} value={part} onSearch={filter("search")} isMain />
+        <Choice
+          label={t("state")}
+          value={state}
+          onChange={filter("state")}
+          options={[
+            { value: "", text: t("allStates") },
+            { value: "healthy", text: t("healthy") },
+            { value: "unhealthy", text: t("unhealthy") },
+            { value: "off", text: t("off") },
+          ]}
+        />
+      </Filters>
+      {mayWrite && <SelectionBar serviceKey={serviceKey} selection={selection} change={change} reload={reload} />}
+      <Table
+        label={t("instances")}
+        columns={columnsOf(mayWrite ? (instance, enabled) => change([instance], enabled).catch(toastError) : undefined)}
+        rows={rows}
+        rowKey={keyOf}
+        rowName={addressOf}
+        rowHref={(row) => href("service", { ...Object.fromEntries(address.value.query), instance: keyOf(row) })}
+        {...(mayWrite && { selection })}
+        empty={instances.length ? <Empty title={t("noMatch")} /> : <Empty title={t("noInstances")} />}
+      />
+      {opened && (
+        <InstancePanel
+          key={opened}
+          name={opened}
+          serviceKey={serviceKey}
+          instance={openedInstance}
+          reload={reload}
+          onClose={() => setQuery({ instance: undefined })}
+        />
+      )}
+    </>
+  );
+}
+
+function valueOf(instance: Instance, column: string): string | number {
+  if (column === "weight") return instance.weight;
+  if (column === "health") return Number(instance.healthy);
+  if (column === "enabled") return Number(instance.enabled);
+  return column === "cluster" ? instance.clusterName : placeOf(instance);
+}
+
+/** Call an action for each item, a few at a time. */
+async function forEach<T>(items: readonly T[], action: (item: T) => Promise<unknown>): Promise<void> {
+  for (let first = 0; first < items.length; first += AT_ONCE_COUNT) {
+    await Promise.all(items.slice(first, first + AT_ONCE_COUNT).map(action));
+  }
+}
+
+function columnsOf(change?: (instance: Instance, enabled: boolean) => void): Column<Instance>[] {
+  return [
+    { name: "address", title: t("address"), width: "minmax(130px, 1.3fr)", cell: addressOf, isSortable: true },
+    {
+      name: "cluster",
+      title: t("cluster"),
+      width: "minmax(70px, 1fr)",
+      cell: (row) => row.clusterName,
+      isSortable: true,
+      isOptional: true,
+    },
+    {
+      name: "health",
+      title: t("health"),
+      width: "92px",
+      cell: (row) => (
+        <span class={row.healthy ? "tag good" : "tag bad"}>{row.healthy ? t("healthy") : t("unhealthy")}</span>
+      ),
+      isSortable: true,
+    },
+    { name: "weight", title: t("weight"), width: "84px", cell: (row) => row.weight, isRight: true, isSortable: true },
+    {
+      name: "kind",
+      title: t("kind"),
+      width: "92px",
+      cell: (row) => <span class="muted">{row.ephemeral ? t("ephemeral") : t("persistent")}</span>,
+      isOptional: true,
+    },
+    {
+      name: "metadata",
+      title: t("metadata"),
+      width: "minmax(80px, 2.5fr)",
+      cell: (row) => (
+        <span class="muted">
+          {Object.entries(row.metadata)
+            .map(([name, value]) => `${name}=${value}`)
+            .join(", ")}
+        </span>
+      ),
+      isOptional: true,
+    },
+    {
+      name: "enabled",
+      title: t("on"),
+      width: "52px",
+      cell: (row) => (
+        <input
+          type="checkbox"
+          class="switch"
+          role="switch"
+          aria-label={t("switchOn", { name: addressOf(row) })}
+          checked={row.enabled}
+          disabled={!change}
+          onChange={(event) => change?.(row, event.currentTarget.checked)}
+        />
+      ),
+      isSortable: true,
+    },
+  ];
+}
+
+interface SelectionBarProps {
+  serviceKey: ServiceKey;
+  selection: Selection<Instance>;
+  change: (changed: readonly Instance[], enabled: boolean) => Promise<void>;
+  reload: () => void;
+}
+
+function SelectionBar({ serviceKey, selection, change, reload }: SelectionBarProps) {
+  const selected = [...selection.value.values()];
+  if (!selected.length) return null;
+  const clear = () => (selection.value = new Map());
+  const set = (enabled: boolean) => async () => {
+    await change(selected, enabled);
+    clear();
+  };
+  const remove = async () => {
+    if (await removeInstances(serviceKey, selected)) {
+      clear();
+      reload();
+    }
+  };
+  return (
+    <div class="selection-bar" role="status">
+      {t("selected", { count: selected.length })}
+      <span class="space" />
+      <ActionButton text={t("turnOn")} onClick={set(true)} />
+      <ActionButton text={t("turnOff")} onClick={set(false)} />
+      {selected.every(isRemovable) && (
+        <ActionButton text={t("remove")} icon="trash" kind="danger" onClick={remove} />
+      )}
+      <button type="button" onClick={clear}>
+        {t("clear")}
+      </button>
+    </div>
+  );
+}
+
+/** Remove instances if the user agrees. Return whether this was done. */
+export async function removeInstances(key: ServiceKey, removed: readonly Instance[]): Promise<boolean> {
+  const [first] = removed;
+  if (!first) return false;
+  const name = addressOf(first);
+  const title = removed.length === 1 ? t("removeInstance", { name }) : t("removeInstances", { count: removed.length });
+  if (!(await confirm({ title, text: t("removeInstanceText"), action: t("remove"), isDangerous: true }))) return false;
+  await forEach(removed, (each) =>
+    api.delete("/nacos/v3/admin/ns/instance", { ...nameOf(key, each), ephemeral: each.ephemeral }),
+  );
+  toast(removed.length === 1 ? t("removed", { name }) : t("removedMany", { count: removed.length }));
+  return true;
+}

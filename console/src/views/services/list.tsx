@@ -1,0 +1,141 @@
+/** The list of the services of a namespace, over all groups. */
+
+import { useState } from "preact/hooks";
+import { href, namespace, open, queryValue, setQuery } from "../../address";
+import { api } from "../../api/client";
+import { Empty } from "../../components/data";
+import { Choice, SearchField } from "../../components/fields";
+import { Filters } from "../../components/filters";
+import { Icon } from "../../components/icons";
+import { useRemoteRows } from "../../components/rows";
+import { type Column, Table } from "../../components/table";
+import { may } from "../../session";
+import { ServiceForm } from "./form";
+import { HealthTag } from "./health";
+import { t } from "./texts";
+
+interface Service {
+  name: string;
+  groupName: string;
+  clusterCount: number;
+  ipCount: number;
+  healthyInstanceCount: number;
+  /** "true": so few instances are healthy that clients get the unhealthy ones as well. */
+  triggerFlag: string;
+}
+
+const REFRESH_SECONDS = 5;
+
+export default function ServiceList() {
+  const where = namespace();
+  const [isCreating, setIsCreating] = useState(false);
+  const [name, group, state] = [queryValue("name"), queryValue("group"), queryValue("state")];
+  const rows = useRemoteRows<Service>(
+    async (page, signal) => {
+      const query = {
+        namespaceId: where,
+        serviceNameParam: name,
+        groupNameParam: group,
+        onlyUnhealthy: state === "unhealthy",
+        ignoreEmptyService: state === "used",
+        ...page,
+      };
+      const found = await api.get("/nacos/v3/console/ns/service/list", query, signal);
+      return { count: found.totalCount, rows: found.pageItems as Service[] };
+    },
+    [where, name, group, state],
+    { refreshSeconds: REFRESH_SECONDS },
+  );
+  const filter = (key: string) => (value: string) => setQuery({ [key]: value, at: undefined });
+  const create = () => setIsCreating(true);
+
+  return (
+    <div class="view">
+      <header>
+        <h1>{t("services")}</h1>
+        <span class="space" />
+        {may("w", "naming") && (
+          <button type="button" class="primary" onClick={create}>
+            <Icon name="add" />
+            {t("newService")}
+          </button>
+        )}
+      </header>
+      <Filters count={rows.count}>
+        <SearchField label={t("name")} value={name} onSearch={filter("name")} isMain />
+        <SearchField label={t("group")} value={group} onSearch={filter("group")} />
+        <Choice
+          label={t("state")}
+          value={state}
+          onChange={filter("state")}
+          options={[
+            { value: "", text: t("allServices") },
+            { value: "unhealthy", text: t("withUnhealthy") },
+            { value: "used", text: t("withInstances") },
+          ]}
+        />
+      </Filters>
+      <Table
+        label={t("services")}
+        columns={columns()}
+        rows={rows}
+        rowKey={(row) => `${row.groupName}\n${row.name}`}
+        rowHref={(row) => href("service", { group: row.groupName, name: row.name })}
+        empty={
+          name || group || state ? (
+            <Empty title={t("noMatch")}>
+              <button type="button" onClick={() => setQuery({ name: undefined, group: undefined, state: undefined })}>
+                {t("resetFilters")}
+              </button>
+            </Empty>
+          ) : (
+            <Empty title={t("noServices")}>{t("noServicesHelp")}</Empty>
+          )
+        }
+      />
+      {isCreating && (
+        <ServiceForm
+          onClose={() => setIsCreating(false)}
+          onSaved={(saved) => open("service", { group: saved.group, name: saved.name })}
+        />
+      )}
+    </div>
+  );
+}
+
+function columns(): Column<Service>[] {
+  return [
+    { name: "name", title: t("name"), width: "minmax(130px, 3fr)", cell: (row) => row.name },
+    { name: "group", title: t("group"), width: "minmax(90px, 1.5fr)", cell: (row) => row.groupName, isOptional: true },
+    {
+      name: "health",
+      title: t("health"),
+      width: "minmax(120px, 1.5fr)",
+      cell: (row) => (
+        <>
+          <HealthTag count={row.ipCount} healthyCount={row.healthyInstanceCount} />
+          {row.triggerFlag === "true" && row.healthyInstanceCount > 0 && (
+            <span class="tag warn" title={t("protectedHelp")}>
+              {t("protected")}
+            </span>
+          )}
+        </>
+      ),
+    },
+    {
+      name: "instances",
+      title: t("instances"),
+      width: "84px",
+      cell: (row) => row.ipCount.toLocaleString(),
+      isRight: true,
+    },
+    {
+      name: "clusters",
+      title: t("clusters"),
+      width: "84px",
+      cell: (row) => row.clusterCount,
+      isRight: true,
+      isOptional: true,
+    },
+  ];
+}

@@ -1,0 +1,52 @@
+/** Registers an instance by hand. It stays until someone removes it. */
+
+import { useState } from "preact/hooks";
+import { api } from "../../api/client";
+import { ActionButton } from "../../components/buttons";
+import { Dialog, toast } from "../../components/dialog";
+import { TextField } from "../../components/fields";
+import { type ServiceKey, STAYS } from "./instances";
+import { MetadataField, metadataJson } from "./metadata";
+import { t } from "./texts";
+
+interface Props {
+  serviceKey: ServiceKey;
+  /** Such a service accepts no persistent instances. */
+  isEphemeral: boolean;
+  onClose: () => void;
+  onSaved: () => void;
+}
+
+export function RegisterForm({ serviceKey, isEphemeral, onClose, onSaved }: Props) {
+  const [ip, setIp] = useState("");
+  const [port, setPort] = useState("");
+  const [clusterName, setClusterName] = useState("DEFAULT");
+  const [weight, setWeight] = useState("1");
+  const [metadata, setMetadata] = useState("");
+
+  const save = async () => {
+    const form = { ip: ip.trim(), port: Number(port), clusterName, weight: Number(weight) };
+    const more = { metadata: metadataJson(metadata, isEphemeral ? STAYS : {}), ephemeral: isEphemeral };
+    await api.post("/nacos/v3/admin/ns/instance", { ...serviceKey, ...form, ...more });
+    toast(t("saved", { name: `${form.ip}:${form.port}` }));
+    onSaved();
+    onClose();
+  };
+
+  return (
+    <Dialog
+      title={t("register")}
+      onClose={onClose}
+      actions={<ActionButton text={t("register")} kind="primary" isDisabled={!ip.trim() || !port} onClick={save} />}
+    >
+      <p class="muted">{t("registerHelp")}</p>
+      <div class="form">
+        <TextField label={t("ip")} value={ip} onInput={setIp} placeholder="10.0.0.7" isRequired hasFocus />
+        <TextField label={t("port")} type="number" value={port} onInput={setPort} placeholder="8080" isRequired />
+        <TextField label={t("cluster")} value={clusterName} onInput={setClusterName} />
+        <TextField label={t("weight")} type="number" value={weight} onInput={setWeight} />
+        <MetadataField value={metadata} onInput={setMetadata} />
+      </div>
+    </Dialog>
+  );
+}

@@ -1,0 +1,65 @@
+/** Archives of configurations: upload and download. */
+
+import { ApiError, api, type Data, send } from "../../api/client";
+
+export type Preview = Data<"/nacos/v3/console/cs/config/import/preview", "post">;
+/** The API document has no type for it, because the response may be an error with status 200. */
+export interface ImportResult {
+  succCount: number;
+  skipCount: number;
+  failData?: readonly { dataId: string; group: string; message?: string }[];
+}
+export type Policy = "SKIP" | "OVERWRITE";
+
+async function upload(path: string, file: File, query: Record<string, string>): Promise<unknown> {
+  const body = new FormData();
+  body.append("file", file);
+  const response = await send("POST", `${path}?${new URLSearchParams(query)}`, { body });
+  const { code, message, data } = await response.json();
+  if (code !== 0) throw new ApiError(response.status, code, message);
+  return data;
+}
+
+/** Compare an archive with the configurations of a namespace. */
+export async function previewImport(file: File, namespaceId: string): Promise<Preview> {
+  return (await upload("/nacos/v3/console/cs/config/import/preview", file, { namespaceId })) as Preview;
+}
+
+export async function importArchive(file: File, namespaceId: string, policy: Policy): Promise<ImportResult> {
+  return (await upload("/nacos/v3/console/cs/config/import", file, { namespaceId, policy })) as ImportResult;
+}
+
+const PAGE_SIZE = 1000;
+/** So many ids fit into the address of a request. */
+export const EXPORTED_MAX = 5000;
+
+export interface Filters {
+  namespaceId: string;
+  dataId: string;
+  groupName: string;
+  content: string;
+  tag: string;
+  appName: string;
+  type: string;
+}
+
+/** Return the ids of all matches. */
+export async function findIds(filters: Filters): Promise<string[]> {
+  const ids: string[] = [];
+  for (let pageNo = 1; ; pageNo++) {
+    const page = await api.get("/nacos/v3/console/cs/config/search", { ...filters, pageNo, pageSize: PAGE_SIZE });
+    ids.push(...page.pageItems.map((each) => each.id));
+    if (!page.pageItems.length || ids.length >= Math.min(page.totalCount, EXPORTED_MAX)) return ids;
+  }
+}
+
+/** Download an archive of configurations: those with these ids, or all of a namespace. */
+export async function exportConfigs(query: { ids: string } | { namespaceId: string }): Promise<void> {
+  const response = await send("GET", `/nacos/v3/console/cs/config/export?${new URLSearchParams(query)}`);
+  const name = /filename=([\w.-]+)/.exec(response.headers.get("content-disposition") ?? "")?.[1];
+  const link = document.createElement("a");
+  link.href = URL.createObjectURL(await response.blob());
+  link.download = name ?? "nacos_config_export.zip";
+  link.click();
+  setTimeout(() => URL.revokeObjectURL(link.href), 60_000);
+}

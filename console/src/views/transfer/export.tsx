@@ -1,0 +1,49 @@
+import { namespace, queryValue, setQuery } from "../../address";
+import { api } from "../../api/client";
+import { ActionButton } from "../../components/buttons";
+import { useData } from "../../components/data";
+import { SearchField } from "../../components/fields";
+import { EXPORTED_MAX, exportConfigs, findIds } from "./archives";
+import { t } from "./texts";
+
+/** Download the configurations that match the filters. The list of configurations links here with its own. */
+export function Export() {
+  const filters = {
+    namespaceId: namespace(),
+    dataId: queryValue("name"),
+    groupName: queryValue("group"),
+    content: queryValue("content"),
+    tag: queryValue("tag"),
+    appName: queryValue("application"),
+    type: queryValue("type"),
+  };
+  const { namespaceId, ...narrowing } = filters;
+  const isAll = !Object.values(narrowing).some(Boolean);
+  const found = useData(
+    (signal) => api.get("/nacos/v3/console/cs/config/search", { ...filters, pageSize: 1 }, signal),
+    Object.values(filters),
+  );
+  const count = found.data?.totalCount ?? 0;
+  const isTooMany = !isAll && count > EXPORTED_MAX;
+  const download = async () => exportConfigs(isAll ? { namespaceId } : { ids: (await findIds(filters)).join() });
+  const filter = (name: string) => (value: string) => setQuery({ [name]: value });
+  return (
+    <section class="transfer" aria-labelledby="export">
+      <h2 id="export">{t("export")}</h2>
+      <div class="filters">
+        <SearchField label={t("name")} value={filters.dataId} onSearch={filter("name")} />
+        <SearchField label={t("group")} value={filters.groupName} onSearch={filter("group")} />
+        <SearchField label={t("content")} value={filters.content} onSearch={filter("content")} />
+        <SearchField label={t("tag")} value={filters.tag} onSearch={filter("tag")} />
+        <SearchField label={t("application")} value={filters.appName} onSearch={filter("application")} />
+        <ActionButton
+          text={count === 1 ? t("exportOne") : t("exportMany", { count })}
+          icon="download"
+          isDisabled={!count || isTooMany}
+          onClick={download}
+        />
+      </div>
+      {isTooMany && <p class="notice">{t("tooMany", { count: EXPORTED_MAX })}</p>}
+    </section>
+  );
+}

@@ -1,0 +1,182 @@
+import { useRef, useState } from "preact/hooks";
+import { namespace } from "../../address";
+import { currentVersion, type Refusal } from "../../api/configs";
+import { ActionButton } from "../../components/buttons";
+import { Empty, Show, useData } from "../../components/data";
+import { Dialog, toast, toastError } from "../../components/dialog";
+import { Difference } from "../../components/editor";
+import { Choice } from "../../components/fields";
+import { Icon } from "../../components/icons";
+import { Refusals } from "../../components/refusals";
+import { useLocalRows } from "../../components/rows";
+import { type Column, Table } from "../../components/table";
+import { importArchive, type Policy, type Preview, previewImport } from "./archives";
+import { t } from "./texts";
+
+type Imported = Preview["configs"][number];
+
+/** Choose an archive, see what would change, and import it. */
+export function Import() {
+  const input = useRef<HTMLInputElement>(null);
+  const [chosen, setChosen] = useState<{ file: File; preview: Preview }>();
+  const [policy, setPolicy] = useState<Policy>("OVERWRITE");
+  const [refused, setRefused] = useState<readonly Refusal[]>([]);
+  const [isOver, setIsOver] = useState(false);
+  const namespaceId = namespace();
+
+  const choose = async (file: File | undefined) => {
+    if (!file) return;
+    setRefused([]);
+    try {
+      setChosen({ file, preview: await previewImport(file, namespaceId) });
+    } catch (error) {
+      toastError(error);
+    }
+  };
+  const write = async () => {
+    if (!chosen) return;
+    const result = await importArchive(chosen.file, namespaceId, policy);
+    const failed = result.failData ?? [];
+    setRefused(
+      failed.map((each) => ({ key: { namespaceId, groupName: each.group, dataId: each.dataId }, reason: each.message })),
+    );
+    setChosen(undefined);
+    toast(t("imported", { count: result.succCount, skipped: result.skipCount }));
+  };
+
+  const count = (state: Imported["state"]) => chosen?.preview.configs.filter((each) => each.state === state).length ?? 0;
+  const writtenCount = count("new") + (policy === "OVERWRITE" ? count("changed") : 0);
+  return (
+    <section
+      class={isOver ? "transfer import over" : "transfer import"}
+      aria-labelledby="import"
+      onDragOver={(event) => {
+        event.preventDefault();
+        setIsOver(true);
+      }}
+      onDragLeave={() => setIsOver(false)}
+      onDrop={(event) => {
+        event.preventDefault();
+        setIsOver(false);
+        void choose(event.dataTransfer?.files[0]);
+      }}
+    >
+      <h2 id="import">{t("import")}</h2>
+      <div class="filters">
+        <input
+          ref={input}
+          type="file"
+          accept=".zip"
+          aria-label={t("file")}
+          class="visually-hidden"
+          tabIndex={-1}
+          onChange={(event) => {
+            void choose(event.currentTarget.files?.[0]);
+            event.currentTarget.value = "";
+          }}
+        />
+        <button type="button" onClick={() => input.current?.click()}>
+          <Icon name="upload" />
+          {t("file")}
+        </button>
+        {chosen ? (
+          <>
+            <span>{chosen.file.name}</span>
+            <span class="space" />
+            <Choice
+              label={t("existing")}
+              value={policy}
+              onChange={(value) => setPolicy(value as Policy)}
+              options={[
+                { value: "OVERWRITE", text: t("overwrite") },
+                { value: "SKIP", text: t("skip") },
+              ]}
+            />
+            <ActionButton
+              text={writtenCount === 1 ? t("importOne") : t("importMany", { count: writtenCount })}
+              kind="primary"
+              isDisabled={!writtenCount}
+              onClick={write}
+            />
+          </>
+        ) : (
+          <span class="muted">{t("drop")}</span>
+        )}
+      </div>
+      <Refusals refused={refused} />
+      {chosen && <Configs preview={chosen.preview} />}
+    </section>
+  );
+}
+
+const ORDER = ["refused", "changed", "new", "equal"];
+
+function Configs({ preview }: { preview: Preview }) {
+  const [opened, setOpened] = useState<Imported>();
+  const all = [...preview.configs].sort((a, b) => ORDER.indexOf(a.state) - ORDER.indexOf(b.state));
+  const rows = useLocalRows(all, (row, column) => (column === "state" ? ORDER.indexOf(row.state) : row.dataId));
+  const columns: Column<Imported>[] = [
+    { name: "name", title: t("name"), width: "minmax(120px, 2fr)", cell: (row) => row.dataId, isSortable: true },
+    { name: "group", title: t("group"), width: "minmax(90px, 1fr)", cell: (row) => row.groupName, isOptional: true },
+    { name: "state", title: t("state"), width: "90px", cell: (row) => <StateTag row={row} />, isSortable: true },
+    {
+      name: "detail",
+      title: "",
+      width: "minmax(90px, 2fr)",
+      cell: (row) =>
+        row.state === "changed" && row.content !== null ? (
+          <button type="button" class="small" onClick={() => setOpened(row)}>
+            {t("compare")}
+          </button>
+        ) : (
+          <span class="error" title={row.reason}>
+            {row.reason}
+          </span>
+        ),
+    },
+  ];
+  return (
+    <>
+      {preview.unrecognized.length > 0 && (
+        <p class="muted">{t("unrecognized", { names: preview.unrecognized.join(", ") })}</p>
+      )}
+      <Table
+        label={t("import")}
+        columns={columns}
+        rows={rows}
+        rowKey={(row) => `${row.groupName}\n${row.dataId}`}
+        empty={<Empty title={t("nothing")} />}
+      />
+      {opened && <Comparison config={opened} onClose={() => setOpened(undefined)} />}
+    </>
+  );
+}
+
+function StateTag({ row }: { row: Imported }) {
+  const [text, kind] = {
+    new: [t("isNew"), "good"],
+    changed: [t("changed"), "warn"],
+    equal: [t("equal"), ""],
+    refused: [t("refused"), "bad"],
+  }[row.state];
+  return <span class={`tag ${kind}`}>{text}</span>;
+}
+
+function Comparison({ config, onClose }: { config: Imported; onClose: () => void }) {
+  const { groupName, dataId } = config;
+  const current = useData((signal) => currentVersion({ namespaceId: namespace(), groupName, dataId }, signal), [config]);
+  return (
+    <Dialog title={dataId} isWide onClose={onClose}>
+      <Show of={current}>
+        {(version) => (
+          <Difference
+            labels={[t("current"), t("archived")]}
+            before={version?.content ?? ""}
+            after={config.content ?? ""}
+            type={version?.type ?? "text"}
+          />
+        )}
+      </Show>
+    </Dialog>
+  );
+}

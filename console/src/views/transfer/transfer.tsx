@@ -1,0 +1,20 @@
+/** Import an archive of configurations, with a preview, and export some or all of a namespace. */
+
+import { namespace } from "../../address";
+import { may } from "../../session";
+import { Export } from "./export";
+import { Import } from "./import";
+import { t } from "./texts";
+import "./transfer.css";
+
+export default function Transfer() {
+  return (
+    <div class="view">
+      <header>
+        <h1>{t("title")}</h1>
+      </header>
+      <Export key={`export ${namespace()}`} />
+      {may("w", "config") && <Import key={`import ${namespace()}`} />}
+    </div>
+  );
+}

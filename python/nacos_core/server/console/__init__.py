@@ -1,0 +1,1 @@
+"""The web console: its pages, and endpoints that only it needs. Its sources are in console/."""

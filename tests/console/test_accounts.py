@@ -1,0 +1,152 @@
+"""The views of users, their roles and permissions."""
+
+from __future__ import annotations
+
+import re
+from typing import TYPE_CHECKING, Any
+
+from playwright.sync_api import expect
+
+from console.conftest import accessibility_errors
+from support.accounts import ADMINISTRATOR_PASSWORD, log_in
+from support.patience import PATIENCE_S
+from wire import phrases
+from wire.client import call_http
+
+if TYPE_CHECKING:
+    from playwright.sync_api import Page
+
+    from console.conftest import OpenView
+    from support.accounts import Accounts
+    from support.node_process import NodeProcess
+
+
+def permissions(node: NodeProcess, accounts: Accounts) -> dict[str, Any]:
+    """Return the permissions by role."""
+    headers = {"accessToken": accounts.token}
+    found = call_http(node.port, "GET", "/nacos/v3/console/accounts", headers=headers).json["data"]
+    return {each["role"]: each["permissions"] for each in found["roles"]}
+
+
+def enter(page: Page, user: str, password: str) -> None:
+    """Log in."""
+    page.get_by_label("User").fill(user)
+    page.get_by_label("Password").fill(password)
+    page.get_by_role("button", name="Log in").click()
+
+
+def test_accounts_are_returned_with_their_permissions(guarded: NodeProcess, accounts: Accounts) -> None:
+    user = phrases.unique("user")
+    token = accounts.add(user, public="r")
+    answer = call_http(guarded.port, "GET", "/nacos/v3/console/accounts", headers={"accessToken": token})
+    assert answer.status == 403
+    assert permissions(guarded, accounts)[f"role-{user}"] == [{"resource": "public:*:*", "action": "r"}]
+
+
+def test_user_is_created_and_gets_a_permission(guarded: NodeProcess, accounts: Accounts, open_view: OpenView) -> None:
+    user = phrases.unique("ann")
+    page = open_view("accounts", guarded)
+    enter(page, "nacos", ADMINISTRATOR_PASSWORD)
+    expect(page.get_by_text("May do everything")).to_be_visible(timeout=PATIENCE_S * 1000)
+    assert accessibility_errors(page) == []
+    page.get_by_role("button", name="New user").click()
+    page.get_by_role("dialog").get_by_label("Name").fill(user)
+    page.get_by_role("dialog").get_by_label("Password").fill("anns-own")
+    page.get_by_role("button", name="Create").click()
+    expect(page.get_by_text(f"{user} is created")).to_be_visible(timeout=PATIENCE_S * 1000)
+
+    page.get_by_role("button", name="Grant permission").click()
+    page.get_by_label("What").select_option("config")
+    page.get_by_label("Group").fill("payment")
+    assert accessibility_errors(page) == []
+    page.get_by_role("dialog").get_by_role("button", name="Grant permission").click()
+    granted = page.get_by_text("read all configurations in public, group payment")
+    expect(granted).to_be_visible()
+    assert permissions(guarded, accounts)[user] == [{"resource": ":payment:config/*", "action": "r"}]
+    assert accessibility_errors(page) == []
+
+    page.get_by_role("button", name="Take back: read").click()
+    expect(granted).to_have_count(0)
+    assert permissions(guarded, accounts)[user] == []
+
+
+def test_user_changes_the_own_password(guarded: NodeProcess, accounts: Accounts, open_view: OpenView) -> None:
+    user = phrases.unique("bob")
+    accounts.add(user)
+    page = open_view("password", guarded)
+    enter(page, user, f"password of {user}")
+    page.get_by_label("New password").fill("another")
+    page.get_by_role("button", name="Change password").click()
+    expect(page.get_by_text(f"The password of {user} is changed")).to_be_visible(timeout=PATIENCE_S * 1000)
+    assert log_in(guarded.port, user, "another")
+
+
+def test_access_token_is_shown_once_and_revoked(guarded: NodeProcess, accounts: Accounts, open_view: OpenView) -> None:
+    name = phrases.unique("ci")
+    page = open_view("tokens", guarded)
+    enter(page, "nacos", ADMINISTRATOR_PASSWORD)
+    page.get_by_role("button", name="New token").click()
+    dialog = page.get_by_role("dialog")
+    page.keyboard.type(name)  # the first field has the focus
+    dialog.get_by_label("Role").fill("ROLE_READ_ALL")
+    assert accessibility_errors(page) == []
+    page.keyboard.press("Tab")
+    dialog.get_by_role("button", name="Create").press("Enter")
+    secret = dialog.get_by_label("Token", exact=True).inner_text()
+    assert accessibility_errors(page) == []
+    users = "/nacos/v3/auth/user/list"
+    assert call_http(guarded.port, "GET", users, headers={"accessToken": secret}).status == 200
+    dialog.get_by_role("button", name="Done").click()
+    expect(page.get_by_role("cell", name=name, exact=True)).to_be_visible()
+    expect(page.get_by_text(secret)).to_have_count(0)
+    assert accessibility_errors(page) == []
+
+    page.get_by_role("button", name=f"Revoke {name}").click()
+    page.get_by_role("dialog").get_by_role("button", name="Revoke").click()
+    expect(page.get_by_text(f"{name} is revoked")).to_be_visible()
+    assert call_http(guarded.port, "GET", users, headers={"accessToken": secret}).status == 403
+
+
+def test_audit_log_shows_changes_and_filters_them(
+    guarded: NodeProcess, accounts: Accounts, open_view: OpenView
+) -> None:
+    user = phrases.unique("dora")
+    accounts.do("POST", "user", username=user, password="x")
+    page = open_view("audit", guarded)
+    enter(page, "nacos", ADMINISTRATOR_PASSWORD)
+    page.get_by_label("Object").fill(user)
+    expect(page.get_by_role("cell", name=f"user {user}", exact=True)).to_be_visible()
+    expect(page.get_by_role("cell", name="user.create")).to_have_count(1)
+    assert accessibility_errors(page) == []
+    page.get_by_label("Object").fill("no such object")
+    expect(page.get_by_text("No change matches")).to_be_visible()
+
+
+def test_reading_role_sees_all_views_without_buttons_for_changes(
+    guarded: NodeProcess, accounts: Accounts, open_view: OpenView
+) -> None:
+    user = phrases.unique("support")
+    accounts.do("POST", "user", username=user, password="x")
+    accounts.do("POST", "role", role="ROLE_READ_ALL", username=user)
+    page = open_view("accounts", guarded)
+    enter(page, user, "x")
+    views = {
+        "accounts": "Users and permissions",
+        "tokens": "Access tokens",
+        "audit": "Audit log",
+        "namespaces": "Namespaces",
+        "quotas": "Quotas",
+        "locks": "Locks",
+        "clients": "Clients",
+        "cluster": "Cluster",
+    }
+    changes = re.compile("New|Create|Delete|Remove|Revoke|Release|Grant|Give|Change|Take|Make", re.IGNORECASE)
+    for path, title in views.items():
+        page.locator(f'nav a[href*="/{path}"]').click()
+        expect(page.get_by_role("heading", name=title, level=1)).to_be_visible()
+        expect(page.get_by_role("main").get_by_role("alert")).to_have_count(0)
+        expect(page.get_by_role("main").get_by_role("button", name=changes)).to_have_count(0)
+        assert accessibility_errors(page) == []
+    page.goto(f"http://{guarded.address}/nacos/ui/account?user={user}")
+    expect(page.get_by_role("heading", name=user)).to_be_visible()
+    expect(page.get_by_role("main").get_by_role("button", name=changes)).to_have_count(0)

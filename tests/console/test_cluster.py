@@ -1,0 +1,56 @@
+"""The view of the cluster: members, leadership and charts."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+import pytest
+from playwright.sync_api import expect
+
+from console.conftest import accessibility_errors
+from support.cluster_process import ClusterProcess, wait_for_log
+from support.patience import PATIENCE_S
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+    from pathlib import Path
+
+    from console.conftest import OpenView
+    from support.node_process import NodeProcess
+
+WITHIN_MS = PATIENCE_S * 1000
+
+
+@pytest.fixture
+def cluster(tmp_path: Path) -> Iterator[ClusterProcess]:
+    with ClusterProcess(tmp_path) as running:
+        running.start()
+        yield running
+
+
+def test_single_node_shows_its_state_and_its_charts(node: NodeProcess, open_view: OpenView) -> None:
+    page = open_view("cluster")
+    expect(page.get_by_text("stands alone and works normally")).to_be_visible()
+    expect(page.get_by_role("region", name=node.address, exact=True)).to_contain_text("Running")
+    expect(page.get_by_role("button", name="Remove")).to_have_count(0)
+    requests = page.get_by_role("table", name="Requests")
+    expect(requests.get_by_role("columnheader", name="HTTP")).to_be_attached(timeout=WITHIN_MS)
+    assert accessibility_errors(page) == []
+
+
+def test_leadership_is_handed_over_and_a_member_is_removed(cluster: ClusterProcess, open_view: OpenView) -> None:
+    leader, follower = cluster.leader(), cluster.followers()[0]
+    page = open_view("cluster", follower)
+    member = page.get_by_role("region", name=follower.address, exact=True)
+    member.get_by_role("button", name="Make leader").click()
+    page.get_by_role("dialog").get_by_role("button", name="Make leader").click()
+    expect(member.get_by_text("Leader", exact=True)).to_be_visible(timeout=WITHIN_MS)
+    assert cluster.leader(but_not=[leader]) is follower
+    assert accessibility_errors(page) == []
+
+    member = page.get_by_role("region", name=leader.address, exact=True)
+    member.get_by_role("button", name="Remove").click()
+    page.get_by_label(f"Type {leader.address} to confirm").fill(leader.address)
+    page.get_by_role("dialog").get_by_role("button", name="Remove").click()
+    expect(member).to_have_count(0, timeout=WITHIN_MS)
+    wait_for_log(leader, "this node was removed from its cluster")

@@ -1,0 +1,39 @@
+"""The history of configurations in a browser: find a removed one, compare its versions, and restore one."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from playwright.sync_api import expect
+
+from console.conftest import accessibility_errors
+from console.test_configs import CONFIG, publish, published
+from wire import phrases
+from wire.client import call_http
+
+if TYPE_CHECKING:
+    from console.conftest import OpenView
+    from support.node_process import NodeProcess
+
+
+def test_removed_configuration_is_found_and_restored(node: NodeProcess, open_view: OpenView) -> None:
+    namespace = phrases.unique("history")
+    publish(node, namespace, "a.yaml", "port: 1\n", srcUser="ann")
+    publish(node, namespace, "a.yaml", "port: 2\n", srcUser="bob")
+    publish(node, namespace, "kept.yaml")
+    key = {"namespaceId": namespace, "groupName": "G", "dataId": "a.yaml"}
+    call_http(node.port, "DELETE", CONFIG, key)
+    page = open_view(f"history?namespace={namespace}", is_dark=True)
+    expect(page.get_by_text("4 found")).to_be_visible()
+    assert accessibility_errors(page) == []
+    page.get_by_label("Show", exact=True).select_option("removed")
+    expect(page.get_by_text("1 found")).to_be_visible()
+    page.get_by_role("link", name="a.yaml").click()
+    page.get_by_role("link", name="ann").click()
+    page.get_by_role("button", name="Restore this version").click()
+    expect(page.locator("dialog")).to_contain_text("Does not exist")
+    assert accessibility_errors(page) == []
+    page.get_by_role("button", name="Publish").click()
+    expect(page.get_by_text("a.yaml is restored")).to_be_visible()
+    assert published(node, namespace, "a.yaml")["content"] == "port: 1\n"
+    expect(page.get_by_text("Current", exact=True)).to_be_visible()

@@ -1,0 +1,73 @@
+"""Configurations are copied between namespaces, exported and imported in a browser."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from playwright.sync_api import expect
+
+from console.conftest import accessibility_errors
+from console.test_configs import publish, published
+from wire import phrases
+from wire.client import call_http
+
+if TYPE_CHECKING:
+    from pathlib import Path
+
+    from console.conftest import OpenView
+    from support.node_process import NodeProcess
+
+
+def create_namespace(node: NodeProcess, stem: str) -> str:
+    name = phrases.unique(stem)
+    form = {"customNamespaceId": name, "namespaceName": name}
+    assert call_http(node.port, "POST", "/nacos/v3/console/core/namespace", form=form).json["code"] == 0
+    return name
+
+
+def test_differences_between_namespaces_are_copied(node: NodeProcess, open_view: OpenView) -> None:
+    here, there = create_namespace(node, "here"), create_namespace(node, "there")
+    for namespace, name, content in (
+        (here, "new.yaml", "a: 1"),
+        (here, "other.yaml", "a: 1"),
+        (here, "same.yaml", "a: 1"),
+        (there, "other.yaml", "a: 2"),
+        (there, "same.yaml", "a: 1"),
+        (there, "only.yaml", "a: 1"),
+    ):
+        publish(node, namespace, name, content)
+    page = open_view(f"compare?namespace={here}")
+    page.get_by_label("Other namespace").select_option(there)
+    expect(page.get_by_text("3 found")).to_be_visible()
+    assert accessibility_errors(page) == []
+    page.get_by_label("Select all loaded rows").check()
+    page.get_by_role("button", name=f"Copy to {there}").click()
+    expect(page.locator("dialog li")).to_have_text(["new.yamlNew", "other.yamlReplaces the current one"])
+    page.get_by_role("button", name="Copy", exact=True).click()
+    expect(page.get_by_text("1 found")).to_be_visible()
+    assert [published(node, there, name)["content"] for name in ("new.yaml", "other.yaml")] == ["a: 1", "a: 1"]
+
+
+def test_export_is_imported_with_a_preview(node: NodeProcess, open_view: OpenView, tmp_path: Path) -> None:
+    origin, target = create_namespace(node, "origin"), create_namespace(node, "target")
+    for name in ("a.yaml", "b.yaml", "left-out.json"):
+        publish(node, origin, name, "port: 1")
+    publish(node, target, "a.yaml", "port: 2")
+    page = open_view(f"transfer?namespace={origin}&name=yaml")
+    with page.expect_download() as download:
+        page.get_by_role("button", name="Export 2 configurations").click()
+    archive = tmp_path / "export.zip"
+    download.value.save_as(archive)
+
+    page = open_view(f"transfer?namespace={target}")
+    page.locator("input[type=file]").set_input_files(archive)
+    expect(page.get_by_role("row", name="a.yaml")).to_contain_text("Changed")
+    expect(page.get_by_role("row", name="b.yaml")).to_contain_text("New")
+    assert accessibility_errors(page) == []
+    page.get_by_role("button", name="Compare").click()
+    expect(page.locator("dialog")).to_contain_text("In the archive")
+    page.keyboard.press("Escape")
+    page.get_by_label("Existing configurations").select_option("SKIP")
+    page.get_by_role("button", name="Import 1 configuration").click()
+    expect(page.get_by_text("Imported: 1, kept: 1")).to_be_visible()
+    assert [published(node, target, name)["content"] for name in ("a.yaml", "b.yaml")] == ["port: 2", "port: 1"]
