@@ -1,18 +1,19 @@
-"""A small client of both protocols, for tests: it can say what a well-behaved library never would.
+"""HTTP and gRPC clients for tests. They can send requests that a correct SDK never sends.
 
-HTTP goes over the standard library. gRPC goes over `h2` and one blocking socket: no thread, so the bytes move only
-while a method of the connection waits for something. Pushes are kept in order and acknowledged as SDKs do.
+HTTP uses the standard library. gRPC uses `h2` and one blocking socket without a thread, so bytes are sent and received
+only while a method of the connection waits. Pushes are stored in order and acknowledged, as SDKs do.
 """
 
 from __future__ import annotations
 
 import http.client
 import json
+import select
 import socket
 import time
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any, Self
-from urllib.parse import urlencode
+from urllib.parse import urlencode, urlsplit
 
 import h2.config
 import h2.connection
@@ -23,7 +24,8 @@ from support.patience import PATIENCE_S
 from wire.payload import Payload
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Mapping
+    from collections.abc import Callable, Mapping, Sequence
+    from typing import BinaryIO
 
 
 UNARY = "/Request/request"
@@ -32,7 +34,7 @@ NEVER_ACKNOWLEDGED = frozenset({"SetupAckRequest"})
 
 
 class Closed(Exception):
-    """The server closed the connection; the message says what came before."""
+    """The server closed the connection; the message contains the reason."""
 
 
 @dataclass(frozen=True)
@@ -60,7 +62,7 @@ def call_http(
     host: str = "127.0.0.1",
     within_s: float = PATIENCE_S,
 ) -> HttpAnswer:
-    """One request on a connection of its own. `path` goes out as it is, odd spellings included."""
+    """Send one request on a new connection. `path` is sent unchanged, even if its spelling is unusual."""
     connection = http.client.HTTPConnection(host, port, timeout=within_s)
     try:
         return ask_http(connection, method, path, query, form, headers)
@@ -76,7 +78,7 @@ def ask_http(
     form: Mapping[str, Any] | bytes | None = None,
     headers: Mapping[str, str] | None = None,
 ) -> HttpAnswer:
-    """One request on a connection that is kept. `form` in bytes is a body of JSON."""
+    """Send one request on a connection that stays open. A `form` of bytes is sent as a JSON body."""
     sent = dict(headers or {})
     body = None
     if isinstance(form, bytes):
@@ -91,13 +93,56 @@ def ask_http(
     return HttpAnswer(response.status, http_headers(response), content)
 
 
+def ask_many(port: int, requests: Sequence[tuple[str, str]], batch_count: int = 100) -> list[int]:
+    """Send many requests without bodies, each with its method and its path. Return the status of each response.
+
+    Many requests are under way on one connection (RFC 9112 section 9.3.2), and only the start of each response is
+    parsed, which needs a tenth of the processor time of ``ask_http``.
+    """
+    statuses: list[int] = []
+    while len(statuses) < len(requests):
+        with socket.create_connection(("127.0.0.1", port), PATIENCE_S) as connection, connection.makefile("rb") as read:
+            is_open = True
+            while is_open and (batch := requests[len(statuses) : len(statuses) + batch_count]):
+                connection.sendall(b"".join(_bare_request(port, method, path) for method, path in batch))
+                for method, _ in batch:
+                    status, is_open = _read_status(read, has_body=method != "HEAD")
+                    statuses.append(status)
+                    if not is_open:  # the server ignores the rest of the batch: send it again
+                        break
+    return statuses
+
+
+def _bare_request(port: int, method: str, path: str) -> bytes:
+    host = urlsplit(path).netloc if path.startswith("http") else f"127.0.0.1:{port}"
+    length = "Content-Length: 0\r\n" if method in ("POST", "PUT", "PATCH") else ""
+    return f"{method} {path} HTTP/1.1\r\nHost: {host}\r\nAccept-Encoding: identity\r\n{length}\r\n".encode()
+
+
+def _read_status(response: BinaryIO, *, has_body: bool) -> tuple[int, bool]:
+    """Read a response. Return its status, and whether the connection stays open."""
+    protocol, status, _ = response.readline().split(b" ", 2)
+    assert protocol == b"HTTP/1.1"
+    length, is_open = 0, True
+    while line := response.readline().strip().lower():
+        name, _, value = line.partition(b": ")
+        assert name != b"transfer-encoding"
+        if name == b"content-length":
+            length = int(value)
+        elif name == b"connection":
+            is_open = value != b"close"
+    if has_body and length:
+        assert len(response.read(length)) == length
+    return int(status), is_open
+
+
 def http_headers(response: http.client.HTTPResponse) -> dict[str, str]:
     return {name.lower(): value for name, value in response.getheaders()}
 
 
 @dataclass(frozen=True)
 class GrpcAnswer:
-    """A payload from the server: an answer, or a push."""
+    """A payload from the server: a response or a push."""
 
     kind: str
     body: Any
@@ -135,10 +180,10 @@ class _Call:
 
 
 class GrpcConnection:
-    """One HTTP/2 connection, as an SDK has one for each of its modules."""
+    """One HTTP/2 connection; an SDK opens one for each of its modules."""
 
     def __init__(self, port: int, host: str = "127.0.0.1", *, pieces: bool = False) -> None:
-        """With `pieces` every byte that is sent goes out in a segment of its own."""
+        """Connect to the server. With `pieces`, every byte is sent in a separate TCP segment."""
         self._pieces = pieces
         self._socket = socket.create_connection((host, port), PATIENCE_S)
         self._socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
@@ -164,16 +209,16 @@ class GrpcConnection:
     # --- unary calls
 
     def call(self, kind: str, body: Mapping[str, Any] | bytes, headers: Mapping[str, str] | None = None) -> GrpcAnswer:
-        """A request and its answer. GrpcFailure if gRPC itself refused."""
+        """Send a request and return its response. Raise GrpcFailure for a gRPC status other than 0."""
         return self.finish(self.start(kind, body, headers))
 
     def start(self, kind: str, body: Mapping[str, Any] | bytes, headers: Mapping[str, str] | None = None) -> int:
-        """Sends a request without waiting; `finish` waits."""
+        """Send a request without waiting for the response; `finish` waits for it."""
         content = body if isinstance(body, bytes) else json.dumps(body).encode()
         return self.start_raw(Payload(kind, content, headers or {}).encode())
 
     def start_raw(self, message: bytes, path: str = UNARY, prefix: bytes | None = None, **headers: str) -> int:
-        """Sends these bytes as one gRPC message; `prefix` replaces its five bytes of flag and length."""
+        """Send `message` as one gRPC message; `prefix` replaces the five bytes of flag and length."""
         number = self._open(path, headers)
         framed = (b"\0" + len(message).to_bytes(4, "big") if prefix is None else prefix) + message
         self._send(number, framed, end=True)
@@ -191,7 +236,7 @@ class GrpcConnection:
         (message,) = call.take_messages()
         return GrpcAnswer.of(message)
 
-    # --- the stream of pushes
+    # --- push stream
 
     def set_up(
         self,
@@ -202,7 +247,7 @@ class GrpcConnection:
         version: str = "test",
         client_ip: str = "",
     ) -> str:
-        """What SDKs do after connecting; returns the connection id. With `abilities` the server's are waited for."""
+        """Connect as SDKs do and return the connection id. With `abilities`, wait for the abilities of the server."""
         checked = self.call("ServerCheckRequest", {})
         self.open_stream()
         setup: dict[str, Any] = {"clientVersion": version, "tenant": tenant, "labels": labels or {"source": "sdk"}}
@@ -215,12 +260,14 @@ class GrpcConnection:
         return str(checked.body["connectionId"])
 
     def wait_registered(self) -> None:
-        """The stream and unary calls race: SDKs sleep, this asks until the server knows the connection."""
+        """Poll until the server has registered the connection. SDKs sleep instead, because the stream races with unary
+        calls.
+        """
         deadline = time.monotonic() + PATIENCE_S
         while self.call("HealthCheckRequest", {}).body["errorCode"] == 301:
             if time.monotonic() > deadline:
                 raise TimeoutError("the server did not register the connection")
-            self.settle(0.01)
+            self.process_events(0.01)
 
     def open_stream(self) -> None:
         self._stream = self._open(STREAM, {})
@@ -232,21 +279,21 @@ class GrpcConnection:
         headers: Mapping[str, str] | None = None,
         client_ip: str = "",
     ) -> None:
-        """Sends a message up the stream."""
+        """Send a message on the push stream."""
         assert self._stream is not None
         content = body if isinstance(body, bytes) else json.dumps(body).encode()
         message = Payload(kind, content, headers or {}, client_ip).encode()
         self._send(self._stream, b"\0" + len(message).to_bytes(4, "big") + message, end=False)
 
     def end_stream(self) -> None:
-        """Says that nothing more comes up the stream."""
+        """Half-close the push stream: the client sends nothing more on it."""
         assert self._stream is not None
         self._send(self._stream, b"", end=True)
 
     def wait_push(
         self, kind: str, within_s: float = PATIENCE_S, where: Callable[[Any], bool] = lambda _body: True
     ) -> GrpcAnswer:
-        """The first push of this kind for which `where` holds; it and all before it are taken off `pushes`."""
+        """Wait for a push of this kind for which `where` is true. Remove it and all earlier ones from `pushes`."""
         seen = 0
 
         def found() -> bool:
@@ -264,24 +311,30 @@ class GrpcConnection:
         return push
 
     def stream_ended(self, within_s: float = PATIENCE_S) -> bool:
-        """Whether the server ends the stream or the whole connection in this time."""
+        """Return whether the server ends the stream or closes the connection within `within_s` seconds."""
         assert self._stream is not None
         call = self._calls[self._stream]
         try:
-            self._wait(lambda: call.ended, within_s, "the stream goes on")
+            self._wait(lambda: call.ended, within_s, "the stream is still open")
         except Closed:
             return True
         except TimeoutError:
             return False
         return True
 
-    def settle(self, seconds: float) -> None:
-        """Moves bytes for this long: pushes arrive and are acknowledged."""
+    def wait_hang_up(self, within_s: float = PATIENCE_S) -> None:
+        """Wait until the server has closed the connection, without reading from it."""
+        ended = select.poll()
+        ended.register(self._socket, select.POLLRDHUP)
+        assert ended.poll(within_s * 1000), "the connection is still open"
+
+    def process_events(self, seconds: float) -> None:
+        """Send and receive for `seconds` seconds, so that pushes arrive and are acknowledged."""
         deadline = time.monotonic() + seconds
         while (rest_s := deadline - time.monotonic()) > 0:
             self._receive(rest_s)
 
-    # --- below: bytes
+    # --- transport
 
     def _open(self, path: str, headers: Mapping[str, str]) -> int:
         number = self._h2.get_next_available_stream_id()
@@ -293,7 +346,7 @@ class GrpcConnection:
         return number
 
     def _send(self, number: int, data: bytes, *, end: bool) -> None:
-        """As much as the windows allow at a time. Stops early if the server has already ended the call."""
+        """Send `data` as the flow control windows allow. Stop early if the server has already ended the call."""
         call = self._calls[number]
         while data and not call.ended:
             room = min(self._h2.local_flow_control_window(number), self._h2.max_outbound_frame_size, len(data))
@@ -341,7 +394,7 @@ class GrpcConnection:
         try:
             events = self._h2.receive_data(data)
         except h2.exceptions.ProtocolError as error:
-            self._closed = f"the server sent what HTTP/2 forbids, or more after its GOAWAY: {error!r}"
+            self._closed = f"the server violated HTTP/2 or sent data after its GOAWAY: {error!r}"
             raise Closed(self._closed) from error
         for event in events:
             self._take(event)

@@ -1,4 +1,4 @@
-"""One node that the wire tests share; tests keep apart by the names that they use."""
+"""Fixtures for the wire tests. All tests share one node; each uses its own names for services and configurations."""
 
 from __future__ import annotations
 

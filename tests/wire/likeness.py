@@ -1,4 +1,4 @@
-"""How an answer may differ from the recorded one: in times, in ids, in the order of instances, and in nothing else."""
+"""Comparison of responses with recorded ones. Only times, ids and the order of instances may differ."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ TIMES_AND_IDS = {
     "serviceKey": r"public@@DEFAULT_GROUP@@demo-\w+",
     "id": r"\d+",
 }
-"""Fields whose values are never the recorded ones, and what they look like. The value 0 stays 0."""
+"""Fields whose values always differ from the recorded ones, and the pattern of each. A recorded 0 must stay 0."""
 
 FIGURES = frozenset(
     {"count", "configCount", "cpu", "load", "mem"}
@@ -24,14 +24,14 @@ FIGURES = frozenset(
     | {"connectionBasedClientCount", "ephemeralIpPortClientCount", "persistentIpPortClientCount"}
     | {"responsibleClientCount"}
 )
-"""Fields that count what else the recorded server held: only their types are protocol."""
+"""Counters that depend on the other data of the recorded server: only their types are compared."""
 
 NAME_LISTS = frozenset({"doms", "serviceNames", "contexts"})
-"""Lists of what the server held: what an element looks like is protocol, which are there is not."""
+"""Lists of names that depend on the data of the server: only the form of their elements is compared."""
 
 
 def differences(recorded: Any, ours: Any, at: str = "") -> list[str]:
-    """What differs, each with its place; none if the answer is as recorded."""
+    """Return the differences, each with its path; an empty list means that the response matches."""
     if type(recorded) is not type(ours):
         return [f"{at}: {type(recorded).__name__} {recorded!r} expected, not {type(ours).__name__} {ours!r}"]
     if isinstance(recorded, dict):
@@ -73,7 +73,7 @@ def _list(recorded: list[Any], ours: list[Any], at: str) -> list[str]:
 
 
 def _ordered(elements: list[Any]) -> list[Any]:
-    """Instances by address; their order in a list is not protocol."""
+    """Sort instances by address, because their order is not part of the protocol."""
     if all(isinstance(element, dict) and "ip" in element for element in elements):
         return sorted(elements, key=lambda element: (element["ip"], element["port"]))
     return elements

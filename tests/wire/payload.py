@@ -1,4 +1,4 @@
-"""The Payload message of the Nacos gRPC protocol, written and read by hand: three field shapes are all there is.
+"""Encoder and decoder of the Payload message of the Nacos gRPC protocol. It uses only three kinds of fields.
 
 Payload { Metadata metadata = 2; Any body = 3 }    Metadata { string type = 3; map<string,string> headers = 7;
 string clientIp = 8 }    Any { string type_url = 1; bytes value = 2 }; the value is JSON text.
@@ -52,7 +52,7 @@ def _field(number: int, value: bytes) -> bytes:
 
 
 def _fields(message: bytes) -> list[tuple[int, bytes]]:
-    """Length-delimited fields in order; the protocol has no others, so any other wire type is an error."""
+    """Return the length-delimited fields in order. The protocol has no others: another wire type is an error."""
     position = 0
 
     def varint() -> int:

@@ -1,4 +1,4 @@
-"""Bodies of the requests that most tests send, with every field that SDKs send."""
+"""Bodies of common requests, with every field that SDKs send."""
 
 from __future__ import annotations
 
@@ -53,7 +53,7 @@ def config(data_id: str, **fields: Any) -> dict[str, Any]:
 
 
 def listen(*contexts: tuple[str, str], listen: bool = True, tenant: str = "") -> dict[str, Any]:
-    """Contexts are (data id, md5)."""
+    """Build a listen request; `contexts` are pairs of data id and MD5."""
     keys = [{"dataId": data_id, "group": GROUP, "tenant": tenant, "md5": md5} for data_id, md5 in contexts]
     return {"listen": listen, "configListenContexts": keys}
 
@@ -63,5 +63,5 @@ def ports(hosts: list[dict[str, Any]]) -> list[int]:
 
 
 def listening(*keys: tuple[str, ...]) -> dict[str, str]:
-    """The form of a 1.x long poll: keys are (data id, group, md5) or (data id, group, md5, tenant)."""
+    """Build the form of a 1.x long poll; keys are (data id, group, md5) or (data id, group, md5, tenant)."""
     return {"Listening-Configs": "".join("\x02".join(key) + "\x01" for key in keys)}

@@ -1,4 +1,4 @@
-"""What consoles and scripts of 1.x and 2.x list, beside what clients are shown."""
+"""Catalog endpoints that consoles and scripts of 1.x and 2.x use."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ def register(node: NodeProcess, name: str, port: int, **fields: Any) -> None:
 
 @pytest.fixture
 def name(node: NodeProcess) -> str:
-    """A service with two healthy instances, one of them disabled, and an unhealthy one in a cluster of its own."""
+    """Register two healthy instances, one of them disabled, and an unhealthy one in cluster c1; return the service."""
     name = phrases.unique("catalog")
     register(node, name, 80)
     register(node, name, 81, enabled="false")
@@ -37,12 +37,12 @@ def name(node: NodeProcess) -> str:
     return name
 
 
-def test_instances_are_listed_page_by_page(node: NodeProcess, name: str) -> None:
+def test_instances_are_listed_in_pages(node: NodeProcess, name: str) -> None:
     path = f"{V1}/catalog/instances"
     pages = [call(node, path, serviceName=name, pageNo=number, pageSize=2).json for number in (1, 2, 3)]
     assert [(page["count"], len(page["list"])) for page in pages] == [(3, 2), (3, 1), (3, 0)]
     shown = [host for page in pages for host in page["list"]]
-    assert phrases.ports(shown) == [80, 81, 82], "the disabled one, too"
+    assert phrases.ports(shown) == [80, 81, 82], "the list includes the disabled instance"
     assert {host["port"]: host["healthy"] for host in shown} == {80: True, 81: True, 82: False}
     of_cluster = call(node, path, serviceName=name, clusterName="c1", pageNo=1, pageSize=10).json
     assert (of_cluster["count"], phrases.ports(of_cluster["list"])) == (1, [82])
@@ -52,7 +52,7 @@ def test_instances_are_listed_page_by_page(node: NodeProcess, name: str) -> None
     assert call(node, path, serviceName=name, pageNo=1).status == 400
 
 
-def test_v2_chooses_by_what_instances_are(node: NodeProcess, name: str) -> None:
+def test_v2_instance_list_filters_by_state(node: NodeProcess, name: str) -> None:
     def listed(**query: Any) -> dict[str, Any]:
         answer = call(node, f"{V2}/catalog/instances", serviceName=name, pageNo=1, pageSize=10, **query).json
         assert (answer["code"], set(answer["data"])) == (0, {"instances", "count"})
@@ -67,7 +67,7 @@ def test_v2_chooses_by_what_instances_are(node: NodeProcess, name: str) -> None:
     assert (absent.status, absent.json["code"]) == (404, 21008)
 
 
-def test_a_service_is_shown_with_its_clusters(node: NodeProcess, name: str) -> None:
+def test_service_detail_contains_its_clusters(node: NodeProcess, name: str) -> None:
     checker = json.dumps({"type": "HTTP", "path": "/x"})
     cluster = {"clusterName": "c1", "checkPort": 81, "useInstancePort4Check": "false", "healthChecker": checker}
     assert call_http(node.port, "PUT", f"{V1}/cluster", {"serviceName": name, **cluster}).text == "ok"
@@ -95,7 +95,7 @@ def test_a_service_is_shown_with_its_clusters(node: NodeProcess, name: str) -> N
     assert call(node, f"{V1}/catalog/service", serviceName=phrases.unique("absent")).status == 404
 
 
-def test_names_of_services_are_found_by_a_part_of_them(node: NodeProcess, name: str) -> None:
+def test_service_names_are_found_by_substring(node: NodeProcess, name: str) -> None:
     register(node, name, 80, namespaceId="names", groupName="g")
     register(node, phrases.unique("other"), 80, namespaceId="names")
     grouped = f"{phrases.GROUP}@@{name}"
@@ -107,16 +107,21 @@ def test_names_of_services_are_found_by_a_part_of_them(node: NodeProcess, name: 
     assert (none["services"], none["count"]) == ({"nowhere": []}, 0)
 
 
-def test_the_health_of_instances_is_told_by_their_addresses(node: NodeProcess, name: str) -> None:
-    def told(key: str) -> list[str]:
+def test_instance_health_is_listed_by_address(node: NodeProcess, name: str) -> None:
+    def health_of(key: str) -> list[str]:
         return sorted(call(node, f"{V1}/instance/statuses", key=key).json["ips"])
 
     expected = [f"{IP}:80_true", f"{IP}:81_true", f"{IP}:82_false"]
-    assert told(f"public##{phrases.GROUP}@@{name}") == told(f"{phrases.GROUP}@@{name}") == told(name) == expected
-    assert told(f"nowhere##{name}") == []
+    assert (
+        health_of(f"public##{phrases.GROUP}@@{name}")
+        == health_of(f"{phrases.GROUP}@@{name}")
+        == health_of(name)
+        == expected
+    )
+    assert health_of(f"nowhere##{name}") == []
     for wrong in ("", "public##", "@@a"):
         assert call(node, f"{V1}/instance/statuses", key=wrong).status == 400, wrong
 
 
-def test_naming_says_that_it_answers(node: NodeProcess, name: str) -> None:
+def test_naming_health_endpoint_answers(node: NodeProcess, name: str) -> None:
     assert "healthy" in call(node, f"{V1}/health/server").json["msg"]

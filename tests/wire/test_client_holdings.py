@@ -1,4 +1,4 @@
-"""An administrator asks what clients hold, and the clients themselves answer."""
+"""Metrics that an administrator requests and the clients themselves supply."""
 
 from __future__ import annotations
 
@@ -23,8 +23,8 @@ PATHS = ("/nacos/v3/admin/cs/metrics/cluster", "/nacos/v3/admin/cs/metrics/ip")
 JAVA = "Nacos-Java-Client:v3.1.1"
 
 
-class Question:
-    """A request that is not answered before clients are."""
+class PendingQuery:
+    """An HTTP request whose response depends on the answers of gRPC clients."""
 
     def __init__(self, port: int, path: str, **query: str) -> None:
         self.connection = http.client.HTTPConnection("127.0.0.1", port, timeout=PATIENCE_S)
@@ -37,66 +37,68 @@ class Question:
         return answer
 
 
-def tell(client: GrpcConnection, name: str, **more: Any) -> Any:
-    """Answers as a client does, and gives what it was asked."""
+def answer_metrics(client: GrpcConnection, name: str, **more: Any) -> Any:
+    """Answer the metrics request of the server as a client does, and return that request."""
     asked = client.wait_push("ClientConfigMetricRequest").body
     body = {"requestId": asked["requestId"], "resultCode": 200, "metrics": {name: json.dumps({"of": name})}} | more
     client.send("ClientConfigMetricResponse", body)
-    client.settle(0.05)
+    client.process_events(0.05)
     return asked
 
 
 @pytest.mark.parametrize("path", PATHS)
-def test_clients_tell_what_they_hold(node: NodeProcess, path: str) -> None:
+def test_client_reports_its_configurations(node: NodeProcess, path: str) -> None:
     with GrpcConnection(node.grpc_port) as first, GrpcConnection(node.grpc_port) as second:
         for client in (first, second):
             client.acknowledges = False
             client.set_up(version=JAVA, client_ip="10.7.0.1")
-        question = Question(node.port, path, ip="10.7.0.1", dataId="a", groupName="g")
-        asked = tell(first, "one")
+        question = PendingQuery(node.port, path, ip="10.7.0.1", dataId="a", groupName="g")
+        asked = answer_metrics(first, "one")
         key = "a+g+public"
         assert asked["metricsKeys"] == [{"type": kind, "key": key} for kind in ("cacheData", "snapshotData")]
-        assert tell(second, "two")["metricsKeys"] == asked["metricsKeys"]
+        assert answer_metrics(second, "two")["metricsKeys"] == asked["metricsKeys"]
         answer = question.answer()
         assert answer.json["data"] == {name: json.dumps({"of": name}) for name in ("one", "two")}
 
 
 @pytest.mark.parametrize("path", PATHS)
-def test_who_tells_nonsense_harms_nobody(node: NodeProcess, path: str) -> None:
+def test_malformed_client_metrics_are_ignored(node: NodeProcess, path: str) -> None:
     with GrpcConnection(node.grpc_port) as odd, GrpcConnection(node.grpc_port) as even:
         for client in (odd, even):
             client.acknowledges = False
             client.set_up(version=JAVA, client_ip="10.7.0.5")
-        question = Question(node.port, path, ip="10.7.0.5")
-        tell(odd, "odd", metrics={"a": {"b": 1}})
-        tell(even, "even")
+        question = PendingQuery(node.port, path, ip="10.7.0.5")
+        answer_metrics(odd, "odd", metrics={"a": {"b": 1}})
+        answer_metrics(even, "even")
         assert list(question.answer().json["data"]) == ["even"]
 
 
 @pytest.mark.parametrize("path", PATHS)
-def test_who_cannot_tell_or_does_not_is_left_out(node: NodeProcess, path: str) -> None:
+def test_clients_without_metrics_support_are_left_out(node: NodeProcess, path: str) -> None:
     with GrpcConnection(node.grpc_port) as silent, GrpcConnection(node.grpc_port) as other:
         silent.acknowledges = False
         silent.set_up(version=JAVA, client_ip="10.7.0.2")
         other.set_up(version="Nacos-Go-Client:v2", client_ip="10.7.0.2")
-        assert Question(node.port, path, ip="10.7.0.2").answer().json["data"] == {}
+        assert PendingQuery(node.port, path, ip="10.7.0.2").answer().json["data"] == {}
         assert silent.wait_push("ClientConfigMetricRequest").body["metricsKeys"] == []
-        other.settle(0.05)
+        other.process_events(0.05)
         assert [push.kind for push in other.pushes] == []
-    assert Question(node.port, path, ip="10.7.0.3").answer().json["data"] == {}
-    assert Question(node.port, path).answer().status == 400
-    assert Question(node.port, path, ip="10.7.0.3", dataId="a").answer().status == 400
+    assert PendingQuery(node.port, path, ip="10.7.0.3").answer().json["data"] == {}
+    assert PendingQuery(node.port, path).answer().status == 400
+    assert PendingQuery(node.port, path, ip="10.7.0.3", dataId="a").answer().status == 400
 
 
-async def test_a_member_asks_the_clients_of_the_others() -> None:
+async def test_metrics_include_clients_of_other_members() -> None:
     def converse(here: int, there: int) -> None:
         with GrpcConnection(there + GRPC_PORT_OFFSET) as client:
             client.acknowledges = False
             client.set_up(version=JAVA, client_ip="10.7.0.4")
-            question = Question(here, PATHS[0], ip="10.7.0.4")
-            tell(client, "far")
+            question = PendingQuery(here, PATHS[0], ip="10.7.0.4")
+            answer_metrics(client, "far")
             assert question.answer().json["data"] == {"far": json.dumps({"of": "far"})}
-            assert Question(here, PATHS[1], ip="10.7.0.4").answer().json["data"] == {}, "of this node alone"
+            assert PendingQuery(here, PATHS[1], ip="10.7.0.4").answer().json["data"] == {}, (
+                "this path covers only the clients of one node"
+            )
 
     with trio.fail_after(PATIENCE_S):
         async with nacos_core.open_cluster(3) as cluster:

@@ -1,4 +1,4 @@
-"""What clients publish and subscribe to, as operators see it."""
+"""Endpoints for operators that list the publications and subscriptions of clients."""
 
 from __future__ import annotations
 
@@ -52,14 +52,14 @@ def test_clients_are_listed_and_shown(node: NodeProcess, base: str) -> None:
     assert client_id not in get(node, f"{base}/client/list")
 
 
-def test_a_client_is_shown_with_what_it_says_of_itself(node: NodeProcess) -> None:
+def test_client_shows_reported_version_and_app(node: NodeProcess) -> None:
     with GrpcConnection(node.grpc_port) as connection:
         client_id = connection.set_up(version="Nacos-Go-Client:v2.2.7", labels={"AppName": "shop"})
         shown = get(node, f"{ADMIN}/client", clientId=client_id)
         assert (shown["version"], shown["appName"]) == ("Nacos-Go-Client:v2.2.7", "shop")
 
 
-def test_what_a_client_publishes_is_listed(node: NodeProcess) -> None:
+def test_publications_of_a_client_are_listed(node: NodeProcess) -> None:
     name = phrases.unique("clients")
     with GrpcConnection(node.grpc_port) as connection:
         client_id = connection.set_up()
@@ -89,7 +89,7 @@ def test_what_a_client_publishes_is_listed(node: NodeProcess) -> None:
             assert get(node, f"{ADMIN}/{path}", **({"serviceName": name} | other)) == []
 
 
-def test_what_a_client_is_subscribed_to_is_listed(node: NodeProcess) -> None:
+def test_subscriptions_of_a_client_are_listed(node: NodeProcess) -> None:
     name = phrases.unique("clients")
     with GrpcConnection(node.grpc_port) as connection:
         client_id = connection.set_up(version="Nacos-Java-Client:v2.4.3", labels={"AppName": "shop"})
@@ -116,7 +116,7 @@ def test_what_a_client_is_subscribed_to_is_listed(node: NodeProcess) -> None:
         assert get(node, f"{ADMIN}/client/subscribe/list", clientId=client_id) == []
 
 
-def test_subscribers_of_a_service_are_shown_by_connection_and_by_udp(node: NodeProcess) -> None:
+def test_subscribers_are_listed_by_connection_and_udp(node: NodeProcess) -> None:
     name = phrases.unique("subscribed")
     with (
         GrpcConnection(node.grpc_port) as connection,
@@ -175,7 +175,7 @@ def test_subscribers_of_a_service_are_shown_by_connection_and_by_udp(node: NodeP
 
 
 @pytest.mark.parametrize("base", BASES)
-def test_a_client_that_is_not_there_is_not_found(node: NodeProcess, base: str) -> None:
+def test_unknown_client_is_not_found(node: NodeProcess, base: str) -> None:
     for path in ("client", "client/publish/list", "client/subscribe/list"):
         for client_id in ("nobody", "10.9.9.9:1#true", "10.9.9.9#true", "#", "10.4.0.1:80#maybe"):
             answer = call_http(node.port, "GET", f"{base}/{path}", {"clientId": client_id})
@@ -188,7 +188,7 @@ def test_a_client_that_is_not_there_is_not_found(node: NodeProcess, base: str) -
         assert refused.status == 200 or refused.json["code"] == 20002
 
 
-def test_the_member_that_handles_an_address_is_named(node: NodeProcess) -> None:
+def test_responsible_member_of_an_address_is_named(node: NodeProcess) -> None:
     address = {"ip": "10.4.0.1", "port": 80}
     assert get(node, f"{ADMIN}/client/distro", **address) == {"responsibleServer": node.address}
     v1 = call_http(node.port, "GET", "/nacos/v1/ns/operator/distro/client", address)

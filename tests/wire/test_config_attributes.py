@@ -1,4 +1,4 @@
-"""Attributes of configurations outlive updates that omit them, whichever API the update uses."""
+"""Updates that omit attributes of a configuration keep them, in every API."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ SDK_DEFAULTS = {"tag": "", "betaIps": "", "appName": "", "config_tags": "", "src
 
 @pytest.fixture(params=[*APIS, "grpc"])
 def publish(request: pytest.FixtureRequest, node: NodeProcess, connection: GrpcConnection) -> Publish:
-    """Publish over one of the APIs; ``tags`` goes by the name that the API has for it."""
+    """Return a function that publishes over one of the APIs; it maps ``tags`` to the parameter name of that API."""
 
     def over_http(data_id: str, content: str, tags: str | None = None, **more: str) -> None:
         path, group, tags_name = APIS[request.param]
@@ -66,7 +66,7 @@ def test_empty_attributes_are_removed(node: NodeProcess, publish: Publish) -> No
     assert not any(left.values()), left
 
 
-def test_an_encrypted_data_key_ends_with_its_content(node: NodeProcess, publish: Publish) -> None:
+def test_publishing_plain_content_removes_encrypted_data_key(node: NodeProcess, publish: Publish) -> None:
     data_id = phrases.unique("encrypted")
     publish(data_id, "secret", encryptedDataKey="k")
     publish(data_id, "plain")
@@ -78,9 +78,7 @@ def test_an_encrypted_data_key_ends_with_its_content(node: NodeProcess, publish:
     ("ending", "type"),
     [("yaml", "yaml"), ("yml", "yaml"), ("JSON", "json"), ("properties", "properties"), ("d", "text")],
 )
-def test_a_new_configuration_takes_its_type_from_its_name(
-    node: NodeProcess, publish: Publish, ending: str, type: str
-) -> None:
+def test_new_configuration_gets_type_from_data_id(node: NodeProcess, publish: Publish, ending: str, type: str) -> None:
     data_id = f"{phrases.unique('named')}.{ending}"
     publish(data_id, "a")
     assert stored(node, data_id)["type"] == type
@@ -88,7 +86,7 @@ def test_a_new_configuration_takes_its_type_from_its_name(
     assert stored(node, data_id)["type"] == "yaml"
 
 
-def test_defaults_of_an_sdk_remove_nothing(node: NodeProcess, connection: GrpcConnection) -> None:
+def test_sdk_default_attributes_remove_nothing(node: NodeProcess, connection: GrpcConnection) -> None:
     data_id = phrases.unique("sdk")
     whole = phrases.config(data_id, content="{}", additionMap=NAMED | {"config_tags": "a,b"})
     connection.call("ConfigPublishRequest", whole)
@@ -97,4 +95,4 @@ def test_defaults_of_an_sdk_remove_nothing(node: NodeProcess, connection: GrpcCo
         connection.call("ConfigPublishRequest", phrases.config(data_id, content=content, additionMap=defaults))
         assert stored(node, data_id) == NAMED | {"configTags": "a,b", "content": content}
     connection.call("ConfigPublishRequest", phrases.config(data_id, content="3", additionMap={"type": "text"}))
-    assert stored(node, data_id)["type"] == "text", "this program named the type itself"
+    assert stored(node, data_id)["type"] == "text", "a type without the other defaults was set on purpose"

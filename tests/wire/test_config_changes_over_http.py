@@ -1,4 +1,4 @@
-"""Configurations published, read and removed in the words of v2 and v3, and many at once by their ids."""
+"""Configurations are published, read and removed with v2 and v3, and removed in bulk by id."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ MD5_OF_1 = "c4ca4238a0b923820dcc509a6f75849b"
 
 
 class Config:
-    """The name of a configuration that nobody else uses."""
+    """A configuration with a unique data id."""
 
     def __init__(self, node: NodeProcess) -> None:
         self.node = node
@@ -41,13 +41,21 @@ class Config:
         return shown
 
 
+def is_absent(config: Config, path: str) -> bool:
+    """Return whether a route answers that there is no configuration. The console gets null, as from Nacos."""
+    answer = config.ask("GET", path)
+    if "/console/" in path:
+        return (answer.status, answer.json["data"]) == (200, None)
+    return answer.status == 404
+
+
 @pytest.fixture
 def config(node: NodeProcess) -> Config:
     return Config(node)
 
 
 @pytest.mark.parametrize("path", [V2, *V3])
-def test_what_is_published_is_there_with_its_attributes_until_it_is_removed(config: Config, path: str) -> None:
+def test_published_configuration_keeps_its_attributes(config: Config, path: str) -> None:
     attributes = {"type": "yaml", "appName": "shop", "configTags": "a,b", "desc": "what for", "srcUser": "ann"}
     answer = config.ask("POST", path, content="a: ä", encryptedDataKey="k", **attributes)
     assert (answer.status, answer.json) == (200, DONE)
@@ -55,8 +63,8 @@ def test_what_is_published_is_there_with_its_attributes_until_it_is_removed(conf
     assert (shown["content"], shown["type"], shown["appName"], shown["configTags"]) == ("a: ä", "yaml", "shop", "a,b")
     assert (shown["desc"], shown["createUser"], shown["encryptedDataKey"]) == ("what for", "ann", "k")
     for _ in range(2):
-        assert config.ask("DELETE", path).json == DONE, "it may be gone already"
-    assert config.ask("GET", path).status == 404
+        assert config.ask("DELETE", path).json == DONE, "removing an absent configuration succeeds"
+    assert is_absent(config, path)
     key = {"dataId": config.data_id, "groupName": phrases.GROUP}
     events = call_http(config.node.port, "GET", "/nacos/v3/admin/cs/history/list", key).json["data"]["pageItems"]
     assert [(event["opType"], event["srcIp"]) for event in events] == [("D", "127.0.0.1"), ("I", "127.0.0.1")]
@@ -64,7 +72,7 @@ def test_what_is_published_is_there_with_its_attributes_until_it_is_removed(conf
 
 @pytest.mark.parametrize("path", [V1, V2, *V3])
 def test_new_content_keeps_the_attributes(config: Config, path: str) -> None:
-    """Programs publish contents, and operators describe them."""
+    """Applications publish only contents; operators maintain the attributes."""
     config.ask("POST", ADMIN, content="1", appName="shop", configTags="a,b", desc="what for")
     assert config.ask("POST", path, content="2").status == 200
     shown = config.detail()
@@ -75,13 +83,13 @@ def test_new_content_keeps_the_attributes(config: Config, path: str) -> None:
     assert (shown["appName"], shown["configTags"]) == ("", None)
 
 
-def test_who_a_client_says_that_it_is_takes_no_more_than_a_name(config: Config) -> None:
+def test_source_user_is_truncated_to_256_characters(config: Config) -> None:
     config.ask("POST", ADMIN, content="1", srcUser="a" * 10_000)
     assert config.detail()["createUser"] == "a" * 256
 
 
 @pytest.mark.parametrize("path", [V1, V2, "/nacos/v3/client/cs/config"])
-def test_a_read_that_may_not_be_old_is_asked_for_in_words_that_are_understood(config: Config, path: str) -> None:
+def test_misspelt_linearizable_value_is_refused(config: Config, path: str) -> None:
     config.ask("POST", V2, content="1")
     assert config.ask("GET", path, linearizable="1").status == 200
     answer = config.ask("GET", path, linearizable="ture")
@@ -89,7 +97,7 @@ def test_a_read_that_may_not_be_old_is_asked_for_in_words_that_are_understood(co
     assert "'linearizable' is illegal" in answer.text
 
 
-def test_v2_answers_with_the_content_and_the_headers_of_v1(config: Config) -> None:
+def test_v2_query_returns_content_and_v1_headers(config: Config) -> None:
     config.ask("POST", V2, content="1", type="json")
     answer = config.ask("GET", V2)
     assert answer.json == {"code": 0, "message": "success", "data": "1"}
@@ -115,7 +123,7 @@ def test_compare_and_set(config: Config, path: str) -> None:
 
 
 @pytest.mark.parametrize("path", [V2, *V3])
-def test_what_is_wrong_is_named(config: Config, path: str) -> None:
+def test_publish_error_names_the_wrong_parameter(config: Config, path: str) -> None:
     group = "groupName" if "/v3/" in path else "group"
     for fields, code, words in (
         ({"dataId": None}, 10000, "Required parameter 'dataId' type String is not present"),
@@ -130,7 +138,7 @@ def test_what_is_wrong_is_named(config: Config, path: str) -> None:
     for method in ("GET", "POST", "DELETE"):
         answer = config.ask(method, path, content="1", dataId="a b?")
         assert (answer.status, answer.text[:22]) == (400, "Param 'dataId' is ille")
-    assert config.ask("GET", path).status == 404, "nothing was published"
+    assert is_absent(config, path), "nothing was published"
 
 
 @pytest.mark.parametrize(
@@ -141,7 +149,7 @@ def test_what_is_wrong_is_named(config: Config, path: str) -> None:
         (V1, {"code": 200, "message": None, "data": True}),
     ],
 )
-def test_many_are_removed_by_their_ids(node: NodeProcess, path: str, done: dict[str, Any]) -> None:
+def test_configurations_are_removed_by_ids(node: NodeProcess, path: str, done: dict[str, Any]) -> None:
     configs = [Config(node) for _ in range(4)]
     for config in configs:
         config.ask("POST", ADMIN, content="1")
@@ -153,11 +161,11 @@ def test_many_are_removed_by_their_ids(node: NodeProcess, path: str, done: dict[
     key = {"dataId": configs[0].data_id, "groupName": phrases.GROUP}
     event = call_http(node.port, "GET", "/nacos/v3/admin/cs/history/list", key).json["data"]["pageItems"][0]
     assert (event["opType"], event["srcUser"], event["srcIp"]) == ("D", "bob", "127.0.0.1")
-    assert call_http(node.port, "DELETE", path, query).json == done, "they may be gone already"
+    assert call_http(node.port, "DELETE", path, query).json == done, "removing absent configurations succeeds"
 
 
 @pytest.mark.parametrize("path", [f"{ADMIN}/batch", f"{CONSOLE}/batchDelete", V1])
-def test_ids_that_are_none_are_refused(node: NodeProcess, path: str) -> None:
+def test_invalid_ids_are_refused(node: NodeProcess, path: str) -> None:
     for ids in ("", "1,x", "-1", "9223372036854775808", ",".join(["1"] * 10_001)):
         answer = call_http(node.port, "DELETE", path, {"ids": ids, "delType": "ids"})
         assert answer.status == 400, ids[:20]

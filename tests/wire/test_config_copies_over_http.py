@@ -1,4 +1,4 @@
-"""Configurations cloned, exported and imported, in the words of v1 and v3."""
+"""Configurations are cloned, exported and imported with v1 and v3."""
 
 from __future__ import annotations
 
@@ -26,8 +26,8 @@ V3 = (ADMIN, CONSOLE)
 PATHS = (V1, *V3)
 
 
-class Place:
-    """A namespace of its own."""
+class ConfigNamespace:
+    """A namespace that only one test uses."""
 
     def __init__(self, node: NodeProcess, *data_ids: str) -> None:
         self.node = node
@@ -65,14 +65,14 @@ class Place:
         finally:
             connection.close()
 
-    def clone(self, path: str, chosen: Any, **query: str) -> HttpAnswer:
-        """Into this namespace."""
+    def clone(self, path: str, clone_entry: Any, **query: str) -> HttpAnswer:
+        """Clone the chosen configurations into this namespace."""
         if path == V1:
             whole = {"clone": "true", "tenant": self.namespace, "src_user": "ann"} | query
         else:
             name = "targetNamespaceId" if path == CONSOLE else "namespaceId"
             whole = {name: self.namespace, "src_user": "ann"} | query
-        body = chosen if isinstance(chosen, bytes) else json.dumps(chosen).encode()
+        body = clone_entry if isinstance(clone_entry, bytes) else json.dumps(clone_entry).encode()
         return self.post(path if path == V1 else f"{path}/clone", whole, "application/json", body)
 
     def export(self, path: str, **query: str) -> HttpAnswer:
@@ -82,7 +82,7 @@ class Place:
         return call_http(self.node.port, "GET", path, {"namespaceId": self.namespace} | query)
 
     def upload(self, path: str, archive: bytes, *, beside: dict[str, str] | None = None, **query: str) -> HttpAnswer:
-        """Into this namespace, unless `beside` says all that the query does not."""
+        """Import an archive into this namespace. With `beside`, send these form fields and no default query."""
         own = {"import": "true"} if path == V1 else {}
         namespace = "namespace" if path == V1 else "namespaceId"
         whole = own | query
@@ -98,26 +98,26 @@ class Place:
         return self.post(whole_path, whole, "multipart/form-data; boundary=mark", body)
 
 
-def done(path: str, answer: HttpAnswer) -> dict[str, Any]:
-    """What became of it, out of the envelope of each version."""
+def copy_result(path: str, answer: HttpAnswer) -> dict[str, Any]:
+    """Return the data of a successful response of any version."""
     assert answer.status == 200
     assert answer.json["code"] == (200 if path == V1 else 0), answer.text
     data: dict[str, Any] = answer.json["data"]
     return data
 
 
-def chosen(path: str, item: dict[str, Any], group: str = "", data_id: str = "") -> dict[str, Any]:
+def clone_entry(path: str, item: dict[str, Any], group: str = "", data_id: str = "") -> dict[str, Any]:
     if path == V1:
         return {"cfgId": item["id"], "group": group, "dataId": data_id}
     return {"configId": int(item["id"]), "targetGroupName": group or None, "targetDataId": data_id or None}
 
 
 @pytest.mark.parametrize("path", PATHS)
-def test_clones_have_everything_of_the_original_and_a_name_of_their_own(node: NodeProcess, path: str) -> None:
-    source, target = Place(node, "a.yaml", "b.yaml"), Place(node)
+def test_clone_copies_all_attributes_under_a_new_name(node: NodeProcess, path: str) -> None:
+    source, target = ConfigNamespace(node, "a.yaml", "b.yaml"), ConfigNamespace(node)
     first, second = source.listed()
-    answer = target.clone(path, [chosen(path, first), None, chosen(path, second, "H", "c")])
-    assert done(path, answer) == {"succCount": 2, "skipCount": 0}
+    answer = target.clone(path, [clone_entry(path, first), None, clone_entry(path, second, "H", "c")])
+    assert copy_result(path, answer) == {"succCount": 2, "skipCount": 0}
     assert target.contents() == {"a.yaml": "content: a.yaml", "c": "content: b.yaml"}
     original, cloned = source.detail("b.yaml"), target.detail("c", "H")
     for name in ("content", "type", "appName", "desc", "configTags", "encryptedDataKey", "md5"):
@@ -128,51 +128,51 @@ def test_clones_have_everything_of_the_original_and_a_name_of_their_own(node: No
 
 
 @pytest.mark.parametrize("path", PATHS)
-def test_a_policy_says_what_happens_to_what_is_there(node: NodeProcess, path: str) -> None:
-    source, target = Place(node, "a", "b", "c"), Place(node)
+def test_clone_policy_applies_to_existing_configs(node: NodeProcess, path: str) -> None:
+    source, target = ConfigNamespace(node, "a", "b", "c"), ConfigNamespace(node)
     target.publish("b", "mine")
-    clones = [chosen(path, item) for item in source.listed()]
-    copied = done(path, target.clone(path, clones))
+    clones = [clone_entry(path, item) for item in source.listed()]
+    copied = copy_result(path, target.clone(path, clones))
     b, c = {"dataId": "b", "group": "G"}, {"dataId": "c", "group": "G"}
     assert copied == {"succCount": 1, "skipCount": 1, "failData": [b], "skipData": [c]}
     assert target.contents() == {"a": "content: a", "b": "mine"}
-    copied = done(path, target.clone(path, clones, policy="SKIP"))
+    copied = copy_result(path, target.clone(path, clones, policy="SKIP"))
     a = {"dataId": "a", "group": "G"}
     assert copied == {"succCount": 1, "skipCount": 2, "skipData": [a, b]}
     assert target.contents() == {"a": "content: a", "b": "mine", "c": "content: c"}
-    assert done(path, target.clone(path, clones, policy="OVERWRITE")) == {"succCount": 3, "skipCount": 0}
+    assert copy_result(path, target.clone(path, clones, policy="OVERWRITE")) == {"succCount": 3, "skipCount": 0}
     assert target.contents() == source.contents()
 
 
 @pytest.mark.parametrize("path", PATHS)
-def test_a_clone_has_nothing_of_what_it_takes_the_place_of(node: NodeProcess, path: str) -> None:
-    source, target = Place(node), Place(node, "a")
+def test_overwriting_clone_removes_old_attributes(node: NodeProcess, path: str) -> None:
+    source, target = ConfigNamespace(node), ConfigNamespace(node, "a")
     form = {"dataId": "a", "groupName": "G", "namespaceId": source.namespace, "content": "plain"}
     assert call_http(node.port, "POST", ADMIN, form=form).json["data"] is True
-    done(path, target.clone(path, [chosen(path, source.listed()[0])], policy="OVERWRITE"))
+    copy_result(path, target.clone(path, [clone_entry(path, source.listed()[0])], policy="OVERWRITE"))
     shown = target.detail("a")
     assert (shown["content"], shown["appName"], shown["configTags"], shown["desc"]) == ("plain", "", None, None)
 
 
 @pytest.mark.parametrize("path", PATHS)
-def test_clones_that_cannot_be_made(node: NodeProcess, path: str) -> None:
-    source, target = Place(node, "a"), Place(node)
-    clones = [chosen(path, source.listed()[0])]
+def test_invalid_clone_requests_are_refused(node: NodeProcess, path: str) -> None:
+    source, target = ConfigNamespace(node, "a"), ConfigNamespace(node)
+    clones = [clone_entry(path, source.listed()[0])]
     for given, code in (
         ([], 100006),
         (b"", 100006),
-        ([chosen(path, {"id": 2**62})], 100005),
+        ([clone_entry(path, {"id": 2**62})], 100005),
     ):
         answer = target.clone(path, given)
         assert (answer.status, answer.json["code"], answer.json["data"]) == (200, code, {"succCount": 0})
     deep = b'[{"x": %s 1 %s}]' % (b'{"a":' * 50_000, b"}" * 50_000)
-    too_many = [chosen(path, {"id": number}) for number in range(1, 10_002)]
-    for body in (too_many, b"{", b"{}", b'[{"cfgId": "x"}]', b"[1]", [chosen(path, {"id": -1})], deep):
+    too_many = [clone_entry(path, {"id": number}) for number in range(1, 10_002)]
+    for body in (too_many, b"{", b"{}", b'[{"cfgId": "x"}]', b"[1]", [clone_entry(path, {"id": -1})], deep):
         assert target.clone(path, body).status == 400, body[:10]
     answer = target.clone(path, clones, policy="PERHAPS")
     assert answer.status == 400
     assert "PERHAPS" in answer.text
-    answer = target.clone(path, [chosen(path, source.listed()[0], "a b?")])
+    answer = target.clone(path, [clone_entry(path, source.listed()[0], "a b?")])
     assert (answer.status, answer.text[:21]) == (400, "Param 'group' is ille")
     target.namespace = phrases.unique("none")
     answer = target.clone(path, clones)
@@ -183,16 +183,16 @@ EXPORTS = (V1, f"{ADMIN}/export", f"{CONSOLE}/export", f"{CONSOLE}/export2")
 
 
 @pytest.mark.parametrize("path", EXPORTS)
-def test_an_export_holds_what_was_asked_for(node: NodeProcess, path: str) -> None:
-    place = Place(node, "a.yaml", "b.yaml", "ü".replace("ü", "u"))
+def test_export_contains_the_selected_configurations(node: NodeProcess, path: str) -> None:
+    space = ConfigNamespace(node, "a.yaml", "b.yaml", "ü".replace("ü", "u"))
     group = "group" if path == V1 else "groupName"
     for query, names in (
         ({}, ["G/a.yaml", "G/b.yaml", "G/u"]),
         ({"dataId": "*.yaml", group: "G", "appName": "shop"}, ["G/a.yaml", "G/b.yaml"]),
         ({"appName": "other"}, []),
-        ({"ids": place.listed()[1]["id"]}, ["G/b.yaml"]),
+        ({"ids": space.listed()[1]["id"]}, ["G/b.yaml"]),
     ):
-        answer = place.export(path, **query)
+        answer = space.export(path, **query)
         assert answer.headers["content-type"] == "application/octet-stream"
         name = r"attachment;filename=nacos_config_export_\d{14}\.zip"
         assert re.fullmatch(name, answer.headers["content-disposition"])
@@ -202,20 +202,20 @@ def test_an_export_holds_what_was_asked_for(node: NodeProcess, path: str) -> Non
             assert all(file.read(each) == f"content: {each[2:]}".encode() for each in names)
 
 
-def test_v1_exports_in_the_second_layout_when_asked_to(node: NodeProcess) -> None:
-    place = Place(node, "a.yaml")
-    answer = call_http(node.port, "GET", V1, {"exportV2": "true", "tenant": place.namespace})
+def test_v1_exports_the_second_layout_on_request(node: NodeProcess) -> None:
+    space = ConfigNamespace(node, "a.yaml")
+    answer = call_http(node.port, "GET", V1, {"exportV2": "true", "tenant": space.namespace})
     with zipfile.ZipFile(io.BytesIO(answer.content)) as file:
         assert file.namelist() == ["G/a.yaml", ".metadata.yml"]
 
 
 @pytest.mark.parametrize("path", PATHS)
-def test_what_was_exported_is_imported_with_what_its_layout_knows(node: NodeProcess, path: str) -> None:
-    source = Place(node, "a.yaml", "b")
+def test_import_restores_the_attributes_of_each_layout(node: NodeProcess, path: str) -> None:
+    source = ConfigNamespace(node, "a.yaml", "b")
     for export in (V1, f"{ADMIN}/export"):
-        target = Place(node)
+        target = ConfigNamespace(node)
         answer = target.upload(path, source.export(export).content)
-        assert done(path, answer) == {"succCount": 2, "skipCount": 0}
+        assert copy_result(path, answer) == {"succCount": 2, "skipCount": 0}
         assert target.contents() == source.contents()
         shown, original = target.detail("a.yaml"), source.detail("a.yaml")
         known = ("type", "appName") if export == V1 else ("type", "appName", "desc", "configTags", "encryptedDataKey")
@@ -224,8 +224,8 @@ def test_what_was_exported_is_imported_with_what_its_layout_knows(node: NodeProc
 
 
 @pytest.mark.parametrize("path", PATHS)
-def test_imports_follow_the_policy_and_say_what_they_do_not_know(node: NodeProcess, path: str) -> None:
-    source, target = Place(node, "a", "b"), Place(node, "b")
+def test_import_follows_policy_and_reports_unknown_files(node: NodeProcess, path: str) -> None:
+    source, target = ConfigNamespace(node, "a", "b"), ConfigNamespace(node, "b")
     buffer = io.BytesIO(source.export(f"{ADMIN}/export").content)
     with zipfile.ZipFile(buffer, "a") as file:
         file.writestr("readme", "x")
@@ -233,30 +233,30 @@ def test_imports_follow_the_policy_and_say_what_they_do_not_know(node: NodeProce
     b = {"dataId": "b", "group": "G"}
     unknown = {"unrecognizedCount": 2}
     unknown["unrecognizedData"] = [{"itemName": "readme"}, {"itemName": "Item not found in metadata: G/more"}]  # type: ignore[assignment]
-    copied = done(path, target.upload(path, buffer.getvalue(), policy="SKIP"))
+    copied = copy_result(path, target.upload(path, buffer.getvalue(), policy="SKIP"))
     assert copied == {"succCount": 1, "skipCount": 1, "skipData": [b]} | unknown
-    copied = done(path, target.upload(path, buffer.getvalue(), policy="OVERWRITE"))
+    copied = copy_result(path, target.upload(path, buffer.getvalue(), policy="OVERWRITE"))
     assert copied == {"succCount": 2, "skipCount": 0} | unknown
-    assert done(path, target.upload(path, buffer.getvalue()))["succCount"] == 0
+    assert copy_result(path, target.upload(path, buffer.getvalue()))["succCount"] == 0
 
 
 @pytest.mark.parametrize("path", PATHS)
-def test_what_stands_beside_the_file_counts_unless_the_query_says_otherwise(node: NodeProcess, path: str) -> None:
-    source, target = Place(node, "a"), Place(node)
+def test_import_query_overrides_form_fields(node: NodeProcess, path: str) -> None:
+    source, target = ConfigNamespace(node, "a"), ConfigNamespace(node)
     target.publish("a", "old")
     archive = source.export(f"{ADMIN}/export").content
     namespace = "namespace" if path == V1 else "namespaceId"
     beside = {namespace: target.namespace, "policy": "OVERWRITE", "src_user": "eve"}
-    assert done(path, target.upload(path, archive, beside=beside, policy="SKIP"))["skipCount"] == 1
+    assert copy_result(path, target.upload(path, archive, beside=beside, policy="SKIP"))["skipCount"] == 1
     assert target.contents() == {"a": "old"}
-    assert done(path, target.upload(path, archive, beside=beside))["succCount"] == 1
+    assert copy_result(path, target.upload(path, archive, beside=beside))["succCount"] == 1
     assert target.contents() == source.contents()
     assert target.detail("a")["createUser"] == "eve"
 
 
 @pytest.mark.parametrize("path", PATHS)
 def test_import_reports_files_that_cannot_be_published(node: NodeProcess, path: str) -> None:
-    target = Place(node)
+    target = ConfigNamespace(node)
     files = {"G/a": b"1", "G/\u6570\u636e": b"1", "G/blank": b" ", "G/image": b"\xff\xd8", "../b": b"1"}
     packed = zip_of(files)
     refused = target.upload(path, packed)
@@ -264,7 +264,7 @@ def test_import_reports_files_that_cannot_be_published(node: NodeProcess, path: 
     assert "with policy SKIP or OVERWRITE all others are" in refused.json["message"]
     assert target.listed() == []
     for policy in ("SKIP", "OVERWRITE"):
-        copied = done(path, target.upload(path, packed, policy=policy))
+        copied = copy_result(path, target.upload(path, packed, policy=policy))
         assert copied["succCount"] + copied["skipCount"] == 1
         assert {each["dataId"] for each in copied["failData"]} == {"\u6570\u636e", "blank", "image", "../b"}
         assert all(each["message"] for each in copied["failData"])
@@ -272,23 +272,23 @@ def test_import_reports_files_that_cannot_be_published(node: NodeProcess, path: 
 
 
 @pytest.mark.parametrize("path", PATHS)
-def test_import_takes_an_archive_as_the_whole_body(node: NodeProcess, path: str) -> None:
-    target = Place(node)
+def test_import_accepts_an_archive_as_the_whole_body(node: NodeProcess, path: str) -> None:
+    target = ConfigNamespace(node)
     query = {"import": "true", "namespace": target.namespace, "namespaceId": target.namespace}
     query = {name: value for name, value in query.items() if path == V1 or name == "namespaceId"}
     for number, kind in enumerate(("application/zip", "application/x-www-form-urlencoded")):
         answer = target.post(path if path == V1 else f"{path}/import", query, kind, zip_of({f"G/{number}": b"1"}))
-        assert done(path, answer)["succCount"] == 1
+        assert copy_result(path, answer)["succCount"] == 1
     assert target.contents() == {"0": "1", "1": "1"}
 
 
 @pytest.mark.parametrize(("group", "data_id"), [("..", "a"), (".", "a"), ("a:", "a"), ("G", ".."), ("G", ".")])
-def test_names_that_no_archive_can_hold_are_not_published(node: NodeProcess, group: str, data_id: str) -> None:
+def test_names_that_are_invalid_in_archives_are_refused(node: NodeProcess, group: str, data_id: str) -> None:
     for path, name in ((V1, "group"), (ADMIN, "groupName")):
         key = {"dataId": data_id, name: group}
         refused = call_http(node.port, "POST", path, form=key | {"content": "1"})
         assert (refused.status, "no archive could hold them" in refused.text) == (400, True)
-        assert call_http(node.port, "GET", path, key).status == 404, "what exists can be read"
+        assert call_http(node.port, "GET", path, key).status == 404, "reading such a name is allowed"
         assert call_http(node.port, "DELETE", path, key).status == 200
 
 
@@ -301,8 +301,8 @@ def zip_of(files: dict[str, bytes]) -> bytes:
 
 
 @pytest.mark.parametrize("path", PATHS)
-def test_imports_that_cannot_be_made_change_nothing(node: NodeProcess, path: str) -> None:
-    target = Place(node)
+def test_failed_import_changes_nothing(node: NodeProcess, path: str) -> None:
+    target = ConfigNamespace(node)
 
     def packed(**entries: str) -> bytes:
         buffer = io.BytesIO()

@@ -1,4 +1,4 @@
-"""Configurations listed, searched and shown, asked in the words of v1, v2 and v3."""
+"""Configurations are listed, searched and shown with v1, v2 and v3."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ NAMES_V1_WHOLE |= {"configTags"}
 
 
 class Shop:
-    """A namespace with some configurations, and how to ask for them in each of the ways."""
+    """A namespace with three configurations, and functions to query it with each API."""
 
     def __init__(self, node: NodeProcess) -> None:
         self.node = node
@@ -41,7 +41,7 @@ class Shop:
         assert call_http(self.node.port, "POST", V1, form=form).text == "true"
 
     def ask(self, path: str, **query: Any) -> HttpAnswer:
-        """With the names of the parameters as v3 has them; `None` leaves one out."""
+        """Send a query. Parameters have their names of v3; `None` omits one."""
         whole: dict[str, Any] = {"dataId": "", "groupName": "", "pageNo": 1, "pageSize": 10, "search": "blur"} | query
         whole["namespaceId"] = self.namespace
         names = {"groupName": "group"} if "/v3/" not in path else {}
@@ -66,18 +66,18 @@ class Shop:
 
 @pytest.fixture(scope="module")
 def shop(node: NodeProcess) -> Shop:
-    Shop(node)  # what is in another namespace is not listed
+    Shop(node)  # a second namespace, which must not be listed
     return Shop(node)
 
 
 @pytest.mark.parametrize("path", SEARCHES)
-def test_all_of_a_namespace_are_listed_in_order(shop: Shop, path: str) -> None:
+def test_configs_of_a_namespace_are_listed_in_order(shop: Shop, path: str) -> None:
     assert shop.found(path) == ["orders.json", "orders.yaml", "users.yaml"]
     assert shop.found(path, search="accurate") == ["orders.json", "orders.yaml", "users.yaml"]
 
 
 @pytest.mark.parametrize("path", SEARCHES)
-def test_a_search_leaves_out_what_is_not_asked_for(shop: Shop, path: str) -> None:
+def test_config_search_applies_all_filters(shop: Shop, path: str) -> None:
     for query, expected in (
         ({"dataId": "orders.yaml", "search": "accurate"}, ["orders.yaml"]),
         ({"dataId": "orders*"}, ["orders.json", "orders.yaml"]),
@@ -97,7 +97,7 @@ def test_a_search_leaves_out_what_is_not_asked_for(shop: Shop, path: str) -> Non
 
 
 @pytest.mark.parametrize("path", SEARCHES)
-def test_pages_are_cut_and_all_are_counted(shop: Shop, path: str) -> None:
+def test_pages_are_limited_and_count_all_matches(shop: Shop, path: str) -> None:
     for query in ({}, {"dataId": "*s*"}):
         page = shop.page(path, pageNo=2, pageSize=2, **query)
         assert (page["totalCount"], page["pageNumber"], page["pagesAvailable"]) == (3, 2, 2)
@@ -106,7 +106,7 @@ def test_pages_are_cut_and_all_are_counted(shop: Shop, path: str) -> None:
         assert (beyond["totalCount"], beyond["pagesAvailable"], beyond["pageItems"]) == (3, 1, [])
 
 
-def test_v1_and_v2_show_contents(shop: Shop) -> None:
+def test_v1_and_v2_lists_include_contents(shop: Shop) -> None:
     items = shop.page(V1)["pageItems"]
     assert shop.page(V2)["pageItems"] == items
     assert all(set(item) == NAMES_V1 for item in items)
@@ -123,21 +123,21 @@ def test_v1_and_v2_show_contents(shop: Shop) -> None:
 
 
 @pytest.mark.parametrize("path", LISTS)
-def test_v3_shows_all_but_contents(shop: Shop, path: str) -> None:
+def test_v3_list_omits_contents(shop: Shop, path: str) -> None:
     items = shop.page(path)["pageItems"]
     assert all(set(item) == NAMES_V3 for item in items)
     assert [item["id"] for item in items] == [item["id"] for item in shop.page(V1)["pageItems"]]
     assert (items[2]["namespaceId"], items[2]["groupName"], items[2]["type"]) == (shop.namespace, "B", "yaml")
 
 
-def test_v3_lists_without_being_told_how(shop: Shop) -> None:
+def test_v3_list_needs_no_parameters(shop: Shop) -> None:
     for path in LISTS:
         query = {"dataId": None, "groupName": None, "pageNo": None, "pageSize": None, "search": None}
         assert len(shop.found(path, **query)) == 3
 
 
 @pytest.mark.parametrize("path", [ADMIN, CONSOLE])
-def test_v3_shows_one_with_everything(shop: Shop, path: str) -> None:
+def test_v3_detail_contains_all_attributes(shop: Shop, path: str) -> None:
     shown = shop.ask(path, dataId="users.yaml", groupName="B").json["data"]
     assert set(shown) == NAMES_V3_WHOLE
     listed = shop.page(f"{path}/list")["pageItems"][2]
@@ -148,7 +148,7 @@ def test_v3_shows_one_with_everything(shop: Shop, path: str) -> None:
     assert (orders["desc"], orders["configTags"]) == ("d", "red,blue")
 
 
-def test_v1_shows_one_with_everything(shop: Shop) -> None:
+def test_v1_detail_contains_all_attributes(shop: Shop) -> None:
     query = {"dataId": "orders.yaml", "group": "A", "tenant": shop.namespace, "show": "all"}
     shown = call_http(shop.node.port, "GET", V1, query).json
     assert set(shown) == NAMES_V1_WHOLE
@@ -157,7 +157,7 @@ def test_v1_shows_one_with_everything(shop: Shop) -> None:
     assert (answer.status, answer.text) == (404, "caused: Config not exist, please publish Config first.;")
 
 
-def test_v1_shows_attributes_without_the_content(shop: Shop) -> None:
+def test_v1_catalog_omits_the_content(shop: Shop) -> None:
     query = {"dataId": "orders.yaml", "group": "A", "tenant": shop.namespace}
     shown = call_http(shop.node.port, "GET", f"{V1}/catalog", query).json
     whole = call_http(shop.node.port, "GET", V1, query | {"show": "all"}).json
@@ -168,18 +168,26 @@ def test_v1_shows_attributes_without_the_content(shop: Shop) -> None:
     assert call_http(shop.node.port, "GET", f"{V1}/catalog", query | {"dataId": "none"}).status == 404
 
 
-@pytest.mark.parametrize("path", [ADMIN, CONSOLE])
-def test_one_that_is_not_there(shop: Shop, path: str) -> None:
-    answer = shop.ask(path, dataId="none", groupName="A")
+def test_absent_config_is_not_found(shop: Shop) -> None:
+    answer = shop.ask(ADMIN, dataId="none", groupName="A")
     text = "Config not exist, please publish Config first."
     assert (answer.status, answer.json) == (404, {"code": 20004, "message": "resource not found", "data": text})
+
+
+def test_console_gets_null_for_an_absent_configuration(shop: Shop) -> None:
+    """The console of Nacos asks this before it creates a configuration."""
+    assert shop.ask(CONSOLE, dataId="none", groupName="A").json == {"code": 0, "message": "success", "data": None}
+
+
+@pytest.mark.parametrize("path", [ADMIN, CONSOLE])
+def test_config_detail_without_data_id_is_refused(shop: Shop, path: str) -> None:
     missing = shop.ask(path, groupName="A")
     assert (missing.status, missing.json["code"]) == (400, 10000)
     assert missing.json["data"] == "Required parameter 'dataId' type String is not present"
 
 
 @pytest.mark.parametrize("path", SEARCHES)
-def test_what_cannot_be_asked_is_named(shop: Shop, path: str) -> None:
+def test_search_error_names_the_invalid_parameter(shop: Shop, path: str) -> None:
     for query, word in (
         ({"pageNo": 0}, "pageNo"),
         ({"pageSize": "x"}, "pageSize"),
@@ -193,7 +201,7 @@ def test_what_cannot_be_asked_is_named(shop: Shop, path: str) -> None:
         assert word in answer.text
 
 
-def test_a_page_of_contents_that_is_too_large_is_refused(node: NodeProcess) -> None:
+def test_too_large_page_of_contents_is_refused(node: NodeProcess) -> None:
     shop = Shop(node)
     content = "x" * 9_000_000
     for number in range(4):

@@ -1,4 +1,4 @@
-"""What is said of a configuration is changed on its own, and what is published is made only where nothing is."""
+"""Updates of description and tags alone, and publications that only create."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ def config(node: NodeProcess) -> Config:
 
 
 @pytest.mark.parametrize("path", [f"{ADMIN}/metadata", f"{CONSOLE}/metadata"])
-def test_description_and_tags_change_and_the_content_does_not(config: Config, path: str) -> None:
+def test_metadata_update_keeps_the_content(config: Config, path: str) -> None:
     config.ask("POST", ADMIN, content="1", type="json", appName="shop", desc="old", configTags="a")
     before = config.detail()
     assert config.ask("PUT", path, desc="new", configTags="b,c", srcUser="ann").json == DONE
@@ -29,21 +29,21 @@ def test_description_and_tags_change_and_the_content_does_not(config: Config, pa
     for name in ("id", "content", "md5", "type", "appName", "createTime"):
         assert shown[name] == before[name]
     assert config.ask("PUT", path, desc="newer").json == DONE
-    assert (config.detail()["desc"], config.detail()["configTags"]) == ("newer", "b,c"), "what is not named stays"
+    assert (config.detail()["desc"], config.detail()["configTags"]) == ("newer", "b,c"), "omitted tags stay"
     form = {"dataId": config.data_id, "groupName": phrases.GROUP, "configTags": ""}
     assert call_http(config.node.port, "PUT", path, form=form).json == DONE
-    assert (config.detail()["desc"], config.detail()["configTags"]) == ("newer", None), "an empty text takes it away"
+    assert (config.detail()["desc"], config.detail()["configTags"]) == ("newer", None), "empty tags are removed"
     key = {"dataId": config.data_id, "groupName": phrases.GROUP}
     events = call_http(config.node.port, "GET", "/nacos/v3/admin/cs/history/list", key).json["data"]["pageItems"]
     assert [event["opType"] for event in events] == ["U", "U", "U", "I"]
 
 
 @pytest.mark.parametrize("path", [f"{ADMIN}/metadata", f"{CONSOLE}/metadata"])
-def test_what_cannot_be_said_of_a_configuration_is_refused(config: Config, path: str) -> None:
+def test_invalid_metadata_updates_are_refused(config: Config, path: str) -> None:
     answer = config.ask("PUT", path, desc="new")
     text = "Config not exist, please publish Config first."
     assert (answer.status, answer.json) == (404, {"code": 20004, "message": "resource not found", "data": text})
-    assert config.ask("GET", ADMIN).status == 404, "it was not made"
+    assert config.ask("GET", ADMIN).status == 404, "the update must not create it"
     config.ask("POST", ADMIN, content="1", desc="old")
     for fields, code, words in (
         ({}, 20002, "neither description nor tags are given: there is nothing to change"),
@@ -57,23 +57,23 @@ def test_what_cannot_be_said_of_a_configuration_is_refused(config: Config, path:
     assert config.detail()["desc"] == "old"
 
 
-def test_listeners_are_not_told_of_a_description(config: Config, connection: GrpcConnection) -> None:
+def test_metadata_updates_do_not_notify_listeners(config: Config, connection: GrpcConnection) -> None:
     loud = phrases.unique("loud")
     config.ask("POST", ADMIN, content="1")
     for data_id in (config.data_id, loud):
         context = {"dataId": data_id, "group": phrases.GROUP, "tenant": "", "md5": ""}
         listen = {"listen": True, "configListenContexts": [context]}
         connection.call("ConfigBatchListenRequest", listen)
-    connection.settle(0.2)
+    connection.process_events(0.2)
     connection.pushes.clear()
     assert config.ask("PUT", f"{ADMIN}/metadata", desc="new").json == DONE
     connection.call("ConfigPublishRequest", phrases.config(loud, content="a"))
     push = connection.wait_push("ConfigChangeNotifyRequest")
-    assert push.body["dataId"] == loud, "that one came later, and alone"
+    assert push.body["dataId"] == loud, "the only push is for the later publication"
 
 
 @pytest.mark.parametrize("path", [V2, *V3])
-def test_what_is_there_is_not_made_again(config: Config, path: str) -> None:
+def test_create_only_publish_refuses_existing_config(config: Config, path: str) -> None:
     assert config.ask("POST", path, content="1", createOnly="true").json == DONE
     answer = config.ask("POST", path, content="2", createOnly="true")
     text = "config already exist"
@@ -83,7 +83,7 @@ def test_what_is_there_is_not_made_again(config: Config, path: str) -> None:
 
 
 @pytest.mark.parametrize("path", [V1, V2, *V3])
-def test_only_what_says_no_lets_it_be_replaced(config: Config, path: str) -> None:
+def test_create_only_accepts_several_spellings_of_true(config: Config, path: str) -> None:
     assert config.ask("POST", path, content="1").status == 200
     for text, status in (("1", 409), ("yes", 409), ("TRUE", 409), ("ture", 400)):
         answer = config.ask("POST", path, content="2", createOnly=text)
@@ -94,7 +94,7 @@ def test_only_what_says_no_lets_it_be_replaced(config: Config, path: str) -> Non
     assert config.detail()["content"] == "2"
 
 
-def test_v1_has_the_code_in_its_text(config: Config) -> None:
+def test_v1_create_only_error_contains_the_code(config: Config) -> None:
     assert config.ask("POST", V1, content="1", createOnly="true").text == "true"
     answer = config.ask("POST", V1, content="2", createOnly="true")
     assert (answer.status, answer.text) == (409, "caused: errCode: 410, errMsg: config already exist;")
@@ -102,7 +102,7 @@ def test_v1_has_the_code_in_its_text(config: Config) -> None:
     assert config.ask("POST", V1, content="2").text == "true"
 
 
-def test_grpc_has_it_among_the_additions(config: Config, connection: GrpcConnection) -> None:
+def test_grpc_create_only_is_in_the_addition_map(config: Config, connection: GrpcConnection) -> None:
     asked = phrases.config(config.data_id, content="1") | {"additionMap": {"createOnly": "true"}}
     assert connection.call("ConfigPublishRequest", asked).body["success"]
     answer = connection.call("ConfigPublishRequest", asked | {"content": "2"}).body

@@ -1,4 +1,4 @@
-"""Configuration for 1.x clients: content with its headers, and long polls that hang until something changes."""
+"""Configuration endpoints of 1.x clients: content with its headers, and long polls."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ if TYPE_CHECKING:
     from support.node_process import NodeProcess
 
 AT_ONCE_S = 9.0
-"""A poll of which nothing changes hangs for longer."""
+"""Limit for a response that a change triggers; a poll without a change takes longer."""
 HANG_MS = 30_000
 
 
@@ -37,7 +37,7 @@ def read(node: NodeProcess, data_id: str, **query: str) -> HttpAnswer:
 
 
 class LongPoll:
-    """A request that hangs on a connection of its own."""
+    """A long poll on a separate connection."""
 
     def __init__(
         self,
@@ -63,7 +63,7 @@ class LongPoll:
         readable, _, _ = select.select([self._connection.sock], [], [], within_s)
         return bool(readable)
 
-    def leave(self) -> None:
+    def close(self) -> None:
         self._connection.close()
 
 
@@ -71,7 +71,7 @@ CONTENTS = ["a", "ä ö 中文 \U0001f680", " \n leading and trailing \n ", "%41
 
 
 @pytest.mark.parametrize("content", CONTENTS, ids=lambda content: ascii(content[:12]))
-def test_content_is_read_as_it_was_published(node: NodeProcess, content: str) -> None:
+def test_content_is_read_as_published(node: NodeProcess, content: str) -> None:
     data_id = phrases.unique("content")
     if not content.strip():
         form = {"dataId": data_id, "group": phrases.GROUP, "content": content}
@@ -82,7 +82,7 @@ def test_content_is_read_as_it_was_published(node: NodeProcess, content: str) ->
 
 
 @pytest.mark.parametrize("tenant", ["", "public"])
-def test_an_empty_tenant_and_public_are_one(node: NodeProcess, tenant: str) -> None:
+def test_empty_tenant_is_the_public_namespace(node: NodeProcess, tenant: str) -> None:
     data_id = phrases.unique("tenant")
     publish(node, data_id, "a", tenant=tenant)
     assert [read(node, data_id).text, read(node, data_id, tenant="").text] == ["a", "a"]
@@ -91,13 +91,13 @@ def test_an_empty_tenant_and_public_are_one(node: NodeProcess, tenant: str) -> N
 
 
 @pytest.mark.parametrize(("given", "kept"), [("json", "json"), ("", "text"), ("no-such", "text")])
-def test_a_type_that_is_none_is_text(node: NodeProcess, given: str, kept: str) -> None:
+def test_unknown_config_type_becomes_text(node: NodeProcess, given: str, kept: str) -> None:
     data_id = phrases.unique("type")
     publish(node, data_id, "{}", type=given)
     assert read(node, data_id).headers["config-type"] == kept
 
 
-def test_a_hanging_poll_hears_of_a_change_at_once_in_the_form_that_it_used(node: NodeProcess) -> None:
+def test_long_poll_returns_changed_keys_at_once(node: NodeProcess) -> None:
     data_id = phrases.unique("poll")
     forms = [(data_id, phrases.GROUP, ""), (data_id, phrases.GROUP, "", "public")]
     polls = [LongPoll(node, (phrases.unique("other"), phrases.GROUP, ""), form) for form in forms]
@@ -106,11 +106,11 @@ def test_a_hanging_poll_hears_of_a_change_at_once_in_the_form_that_it_used(node:
     publish(node, data_id, "a")
     answers = [poll.answer()[0] for poll in polls]
     assert time.monotonic() - changed < AT_ONCE_S
-    told = [unquote(answer.text) for answer in answers]
-    assert told == [f"{data_id}\x02{phrases.GROUP}\x01\n", f"{data_id}\x02{phrases.GROUP}\x02public\x01\n"]
+    changed_keys = [unquote(answer.text) for answer in answers]
+    assert changed_keys == [f"{data_id}\x02{phrases.GROUP}\x01\n", f"{data_id}\x02{phrases.GROUP}\x02public\x01\n"]
 
 
-def test_a_hanging_poll_hears_of_a_removal(node: NodeProcess) -> None:
+def test_long_poll_returns_on_removal(node: NodeProcess) -> None:
     data_id = phrases.unique("poll")
     publish(node, data_id, "a")
     poll = LongPoll(node, (data_id, phrases.GROUP, read(node, data_id).headers["content-md5"]))
@@ -121,7 +121,7 @@ def test_a_hanging_poll_hears_of_a_removal(node: NodeProcess) -> None:
     assert took_s < 0.2 + AT_ONCE_S
 
 
-def test_a_poll_of_which_nothing_changes_is_answered_empty_when_its_time_is_over(node: NodeProcess) -> None:
+def test_long_poll_without_change_is_empty_at_its_timeout(node: NodeProcess) -> None:
     absent = LongPoll(node, (phrases.unique("poll"), phrases.GROUP, ""), hang_ms=10_500)
     answer, took_s = absent.answer()
     assert (answer.status, answer.text) == (200, "")
@@ -129,7 +129,7 @@ def test_a_poll_of_which_nothing_changes_is_answered_empty_when_its_time_is_over
 
 
 @pytest.mark.parametrize("character", list("-_.:"))
-def test_a_name_may_have_these_characters(node: NodeProcess, character: str) -> None:
+def test_names_accept_allowed_punctuation(node: NodeProcess, character: str) -> None:
     form = {"dataId": f"a{character}{phrases.unique('n')}", "group": f"g{character}1", "content": "named"}
     for path in (phrases.V1_CONFIG, "/nacos/v2/cs/config"):
         assert call_http(node.port, "POST", path, form=form).status == 200
@@ -139,7 +139,7 @@ def test_a_name_may_have_these_characters(node: NodeProcess, character: str) -> 
 
 @pytest.mark.parametrize("character", list(" /\\+*@#%,;\u00e4"))
 @pytest.mark.parametrize("name", ["dataId", "group"])
-def test_a_name_may_have_no_other_character(node: NodeProcess, name: str, character: str) -> None:
+def test_names_refuse_other_characters(node: NodeProcess, name: str, character: str) -> None:
     key = {"dataId": "a", "group": "g"} | {name: f"a{character}b"}
     refused = call_http(node.port, "POST", phrases.V1_CONFIG, form=key | {"content": "named"})
     text = f"Param '{name}' is illegal, illegal characters should not appear in the param.\r\n"
@@ -148,14 +148,14 @@ def test_a_name_may_have_no_other_character(node: NodeProcess, name: str, charac
 
 @pytest.mark.parametrize("name", ["groupName", "group"])
 @pytest.mark.parametrize("group", [phrases.GROUP, "absent"])
-def test_the_client_api_of_3x_takes_either_name_of_the_group(node: NodeProcess, name: str, group: str) -> None:
+def test_v3_client_api_accepts_group_and_group_name(node: NodeProcess, name: str, group: str) -> None:
     data_id = phrases.unique("either")
     publish(node, data_id, "a")
     answer = call_http(node.port, "GET", phrases.V3_CONFIG, {"dataId": data_id, name: group})
     assert (answer.status, answer.json["code"]) == (200, 0 if group == phrases.GROUP else 20004)
 
 
-def test_a_poll_may_name_ten_thousand_keys_and_no_more(node: NodeProcess) -> None:
+def test_long_poll_accepts_at_most_ten_thousand_keys(node: NodeProcess) -> None:
     def ask(count: int) -> HttpAnswer:
         form = phrases.listening(*((f"d{number}", "g", "x") for number in range(count)))
         return call_http(node.port, "POST", phrases.V1_LISTEN, form=form)
@@ -166,7 +166,7 @@ def test_a_poll_may_name_ten_thousand_keys_and_no_more(node: NodeProcess) -> Non
     assert (refused.status, refused.text) == (400, "caused: invalid probeModify;")
 
 
-def test_a_poll_without_a_timeout_is_answered_at_once(node: NodeProcess) -> None:
+def test_long_poll_without_timeout_returns_at_once(node: NodeProcess) -> None:
     began = time.monotonic()
     form = phrases.listening((phrases.unique("poll"), phrases.GROUP, ""))
     answer = call_http(node.port, "POST", phrases.V1_LISTEN, form=form)
@@ -174,17 +174,17 @@ def test_a_poll_without_a_timeout_is_answered_at_once(node: NodeProcess) -> None
     assert time.monotonic() - began < AT_ONCE_S
 
 
-def test_polls_whose_clients_have_left_do_no_harm(node: NodeProcess) -> None:
+def test_disconnected_long_polls_do_not_affect_others(node: NodeProcess) -> None:
     data_id = phrases.unique("poll")
     polls = [LongPoll(node, (data_id, phrases.GROUP, "")) for _ in range(5)]
     time.sleep(0.1)
     for poll in polls[:4]:
-        poll.leave()
+        poll.close()
     publish(node, data_id, "a")
     assert data_id in polls[4].answer()[0].text
 
 
-def test_http_and_grpc_hear_of_each_others_changes(node: NodeProcess, connection: GrpcConnection) -> None:
+def test_http_and_grpc_listeners_see_changes_of_both_apis(node: NodeProcess, connection: GrpcConnection) -> None:
     data_id = phrases.unique("both")
     connection.call("ConfigBatchListenRequest", phrases.listen((data_id, "")))
     poll = LongPoll(node, (data_id, phrases.GROUP, ""))
@@ -200,7 +200,7 @@ def test_http_and_grpc_hear_of_each_others_changes(node: NodeProcess, connection
 
 
 @pytest.mark.parametrize("tenant", ["", "public"])
-def test_a_change_is_told_with_the_tenant_that_the_listener_gave(connection: GrpcConnection, tenant: str) -> None:
+def test_change_push_has_the_tenant_of_the_listener(connection: GrpcConnection, tenant: str) -> None:
     data_id = phrases.unique("tenant")
     connection.call("ConfigBatchListenRequest", phrases.listen((data_id, ""), tenant=tenant))
     connection.call("ConfigPublishRequest", phrases.config(data_id, content="a"))
@@ -208,12 +208,12 @@ def test_a_change_is_told_with_the_tenant_that_the_listener_gave(connection: Grp
     assert push.body.get("tenant", "") == tenant
 
 
-def test_a_listener_that_left_hears_nothing_more(connection: GrpcConnection) -> None:
+def test_removed_listener_receives_no_more_pushes(connection: GrpcConnection) -> None:
     quiet, loud = phrases.unique("quiet"), phrases.unique("loud")
     connection.call("ConfigBatchListenRequest", phrases.listen((quiet, ""), (loud, "")))
     connection.call("ConfigBatchListenRequest", phrases.listen((quiet, ""), listen=False))
     for data_id in (quiet, loud):
         connection.call("ConfigPublishRequest", phrases.config(data_id, content="a"))
     connection.wait_push("ConfigChangeNotifyRequest", where=lambda body: body["dataId"] == loud)
-    connection.settle(0.3)
+    connection.process_events(0.3)
     assert connection.pushes == []

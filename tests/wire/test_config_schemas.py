@@ -1,4 +1,4 @@
-"""Configurations with a JSON Schema, over HTTP and gRPC: what does not conform is refused, wherever it comes from."""
+"""JSON Schemas of configurations: HTTP and gRPC refuse content that does not conform."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from support.node_process import NodeProcess
 from support.patience import PATIENCE_S
 from wire import phrases
 from wire.client import GrpcConnection, HttpAnswer, call_http
-from wire.test_config_copies_over_http import ADMIN, PATHS, V1, Place, chosen, done
+from wire.test_config_copies_over_http import ADMIN, PATHS, V1, ConfigNamespace, clone_entry, copy_result
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -27,7 +27,7 @@ RIGHT, WRONG, NONE = "port: 80", "port: http", "host: a"
 NO_INTEGER = 'at /port: value is not of type "integer"'
 LEVELS = {str(level): {"allOf": [{"$ref": f"#/$defs/{level + 1}"}] * 2} for level in range(60)}
 ENDLESS = json.dumps({"$ref": "#/$defs/0", "$defs": LEVELS | {"60": {"type": "integer"}}})
-"""Every level is looked at twice by the one before it."""
+"""Each level refers twice to the next one, so a validation needs 2^60 steps."""
 
 
 @pytest.fixture(scope="module")
@@ -38,7 +38,7 @@ def node(tmp_path_factory: pytest.TempPathFactory) -> Iterator[NodeProcess]:
 
 
 class Config:
-    """The name of a configuration that nobody else uses."""
+    """A configuration with a unique data id."""
 
     def __init__(self, node: NodeProcess) -> None:
         self.node = node
@@ -58,11 +58,11 @@ class Config:
         items: list[dict[str, Any]] = self.ask("GET", f"{HISTORY}/list").json["data"]["pageItems"]
         return items
 
-    def is_published(self) -> str | None:
-        data = self.ask("GET", ADMIN).json["data"]  # of clients, some get the gray releases
+    def published_content(self) -> str | None:
+        data = self.ask("GET", ADMIN).json["data"]  # the client API could return a gray release
         return data["content"] if isinstance(data, dict) else None
 
-    def unfit(self, why: str) -> str:
+    def schema_error(self, why: str) -> str:
         return f"the content of {self.name} does not conform to its schema: {why}"
 
 
@@ -71,29 +71,29 @@ def config(node: NodeProcess) -> Config:
     return Config(node)
 
 
-def test_v1_refuses_what_does_not_conform_and_shows_the_schema(config: Config) -> None:
+def test_v1_refuses_invalid_content_and_shows_the_schema(config: Config) -> None:
     assert config.publish(RIGHT, path=V1).text == "true"
     refused = config.publish(WRONG, path=V1)
-    assert (refused.status, refused.text) == (400, f"caused: {config.unfit(NO_INTEGER)};")
-    assert config.is_published() == RIGHT
+    assert (refused.status, refused.text) == (400, f"caused: {config.schema_error(NO_INTEGER)};")
+    assert config.published_content() == RIGHT
     assert config.ask("GET", V1, show="all").json["schema"] == SCHEMA
 
 
 @pytest.mark.parametrize("path", [V2, ADMIN, "/nacos/v3/console/cs/config"])
-def test_v2_and_v3_refuse_it_as_a_wrong_parameter(config: Config, path: str) -> None:
+def test_v2_and_v3_refuse_invalid_content_as_parameter_error(config: Config, path: str) -> None:
     assert config.publish(RIGHT, path=path).json["data"] is True
     refused = config.publish(WRONG, path=path)
-    told = {"code": 20002, "message": "parameter validate error", "data": config.unfit(NO_INTEGER)}
-    assert (refused.status, refused.json) == (400, told)
+    expected = {"code": 20002, "message": "parameter validate error", "data": config.schema_error(NO_INTEGER)}
+    assert (refused.status, refused.json) == (400, expected)
     refused = config.publish(RIGHT, path=path, schema='{"type": "strin"}')
     assert refused.status == 400
     assert refused.json["data"].startswith(
         f'the schema of {config.name} cannot be used: at /type: "strin" is not valid'
     )
-    assert config.is_published() == RIGHT
+    assert config.published_content() == RIGHT
 
 
-def test_grpc_refuses_it_as_a_wrong_parameter(node: NodeProcess, config: Config) -> None:
+def test_grpc_refuses_invalid_content_as_parameter_error(node: NodeProcess, config: Config) -> None:
     def publish(content: str, **more: str) -> Any:
         asked = phrases.config(config.data_id, content=content, additionMap={"type": "yaml"} | more)
         return connection.call("ConfigPublishRequest", asked).body
@@ -103,9 +103,11 @@ def test_grpc_refuses_it_as_a_wrong_parameter(node: NodeProcess, config: Config)
         assert publish(RIGHT, schema=SCHEMA)["success"]
         refused = publish(WRONG, schema=SCHEMA)
         assert (refused["success"], refused["errorCode"]) == (False, 400)
-        assert refused["message"] == config.unfit(NO_INTEGER)
-        assert config.is_published() == RIGHT
-        assert publish(WRONG)["message"] == config.unfit(NO_INTEGER), "who knows of no schema does not take it away"
+        assert refused["message"] == config.schema_error(NO_INTEGER)
+        assert config.published_content() == RIGHT
+        assert publish(WRONG)["message"] == config.schema_error(NO_INTEGER), (
+            "a request without a schema keeps the existing one"
+        )
         assert publish(WRONG, schema="")["success"]
     assert config.ask("GET", V1, show="all").json["schema"] is None
 
@@ -113,107 +115,109 @@ def test_grpc_refuses_it_as_a_wrong_parameter(node: NodeProcess, config: Config)
 @pytest.mark.parametrize(
     ("type", "content"), [("json", '{"port": "http"}'), ("yaml", WRONG), ("toml", 'port = "http"')]
 )
-def test_all_documents_are_checked_and_no_other_texts(config: Config, type: str, content: str) -> None:
-    assert config.publish(content, type=type).json["data"] == config.unfit(NO_INTEGER)
+def test_schema_applies_only_to_structured_types(config: Config, type: str, content: str) -> None:
+    assert config.publish(content, type=type).json["data"] == config.schema_error(NO_INTEGER)
     assert config.publish(content, type="properties").json["data"] is True
 
 
 @pytest.mark.parametrize("path", [V1, V2, ADMIN])
-def test_a_schema_stays_until_an_empty_one_comes(config: Config, path: str) -> None:
+def test_schema_stays_until_an_empty_one_is_published(config: Config, path: str) -> None:
     config.publish(RIGHT)
     assert config.ask("POST", path, content=NONE).status == 400
     assert config.ask("POST", path, content="port: 81").status == 200
-    told = config.ask("GET", ADMIN).json["data"]
-    assert (told["schema"], told["type"]) == (SCHEMA, "yaml")
+    shown = config.ask("GET", ADMIN).json["data"]
+    assert (shown["schema"], shown["type"]) == (SCHEMA, "yaml")
     assert config.ask("POST", path, content=NONE, type="yaml", schema="").status == 200
     assert "schema" not in config.ask("GET", ADMIN).json["data"]
 
 
-def test_a_gray_release_must_conform_to_the_schema_of_the_formal_version(config: Config) -> None:
+def test_gray_release_must_conform_to_the_schema(config: Config) -> None:
     config.publish(RIGHT)
-    assert config.ask("POST", ADMIN, content=WRONG, betaIps="10.0.0.1").json["data"] == config.unfit(NO_INTEGER)
-    assert config.ask("POST", V1, content=WRONG, tag="t").text == f"caused: {config.unfit(NO_INTEGER)};"
-    assert config.ask("POST", ADMIN, content=WRONG, grayPercent="10").json["data"] == config.unfit(NO_INTEGER)
+    assert config.ask("POST", ADMIN, content=WRONG, betaIps="10.0.0.1").json["data"] == config.schema_error(NO_INTEGER)
+    assert config.ask("POST", V1, content=WRONG, tag="t").text == f"caused: {config.schema_error(NO_INTEGER)};"
+    assert config.ask("POST", ADMIN, content=WRONG, grayPercent="10").json["data"] == config.schema_error(NO_INTEGER)
     assert config.ask("POST", ADMIN, content="port: 81", grayPercent="10").json["data"] is True
     stricter = json.dumps({"properties": {"port": {"maximum": 80}}})
     assert config.publish(RIGHT, stricter).json["data"] is True
     refused = config.ask("POST", f"{ADMIN}/gray/promote", grayName="percent")
     assert (refused.status, refused.json["code"]) == (400, 20002)
-    assert refused.json["data"] == config.unfit("at /port: value is greater than the maximum of 80")
-    assert config.is_published() == RIGHT
+    assert refused.json["data"] == config.schema_error("at /port: value is greater than the maximum of 80")
+    assert config.published_content() == RIGHT
     config.publish(RIGHT)
     assert config.ask("POST", f"{ADMIN}/gray/promote", grayName="percent").status == 200
-    assert (config.is_published(), config.ask("GET", ADMIN).json["data"]["schema"]) == ("port: 81", SCHEMA)
+    assert (config.published_content(), config.ask("GET", ADMIN).json["data"]["schema"]) == ("port: 81", SCHEMA)
 
 
-def test_a_gray_release_without_a_type_must_be_what_the_formal_version_is(config: Config) -> None:
+def test_gray_release_without_type_uses_the_formal_type(config: Config) -> None:
     assert config.ask("POST", ADMIN, content="{}", type="json").status == 200
     refused = config.ask("POST", ADMIN, content="{", tag="new")
     assert (refused.status, refused.json["data"][:23]) == (400, "content is not json: In")
     assert config.ask("POST", ADMIN, content="{", tag="new", type="text").status == 200
 
 
-def test_a_rollback_brings_the_schema_of_then_with_the_content(config: Config) -> None:
+def test_rollback_restores_the_schema_of_that_version(config: Config) -> None:
     config.publish(RIGHT)
     config.publish(NONE, '{"required": ["host"]}')
     (newest, *_) = config.events()
     assert config.ask("POST", f"{HISTORY}/rollback", nid=newest["id"]).status == 200
-    assert (config.is_published(), config.ask("GET", ADMIN).json["data"]["schema"]) == (RIGHT, SCHEMA)
+    assert (config.published_content(), config.ask("GET", ADMIN).json["data"]["schema"]) == (RIGHT, SCHEMA)
 
 
-def test_a_rollback_to_what_never_conformed_is_refused(tmp_path: Path) -> None:
+def test_rollback_to_invalid_content_is_refused(tmp_path: Path) -> None:
     with NodeProcess(tmp_path, "--config-validation", "warn") as node:
         config = Config(node)
         for content in (WRONG, RIGHT):
             assert config.publish(content).json["data"] is True
         (newest, oldest) = config.events()
         node.end()
-        assert node.errors.count(config.unfit(NO_INTEGER)) == 1, "a warning, at its publication"
+        assert node.errors.count(config.schema_error(NO_INTEGER)) == 1, "its publication logged one warning"
         node.arguments = ["--config-validation", "error"]
         node.start()
         refused = config.ask("POST", f"{HISTORY}/rollback", nid=newest["id"])
-        assert (refused.status, refused.json["code"], refused.json["data"]) == (400, 20002, config.unfit(NO_INTEGER))
-        assert config.is_published() == RIGHT
+        assert (refused.status, refused.json["code"], refused.json["data"]) == (
+            400,
+            20002,
+            config.schema_error(NO_INTEGER),
+        )
+        assert config.published_content() == RIGHT
         refused = config.ask("POST", f"{HISTORY}/rollback", nid=oldest["id"])
-        assert (refused.json["data"], config.is_published()) == (config.unfit(NO_INTEGER), RIGHT)
+        assert (refused.json["data"], config.published_content()) == (config.schema_error(NO_INTEGER), RIGHT)
 
 
-def publish_to(place: Place, data_id: str, content: str, schema: str = SCHEMA) -> None:
-    form = {"dataId": data_id, "groupName": "G", "namespaceId": place.namespace, "content": content, "type": "yaml"}
-    assert call_http(place.node.port, "POST", ADMIN, form=form | {"schema": schema}).json["data"] is True
+def publish_to(space: ConfigNamespace, data_id: str, content: str, schema: str = SCHEMA) -> None:
+    form = {"dataId": data_id, "groupName": "G", "namespaceId": space.namespace, "content": content, "type": "yaml"}
+    assert call_http(space.node.port, "POST", ADMIN, form=form | {"schema": schema}).json["data"] is True
 
 
 @pytest.mark.parametrize("path", PATHS)
-def test_clones_and_archives_carry_the_schema(node: NodeProcess, path: str) -> None:
-    source, cloned, imported = Place(node), Place(node), Place(node)
+def test_clones_and_archives_contain_the_schema(node: NodeProcess, path: str) -> None:
+    source, cloned, imported = ConfigNamespace(node), ConfigNamespace(node), ConfigNamespace(node)
     publish_to(source, "a", RIGHT)
-    done(path, cloned.clone(path, [chosen(path, source.listed()[0])]))
+    copy_result(path, cloned.clone(path, [clone_entry(path, source.listed()[0])]))
     v2 = {"exportV2": "true", "export": "false"} if path == V1 else {}
     archive = source.export(path, **v2).content if path == V1 else source.export(f"{path}/export").content
-    done(path, imported.upload(path, archive))
-    for place in (cloned, imported):
-        shown = place.detail("a")
+    copy_result(path, imported.upload(path, archive))
+    for space in (cloned, imported):
+        shown = space.detail("a")
         assert (shown["content"], shown["schema"], shown["type"]) == (RIGHT, SCHEMA, "yaml")
 
 
 @pytest.mark.parametrize("path", PATHS)
-def test_a_clone_is_as_its_original_and_an_archive_keeps_the_schema_that_is_there(node: NodeProcess, path: str) -> None:
-    source, target = Place(node), Place(node)
+def test_clone_replaces_the_schema_and_import_keeps_it(node: NodeProcess, path: str) -> None:
+    source, target = ConfigNamespace(node), ConfigNamespace(node)
     publish_to(source, "a", WRONG, schema="")
     archive = source.export(path if path == V1 else f"{path}/export").content
     publish_to(target, "a", RIGHT)
     refused = target.upload(path, archive, policy="OVERWRITE")
     assert "does not conform to its schema" in refused.text
-    done(path, target.clone(path, [chosen(path, source.listed()[0])], policy="OVERWRITE"))
+    copy_result(path, target.clone(path, [clone_entry(path, source.listed()[0])], policy="OVERWRITE"))
     assert (target.detail("a")["content"], target.detail("a").get("schema")) == (WRONG, None)
 
 
 @pytest.mark.parametrize("path", PATHS)
-def test_of_an_archive_nothing_is_published_if_something_does_not_conform(
-    node: NodeProcess, path: str, tmp_path: Path
-) -> None:
+def test_import_with_one_invalid_config_publishes_nothing(node: NodeProcess, path: str, tmp_path: Path) -> None:
     with NodeProcess(tmp_path) as lax:
-        source, target = Place(lax), Place(node)
+        source, target = ConfigNamespace(lax), ConfigNamespace(node)
         publish_to(source, "a", RIGHT)
         publish_to(source, "b", WRONG)
         archive = source.export(f"{ADMIN}/export").content
@@ -223,7 +227,7 @@ def test_of_an_archive_nothing_is_published_if_something_does_not_conform(
     assert target.listed() == []
 
 
-def test_a_schema_without_end_is_refused_while_others_are_answered(node: NodeProcess, config: Config) -> None:
+def test_endless_schema_check_does_not_block_others(node: NodeProcess, config: Config) -> None:
     answers: list[HttpAnswer] = []
     asking = threading.Thread(target=lambda: answers.append(config.publish("1", ENDLESS)))
     bystander = Config(node)
@@ -231,20 +235,22 @@ def test_a_schema_without_end_is_refused_while_others_are_answered(node: NodePro
     asking.start()
     answered_count = 0
     while asking.is_alive():
-        assert bystander.is_published() == NONE
-        assert bystander.ask("POST", ADMIN, content=NONE).json["data"] is True, "what has no schema waits for no check"
+        assert bystander.published_content() == NONE
+        assert bystander.ask("POST", ADMIN, content=NONE).json["data"] is True, (
+            "a publication without a schema must not wait for the check"
+        )
         answered_count += 1
         time.sleep(0.005)
     asking.join()
     why = "cannot be checked against its schema: it takes more than 1 s of processor time"
     (refused,) = answers
     assert (refused.status, refused.json["data"]) == (400, f"the content of {config.name} {why}")
-    assert answered_count > 5, "a node that stood still would have answered one at most"
+    assert answered_count > 5, "a blocked node would have answered at most one request"
     assert config.publish(RIGHT).json["data"] is True
 
 
 @pytest.mark.skipif(sys.platform != "linux", reason="looks for processes in /proc")
-def test_the_process_that_checks_ends_with_the_node(tmp_path: Path) -> None:
+def test_validation_process_ends_with_the_node(tmp_path: Path) -> None:
     for end in (NodeProcess.end, NodeProcess.kill):
         with NodeProcess(tmp_path, "--config-validation", "error") as node:
             assert children(node) == []

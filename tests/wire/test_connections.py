@@ -1,4 +1,4 @@
-"""The life of a gRPC connection: what lives and dies with it, and in which order it may be set up."""
+"""The life of a gRPC connection: order of the setup, and data that the server removes on disconnect."""
 
 from __future__ import annotations
 
@@ -10,15 +10,15 @@ from wire.client import GrpcConnection, call_http
 if TYPE_CHECKING:
     from support.node_process import NodeProcess
 
-GONE_WITHIN_S = 15.0
-"""Connections that are silent, not closed, end after 20 s."""
+DISCONNECT_TIMEOUT_S = 15.0
+"""The server closes silent connections only after 20 s; a closed connection must be noticed earlier."""
 
 
 def hosts(connection: GrpcConnection, name: str) -> list[int]:
     return phrases.ports(connection.call("ServiceQueryRequest", phrases.query(name)).body["serviceInfo"]["hosts"])
 
 
-def test_abilities_are_acknowledged_only_to_who_told_its_own(node: NodeProcess) -> None:
+def test_abilities_are_sent_only_to_clients_that_sent_theirs(node: NodeProcess) -> None:
     with GrpcConnection(node.grpc_port) as new, GrpcConnection(node.grpc_port) as old:
         new.open_stream()
         new.send("ConnectionSetupRequest", {"clientVersion": "test", "abilityTable": {"fuzzyWatch": True}})
@@ -30,12 +30,12 @@ def test_abilities_are_acknowledged_only_to_who_told_its_own(node: NodeProcess) 
             "mcp",
         }
         old.set_up()
-        old.settle(0.3)
+        old.process_events(0.3)
         assert old.pushes == []
 
 
-def test_the_server_check_may_come_after_the_setup(node: NodeProcess) -> None:
-    """The order of the Rust library; the connection id must not be made by the check."""
+def test_server_check_may_follow_the_setup(node: NodeProcess) -> None:
+    """The Rust SDK uses this order, so the check must not create the connection id."""
     with GrpcConnection(node.grpc_port) as connection:
         connection.open_stream()
         connection.send("ConnectionSetupRequest", {"clientVersion": "test", "abilities": {}, "labels": {}})
@@ -45,9 +45,7 @@ def test_the_server_check_may_come_after_the_setup(node: NodeProcess) -> None:
         assert connection.call("ServiceQueryRequest", phrases.query("none")).body["success"] is True
 
 
-def test_what_a_connection_published_dies_with_it_and_subscribers_hear(
-    node: NodeProcess, connection: GrpcConnection
-) -> None:
+def test_disconnect_removes_instances_and_notifies_subscribers(node: NodeProcess, connection: GrpcConnection) -> None:
     name = phrases.unique("dies")
     connection.call("SubscribeServiceRequest", phrases.subscribe(name))
     with GrpcConnection(node.grpc_port) as publisher:
@@ -56,11 +54,13 @@ def test_what_a_connection_published_dies_with_it_and_subscribers_hear(
         connection.wait_push(
             "NotifySubscriberRequest", where=lambda body: phrases.ports(body["serviceInfo"]["hosts"]) == [7]
         )
-    connection.wait_push("NotifySubscriberRequest", GONE_WITHIN_S, lambda body: body["serviceInfo"]["hosts"] == [])
+    connection.wait_push(
+        "NotifySubscriberRequest", DISCONNECT_TIMEOUT_S, lambda body: body["serviceInfo"]["hosts"] == []
+    )
     assert hosts(connection, name) == []
 
 
-def test_a_connection_publishes_one_thing_per_service(connection: GrpcConnection) -> None:
+def test_connection_has_one_publication_per_service(connection: GrpcConnection) -> None:
     name = phrases.unique("one")
     connection.call("InstanceRequest", phrases.register(name, 1))
     connection.call("InstanceRequest", phrases.register(name, 2))
@@ -71,11 +71,11 @@ def test_a_connection_publishes_one_thing_per_service(connection: GrpcConnection
     assert hosts(connection, name) == []
     connection.call("InstanceRequest", phrases.register(name, 5))
     connection.call("InstanceRequest", phrases.deregister(name, 99, ip="10.9.9.9"))
-    assert hosts(connection, name) == [], "deregistration removes whatever is there: addresses are not compared"
+    assert hosts(connection, name) == [], "deregistration ignores the address"
     assert connection.call("InstanceRequest", phrases.deregister(name)).body["success"] is True
 
 
-def test_two_connections_may_publish_the_same_address(node: NodeProcess, connection: GrpcConnection) -> None:
+def test_two_connections_may_register_the_same_address(node: NodeProcess, connection: GrpcConnection) -> None:
     name = phrases.unique("same")
     with GrpcConnection(node.grpc_port) as other:
         other.set_up()
@@ -85,56 +85,56 @@ def test_two_connections_may_publish_the_same_address(node: NodeProcess, connect
         assert hosts(connection, name) == [1]
 
 
-def test_disabled_instances_are_not_listed_and_unhealthy_ones_are(connection: GrpcConnection) -> None:
+def test_query_omits_disabled_but_not_unhealthy_instances(connection: GrpcConnection) -> None:
     name = phrases.unique("enabled")
     several = [phrases.instance(1, enabled=False), phrases.instance(2, healthy=False), phrases.instance(3)]
     connection.call("BatchInstanceRequest", phrases.batch(name, several))
     assert hosts(connection, name) == [2, 3]
 
 
-def test_an_unsubscribed_connection_hears_nothing_more(node: NodeProcess, connection: GrpcConnection) -> None:
+def test_unsubscribed_connection_receives_no_more_pushes(node: NodeProcess, connection: GrpcConnection) -> None:
     name, other = phrases.unique("quiet"), phrases.unique("loud")
     for each in (name, other):
         connection.call("SubscribeServiceRequest", phrases.subscribe(each))
     connection.call("SubscribeServiceRequest", phrases.subscribe(name, subscribe=False))
-    connection.settle(0.7)
+    connection.process_events(0.7)
     connection.pushes.clear()
     for each in (name, other):
         form = {"serviceName": each, "ip": "10.3.0.1", "port": 80}
         assert call_http(node.port, "POST", phrases.V1_INSTANCE, form=form).text == "ok"
     connection.wait_push("NotifySubscriberRequest", where=lambda body: body["serviceInfo"]["name"] == other)
-    connection.settle(0.3)
+    connection.process_events(0.3)
     assert [push for push in connection.pushes if push.body["serviceInfo"]["name"] == name] == []
 
 
-def test_a_list_that_has_not_changed_is_not_pushed_again(connection: GrpcConnection) -> None:
+def test_unchanged_service_is_not_pushed_again(connection: GrpcConnection) -> None:
     name = phrases.unique("same")
     connection.call("InstanceRequest", phrases.register(name))
     connection.call("SubscribeServiceRequest", phrases.subscribe(name))
-    connection.settle(1.0)
+    connection.process_events(1.0)
     connection.pushes.clear()
     connection.call("InstanceRequest", phrases.register(name))
-    connection.settle(1.0)
+    connection.process_events(1.0)
     assert connection.pushes == []
 
 
-def test_a_stream_that_ends_before_its_setup_is_let_go(node: NodeProcess) -> None:
+def test_stream_that_ends_before_its_setup_is_closed(node: NodeProcess) -> None:
     with GrpcConnection(node.grpc_port) as opened:
         opened.open_stream()
         opened.end_stream()
-        assert opened.stream_ended(), "the server keeps the call for ever"
-        assert opened.call("ServerCheckRequest", {}).body["resultCode"] == 200, "the connection goes on"
+        assert opened.stream_ended(), "the server never ends the call"
+        assert opened.call("ServerCheckRequest", {}).body["resultCode"] == 200, "the connection stays usable"
 
 
-def test_many_calls_in_flight_are_all_answered_in_their_own_names(connection: GrpcConnection) -> None:
+def test_concurrent_calls_get_their_own_responses(connection: GrpcConnection) -> None:
     names = [phrases.unique("flight") for _ in range(100)]
     calls = [connection.start("ServiceQueryRequest", phrases.query(name)) for name in names]
     answers = [connection.finish(call).body["serviceInfo"]["name"] for call in calls]
     assert answers == names
 
 
-def test_http2_on_the_http_port_is_the_whole_of_grpc(node: NodeProcess) -> None:
-    """One-port mode: h2c by prior knowledge beside HTTP/1.1 on the same port."""
+def test_http_port_serves_grpc(node: NodeProcess) -> None:
+    """One-port mode: HTTP/2 with prior knowledge (h2c) and HTTP/1.1 on the same port."""
     name = phrases.unique("one-port")
     with GrpcConnection(node.port) as connection:
         connection.set_up(abilities={})
@@ -149,6 +149,6 @@ def test_http2_on_the_http_port_is_the_whole_of_grpc(node: NodeProcess) -> None:
         assert got.text == "a"
 
 
-def test_a_prior_knowledge_preface_may_arrive_in_pieces(node: NodeProcess) -> None:
+def test_http2_preface_may_arrive_byte_by_byte(node: NodeProcess) -> None:
     with GrpcConnection(node.port, pieces=True) as connection:
         assert connection.call("ServerCheckRequest", {}).body["success"] is True

@@ -1,4 +1,4 @@
-"""Three nodes: what is registered at one is listed and pushed at all, whatever happens to one of them."""
+"""Discovery in a cluster of three nodes: all nodes list and push every registration, even after failures."""
 
 from __future__ import annotations
 
@@ -29,9 +29,9 @@ async def cluster() -> AsyncIterator[nacos_core.EmbeddedCluster]:
             yield cluster
 
 
-async def until(is_so: Callable[[], bool], seconds: float = 10) -> None:
+async def until(condition: Callable[[], bool], seconds: float = 10) -> None:
     with trio.fail_after(seconds):
-        while not is_so():  # noqa: ASYNC110
+        while not condition():  # noqa: ASYNC110
             await trio.sleep(0.005)
 
 
@@ -69,14 +69,14 @@ def registration(ip: str) -> dict[str, Any]:
     return {**key, "type": "registerInstance", "instance": instance(ip)}
 
 
-async def test_what_a_grpc_client_registers_is_pushed_at_another_node_at_once(
+async def test_registration_is_pushed_by_another_node_at_once(
     cluster: nacos_core.EmbeddedCluster,
 ) -> None:
     here, there = cluster.nodes[0].grpc_port, cluster.nodes[1].grpc_port
     assert here is not None
     assert there is not None
 
-    def play() -> float:
+    def run_clients() -> float:
         import time
 
         with GrpcConnection(here) as provider, GrpcConnection(there) as consumer:
@@ -92,14 +92,16 @@ async def test_what_a_grpc_client_registers_is_pushed_at_another_node_at_once(
                 if push.body["serviceInfo"]["hosts"]:
                     return time.monotonic() - began
 
-    assert await in_thread(play) < limits.DISTRO_VERIFY_SECONDS, "pushed, not found by a comparison"
+    assert await in_thread(run_clients) < limits.DISTRO_VERIFY_SECONDS, (
+        "the periodic comparison of the nodes would take longer"
+    )
 
 
-async def test_a_watcher_of_a_pattern_hears_of_services_of_other_nodes(cluster: nacos_core.EmbeddedCluster) -> None:
+async def test_fuzzy_watch_reports_services_of_other_nodes(cluster: nacos_core.EmbeddedCluster) -> None:
     here, there = (node.grpc_port or 0 for node in cluster.nodes[:2])
     key = "public@@DEFAULT_GROUP@@orders"
 
-    def play() -> list[tuple[str, str]]:
+    def run_clients() -> list[tuple[str, str]]:
         with GrpcConnection(here) as watcher:
             watcher.set_up()
             pattern = {"groupKeyPattern": "public>>DEFAULT_GROUP>>ord*", "receivedGroupKeys": []}
@@ -107,14 +109,14 @@ async def test_a_watcher_of_a_pattern_hears_of_services_of_other_nodes(cluster: 
             with GrpcConnection(there) as provider:
                 provider.set_up()
                 provider.call("InstanceRequest", registration("10.0.0.1"))
-                came = watcher.wait_push("NamingFuzzyWatchChangeNotifyRequest").body
-            gone = watcher.wait_push("NamingFuzzyWatchChangeNotifyRequest").body
-            return [(notice["serviceKey"], notice["changedType"]) for notice in (came, gone)]
+                added = watcher.wait_push("NamingFuzzyWatchChangeNotifyRequest").body
+            deleted = watcher.wait_push("NamingFuzzyWatchChangeNotifyRequest").body
+            return [(notice["serviceKey"], notice["changedType"]) for notice in (added, deleted)]
 
-    assert await in_thread(play) == [(key, "ADD_SERVICE"), (key, "DELETE_SERVICE")]
+    assert await in_thread(run_clients) == [(key, "ADD_SERVICE"), (key, "DELETE_SERVICE")]
 
 
-async def test_every_kind_of_publisher_is_everywhere_and_goes_everywhere(cluster: nacos_core.EmbeddedCluster) -> None:
+async def test_registrations_of_all_apis_reach_and_leave_all_nodes(cluster: nacos_core.EmbeddedCluster) -> None:
     nodes = cluster.nodes
     await nodes[0].naming.register("orders", "10.0.0.1", 80)
     for number in range(6):
@@ -133,7 +135,7 @@ async def test_every_kind_of_publisher_is_everywhere_and_goes_everywhere(cluster
     await until(lambda: all(listed(node) == [] for node in nodes))
 
 
-async def test_each_node_counts_what_it_handles_itself(cluster: nacos_core.EmbeddedCluster) -> None:
+async def test_metrics_count_the_clients_a_node_is_responsible_for(cluster: nacos_core.EmbeddedCluster) -> None:
     path, nodes = "/nacos/v1/ns/instance", cluster.nodes
     for number, node in enumerate(nodes):
         await node.naming.register("orders", f"10.0.0.{number}", 80)
@@ -147,13 +149,13 @@ async def test_each_node_counts_what_it_handles_itself(cluster: nacos_core.Embed
         shown = (await call(node, "GET", "/nacos/v1/ns/operator/metrics", onlyStatus="false")).json
         return shown["instanceCount"], shown["responsibleInstanceCount"], shown["responsibleClientCount"]
 
-    told = [await figures(node) for node in nodes]
-    assert [instances for instances, *_ in told] == [16, 16, 16]
-    assert [sum(each[at] for each in told) for at in (1, 2)] == [16, 16]
-    assert all(instances < 16 for _, instances, _ in told)
+    metrics = [await figures(node) for node in nodes]
+    assert [instances for instances, *_ in metrics] == [16, 16, 16]
+    assert [sum(each[at] for each in metrics) for at in (1, 2)] == [16, 16]
+    assert all(instances < 16 for _, instances, _ in metrics)
 
 
-async def test_what_operators_say_of_an_instance_is_shown_by_all_and_outlives_restart_and_registration(
+async def test_instance_overrides_reach_all_nodes_and_persist(
     cluster: nacos_core.EmbeddedCluster,
 ) -> None:
     path, nodes = "/nacos/v1/ns/instance", cluster.nodes
@@ -173,7 +175,7 @@ async def test_what_operators_say_of_an_instance_is_shown_by_all_and_outlives_re
     await until(lambda: shows(restarted, "3"))
 
 
-async def test_a_restarted_node_is_complete_when_it_is_ready(cluster: nacos_core.EmbeddedCluster) -> None:
+async def test_restarted_node_is_complete_when_ready(cluster: nacos_core.EmbeddedCluster) -> None:
     for number in range(500):
         await cluster[number % 2].naming.register(f"service-{number % 50}", f"10.0.{number // 250}.{number % 250}", 80)
     await until(lambda: len(listed(cluster[2], "service-0")) == 10)
@@ -197,7 +199,7 @@ async def test_a_restarted_node_is_complete_when_it_is_ready(cluster: nacos_core
     assert set(seen) <= {10}
 
 
-async def test_while_a_node_loads_it_says_so_and_tells_nothing(
+async def test_loading_node_is_not_ready_and_does_not_push(
     cluster: nacos_core.EmbeddedCluster, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     from nacos_core.distro.messages import Load
@@ -241,7 +243,7 @@ async def test_while_a_node_loads_it_says_so_and_tells_nothing(
                 return int(consumer.call("ServerCheckRequest", {}).body["resultCode"])
 
         assert await in_thread(subscribe) != 200
-        assert states == [], "what has come is only a part of the list"
+        assert states == [], "the list is incomplete until loading ends"
         go_on.set()
         await until(lambda: bool(states))
         assert states == [2]
@@ -249,7 +251,7 @@ async def test_while_a_node_loads_it_says_so_and_tells_nothing(
         nursery.cancel_scope.cancel()
 
 
-async def test_without_a_leader_and_without_a_majority_discovery_goes_on(cluster: nacos_core.EmbeddedCluster) -> None:
+async def test_discovery_works_without_leader_and_majority(cluster: nacos_core.EmbeddedCluster) -> None:
     await cluster[0].naming.register("orders", "10.0.0.1", 80)
     left = cluster[2]
     await until(lambda: listed(left) == ["10.0.0.1:80"])
@@ -275,17 +277,18 @@ async def test_without_a_leader_and_without_a_majority_discovery_goes_on(cluster
     assert left.is_ready
 
 
-async def test_a_client_that_moves_is_never_missing(cluster: nacos_core.EmbeddedCluster) -> None:
+async def test_client_that_changes_nodes_stays_listed(cluster: nacos_core.EmbeddedCluster) -> None:
     counts: list[int] = []
 
-    async def watch() -> None:
+    async def watch(task_status: trio.TaskStatus[None]) -> None:
         async with cluster[2].naming.subscribe("orders") as states:
             await anext(states)
+            task_status.started()
             async for state in states:
                 counts.append(len(state.hosts))
 
     async with trio.open_nursery() as nursery:
-        nursery.start_soon(watch)
+        await nursery.start(watch)
         await cluster[0].naming.register("orders", "10.0.0.1", 80)
         await until(lambda: bool(counts))
         await cluster.kill(0)
@@ -297,7 +300,7 @@ async def test_a_client_that_moves_is_never_missing(cluster: nacos_core.Embedded
     assert set(counts) == {1}
 
 
-async def test_what_is_known_can_be_looked_at(cluster: nacos_core.EmbeddedCluster) -> None:
+async def test_consistency_endpoint_shows_members_and_owners(cluster: nacos_core.EmbeddedCluster) -> None:
     await cluster[0].naming.register("orders", "10.0.0.1", 80)
     await until(lambda: listed(cluster[1]) == ["10.0.0.1:80"])
     own_id = cluster[0].identity.node_id
@@ -306,8 +309,8 @@ async def test_what_is_known_can_be_looked_at(cluster: nacos_core.EmbeddedCluste
     assert (here["isServing"], here["seesMajority"]) == (True, True)
     assert [member["state"] for member in here["members"]] == ["UP", "UP"]
     there = (await call(cluster[0], "GET", CONSISTENCY)).json["data"]
-    (held,) = [holder for holder in here["holders"] if holder["nodeId"] == own_id]
-    (own,) = [holder for holder in there["holders"] if holder["isOwn"]]
+    (held,) = [owner for owner in here["holders"] if owner["nodeId"] == own_id]
+    (own,) = [owner for owner in there["holders"] if owner["isOwn"]]
     assert held["digest"] == own["digest"] != "0" * 32
     assert (held["records"], held["instances"], held["repairs"], held["isStale"]) == (1, 1, 0, False)
     service = (await call(cluster[1], "GET", CONSISTENCY, serviceName="orders")).json["data"]
@@ -322,7 +325,7 @@ async def test_what_is_known_can_be_looked_at(cluster: nacos_core.EmbeddedCluste
     assert (await call(cluster[1], "GET", CONSISTENCY, serviceName="")).status == 200
 
 
-async def test_a_node_that_stands_alone_can_be_looked_at_too() -> None:
+async def test_consistency_endpoint_works_on_a_single_node() -> None:
     async with nacos_core.open_node() as node:
         await node.naming.register("orders", "10.0.0.1", 80)
         found = (await call(node, "GET", CONSISTENCY)).json["data"]
@@ -331,7 +334,7 @@ async def test_a_node_that_stands_alone_can_be_looked_at_too() -> None:
         assert [each["kind"] for each in service["publishers"]] == ["connection"]
 
 
-async def test_a_node_that_stops_in_good_order_takes_nothing_with_it(tmp_path: Any) -> None:
+async def test_instances_survive_a_graceful_node_shutdown(tmp_path: Any) -> None:
     from nacos_core.embedded_cluster import _free_ports
     from nacos_core.node import run_node
     from nacos_core.settings import Settings

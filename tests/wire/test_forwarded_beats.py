@@ -1,4 +1,4 @@
-"""Addresses that register, beat and deregister at the node that does not handle them, in a cluster of two."""
+"""HTTP clients of a cluster of two register, beat and deregister at the node that is not responsible for them."""
 
 from __future__ import annotations
 
@@ -37,14 +37,14 @@ async def cluster() -> AsyncIterator[nacos_core.EmbeddedCluster]:
             yield cluster
 
 
-async def ask(node: nacos_core.Node, what: tuple[str, str], **form: Any) -> HttpAnswer:
+async def ask(node: nacos_core.Node, endpoint: tuple[str, str], **form: Any) -> HttpAnswer:
     assert node.http_port is not None
-    call = partial(call_http, node.http_port, *what, form={"serviceName": "orders", "ip": IP, **form})
+    call = partial(call_http, node.http_port, *endpoint, form={"serviceName": "orders", "ip": IP, **form})
     return await trio.to_thread.run_sync(call)
 
 
 def ports_of(asked: nacos_core.Node, responsible: nacos_core.Node) -> Iterator[int]:
-    """Ports at which the address is, in the eyes of the node that is asked, the other one's."""
+    """Yield ports at which, according to `asked`, the address belongs to the other node `responsible`."""
     wanted = responsible.identity.node_id
     return (port for port in range(1, 1000) if asked._hub.distro.responsible(IP, port) == wanted)
 
@@ -53,28 +53,29 @@ def ports_at(node: nacos_core.Node) -> list[int]:
     return [host.port for host in node.naming.list("orders").hosts]
 
 
-def said(answer: HttpAnswer) -> tuple[int, dict[str, str], bytes]:
-    return answer.status, dict(answer.headers), answer.content
+def comparable(answer: HttpAnswer) -> tuple[int, dict[str, str], bytes]:
+    headers = {name: "" if name == "date" else value for name, value in answer.headers.items()}
+    return answer.status, headers, answer.content
 
 
-def count_forwarded(node: nacos_core.Node) -> list[bytes]:
-    """Every request that the node handles for another one from now on."""
+def record_forwarded(node: nacos_core.Node) -> list[bytes]:
+    """Return a list that receives every request that other nodes forward to this node from now on."""
     requests: list[bytes] = []
     assert node.cluster is not None
     answer = node.cluster._peers.callbacks.requests[Forward]
 
-    def note(peer: Identity, question: Forward) -> Any:
+    def record(peer: Identity, question: Forward) -> Any:
         requests.append(question.request)
         return answer(peer, question)
 
-    node.cluster.answer(Forward, note)
+    node.cluster.answer(Forward, record)
     return requests
 
 
-async def test_what_reaches_the_wrong_node_is_handled_by_the_right_one(cluster: nacos_core.EmbeddedCluster) -> None:
+async def test_request_at_the_wrong_node_is_forwarded(cluster: nacos_core.EmbeddedCluster) -> None:
     wrong, right = cluster.nodes
     port = next(ports_of(wrong, right))
-    forwarded = count_forwarded(right)
+    forwarded = record_forwarded(right)
     steps: list[tuple[tuple[str, str], dict[str, Any], str, list[int]]] = [
         (BEAT, {}, "20404", []),
         (REGISTER, {"metadata": "a=1"}, "ok", [port]),
@@ -91,13 +92,13 @@ async def test_what_reaches_the_wrong_node_is_handled_by_the_right_one(cluster: 
         assert ports_at(right) == ports, what
         assert len(forwarded) == number
     answer = await ask(wrong, REGISTER, port=port, weight=-1)
-    assert (answer.status, len(forwarded)) == (400, len(steps)), "what is wrong is said at once"
+    assert (answer.status, len(forwarded)) == (400, len(steps)), "the first node refuses invalid parameters itself"
 
 
-async def test_a_client_sees_the_same_bytes_wherever_it_asks(cluster: nacos_core.EmbeddedCluster) -> None:
+async def test_responses_are_identical_at_both_nodes(cluster: nacos_core.EmbeddedCluster) -> None:
     wrong, right = cluster.nodes
     port = next(ports_of(wrong, right))
-    forwarded = count_forwarded(right)
+    forwarded = record_forwarded(right)
     cases: list[tuple[tuple[str, str], dict[str, Any]]] = [
         (BEAT, {}),
         (REGISTER, {}),
@@ -109,45 +110,47 @@ async def test_a_client_sees_the_same_bytes_wherever_it_asks(cluster: nacos_core
         (BEAT, {"beat": f'{{"ip":"{IP}","port":{port},"weight":-1}}'}),
     ]
     for what, form in cases:
-        assert said(await ask(wrong, what, port=port, **form)) == said(await ask(right, what, port=port, **form)), what
+        assert comparable(await ask(wrong, what, port=port, **form)) == comparable(
+            await ask(right, what, port=port, **form)
+        ), what
     assert len(forwarded) == len(cases)
 
 
-async def test_what_cannot_get_there_is_handled_here(cluster: nacos_core.EmbeddedCluster) -> None:
+async def test_request_is_handled_locally_if_the_owner_is_down(cluster: nacos_core.EmbeddedCluster) -> None:
     left, gone = cluster.nodes
     ports = ports_of(left, gone)
     steps = (BEAT, REGISTER, BEAT, DEREGISTER)
-    forwarded = count_forwarded(gone)
+    forwarded = record_forwarded(gone)
     port = next(ports)
-    there = [said(await ask(left, what, port=port)) for what in steps]
-    assert there[2][2] != there[0][2], "it was registered"
+    there = [comparable(await ask(left, what, port=port)) for what in steps]
+    assert there[2][2] != there[0][2], "the second beat finds the registration"
     assert len(forwarded) == len(steps)
     await cluster.kill(1)
     port = next(ports)
     here = []
     for what, is_there in zip(steps, (False, True, True, False), strict=True):
-        here.append(said(await ask(left, what, port=port)))
+        here.append(comparable(await ask(left, what, port=port)))
         assert (port in ports_at(left)) == is_there
     assert here == there
 
 
-async def test_a_node_that_says_nothing_is_waited_for_a_second(cluster: nacos_core.EmbeddedCluster) -> None:
+async def test_unresponsive_owner_delays_a_request_by_one_second(cluster: nacos_core.EmbeddedCluster) -> None:
     left, silent = cluster.nodes
     port = next(ports_of(left, silent))
     assert silent.cluster is not None
 
-    async def say_nothing(peer: Identity, question: Forward) -> Forwarded:
+    async def never_respond(peer: Identity, question: Forward) -> Forwarded:
         await trio.sleep_forever()
         raise AssertionError
 
-    silent.cluster.answer(Forward, say_nothing)
+    silent.cluster.answer(Forward, never_respond)
     started = trio.current_time()
     assert (await ask(left, REGISTER, port=port)).text == "ok"
     assert 0.9 < trio.current_time() - started < 15
     assert ports_at(left) == [port]
 
 
-async def test_what_is_done_for_another_node_is_told_to_those_who_wait_for_it(
+async def test_forwarded_registration_notifies_subscribers(
     cluster: nacos_core.EmbeddedCluster,
 ) -> None:
     wrong, right = cluster.nodes

@@ -1,7 +1,8 @@
-"""Gray releases: who gets which version of a configuration, who hears of a change, and how operators handle them.
+"""Gray releases: which client gets which version of a configuration, which changes it is notified of, and how operators
+manage the releases.
 
-What answers look like is that of protocol/http.md section 3 and 6.2, protocol/grpc.md section 4, and
-protocol/semantics.md section 4.1; clients of HTTP have their address from X-Forwarded-For here.
+Responses follow protocol/http.md sections 3 and 6.2, protocol/grpc.md section 4, and protocol/semantics.md section 4.1.
+HTTP clients of these tests set their address with X-Forwarded-For.
 """
 
 from __future__ import annotations
@@ -34,7 +35,7 @@ INSIDE, OUTSIDE = "10.0.0.1", "10.0.0.2"
 
 
 class Config:
-    """The name of a configuration that nobody else uses."""
+    """A configuration with a unique data id."""
 
     def __init__(self, node: NodeProcess) -> None:
         self.node = node
@@ -50,8 +51,8 @@ class Config:
     def publish(self, content: str, headers: dict[str, str] | None = None, **fields: Any) -> HttpAnswer:
         return self.ask("POST", ADMIN, headers, content=content, **fields)
 
-    def released(self, content: str = "beta", ips: str = INSIDE) -> None:
-        """The formal version, and a release for one address."""
+    def publish_with_beta(self, content: str = "beta", ips: str = INSIDE) -> None:
+        """Publish a formal version, and a beta for one address."""
         assert self.publish("formal").json == DONE
         assert self.publish(content, betaIps=ips).json == DONE
 
@@ -69,7 +70,7 @@ def config(node: NodeProcess) -> Config:
 
 @pytest.fixture
 def connect(node: NodeProcess) -> Iterator[Callable[..., GrpcConnection]]:
-    """A gRPC client of an address of its own, with labels."""
+    """Return a function that connects a gRPC client with its own address and labels."""
     opened: list[GrpcConnection] = []
 
     def open_one(ip: str, **labels: str) -> GrpcConnection:
@@ -92,11 +93,11 @@ def changed(connection: GrpcConnection, config: Config, md5: str, headers: dict[
     return bool(answer.body["changedConfigs"])
 
 
-# --- who gets which version
+# --- version that a client gets
 
 
 @pytest.mark.parametrize("publish_path", [V1, V2, ADMIN, CONSOLE])
-def test_a_beta_is_for_its_addresses(config: Config, publish_path: str) -> None:
+def test_beta_reaches_only_its_addresses(config: Config, publish_path: str) -> None:
     config.publish("formal")
     assert config.ask("POST", publish_path, {"betaIps": f"{INSIDE},10.9.9.9"}, content="beta").status == 200
     hit, other = config.read(INSIDE), config.read(OUTSIDE)
@@ -117,13 +118,13 @@ def test_a_beta_is_for_its_addresses(config: Config, publish_path: str) -> None:
 
 
 @pytest.mark.parametrize("path", [V1, V2, ADMIN])
-def test_a_tag_is_for_those_who_have_it_and_those_who_ask_for_it(config: Config, path: str) -> None:
+def test_tagged_release_is_returned_to_clients_with_the_tag(config: Config, path: str) -> None:
     config.publish("formal")
     assert config.ask("POST", path, content="tagged", tag="t1").status == 200
     asked, has, none = config.read(OUTSIDE, tag="t1"), config.read(OUTSIDE, headers={"Vipserver-Tag": "t1"}), "t2"
     assert (asked.text, asked.headers["tag"], has.text) == ("tagged", "t1", "tagged")
     assert config.read(OUTSIDE, headers={"Vipserver-Tag": none}).text == "formal"
-    assert config.read(OUTSIDE, tag=none).status == 404, "one that is asked for and is not there is absent"
+    assert config.read(OUTSIDE, tag=none).status == 404, "no fallback to the formal version"
     v3 = config.read(OUTSIDE, CLIENT, tag="t1").json["data"]
     assert (v3["tag"], v3["beta"]) == ("t1", False)
     assert config.read(OUTSIDE, CLIENT, tag=none).json["code"] == 20004
@@ -134,8 +135,8 @@ def test_a_tag_is_for_those_who_have_it_and_those_who_ask_for_it(config: Config,
     assert (config.read(OUTSIDE).text, config.read(OUTSIDE, tag="t1").status) == ("formal", 404)
 
 
-def test_grpc_gets_the_version_of_its_address(config: Config, connect: Callable[..., GrpcConnection]) -> None:
-    config.released()
+def test_grpc_query_returns_the_version_for_its_address(config: Config, connect: Callable[..., GrpcConnection]) -> None:
+    config.publish_with_beta()
     inside, outside = connect(INSIDE), connect(OUTSIDE)
     hit, other = query(inside, config).body, query(outside, config).body
     assert (hit["content"], hit["beta"], other["content"], other["beta"]) == ("beta", True, "formal", False)
@@ -146,7 +147,7 @@ def test_grpc_gets_the_version_of_its_address(config: Config, connect: Callable[
     assert not changed(outside, config, other["md5"])
 
 
-def test_grpc_gets_the_version_of_its_tag(config: Config, connect: Callable[..., GrpcConnection]) -> None:
+def test_grpc_query_returns_the_version_for_its_tag(config: Config, connect: Callable[..., GrpcConnection]) -> None:
     plain, labelled = connect(OUTSIDE), connect(OUTSIDE, **{"Vipserver-Tag": "t1"})
     plain.call("ConfigPublishRequest", phrases.config(config.data_id, content="formal"))
     published = phrases.config(config.data_id, content="tagged", additionMap={"tag": "t1", "type": "json"})
@@ -156,8 +157,8 @@ def test_grpc_gets_the_version_of_its_tag(config: Config, connect: Callable[...,
         query(plain, config, headers={"Vipserver-Tag": "t1"}),
         query(labelled, config),
     ):
-        told = (hit.body["content"], hit.body["tag"], hit.body["beta"], hit.body["contentType"])
-        assert told == ("tagged", "t1", False, "json")
+        received = (hit.body["content"], hit.body["tag"], hit.body["beta"], hit.body["contentType"])
+        assert received == ("tagged", "t1", False, "json")
     md5 = hit.body["md5"]
     assert "tag" not in query(plain, config).body
     absent = query(plain, config, tag="t2").body
@@ -169,12 +170,14 @@ def test_grpc_gets_the_version_of_its_tag(config: Config, connect: Callable[...,
     assert query(labelled, config).body["content"] == "formal"
 
 
-def test_grpc_publishes_to_addresses(config: Config, connect: Callable[..., GrpcConnection]) -> None:
+def test_grpc_publication_creates_a_beta(config: Config, connect: Callable[..., GrpcConnection]) -> None:
     inside = connect(INSIDE)
     more = {"betaIps": INSIDE, "tag": "t1"}
     inside.call("ConfigPublishRequest", phrases.config(config.data_id, content="beta", additionMap=more))
-    assert (query(inside, config).body["beta"], config.listed()) == (True, ["beta"]), "addresses come before a tag"
-    assert config.read(OUTSIDE).status == 404, "there need not be a formal version"
+    assert (query(inside, config).body["beta"], config.listed()) == (True, ["beta"]), (
+        "addresses take precedence over a tag"
+    )
+    assert config.read(OUTSIDE).status == 404, "a beta needs no formal version"
     for wrong, words in (("x", "'x' in the addresses"), ("1.1.1.1," * 2000, "1000 addresses")):
         asked = phrases.config(config.data_id, content="beta", additionMap={"betaIps": wrong})
         refused = inside.call("ConfigPublishRequest", asked).body
@@ -182,60 +185,64 @@ def test_grpc_publishes_to_addresses(config: Config, connect: Callable[..., Grpc
         assert words in refused["message"]
 
 
-def test_labels_are_those_of_the_connection(config: Config, connect: Callable[..., GrpcConnection]) -> None:
+def test_label_release_matches_connection_labels(config: Config, connect: Callable[..., GrpcConnection]) -> None:
     config.publish("formal")
     assert config.publish("labelled", grayLabels="env=test, zone in (a, b)").json == DONE
     hit = query(connect(OUTSIDE, app_env="test", zone="b"), config).body
     assert (hit["content"], hit["beta"], "tag" in hit) == ("labelled", False, False)
     assert query(connect(OUTSIDE, env="test", zone="c"), config).body["content"] == "formal"
-    assert config.read(OUTSIDE).text == "formal", "HTTP has no labels"
+    assert config.read(OUTSIDE).text == "formal", "HTTP clients have no labels"
 
 
-def test_a_percentage_takes_more_as_it_rises_and_the_same_each_time(config: Config) -> None:
+def test_percentage_release_is_stable_and_grows(config: Config) -> None:
     config.publish("formal")
     ips = [f"10.0.1.{number}" for number in range(60)]
 
-    def taken(percent: str) -> set[str]:
+    def clients_with_new_version(percent: str) -> set[str]:
         assert config.publish("new", grayPercent=percent).json == DONE
         return {ip for ip in ips if config.read(ip).text == "new"}
 
-    few, many = taken("20"), taken("60.5")
+    few, many = clients_with_new_version("20"), clients_with_new_version("60.5")
     assert set() < few < many < set(ips)
-    assert (taken("60.5"), taken("100"), taken("0")) == (many, set(ips), set())
+    assert (clients_with_new_version("60.5"), clients_with_new_version("100"), clients_with_new_version("0")) == (
+        many,
+        set(ips),
+        set(),
+    )
     assert config.listed() == ["percent"]
 
 
-# --- who hears of a change
+# --- notifications of changes
 
 
-def test_grpc_listeners_hear_of_what_changes_for_them(config: Config, connect: Callable[..., GrpcConnection]) -> None:
+def test_grpc_listener_is_notified_of_its_own_version(config: Config, connect: Callable[..., GrpcConnection]) -> None:
     config.publish("formal")
     inside, outside = connect(INSIDE), connect(OUTSIDE)
 
-    def settle() -> None:
+    def listen_again() -> None:
         for connection in (inside, outside):
             assert not changed(connection, config, query(connection, config).body["md5"])
 
-    def expect(change: HttpAnswer, hears: GrpcConnection, not_hears: GrpcConnection) -> None:
+    def expect(change: HttpAnswer, notified: GrpcConnection, other: GrpcConnection) -> None:
         assert change.status == 200
-        hears.wait_push("ConfigChangeNotifyRequest", where=lambda body: body["dataId"] == config.data_id)
-        not_hears.settle(0.3)
-        assert not_hears.pushes == []
-        settle()
+        notified.wait_push("ConfigChangeNotifyRequest", where=lambda body: body["dataId"] == config.data_id)
+        other.process_events(0.3)
+        assert other.pushes == []
+        listen_again()
 
-    settle()
+    listen_again()
     expect(config.publish("1", betaIps=INSIDE), inside, outside)
     expect(config.publish("2", betaIps=INSIDE), inside, outside)
     expect(config.publish("formal 2"), outside, inside)
     expect(config.ask("DELETE", f"{ADMIN}/beta"), inside, outside)
     config.publish("3", betaIps=INSIDE)
     inside.wait_push("ConfigChangeNotifyRequest", where=lambda body: body["dataId"] == config.data_id)
-    settle()
+    listen_again()
     expect(config.ask("POST", f"{ADMIN}/gray/promote", grayName="beta"), outside, inside)
     assert query(outside, config).body["content"] == "3"
 
 
-def test_a_hanging_poll_hears_of_what_changes_for_it(config: Config) -> None:
+def test_long_poll_returns_only_changes_of_its_version(config: Config) -> None:
     config.publish("formal")
     md5 = config.read(OUTSIDE).headers["content-md5"]
     key = (config.data_id, phrases.GROUP, md5)
@@ -246,13 +253,13 @@ def test_a_hanging_poll_hears_of_what_changes_for_it(config: Config) -> None:
     assert unquote(inside.answer()[0].text).startswith(config.data_id)
     config.publish("tagged", tag="t1")
     assert unquote(tagged.answer()[0].text).startswith(config.data_id)
-    assert not outside.is_answered(0.3), "nothing has changed for it"
+    assert not outside.is_answered(0.3), "its version has not changed"
     config.publish("formal 2")
     assert outside.answer()[0].text.startswith(config.data_id)
 
 
-def test_a_poll_compares_with_what_its_client_gets(config: Config) -> None:
-    config.released()
+def test_long_poll_compares_with_the_version_of_its_client(config: Config) -> None:
+    config.publish_with_beta()
     form = phrases.listening((config.data_id, phrases.GROUP, config.read(INSIDE).headers["content-md5"]))
     for ip, text in ((INSIDE, ""), (OUTSIDE, config.data_id)):
         answer = call_http(config.node.port, "POST", phrases.V1_LISTEN, form=form, headers={"X-Forwarded-For": ip})
@@ -260,13 +267,14 @@ def test_a_poll_compares_with_what_its_client_gets(config: Config) -> None:
         assert bool(answer.text) == bool(text)
 
 
-# --- what operators do
+# --- operations
 
 
-def test_the_beta_of_a_configuration_is_shown_and_ended(config: Config) -> None:
+def test_beta_is_queried_and_removed(config: Config) -> None:
+    assert config.ask("GET", f"{ADMIN}/beta").status == 404
+    assert config.ask("GET", f"{CONSOLE}/beta").json == DONE | {"data": None}, "the editor of Nacos needs this"
     for path in (ADMIN, CONSOLE):
-        assert config.ask("GET", f"{path}/beta").status == 404
-        config.released(ips=f"{INSIDE},{OUTSIDE}")
+        config.publish_with_beta(ips=f"{INSIDE},{OUTSIDE}")
         shown = config.ask("GET", f"{path}/beta").json["data"]
         assert (shown["grayName"], shown["content"], shown["dataId"]) == ("beta", "beta", config.data_id)
         rule = {"type": "beta", "version": "1.0.0", "expr": f"{INSIDE},{OUTSIDE}", "priority": 2147483647}
@@ -274,14 +282,14 @@ def test_the_beta_of_a_configuration_is_shown_and_ended(config: Config) -> None:
         detail = config.ask("GET", path).json["data"]
         assert shown.keys() == detail.keys() | {"grayName", "grayRule"}
         for _ in range(2):
-            assert config.ask("DELETE", f"{path}/beta").json == DONE, "it may be gone already"
+            assert config.ask("DELETE", f"{path}/beta").json == DONE, "removing an absent beta succeeds"
         assert (config.listed(), config.read(INSIDE).text) == ([], "formal")
 
 
-def test_v1_shows_and_ends_a_beta_under_the_path_of_the_content(config: Config) -> None:
+def test_v1_beta_is_queried_and_removed(config: Config) -> None:
     empty = {"code": 200, "message": "query beta ok", "data": None}
     assert config.ask("GET", V1, beta="true").json == empty
-    config.released()
+    config.publish_with_beta()
     shown = config.ask("GET", V1, beta="true").json
     assert (shown["code"], shown["data"]["content"], shown["data"]["betaIps"]) == (200, "beta", INSIDE)
     assert (shown["data"]["group"], shown["data"]["tenant"]) == (phrases.GROUP, "public")
@@ -291,13 +299,13 @@ def test_v1_shows_and_ends_a_beta_under_the_path_of_the_content(config: Config) 
 
 
 @pytest.mark.parametrize("path", [ADMIN, CONSOLE])
-def test_releases_are_listed_shown_promoted_and_removed(config: Config, path: str) -> None:
-    config.released()
+def test_gray_releases_are_listed_promoted_and_removed(config: Config, path: str) -> None:
+    config.publish_with_beta()
     config.publish("1", grayPercent="0")
     config.publish("2", grayLabels="a=b", grayName="canary", grayPriority="5", type="json")
     config.publish("3", tag="t1")
     listed = config.ask("GET", f"{path}/gray/list").json["data"]
-    assert [each["grayName"] for each in listed] == ["beta", "tag_t1", "canary", "percent"], "as they are tried"
+    assert [each["grayName"] for each in listed] == ["beta", "tag_t1", "canary", "percent"], "sorted by precedence"
     assert all("content" not in each for each in listed)
     shown = config.ask("GET", f"{path}/gray", grayName="canary").json["data"]
     assert (shown["content"], shown["type"], json.loads(shown["grayRule"])["priority"]) == ("2", "json", 5)
@@ -311,12 +319,12 @@ def test_releases_are_listed_shown_promoted_and_removed(config: Config, path: st
     wrong = config.ask("POST", f"{path}/gray/promote", {"casMd5": "0" * 32}, grayName="beta")
     assert (wrong.status, wrong.json["code"]) == (500, 20005)
     assert config.ask("DELETE", f"{path}/gray", grayName="percent").json == DONE
-    assert config.ask("DELETE", f"{path}/gray", grayName="percent").json == DONE, "it may be gone already"
+    assert config.ask("DELETE", f"{path}/gray", grayName="percent").json == DONE, "removing an absent release succeeds"
     assert config.listed() == ["beta", "tag_t1"]
 
 
-def test_rules_are_shown_as_the_existing_server_shows_them(config: Config) -> None:
-    config.released(ips=f"{INSIDE},10.9.9.9")
+def test_gray_rules_have_the_format_of_nacos(config: Config) -> None:
+    config.publish_with_beta(ips=f"{INSIDE},10.9.9.9")
     config.publish("2", tag="t1")
     shown = [json.loads(each["grayRule"]) for each in config.ask("GET", f"{ADMIN}/gray/list").json["data"]]
     assert shown == [
@@ -325,7 +333,7 @@ def test_rules_are_shown_as_the_existing_server_shows_them(config: Config) -> No
     ]
 
 
-def test_who_promotes_a_release_is_who_changed_the_formal_version(config: Config) -> None:
+def test_promotion_records_the_promoting_user(config: Config) -> None:
     config.publish("formal", srcUser="ann")
     config.publish("beta", betaIps=INSIDE, srcUser="bob")
     promoter = {"X-Forwarded-For": OUTSIDE}
@@ -333,8 +341,8 @@ def test_who_promotes_a_release_is_who_changed_the_formal_version(config: Config
     shown = config.ask("GET", ADMIN).json["data"]
     assert (shown["content"], shown["createUser"], shown["createIp"]) == ("beta", "eve", OUTSIDE)
     events = config.ask("GET", "/nacos/v3/admin/cs/history/list").json["data"]["pageItems"]
-    told = [(each["opType"], each["publishType"], each["srcUser"], each["srcIp"]) for each in events]
-    assert told == [
+    recorded = [(each["opType"], each["publishType"], each["srcUser"], each["srcIp"]) for each in events]
+    assert recorded == [
         ("D", "gray", "eve", OUTSIDE),
         ("U", "formal", "eve", OUTSIDE),
         ("I", "gray", "bob", "127.0.0.1"),
@@ -342,8 +350,8 @@ def test_who_promotes_a_release_is_who_changed_the_formal_version(config: Config
     ]
 
 
-def test_a_publication_of_a_release_compares_with_the_release(config: Config) -> None:
-    config.released()
+def test_cas_of_a_gray_publication_compares_with_the_release(config: Config) -> None:
+    config.publish_with_beta()
     formal, beta = (config.read(ip).headers["content-md5"] for ip in (OUTSIDE, INSIDE))
     refused = config.publish("x", {"casMd5": formal}, betaIps=INSIDE)
     assert (refused.status, refused.json["code"]) == (500, 20005)
@@ -353,7 +361,7 @@ def test_a_publication_of_a_release_compares_with_the_release(config: Config) ->
     assert (config.read(INSIDE).text, config.read(OUTSIDE).text) == ("y", "formal")
 
 
-def test_what_makes_no_sense_is_refused_with_the_code_of_the_protocol(config: Config) -> None:
+def test_invalid_gray_releases_are_refused(config: Config) -> None:
     for fields, code, words in (
         ({"betaIps": "here"}, 20011, "'here' in the addresses"),
         ({"tag": "a" * 17}, 20011, "16 letters"),
@@ -373,11 +381,13 @@ def test_what_makes_no_sense_is_refused_with_the_code_of_the_protocol(config: Co
     refused = config.publish("x", betaIps=INSIDE)
     assert (refused.status, refused.json["code"]) == (400, 20010)
     assert "10 gray releases" in refused.json["data"]
-    assert config.publish("y", grayPercent="1", grayName="n0").json == DONE, "one that is there is replaced"
+    assert config.publish("y", grayPercent="1", grayName="n0").json == DONE, (
+        "an existing release is replaced despite the limit"
+    )
 
 
-def test_history_tells_formal_and_gray_publications_apart(config: Config) -> None:
-    config.released()
+def test_history_distinguishes_formal_and_gray_publications(config: Config) -> None:
+    config.publish_with_beta()
     config.ask("DELETE", f"{ADMIN}/beta")
     history = "/nacos/v3/admin/cs/history"
     events = config.ask("GET", f"{history}/list").json["data"]["pageItems"]
@@ -395,7 +405,7 @@ def test_history_tells_formal_and_gray_publications_apart(config: Config) -> Non
     assert (v1["publishType"], v1["grayName"]) == ("gray", "beta")
 
 
-def test_lists_searches_and_archives_hold_formal_versions_only(config: Config) -> None:
+def test_lists_and_exports_contain_only_formal_versions(config: Config) -> None:
     config.publish("beta", betaIps=INSIDE)
     found = call_http(config.node.port, "GET", f"{ADMIN}/list", {"dataId": config.data_id, "search": "blur"})
     assert found.json["data"]["totalCount"] == 0

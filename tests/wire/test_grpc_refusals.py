@@ -1,4 +1,4 @@
-"""What no SDK sends: each gets the documented error, and the connection goes on where it can."""
+"""gRPC requests that no SDK sends: each gets the documented error, and the connection stays open if possible."""
 
 from __future__ import annotations
 
@@ -40,31 +40,31 @@ def hosts(connection: GrpcConnection, name: str) -> list[Any]:
     return list(answer.body["serviceInfo"]["hosts"])
 
 
-def still_answers(connection: GrpcConnection) -> bool:
+def is_usable(connection: GrpcConnection) -> bool:
     return bool(connection.call("HealthCheckRequest", {}).body["success"])
 
 
 @pytest.mark.parametrize("kind", ["NoSuchRequest", "", "ConfigQueryResponse", "config query", "\u2028" * 100])
-def test_an_unknown_type_is_302(connection: GrpcConnection, kind: str) -> None:
+def test_unknown_request_type_gets_error_302(connection: GrpcConnection, kind: str) -> None:
     answer = connection.call(kind, {})
     assert (answer.kind, answer.body["resultCode"], answer.body["errorCode"]) == ("ErrorResponse", 500, 302)
-    assert still_answers(connection)
+    assert is_usable(connection)
 
 
-OF_NODES = [
+NODE_REQUESTS = [
     *("ServerLoaderInfoRequest", "ServerReloadRequest", "MemberReportRequest"),
     *("DistroDataRequest", "ConfigChangeClusterSyncRequest"),
 ]
 
 
-@pytest.mark.parametrize("kind", OF_NODES)
-def test_what_only_nodes_may_ask_is_502(connection: GrpcConnection, kind: str) -> None:
+@pytest.mark.parametrize("kind", NODE_REQUESTS)
+def test_requests_between_servers_are_refused_with_502(connection: GrpcConnection, kind: str) -> None:
     answer = connection.call(kind, {})
     assert (answer.kind, answer.body["resultCode"], answer.body["errorCode"]) == ("ErrorResponse", 500, 502)
-    assert still_answers(connection)
+    assert is_usable(connection)
 
 
-def test_a_batch_of_another_type_is_refused(connection: GrpcConnection) -> None:
+def test_batch_of_another_type_is_refused(connection: GrpcConnection) -> None:
     name = phrases.unique("batch")
     for kind in ("registerInstance", "batchDeregisterInstance", ""):
         answer = connection.call("BatchInstanceRequest", phrases.batch(name, [phrases.instance(80)]) | {"type": kind})
@@ -72,7 +72,7 @@ def test_a_batch_of_another_type_is_refused(connection: GrpcConnection) -> None:
     assert hosts(connection, name) == []
 
 
-def test_ten_thousand_instances_or_configurations_are_the_most_of_one_request(connection: GrpcConnection) -> None:
+def test_requests_with_more_than_ten_thousand_items_are_refused(connection: GrpcConnection) -> None:
     name = phrases.unique("most")
     instances = [phrases.instance(number + 1) for number in range(10_001)]
     contexts = [(f"{name}{number}", "") for number in range(10_001)]
@@ -96,7 +96,7 @@ def test_malformed_json_is_refused(connection: GrpcConnection, kind: str, body: 
     assert answer.body["success"] is False
     assert answer.body["errorCode"] in (400, 502)
     assert isinstance(answer.body["message"], str)
-    assert still_answers(connection)
+    assert is_usable(connection)
 
 
 WRONG_VALUES: list[Any] = [7, "text", True, [], {}, [{}], {"a": 1}, -1, 1e308, None]
@@ -117,28 +117,28 @@ DOCUMENTED = {
     ("ConfigRemoveRequest", "group"): {0},
     ("ConfigPublishRequest", "casMd5"): {500},
 }
-"""Codes of failures that have nothing to do with types."""
+"""Error codes that these requests return for other reasons than a wrong type."""
 INSTANCE_FIELDS = list(phrases.instance())
 
 
 @pytest.mark.parametrize(("kind", "name"), PLACES)
-def test_a_value_of_a_wrong_type_is_answered(connection: GrpcConnection, kind: str, name: str) -> None:
+def test_wrong_type_of_a_request_field_is_answered(connection: GrpcConnection, kind: str, name: str) -> None:
     for wrong in WRONG_VALUES:
         answer = connection.call(kind, REQUESTS[kind] | {name: wrong})
         codes = {300, 400, 502} | DOCUMENTED.get((kind, name), set())
         assert answer.body["success"] is True or answer.body["errorCode"] in codes, (wrong, answer)
-    assert still_answers(connection)
+    assert is_usable(connection)
 
 
 @pytest.mark.parametrize("name", INSTANCE_FIELDS)
-def test_an_instance_field_of_a_wrong_type_is_answered(connection: GrpcConnection, name: str) -> None:
+def test_wrong_type_of_an_instance_field_is_answered(connection: GrpcConnection, name: str) -> None:
     for wrong in WRONG_VALUES:
         answer = connection.call("InstanceRequest", phrases.register("wrong-types", **{name: wrong}))
         assert answer.body["success"] is True or answer.body["errorCode"] in (400, 502), (wrong, answer)
-    assert still_answers(connection)
+    assert is_usable(connection)
 
 
-def test_before_the_setup_every_handled_type_is_301(node: NodeProcess) -> None:
+def test_requests_before_the_setup_get_error_301(node: NodeProcess) -> None:
     with GrpcConnection(node.grpc_port) as connection:
         for kind in HANDLED:
             answer = connection.call(kind, REQUESTS.get(kind, {}))
@@ -146,14 +146,14 @@ def test_before_the_setup_every_handled_type_is_301(node: NodeProcess) -> None:
 
 
 @pytest.mark.parametrize("path", ["/no.such/method", "/Request/other", "/request/request", "/", "/Request/request/"])
-def test_an_unknown_method_is_unimplemented(connection: GrpcConnection, path: str) -> None:
+def test_unknown_grpc_method_is_unimplemented(connection: GrpcConnection, path: str) -> None:
     with pytest.raises(GrpcFailure) as refused:
         connection.finish(connection.start_raw(b"", path))
     assert refused.value.status == UNIMPLEMENTED
-    assert still_answers(connection)
+    assert is_usable(connection)
 
 
-def test_a_message_over_the_limit_is_refused_and_one_at_it_is_read(connection: GrpcConnection) -> None:
+def test_message_size_limit_is_exact(connection: GrpcConnection) -> None:
     prefix = b"\0" + (MESSAGE_BYTES_MAX + 1).to_bytes(4, "big")
     with pytest.raises(GrpcFailure) as refused:
         connection.finish(connection.start_raw(b"x" * 70_000, prefix=prefix))
@@ -164,7 +164,7 @@ def test_a_message_over_the_limit_is_refused_and_one_at_it_is_read(connection: G
     assert connection.finish(connection.start_raw(padded), within_s=PATIENCE_S).body["errorCode"] == 302
 
 
-def test_a_config_of_many_mebibytes_goes_through(connection: GrpcConnection) -> None:
+def test_config_of_nine_mebibytes_is_stored(connection: GrpcConnection) -> None:
     data_id, content = phrases.unique("big"), "x" * (9 * 1024 * 1024)
     published = connection.call("ConfigPublishRequest", phrases.config(data_id, content=content))
     assert published.body["success"] is True, published
@@ -174,22 +174,22 @@ def test_a_config_of_many_mebibytes_goes_through(connection: GrpcConnection) -> 
 
 
 @pytest.mark.parametrize("length", [0, 3, 2**31, 2**32 - 1])
-def test_a_length_that_does_not_fit_the_message_is_refused(connection: GrpcConnection, length: int) -> None:
+def test_wrong_message_length_is_refused(connection: GrpcConnection, length: int) -> None:
     message = Payload("HealthCheckRequest", b"{}", {}).encode()
     with pytest.raises((GrpcFailure, Closed)):
         connection.finish(connection.start_raw(message, prefix=b"\0" + length.to_bytes(4, "big")))
-    assert still_answers(connection)
+    assert is_usable(connection)
 
 
-NO_PAYLOADS = [b"", b"\xff" * 50, b"\x12\xff\xff\xff\xff\x0f", b"\x0a\x01x", b"\x08\x01", b"\0" * 9]
+MALFORMED_PAYLOADS = [b"", b"\xff" * 50, b"\x12\xff\xff\xff\xff\x0f", b"\x0a\x01x", b"\x08\x01", b"\0" * 9]
 
 
-@pytest.mark.parametrize("message", NO_PAYLOADS, ids=lambda message: message[:6].hex() or "empty")
-def test_a_payload_that_is_none_is_answered_as_an_error(connection: GrpcConnection, message: bytes) -> None:
+@pytest.mark.parametrize("message", MALFORMED_PAYLOADS, ids=lambda message: message[:6].hex() or "empty")
+def test_malformed_payload_gets_an_error_response(connection: GrpcConnection, message: bytes) -> None:
     answer = connection.finish(connection.start_raw(message))
     assert (answer.kind, answer.body["success"]) == ("ErrorResponse", False)
     assert answer.body["errorCode"] in (302, 502)
-    assert still_answers(connection)
+    assert is_usable(connection)
 
 
 def test_message_compressed_with_gzip_is_answered(connection: GrpcConnection) -> None:
@@ -205,27 +205,27 @@ def test_message_with_another_compression_is_unimplemented(connection: GrpcConne
     with pytest.raises(GrpcFailure) as refused:
         connection.finish(connection.start_raw(packed, prefix=prefix, **{"grpc-encoding": "deflate"}))
     assert refused.value.status == UNIMPLEMENTED
-    assert still_answers(connection)
+    assert is_usable(connection)
 
 
 NOISE = [("NoSuchResponse", b"{}"), ("ClientDetectionResponse", b"{bad"), ("NotifySubscriberResponse", b"")]
 
 
-def test_an_unknown_message_on_the_stream_leaves_it_open(connection: GrpcConnection) -> None:
+def test_unknown_messages_on_the_stream_leave_it_open(connection: GrpcConnection) -> None:
     for kind, body in NOISE:
         connection.send(kind, body)
-    assert still_answers(connection)
+    assert is_usable(connection)
     name = phrases.unique("after-noise")
     connection.call("SubscribeServiceRequest", phrases.subscribe(name))
     connection.call("InstanceRequest", phrases.register(name))
     connection.wait_push("NotifySubscriberRequest", where=lambda body: body["serviceInfo"]["hosts"] != [])
 
 
-def test_a_second_setup_and_a_second_stream_do_no_harm(connection: GrpcConnection) -> None:
+def test_second_setup_and_second_stream_are_harmless(connection: GrpcConnection) -> None:
     connection.send("ConnectionSetupRequest", {"clientVersion": "again", "labels": {}})
     connection.open_stream()
     connection.send("ConnectionSetupRequest", {"clientVersion": "a second stream", "labels": {}})
-    connection.settle(0.1)
+    connection.process_events(0.1)
     assert connection.call("ServiceQueryRequest", phrases.query("none")).body["success"] is True
 
 
@@ -241,7 +241,7 @@ GARBAGE = [
 
 
 @pytest.mark.parametrize("sent", GARBAGE, ids=lambda sent: repr(sent[:16]))
-def test_what_is_no_http2_ends_the_connection(node: NodeProcess, sent: bytes) -> None:
+def test_bytes_that_are_not_http2_end_the_connection(node: NodeProcess, sent: bytes) -> None:
     with socket.create_connection(("127.0.0.1", node.grpc_port), PATIENCE_S) as raw:
         raw.settimeout(5)
         raw.sendall(sent)

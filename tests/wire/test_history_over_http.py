@@ -1,4 +1,4 @@
-"""What happened to a configuration, asked in the words of v1, v2 and v3 (protocol/http.md sections 3, 5 and 6)."""
+"""The history of a configuration with v1, v2 and v3 (protocol/http.md sections 3, 5 and 6)."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ NAMES_V3_WHOLE = NAMES_V3 | {"content", "encryptedDataKey", "grayName", "extInfo
 
 
 class Config:
-    """A configuration of its own, with its history: inserted, updated, removed."""
+    """A configuration with a unique data id that has been inserted, updated and removed."""
 
     def __init__(self, node: NodeProcess, namespace: str = "") -> None:
         self.node = node
@@ -57,7 +57,7 @@ class Config:
         return self.ask(path, "groupName", "namespaceId", **query)
 
     def ids(self) -> list[str]:
-        """The newest first."""
+        """Return the ids of the history events, newest first."""
         return [item["id"] for item in self.v1(search="accurate").json["pageItems"]]
 
 
@@ -66,7 +66,7 @@ def config(node: NodeProcess) -> Config:
     return Config(node)
 
 
-def test_v1_lists_the_newest_first(config: Config) -> None:
+def test_v1_history_lists_the_newest_first(config: Config) -> None:
     answer = config.v1(search="accurate", pageNo=1, pageSize=10)
     assert answer.headers["content-type"] == "application/json;charset=UTF-8"
     page = answer.json
@@ -83,7 +83,7 @@ def test_v1_lists_the_newest_first(config: Config) -> None:
         assert (item["tenant"], item["lastId"], item["content"]) == ("public", -1, None)
 
 
-def test_pages_are_cut_as_asked(config: Config) -> None:
+def test_history_is_paged(config: Config) -> None:
     page = config.v1(search="accurate", pageNo=2, pageSize=2).json
     assert (page["totalCount"], page["pageNumber"], page["pagesAvailable"]) == (3, 2, 2)
     assert [item["opType"] for item in page["pageItems"]] == ["I"]
@@ -92,7 +92,7 @@ def test_pages_are_cut_as_asked(config: Config) -> None:
     assert (many["pagesAvailable"], many["pageItems"]) == (1, [])
 
 
-def test_v1_shows_one_with_its_content(config: Config) -> None:
+def test_v1_shows_an_event_with_its_content(config: Config) -> None:
     removed, updated, inserted = (config.v1(nid=id).json for id in config.ids())
     assert set(removed) == NAMES_V1
     assert [each["content"] for each in (removed, updated, inserted)] == ["2", "1", "1"]
@@ -100,7 +100,7 @@ def test_v1_shows_one_with_its_content(config: Config) -> None:
     assert json.loads(updated["extInfo"]) == {"type": "yaml", "src_user": "ann", "c_desc": "first"}
 
 
-def test_the_one_before_another_is_found_by_the_id_of_that(config: Config) -> None:
+def test_previous_event_is_found_by_id(config: Config) -> None:
     newest, middle, oldest = config.ids()
     assert config.v1(f"{V1}/previous", id=newest).json["id"] == middle
     for path in V3:
@@ -108,7 +108,7 @@ def test_the_one_before_another_is_found_by_the_id_of_that(config: Config) -> No
     assert config.v1(f"{V1}/previous", id=oldest).status == 404
 
 
-def test_the_last_event_of_a_configuration_is_found_by_its_own_id(node: NodeProcess) -> None:
+def test_previous_event_is_found_by_config_id(node: NodeProcess) -> None:
     config = Config(node)
     config.publish("3")
     config.publish("4")
@@ -119,7 +119,7 @@ def test_the_last_event_of_a_configuration_is_found_by_its_own_id(node: NodeProc
 
 
 @pytest.mark.parametrize("path", V3)
-def test_v3_says_the_same_in_its_words(config: Config, path: str) -> None:
+def test_v3_history_uses_v3_names(config: Config, path: str) -> None:
     answer = config.v3(f"{path}/list")
     assert answer.headers["content-type"] == "application/json"
     assert (answer.json["code"], answer.json["message"]) == (0, "success")
@@ -137,7 +137,7 @@ def test_v3_says_the_same_in_its_words(config: Config, path: str) -> None:
     )
 
 
-def test_v2_wraps_what_v1_says(config: Config) -> None:
+def test_v2_history_wraps_the_v1_response(config: Config) -> None:
     assert config.v2("/list").json["data"] == config.v1(search="accurate").json
     for id in config.ids():
         assert config.v2("", nid=id).json["data"] == config.v1(nid=id).json
@@ -145,7 +145,7 @@ def test_v2_wraps_what_v1_says(config: Config) -> None:
     assert config.v2("/previous", id=newest).json["data"] == config.v1(f"{V1}/previous", id=newest).json
 
 
-def test_v2_shows_both_sides_of_a_change(config: Config) -> None:
+def test_v2_event_detail_contains_both_versions(config: Config) -> None:
     removed, updated, inserted = (config.v2("/detail", nid=id).json["data"] for id in config.ids())
     sides = [(each["originalContent"], each["updatedContent"]) for each in (inserted, updated, removed)]
     assert sides == [("", "1"), ("1", "2"), ("2", "")]
@@ -156,7 +156,7 @@ def test_v2_shows_both_sides_of_a_change(config: Config) -> None:
     assert "content" not in updated
 
 
-def test_the_configurations_of_a_namespace_are_listed(node: NodeProcess) -> None:
+def test_configurations_of_a_namespace_are_listed(node: NodeProcess) -> None:
     namespace = phrases.unique("ns")
     configs = [Config(node, namespace) for _ in range(3)]
     for config in configs[:2]:
@@ -177,7 +177,7 @@ def test_the_configurations_of_a_namespace_are_listed(node: NodeProcess) -> None
     assert call_http(node.port, "GET", f"{V1}/configs", {"tenant": phrases.unique("none")}).json == []
 
 
-def test_what_came_over_grpc_is_told_with_its_address(node: NodeProcess, connection: GrpcConnection) -> None:
+def test_history_contains_the_address_of_grpc_clients(node: NodeProcess, connection: GrpcConnection) -> None:
     data_id = phrases.unique("history")
     assert connection.call("ConfigPublishRequest", phrases.config(data_id, content="1")).body["resultCode"] == 200
     assert connection.call("ConfigRemoveRequest", phrases.config(data_id)).body["resultCode"] == 200
@@ -186,13 +186,13 @@ def test_what_came_over_grpc_is_told_with_its_address(node: NodeProcess, connect
     assert [(item["opType"], item["srcIp"]) for item in items] == [("D", "127.0.0.1"), ("I", "127.0.0.1")]
 
 
-def test_what_did_not_happen_is_an_empty_page(node: NodeProcess) -> None:
+def test_config_without_history_has_an_empty_page(node: NodeProcess) -> None:
     key = {"dataId": phrases.unique("none"), "groupName": phrases.GROUP}
     page = call_http(node.port, "GET", f"{V3[0]}/list", key).json["data"]
     assert page == {"totalCount": 0, "pageNumber": 1, "pagesAvailable": 0, "pageItems": []}
 
 
-def test_an_id_that_is_not_there(config: Config) -> None:
+def test_unknown_event_id_is_not_found(config: Config) -> None:
     last = 2**63 - 1
     assert (answer := config.v1(nid=last)).status == 404
     assert answer.text == f"caused: certain config history for nid = {last} not exist;"
@@ -205,7 +205,7 @@ def test_an_id_that_is_not_there(config: Config) -> None:
         assert (answer.status, answer.json["code"], answer.json["data"]) == (404, 20004, text)
 
 
-def test_an_id_of_something_else(config: Config, node: NodeProcess) -> None:
+def test_event_of_another_config_is_refused(config: Config, node: NodeProcess) -> None:
     other = Config(node)
     newest = config.ids()[0]
     answer = other.v1(nid=newest)
@@ -239,7 +239,7 @@ SYNONYMS |= dict.fromkeys(("nid", "id"), ("nid", "id"))
 
 
 @pytest.mark.parametrize(("path", "name"), MISSING)
-def test_what_is_missing_is_named(node: NodeProcess, path: str, name: str) -> None:
+def test_missing_parameter_is_named(node: NodeProcess, path: str, name: str) -> None:
     path, _, search = path.partition("?")
     left_out = SYNONYMS.get(name, (name,))
     query = {key: value for key, value in KEY.items() if key not in left_out} | (
@@ -256,7 +256,7 @@ def test_what_is_missing_is_named(node: NodeProcess, path: str, name: str) -> No
 
 
 @pytest.mark.parametrize("value", ["x", "-1", "1.5", "9223372036854775808", "9" * 5000, "²", "", "\0"])
-def test_what_is_no_number_is_refused(node: NodeProcess, value: str) -> None:
+def test_invalid_numbers_are_refused(node: NodeProcess, value: str) -> None:
     for path, name in ((V1, "nid"), (V2, "nid"), (V3[0], "nid"), (f"{V3[1]}/previous", "id")):
         assert call_http(node.port, "GET", path, KEY | {name: value}).status == 400
     for name in ("pageNo", "pageSize"):
@@ -265,20 +265,20 @@ def test_what_is_no_number_is_refused(node: NodeProcess, value: str) -> None:
 
 
 @pytest.mark.parametrize("name", ["pageNo", "pageSize"])
-def test_pages_count_from_one(node: NodeProcess, name: str) -> None:
+def test_page_numbers_and_sizes_start_at_one(node: NodeProcess, name: str) -> None:
     answer = call_http(node.port, "GET", f"{V3[0]}/list", KEY | {name: 0})
     text = f"Required parameter '{name}' should be positive integer, current is 0"
     assert (answer.status, answer.json["code"], answer.json["data"]) == (400, 20002, text)
 
 
 @pytest.mark.parametrize("path", [V1, f"{V1}/previous", f"{V2}/list", V3[0], f"{V3[1]}/list"])
-def test_names_that_cannot_be_are_refused_by_the_filter(node: NodeProcess, path: str) -> None:
+def test_invalid_names_are_refused(node: NodeProcess, path: str) -> None:
     for name, changed in (("dataId", "dataId"), ("group", "group"), ("group", "groupName")):
         answer = call_http(node.port, "GET", path, KEY | {changed: "a b?"})
         is_asked = changed != ("group" if "/v3/" in path else "groupName")
         if is_asked:
             text = f"Param '{name}' is illegal, illegal characters should not appear in the param.\r\n"
-            if "/v3/" in path:  # where the text may say more
+            if "/v3/" in path:  # v3 clients do not compare the text, so it can have details
                 detail = " 'a b?' contains ' '; allowed are letters A-Z and a-z, digits and - _ . :\r\n"
                 text = text.rstrip() + detail
             assert (answer.status, answer.text) == (400, text)
@@ -286,7 +286,7 @@ def test_names_that_cannot_be_are_refused_by_the_filter(node: NodeProcess, path:
             assert answer.status != 400
 
 
-def test_a_namespace_that_cannot_be_has_no_list(node: NodeProcess) -> None:
+def test_invalid_namespace_is_refused(node: NodeProcess) -> None:
     for path, name in ((f"{V1}/configs", "tenant"), (f"{V3[0]}/configs", "namespaceId")):
         for namespace in ("a b", "n\u00e9"):
             answer = call_http(node.port, "GET", path, {name: namespace})
@@ -294,17 +294,17 @@ def test_a_namespace_that_cannot_be_has_no_list(node: NodeProcess) -> None:
             assert answer.text.startswith("Param 'namespaceId/tenant' is illegal")
 
 
-def test_other_methods_are_not_for_these(node: NodeProcess) -> None:
+def test_history_endpoints_refuse_post(node: NodeProcess) -> None:
     for path in (V1, f"{V2}/list", *V3):
         answer = call_http(node.port, "POST", path, form=KEY)
         assert (answer.status, answer.headers["allow"]) == (405, "GET, HEAD, OPTIONS")
 
 
-def test_a_rollback_restores_the_version_that_an_event_shows(node: NodeProcess) -> None:
+def test_rollback_restores_the_version_of_an_event(node: NodeProcess) -> None:
     config = Config(node)
     removed, updated, inserted = config.ids()
 
-    def rolled_back(path: str, nid: str) -> Any:
+    def roll_back(path: str, nid: str) -> Any:
         key = {"dataId": config.data_id, "groupName": phrases.GROUP}
         answer = call_http(node.port, "POST", f"{path}/rollback", form=key | {"nid": nid, "srcUser": "dan"})
         assert answer.status == 200, answer.text
@@ -312,19 +312,19 @@ def test_a_rollback_restores_the_version_that_an_event_shows(node: NodeProcess) 
         assert answer.json["data"] == {"md5": shown["md5"]}
         return shown
 
-    assert rolled_back(V3[0], removed)["content"] == "2"
-    shown = rolled_back(V3[1], updated)
+    assert roll_back(V3[0], removed)["content"] == "2"
+    shown = roll_back(V3[1], updated)
     assert (shown["content"], shown["appName"], shown["type"], shown["desc"]) == ("1", "shop", "yaml", "first")
     assert (shown["encryptedDataKey"], shown["createUser"], shown["createIp"]) == ("k", "dan", "127.0.0.1")
     config.publish("3", appName="till", desc="", config_tags="a")
-    first = rolled_back(V3[0], inserted)
+    first = roll_back(V3[0], inserted)
     assert (first["content"], first["appName"], first["desc"], first["configTags"]) == ("1", "shop", "first", None)
     listed = config.v1(search="accurate").json["pageItems"]
     assert [item["opType"] for item in listed] == ["U", "U", "U", "I", "D", "U", "I"]
     assert [item["srcUser"] for item in listed][:3] == ["dan", None, "dan"]
 
 
-def test_what_was_taken_back_is_heard_of(node: NodeProcess, connection: GrpcConnection) -> None:
+def test_rollback_notifies_listeners(node: NodeProcess, connection: GrpcConnection) -> None:
     config = Config(node)
     connection.call("ConfigBatchListenRequest", phrases.listen((config.data_id, "")))
     form = {"dataId": config.data_id, "groupName": phrases.GROUP, "nid": config.ids()[0]}
@@ -332,7 +332,7 @@ def test_what_was_taken_back_is_heard_of(node: NodeProcess, connection: GrpcConn
     connection.wait_push("ConfigChangeNotifyRequest", where=lambda body: body["dataId"] == config.data_id)
 
 
-def test_the_difference_between_two_events(node: NodeProcess) -> None:
+def test_events_are_compared(node: NodeProcess) -> None:
     config = Config(node)
     config.publish("a\n2\nb\n")
     config.publish("a\n3\nb\n")
@@ -348,7 +348,7 @@ def test_the_difference_between_two_events(node: NodeProcess) -> None:
         assert config.v3(f"{path}/diff", **{"from": newest, "to": newest}).json["data"] == ""
 
 
-def test_events_that_cannot_be_compared_or_taken_back(config: Config, node: NodeProcess) -> None:
+def test_invalid_events_for_diff_and_rollback_are_refused(config: Config, node: NodeProcess) -> None:
     other = Config(node)
     for nid, status in (("x", 400), ("", 400), (2**63 - 1, 404), (other.ids()[0], 403)):
         form = {"dataId": config.data_id, "groupName": phrases.GROUP, "nid": nid}
@@ -358,7 +358,7 @@ def test_events_that_cannot_be_compared_or_taken_back(config: Config, node: Node
             assert config.v3(f"{V3[0]}/diff", **{"from": config.ids()[0], "to": nid}).status == status
 
 
-def test_what_happened_to_a_gray_release_is_not_taken_back(node: NodeProcess) -> None:
+def test_rollback_of_a_gray_event_is_refused(node: NodeProcess) -> None:
     config = Config(node)
     config.publish("3", tag="new")
     form = {"dataId": config.data_id, "groupName": phrases.GROUP, "nid": config.ids()[0]}

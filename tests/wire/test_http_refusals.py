@@ -1,4 +1,4 @@
-"""What no HTTP client sends: each gets a status of its own, or the end of the connection, at once."""
+"""HTTP requests that no client sends: each gets its own status or a closed connection, without delay."""
 
 from __future__ import annotations
 
@@ -17,14 +17,14 @@ if TYPE_CHECKING:
     from support.node_process import NodeProcess
 
 AT_ONCE_S = 15.0
-"""An unfinished request that is not refused hangs for longer."""
+"""Limit for a refusal; the server waits longer for the rest of an unfinished request."""
 HEAD_BYTES_MAX = 64 * 1024
 BODY_BYTES_MAX = 32 * 1024 * 1024
 PROBE = b"GET /nacos/v1/ns/operator/metrics HTTP/1.1\r\nHost: a\r\n\r\n"
 
 
 def exchange(port: int, sent: bytes) -> bytes:
-    """All that comes back until the server ends the connection, which it has to do at once."""
+    """Send bytes and return everything received until the server closes the connection, which must not be delayed."""
     with socket.create_connection(("127.0.0.1", port), AT_ONCE_S) as raw:
         raw.settimeout(AT_ONCE_S)
         received = bytearray()
@@ -60,25 +60,25 @@ REFUSED: dict[bytes, int] = {
 
 
 @pytest.mark.parametrize(("sent", "status"), REFUSED.items(), ids=lambda value: repr(value)[:40])
-def test_a_malformed_request_is_refused_and_ends_the_connection(node: NodeProcess, sent: bytes, status: int) -> None:
+def test_malformed_request_is_refused_and_closes_connection(node: NodeProcess, sent: bytes, status: int) -> None:
     received = exchange(node.port, sent)
     assert statuses(received) == [status], received[:200]
 
 
-def test_a_smuggled_request_is_not_answered(node: NodeProcess) -> None:
+def test_smuggled_request_is_not_answered(node: NodeProcess) -> None:
     head = b"POST /nacos/v1/cs/configs HTTP/1.1\r\nHost: a\r\nContent-Length: 5\r\nTransfer-Encoding: chunked\r\n\r\n"
     assert statuses(exchange(node.port, head + b"0\r\n\r\n" + PROBE)) == [400]
 
 
 @pytest.mark.parametrize("port", ["x", "-1", "65536", "70000", "1.5", "", "99999999999999999999"])
 @pytest.mark.parametrize("path", [phrases.V1_INSTANCE, phrases.V3_INSTANCE])
-def test_a_port_that_is_none_is_400(node: NodeProcess, path: str, port: str) -> None:
+def test_invalid_port_is_refused(node: NodeProcess, path: str, port: str) -> None:
     form = {"serviceName": "refused", "ip": "10.1.1.1", "port": port}
     assert call_http(node.port, "POST", path, form=form).status == 400
 
 
 @pytest.mark.parametrize("weight", ["x", "-1", "10001", "nan", "inf", "1e400"])
-def test_a_weight_that_is_none_is_refused(node: NodeProcess, weight: str) -> None:
+def test_invalid_weight_is_refused(node: NodeProcess, weight: str) -> None:
     name = phrases.unique("refused")
     form = {"serviceName": name, "ip": "10.1.1.1", "port": 80, "weight": weight}
     assert call_http(node.port, "POST", phrases.V1_INSTANCE, form=form).status in (400, 500)
@@ -87,7 +87,7 @@ def test_a_weight_that_is_none_is_refused(node: NodeProcess, weight: str) -> Non
 
 
 @pytest.mark.parametrize("beat", ["{bad", "[]", "1", "null", '{"ip":1}', '{"port":"x"}', "[" * 100_000])
-def test_a_beat_that_is_none_is_answered(node: NodeProcess, beat: str) -> None:
+def test_malformed_beat_is_answered(node: NodeProcess, beat: str) -> None:
     form = {"serviceName": "refused", "beat": beat}
     answer = call_http(node.port, "PUT", phrases.V1_BEAT, form=form)
     assert answer.status in (200, 400, 500)
@@ -96,13 +96,13 @@ def test_a_beat_that_is_none_is_answered(node: NodeProcess, beat: str) -> None:
 
 
 @pytest.mark.parametrize("listening", ["a", "\x01", "a\x02b\x01", "\x02" * 9, "a\x02b\x02c\x02d\x02e\x01"])
-def test_a_long_poll_that_is_none_is_400(node: NodeProcess, listening: str) -> None:
+def test_malformed_long_poll_is_refused(node: NodeProcess, listening: str) -> None:
     headers = {"Long-Pulling-Timeout": "30000"}
     answer = call_http(node.port, "POST", phrases.V1_LISTEN, form={"Listening-Configs": listening}, headers=headers)
     assert (answer.status, "invalid probeModify" in answer.text) == (400, True)
 
 
-def test_a_name_outside_the_alphabet_is_refused_and_never_a_path(node: NodeProcess) -> None:
+def test_data_ids_with_invalid_characters_are_refused(node: NodeProcess) -> None:
     for name in ["..", "../../etc/passwd", "a/b", "a\0b", "a b", "<script>", "x" * 257, "a\\b", "\u2028"]:
         form = {"dataId": name, "group": phrases.GROUP, "content": "x"}
         answer = call_http(node.port, "POST", phrases.V1_CONFIG, form=form)
@@ -110,13 +110,13 @@ def test_a_name_outside_the_alphabet_is_refused_and_never_a_path(node: NodeProce
         assert "<script>" not in answer.text
 
 
-def test_percent_encoding_that_is_no_utf8_is_400(node: NodeProcess) -> None:
+def test_percent_encoding_of_invalid_utf8_is_refused(node: NodeProcess) -> None:
     for path in [f"{phrases.V1_LIST}?serviceName=%ff", f"{phrases.V1_LIST}?serviceName=%e4%b8"]:
         assert call_http(node.port, "GET", path).status == 400
 
 
 @pytest.mark.parametrize("path", ["/nacosx", "/nacos/v1/ns", "/favicon.ico", "/nacos/v9/x", "*"])
-def test_an_unknown_path_is_404(node: NodeProcess, path: str) -> None:
+def test_unknown_path_is_not_found(node: NodeProcess, path: str) -> None:
     answer = call_http(node.port, "GET", path)
     assert (answer.status, answer.json["status"], answer.json["error"]) == (404, 404, "Not Found")
     assert answer.headers["x-content-type-options"] == "nosniff"
@@ -125,19 +125,19 @@ def test_an_unknown_path_is_404(node: NodeProcess, path: str) -> None:
 @pytest.mark.parametrize(
     "path", ["/nacos/v1/cs/ops/derby?sql=select+1", "/nacos/v1/cs/ops/data/removal", "/nacos/actuator/heapdump"]
 )
-def test_what_other_servers_were_broken_by_is_not_there(node: NodeProcess, path: str) -> None:
+def test_endpoints_with_known_vulnerabilities_do_not_exist(node: NodeProcess, path: str) -> None:
     for method in ("GET", "POST", "PUT", "DELETE"):
         assert call_http(node.port, method, path).status in (404, 410), method
 
 
 @pytest.mark.parametrize("method", ["PATCH", "TRACE", "NOSUCH", "get"])
-def test_a_wrong_method_is_405(node: NodeProcess, method: str) -> None:
+def test_wrong_method_is_not_allowed(node: NodeProcess, method: str) -> None:
     answer = call_http(node.port, method, phrases.V1_CONFIG)
     assert (answer.status, answer.json["error"]) == (405, "Method Not Allowed")
     assert set(answer.headers["allow"].split(", ")) == {"GET", "HEAD", "POST", "DELETE", "OPTIONS"}
 
 
-def test_requests_split_into_single_bytes_and_pipelined_are_all_answered(node: NodeProcess) -> None:
+def test_pipelined_and_fragmented_requests_are_answered(node: NodeProcess) -> None:
     closing = PROBE.replace(b"Host: a\r\n", b"Host: a\r\nConnection: close\r\n")
     with socket.create_connection(("127.0.0.1", node.port), AT_ONCE_S) as raw:
         raw.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
@@ -151,7 +151,29 @@ def test_requests_split_into_single_bytes_and_pipelined_are_all_answered(node: N
     assert statuses(bytes(received)) == [200] * 22
 
 
-def test_a_chunked_body_and_100_continue_are_read(node: NodeProcess) -> None:
+def test_pipelined_writes_are_not_slower_than_single_ones(node: NodeProcess) -> None:
+    """A write that waited for the response to another one once started only with the next timer."""
+
+    def publish(*contents: int) -> float:
+        forms = [f"dataId={data_id}&group={phrases.GROUP}&content={content}".encode() for content in contents]
+        head = b"POST %s HTTP/1.1\r\nHost: a\r\nContent-Type: application/x-www-form-urlencoded\r\nContent-Length: %d"
+        path = phrases.V1_CONFIG.encode()
+        began = time.monotonic()
+        raw.sendall(b"".join(head % (path, len(form)) + b"\r\n\r\n" + form for form in forms))
+        received = b""
+        while len(statuses(received)) < len(forms):
+            received += raw.recv(65536)
+        assert set(statuses(received)) == {200}
+        return time.monotonic() - began
+
+    data_id = phrases.unique("pipelined")
+    with socket.create_connection(("127.0.0.1", node.port), AT_ONCE_S) as raw:
+        raw.settimeout(AT_ONCE_S)
+        single_seconds = sum(publish(content) for content in range(40))
+        assert publish(*range(40)) < 2 * single_seconds + 5
+
+
+def test_chunked_body_after_100_continue_is_read(node: NodeProcess) -> None:
     data_id = phrases.unique("chunked")
     body = f"dataId={data_id}&group={phrases.GROUP}&content=a%20b".encode()
     chunks = b"".join(b"%x\r\n%c\r\n" % (1, byte) for byte in body) + b"0\r\nTrailer: x\r\n\r\n"
@@ -168,7 +190,7 @@ def test_a_chunked_body_and_100_continue_are_read(node: NodeProcess) -> None:
     assert got.text == "a b"
 
 
-def test_a_request_that_never_ends_does_not_hold_up_others(node: NodeProcess) -> None:
+def test_unfinished_request_does_not_delay_others(node: NodeProcess) -> None:
     with socket.create_connection(("127.0.0.1", node.port), AT_ONCE_S) as unfinished:
         unfinished.sendall(b"POST /nacos/v1/cs/configs HTTP/1.1\r\nHost: a\r\nContent-Length: 1000000\r\n\r\nhalf")
         kept = http.client.HTTPConnection("127.0.0.1", node.port, timeout=AT_ONCE_S)

@@ -1,4 +1,4 @@
-"""What decided whether released clients worked against other servers: one test for each thing that went wrong there."""
+"""Regression tests for errors of other servers that broke released clients."""
 
 from __future__ import annotations
 
@@ -24,8 +24,8 @@ def config_form(data_id: str, content: str) -> dict[str, str]:
     return {"dataId": data_id, "group": phrases.GROUP, "content": content}
 
 
-def test_every_answer_says_success(connection: GrpcConnection) -> None:
-    """The Go library of 2.2.3 reads nothing else, and takes a missing key for failure."""
+def test_every_response_has_the_success_field(connection: GrpcConnection) -> None:
+    """The Go SDK 2.2.3 reads only this field and treats a missing one as a failure."""
     name = phrases.unique("success")
     asked = [
         ("HealthCheckRequest", {}),
@@ -45,13 +45,13 @@ def test_every_answer_says_success(connection: GrpcConnection) -> None:
         answer = connection.call(kind, body).body
         assert answer["success"] is (answer["resultCode"] == 200), kind
         assert isinstance(answer["errorCode"], int), kind
-        assert None not in answer.values(), f"{kind}: a null breaks the Python library, a missing key does not"
+        assert None not in answer.values(), f"{kind}: a null breaks the Python SDK, a missing key does not"
 
 
 def test_cas_compares_over_grpc(connection: GrpcConnection) -> None:
     data_id = phrases.unique("cas")
     first = connection.call("ConfigPublishRequest", phrases.config(data_id, content="one", casMd5=md5("other")))
-    assert first.body["success"] is True, "no row to compare with: CAS inserts"
+    assert first.body["success"] is True, "CAS inserts if the configuration does not exist"
     stale = connection.call("ConfigPublishRequest", phrases.config(data_id, content="two", casMd5=md5("other")))
     assert (stale.body["success"], stale.body["errorCode"]) == (False, 500)
     assert connection.call("ConfigQueryRequest", phrases.config(data_id)).body["content"] == "one"
@@ -73,7 +73,7 @@ def test_cas_compares_over_http(node: NodeProcess) -> None:
     assert (right.status, right.text) == (200, "true")
 
 
-def test_a_persistent_instance_is_taken_over_grpc_and_outlives_its_connection(node: NodeProcess) -> None:
+def test_persistent_instance_outlives_its_grpc_connection(node: NodeProcess) -> None:
     name = phrases.unique("persistent")
     with GrpcConnection(node.grpc_port) as connection:
         connection.set_up()
@@ -88,7 +88,7 @@ def test_a_persistent_instance_is_taken_over_grpc_and_outlives_its_connection(no
         assert other.call("ServiceQueryRequest", phrases.query(name)).body["serviceInfo"]["hosts"] == []
 
 
-def test_clusters_filter_lists_queries_subscriptions_and_pushes(node: NodeProcess, connection: GrpcConnection) -> None:
+def test_cluster_filter_applies_to_queries_and_pushes(node: NodeProcess, connection: GrpcConnection) -> None:
     name = phrases.unique("clusters")
     for port, cluster in [(1, "c1"), (2, "c2"), (3, "c3")]:
         form = {"serviceName": name, "ip": "10.3.0.1", "port": port, "clusterName": cluster}
@@ -119,12 +119,12 @@ def test_clusters_filter_lists_queries_subscriptions_and_pushes(node: NodeProces
         "/nacos/v3/admin/core/state/liveness",
     ],
 )
-def test_readiness_is_on_the_main_port_under_every_name(node: NodeProcess, path: str) -> None:
+def test_health_endpoints_answer_on_the_main_port(node: NodeProcess, path: str) -> None:
     assert call_http(node.port, "GET", path).status == 200
 
 
 @pytest.mark.parametrize(("cluster", "accepted"), [("a_b-9", True), ("a.b", False), ("a b", False), ("c%", False)])
-def test_a_cluster_name_may_hold_an_underscore_and_nothing_special(
+def test_cluster_name_allows_dashes_and_underscores(
     node: NodeProcess, connection: GrpcConnection, cluster: str, accepted: bool
 ) -> None:
     form = {"serviceName": phrases.unique("name"), "ip": "10.3.0.1", "port": 80, "clusterName": cluster}
@@ -134,7 +134,7 @@ def test_a_cluster_name_may_hold_an_underscore_and_nothing_special(
     assert answer["errorCode"] == (0 if accepted else 400)
 
 
-def test_an_unhealthy_instance_of_a_batch_stays_listed_and_unhealthy(connection: GrpcConnection) -> None:
+def test_unhealthy_instance_of_a_batch_stays_unhealthy(connection: GrpcConnection) -> None:
     name = phrases.unique("batch")
     several = [phrases.instance(1), phrases.instance(2), phrases.instance(3, healthy=False)]
     assert connection.call("BatchInstanceRequest", phrases.batch(name, several)).body["success"] is True
@@ -154,7 +154,7 @@ def test_both_ports_serve_ipv6_loopback(tmp_path: Path, host: str) -> None:
             assert connection.call("HealthCheckRequest", {}).body["success"] is True
 
 
-def test_a_publish_straight_after_the_first_start_is_read_at_once(tmp_path: Path) -> None:
+def test_config_published_after_first_start_is_readable_at_once(tmp_path: Path) -> None:
     with NodeProcess(tmp_path) as node, GrpcConnection(node.grpc_port) as connection:
         connection.set_up()
         for attempt in range(20):
@@ -165,7 +165,7 @@ def test_a_publish_straight_after_the_first_start_is_read_at_once(tmp_path: Path
             assert got.text == f"{attempt}"
 
 
-def test_a_change_of_a_config_is_heard_in_time(connection: GrpcConnection) -> None:
+def test_config_change_is_pushed_in_time(connection: GrpcConnection) -> None:
     data_id = phrases.unique("heard")
     connection.call("ConfigBatchListenRequest", phrases.listen((data_id, "")))
     for content in ["one", "two"]:
@@ -173,7 +173,7 @@ def test_a_change_of_a_config_is_heard_in_time(connection: GrpcConnection) -> No
         connection.wait_push("ConfigChangeNotifyRequest", PATIENCE_S, lambda body: body["dataId"] == data_id)
 
 
-def test_a_registration_is_heard_in_time(connection: GrpcConnection) -> None:
+def test_registration_is_pushed_in_time(connection: GrpcConnection) -> None:
     name = phrases.unique("heard")
     connection.call("SubscribeServiceRequest", phrases.subscribe(name))
     for port in [1, 2]:

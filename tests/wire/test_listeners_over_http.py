@@ -1,4 +1,4 @@
-"""Who listens to a configuration, and what a client listens to: over connections and by polls."""
+"""Listeners of a configuration, and configurations that a client listens to, with gRPC and long polls."""
 
 from __future__ import annotations
 
@@ -50,7 +50,7 @@ def poll(node: NodeProcess, data_id: str, held: str) -> threading.Thread:
 
 
 @pytest.mark.parametrize("path", [f"{ADMIN}/config/listener", f"{CONSOLE}/config/listener"])
-def test_who_listens_is_told_with_what_it_holds(node: NodeProcess, connection: GrpcConnection, path: str) -> None:
+def test_listeners_are_listed_with_their_md5(node: NodeProcess, connection: GrpcConnection, path: str) -> None:
     data_id = phrases.unique("listened")
     publish(node, data_id, "a")
     connection.call("ConfigBatchListenRequest", phrases.listen((data_id, md5("a"))))
@@ -64,13 +64,13 @@ def test_who_listens_is_told_with_what_it_holds(node: NodeProcess, connection: G
     publish(node, data_id, "b")
     hanging.join()
     left = get(node, path, **fields)["listenersStatus"]
-    assert left == {"127.0.0.1": md5("a")}, "it was told of the change and has not come again; the other holds the old"
+    assert left == {"127.0.0.1": md5("a")}, "the long poll has ended; the gRPC client still has the old version"
     connection.call("ConfigBatchListenRequest", phrases.listen((data_id, ""), listen=False))
     assert get(node, path, **fields)["listenersStatus"] == {}
 
 
 @pytest.mark.parametrize("path", [f"{ADMIN}/listener", f"{CONSOLE}/config/listener/ip"])
-def test_what_a_client_listens_to_is_told(node: NodeProcess, connection: GrpcConnection, path: str) -> None:
+def test_configurations_of_a_grpc_listener_are_listed(node: NodeProcess, connection: GrpcConnection, path: str) -> None:
     data_id, other = phrases.unique("a"), phrases.unique("b")
     connection.call("ConfigBatchListenRequest", phrases.listen((data_id, "")))
     connection.call("ConfigBatchListenRequest", phrases.listen((other, "x"), tenant="far"))
@@ -85,7 +85,7 @@ def test_what_a_client_listens_to_is_told(node: NodeProcess, connection: GrpcCon
     assert get(node, path, ip="10.5.0.1")["listenersStatus"] == {}
 
 
-def test_what_a_client_polls_for_is_told(node: NodeProcess) -> None:
+def test_configurations_of_a_long_poll_are_listed(node: NodeProcess) -> None:
     data_id = phrases.unique("polled")
     hanging = poll(node, data_id, "")
     held = {f"{data_id}+{phrases.GROUP}+public": ""}
@@ -96,7 +96,7 @@ def test_what_a_client_polls_for_is_told(node: NodeProcess) -> None:
     hanging.join()
 
 
-def test_what_is_missing_is_named(node: NodeProcess) -> None:
+def test_missing_and_invalid_parameters_are_refused(node: NodeProcess) -> None:
     for path in (f"{ADMIN}/config/listener", f"{CONSOLE}/config/listener"):
         assert call_http(node.port, "GET", path, {"dataId": "a"}).json["code"] == 10000
         refused = call_http(node.port, "GET", path, {"dataId": "a b", "groupName": "g"})

@@ -1,4 +1,4 @@
-"""Clients are asked to connect anew, and clients of every language know the request."""
+"""Connections are listed, and clients are asked to reconnect with a request that every SDK knows."""
 
 from __future__ import annotations
 
@@ -12,17 +12,17 @@ if TYPE_CHECKING:
 LOADER = "/nacos/v3/admin/core/loader"
 
 
-def test_connections_are_shown_by_their_ids(node: NodeProcess) -> None:
+def test_connections_are_listed_by_id(node: NodeProcess) -> None:
     with GrpcConnection(node.grpc_port) as shown:
         wanted = shown.set_up()
-        told = call_http(node.port, "GET", f"{LOADER}/current").json["data"][wanted]
-    meta = told["metaInfo"]
+        shown_connection = call_http(node.port, "GET", f"{LOADER}/current").json["data"][wanted]
+    meta = shown_connection["metaInfo"]
     assert (meta["connectionId"], meta["connectType"], meta["clientIp"]) == (wanted, "GRPC", "127.0.0.1")
     assert type(meta["remotePort"]) is int
     assert type(meta["lastActiveTime"]) is int
 
 
-def test_one_client_is_asked_to_leave_for_another_address(node: NodeProcess) -> None:
+def test_one_client_is_redirected(node: NodeProcess) -> None:
     with GrpcConnection(node.grpc_port) as asked, GrpcConnection(node.grpc_port) as spared:
         wanted = asked.set_up()
         spared.set_up()
@@ -31,21 +31,23 @@ def test_one_client_is_asked_to_leave_for_another_address(node: NodeProcess) -> 
         assert call_http(node.port, "POST", f"{LOADER}/reloadClient", form=form).json["code"] == 0
         push = asked.wait_push("ConnectResetRequest").body
         assert (push["connectionId"], push["serverIp"], push["serverPort"]) == (wanted, "10.0.0.1", "8848")
-        assert push["headers"] == {}, "the Rust library needs the key"
-        spared.settle(0.2)
+        assert push["headers"] == {}, "the Rust SDK requires this field"
+        spared.process_events(0.2)
         assert [kind for kind in (push.kind for push in spared.pushes) if kind == "ConnectResetRequest"] == []
 
 
-def test_so_many_clients_are_asked_that_the_count_stays(node: NodeProcess) -> None:
+def test_clients_are_redirected_down_to_a_count(node: NodeProcess) -> None:
     with GrpcConnection(node.grpc_port) as one, GrpcConnection(node.grpc_port) as other:
         one.set_up()
         other.set_up()
         assert call_http(node.port, "POST", f"{LOADER}/reloadCurrent", form={"count": 0}).json["code"] == 0
         for connection in (one, other):
-            assert "serverIp" not in connection.wait_push("ConnectResetRequest").body, "no address was given"
+            assert "serverIp" not in connection.wait_push("ConnectResetRequest").body, (
+                "the request contained no address"
+            )
 
 
-def test_what_is_wrong_is_named(node: NodeProcess) -> None:
+def test_invalid_reload_requests_are_refused(node: NodeProcess) -> None:
     unknown = call_http(node.port, "POST", f"{LOADER}/reloadClient", form={"connectionId": "nobody"})
     assert (unknown.status, unknown.json["code"]) == (404, 20004)
     assert "nobody" in unknown.json["data"]

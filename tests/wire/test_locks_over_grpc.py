@@ -1,4 +1,4 @@
-"""Distributed locks, as a Java 3.x client asks for them (protocol/grpc.md section 6)."""
+"""Distributed locks of Java 3.x clients (protocol/grpc.md section 6)."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ def operate(connection: GrpcConnection, what: str, key: str, held_ms: int = 60_0
 
 
 def acquire(connection: GrpcConnection, key: str, held_ms: int = 60_000) -> int:
-    """The token, or 0."""
+    """Return the fencing token, or 0 if the lock is held."""
     body = operate(connection, "ACQUIRE", key, held_ms).body
     assert (body["resultCode"], body["success"]) == (200, True), body
     assert body["result"] is ("fencingToken" in body)
@@ -42,7 +42,7 @@ def release(connection: GrpcConnection, key: str) -> bool:
     return bool(body["result"])
 
 
-def test_one_of_two_clients_holds_it_and_anybody_releases_it(node: NodeProcess, connection: GrpcConnection) -> None:
+def test_lock_has_one_owner_and_any_client_releases_it(node: NodeProcess, connection: GrpcConnection) -> None:
     key = phrases.unique("lock")
     with GrpcConnection(node.grpc_port) as other:
         other.set_up()
@@ -51,30 +51,30 @@ def test_one_of_two_clients_holds_it_and_anybody_releases_it(node: NodeProcess, 
         assert acquire(other, key) == acquire(connection, key) == 0
         assert release(other, key) is True
         assert release(connection, key) is False
-        assert acquire(other, key) > first, "a fencing token only rises"
+        assert acquire(other, key) > first, "fencing tokens always increase"
 
 
-def test_it_does_not_go_with_the_connection_of_its_holder(node: NodeProcess, connection: GrpcConnection) -> None:
+def test_lock_outlives_the_connection_of_its_owner(node: NodeProcess, connection: GrpcConnection) -> None:
     key = phrases.unique("lock")
-    with GrpcConnection(node.grpc_port) as holder:
-        holder.set_up()
-        assert acquire(holder, key)
-    connection.settle(0.2)
+    with GrpcConnection(node.grpc_port) as owner:
+        owner.set_up()
+        assert acquire(owner, key)
+    connection.process_events(0.2)
     assert acquire(connection, key) == 0
 
 
-def test_its_time_comes_to_an_end(connection: GrpcConnection) -> None:
+def test_lock_expires(connection: GrpcConnection) -> None:
     key = phrases.unique("lock")
     assert acquire(connection, key, 300)
     assert acquire(connection, key) == 0
-    connection.settle(0.35)
+    connection.process_events(0.35)
     assert release(connection, key) is False
     assert acquire(connection, key, 300)
-    connection.settle(0.35)
+    connection.process_events(0.35)
     assert acquire(connection, key)
 
 
-def test_a_request_id_comes_back(connection: GrpcConnection) -> None:
+def test_response_contains_the_request_id(connection: GrpcConnection) -> None:
     asked = operation("ACQUIRE", phrases.unique("lock")) | {"requestId": "r-1"}
     assert connection.call("LockOperationRequest", asked).body["requestId"] == "r-1"
 
@@ -90,7 +90,7 @@ def test_a_request_id_comes_back(connection: GrpcConnection) -> None:
         ("ACQUIRE", {"expiredTime": 0}, "expiredTime 0 holds a lock for no time"),
     ],
 )
-def test_what_makes_no_sense_is_refused(
+def test_invalid_lock_operations_are_refused(
     connection: GrpcConnection, what: str | None, changes: dict[str, Any], words: str
 ) -> None:
     asked = operation(what, **({"key": "k"} | changes))
@@ -100,17 +100,17 @@ def test_what_makes_no_sense_is_refused(
 
 
 @pytest.mark.parametrize("body", [b'{"lockInstance": 1}', b'{"lockInstance": {"expiredTime": "soon"}}', b"{bad"])
-def test_what_is_no_request_is_refused(connection: GrpcConnection, body: bytes) -> None:
+def test_malformed_lock_requests_are_refused(connection: GrpcConnection, body: bytes) -> None:
     answer = connection.call("LockOperationRequest", body)
     assert (answer.kind, answer.body["errorCode"]) == ("ErrorResponse", 502)
 
 
-def test_a_request_without_a_lock_is_refused(connection: GrpcConnection) -> None:
+def test_request_without_a_lock_is_refused(connection: GrpcConnection) -> None:
     body = connection.call("LockOperationRequest", {"lockOperationEnum": "ACQUIRE"}).body
     assert (body["resultCode"], body["errorCode"]) == (500, 400)
 
 
-def test_it_is_held_over_a_crash(tmp_path: Path) -> None:
+def test_lock_survives_a_crash(tmp_path: Path) -> None:
     with NodeProcess(tmp_path) as node:
         with GrpcConnection(node.grpc_port) as connection:
             connection.set_up()
@@ -121,11 +121,11 @@ def test_it_is_held_over_a_crash(tmp_path: Path) -> None:
         with GrpcConnection(node.grpc_port) as connection:
             connection.set_up()
             assert acquire(connection, "kept") == 0
-            connection.settle(0.3)
+            connection.process_events(0.3)
             assert acquire(connection, "short") > token
 
 
-async def test_it_is_held_at_every_node_and_over_a_change_of_the_leader() -> None:
+async def test_lock_is_held_at_every_node_and_after_leader_change() -> None:
     with trio.fail_after(PATIENCE_S):
         async with nacos_core.open_cluster(3) as cluster:
             tokens = [await acquire_at(node, f"of-{at}") for at, node in enumerate(cluster.nodes)]
@@ -145,9 +145,9 @@ async def acquire_at(node: nacos_core.Node, key: str, held_ms: int = 60_000) -> 
     port = node.grpc_port
     assert port is not None
 
-    def play() -> int:
+    def acquire_with_client() -> int:
         with GrpcConnection(port) as connection:
             connection.set_up()
             return acquire(connection, key, held_ms)
 
-    return await trio.to_thread.run_sync(play)
+    return await trio.to_thread.run_sync(acquire_with_client)

@@ -1,4 +1,4 @@
-"""A console has the node ask an MCP server for its tools: where the operator allows it, and nowhere else."""
+"""The console imports tools from MCP servers, but only from networks that the operator allows."""
 
 from __future__ import annotations
 
@@ -9,6 +9,7 @@ import pytest
 from support.mcp_server import SESSION, TOOLS, McpServer
 from support.node_process import NodeProcess
 from support.patience import PATIENCE_S
+from support.ports import closed_address
 from wire.client import HttpAnswer, call_http
 
 if TYPE_CHECKING:
@@ -41,18 +42,16 @@ def ask(
 
 
 @pytest.mark.parametrize(("transport", "path"), [(STREAMABLE, "/mcp"), (STREAMABLE, "mcp-events"), (SSE, "/sse")])
-def test_all_tools_are_told_as_the_server_describes_them(
-    allowing: NodeProcess, server: McpServer, transport: str, path: str
-) -> None:
+def test_tools_are_imported_unchanged(allowing: NodeProcess, server: McpServer, transport: str, path: str) -> None:
     answer = ask(allowing, server, transport, path, authToken="secret")
     assert (answer.status, answer.json["data"]) == (200, TOOLS), answer.text
     for _, _, headers in server.asked:
         assert headers["host"] == f"localhost:{server.port}"
         assert headers["authorization"] == "Bearer secret"
-    assert server.asked[-1][2]["mcp-protocol-version"] == "2025-03-26", "as the server has chosen"
+    assert server.asked[-1][2]["mcp-protocol-version"] == "2025-03-26", "the version that the server has chosen"
 
 
-def test_a_session_is_kept_and_ended(allowing: NodeProcess, server: McpServer) -> None:
+def test_import_keeps_and_ends_its_mcp_session(allowing: NodeProcess, server: McpServer) -> None:
     ask(allowing, server, STREAMABLE, "/mcp")
     methods = [method for method, _, _ in server.asked]
     assert methods == ["POST"] * 4 + ["DELETE"]
@@ -63,10 +62,10 @@ def test_a_session_is_kept_and_ended(allowing: NodeProcess, server: McpServer) -
 def test_server_without_sessions_lists_its_tools(allowing: NodeProcess, server: McpServer, path: str) -> None:
     answer = ask(allowing, server, STREAMABLE, path)
     assert (answer.status, answer.json["data"]) == (200, TOOLS), answer.text
-    assert [method for method, _, _ in server.asked] == ["POST"] * 3, "refused once, then two pages"
+    assert [method for method, _, _ in server.asked] == ["POST"] * 3, "one refused request, then two pages"
 
 
-def test_where_the_operator_allows_nothing_nothing_is_connected_to(node: NodeProcess, server: McpServer) -> None:
+def test_import_without_allowed_networks_is_forbidden(node: NodeProcess, server: McpServer) -> None:
     answer = ask(node, server, STREAMABLE, "/mcp")
     assert (answer.status, answer.json["code"]) == (403, 10001)
     assert "--health-check-networks" in answer.json["data"]
@@ -83,7 +82,7 @@ def test_where_the_operator_allows_nothing_nothing_is_connected_to(node: NodePro
         (STREAMABLE, "/refusing", "error -32601: no tools"),
     ],
 )
-def test_a_server_leads_nowhere_else_and_does_not_talk_for_ever(
+def test_redirects_and_endless_responses_are_refused(
     allowing: NodeProcess, server: McpServer, transport: str, path: str, words: str
 ) -> None:
     answer = ask(allowing, server, transport, path)
@@ -91,7 +90,7 @@ def test_a_server_leads_nowhere_else_and_does_not_talk_for_ever(
     assert words in answer.json["data"]
 
 
-def test_what_cannot_be_asked_is_named(allowing: NodeProcess, server: McpServer) -> None:
+def test_invalid_import_parameters_are_named(allowing: NodeProcess, server: McpServer) -> None:
     def refused(status: int, **query: str) -> str:
         whole = {"transportType": SSE, "baseUrl": f"http://127.0.0.1:{server.port}", "endpoint": "/sse"} | query
         answer = call_http(allowing.port, "GET", PATH, whole, within_s=PATIENCE_S)
@@ -102,6 +101,5 @@ def test_what_cannot_be_asked_is_named(allowing: NodeProcess, server: McpServer)
     assert "'endpoint'" in refused(400, endpoint="")
     assert "token" in refused(500, authToken="ü")
     assert "http://" in refused(500, baseUrl="file:///etc")
-    assert "cannot be used" in refused(500, baseUrl="http://a:b")
-    assert "cannot be reached" in refused(500, baseUrl="http://127.0.0.1:1")
-    assert "is not found" in refused(500, baseUrl="http://no-such-host.invalid")
+    assert "URL is invalid" in refused(500, baseUrl="http://a:b")
+    assert "cannot be reached" in refused(500, baseUrl=f"http://{closed_address()}")

@@ -1,4 +1,4 @@
-"""The registry of MCP servers as applications use it (protocol/grpc.md section 7)."""
+"""The MCP registry for applications (protocol/grpc.md section 7)."""
 
 from __future__ import annotations
 
@@ -18,13 +18,13 @@ PROTOCOLS = ("mcp-sse", "mcp-streamable", "dubbo")
 
 
 def specification(name: str, version: str | None = "1.0.0", protocol: str = "stdio", **more: Any) -> dict[str, Any]:
-    """With the nulls that clients send."""
+    """Build a server specification, including the null values that clients send."""
     detail = {"version": version, "release_date": None, "is_latest": None}
     return {"id": None, "name": name, "protocol": protocol, "versionDetail": detail, "packages": None} | more
 
 
 class Application:
-    """One connection, and the server that it is about."""
+    """A client connection and the MCP server that it manages."""
 
     def __init__(self, connection: GrpcConnection) -> None:
         self.connection = connection
@@ -36,12 +36,12 @@ class Application:
         assert answer.kind == f"{kind}Response"
         return answer
 
-    def done(self, kind: str, **fields: Any) -> Any:
+    def call(self, kind: str, **fields: Any) -> Any:
         body = self.ask(kind, **fields).body
         assert (body["resultCode"], body["errorCode"], body["success"]) == (200, 0, True), body
         return body
 
-    def refused(self, code: int, kind: str, **fields: Any) -> str:
+    def call_refused(self, code: int, kind: str, **fields: Any) -> str:
         body = self.ask(kind, **fields).body
         assert (body["resultCode"], body["errorCode"], body["success"]) == (500, code, False), body
         return str(body["message"])
@@ -49,14 +49,14 @@ class Application:
     def release(self, version: str = "1.0.0", protocol: str = "stdio", **more: Any) -> str:
         wanted = specification(self.name, version, protocol, **more)
         given = {"serverSpecification": wanted, "toolSpecification": None, "endpointSpecification": None}
-        return str(self.done("ReleaseMcpServer", **given)["mcpId"])
+        return str(self.call("ReleaseMcpServer", **given)["mcpId"])
 
     def shown(self, version: str | None = None) -> Any:
-        return self.done("QueryMcpServer", version=version)["mcpServerDetailInfo"]
+        return self.call("QueryMcpServer", version=version)["mcpServerDetailInfo"]
 
     def register(self, port: int, version: str | None = None) -> None:
         fields = {"type": "registerEndpoint", "address": "10.0.0.9", "port": port, "version": version}
-        assert self.done("McpServerEndpoint", **fields)["type"] == "registerEndpoint"
+        assert self.call("McpServerEndpoint", **fields)["type"] == "registerEndpoint"
 
     def ports(self, version: str | None = None) -> list[int]:
         return [each["port"] for each in self.shown(version)["backendEndpoints"]]
@@ -69,7 +69,7 @@ def application(connection: GrpcConnection) -> Application:
 
 @pytest.fixture
 def other(node: NodeProcess, application: Application) -> Iterator[Application]:
-    """Another connection, for the same server."""
+    """Return a second connection that manages the same MCP server."""
     with GrpcConnection(node.grpc_port) as opened:
         opened.set_up()
         second = Application(opened)
@@ -77,23 +77,23 @@ def other(node: NodeProcess, application: Application) -> Iterator[Application]:
         yield second
 
 
-def test_the_server_says_that_it_has_a_registry(node: NodeProcess) -> None:
+def test_mcp_registry_is_among_the_abilities(node: NodeProcess) -> None:
     with GrpcConnection(node.grpc_port) as connection:
         connection.open_stream()
         connection.send("ConnectionSetupRequest", {"clientVersion": "t", "labels": {}, "abilityTable": {}})
         assert connection.wait_push("SetupAckRequest").body["abilityTable"]["mcp"] is True
 
 
-def test_a_version_is_released_once(application: Application) -> None:
+def test_released_version_cannot_be_released_again(application: Application) -> None:
     server_id = application.release()
     shown = application.shown()
     assert (shown["id"], shown["name"], shown["version"]) == (server_id, application.name, "1.0.0")
     assert None not in shown.values()
     assert "packages" not in shown
     given = {"serverSpecification": specification(application.name)}
-    assert "already exist" in application.refused(409, "ReleaseMcpServer", **given)
+    assert "already exist" in application.call_refused(409, "ReleaseMcpServer", **given)
     other = {"serverSpecification": specification("other", "2.0.0", id=server_id)}
-    assert f"is called `{application.name}`" in application.refused(409, "ReleaseMcpServer", **other)
+    assert f"is called `{application.name}`" in application.call_refused(409, "ReleaseMcpServer", **other)
     latest = {"version": "3.0.0", "is_latest": True}
     assert application.release("2.0.0") == application.release("3.0.0", versionDetail=latest) == server_id
     assert application.shown()["version"] == "3.0.0"
@@ -104,14 +104,14 @@ def test_a_version_is_released_once(application: Application) -> None:
     }
 
 
-def test_a_new_version_is_for_who_asks_for_it_until_it_is_the_latest(application: Application) -> None:
+def test_new_version_becomes_default_when_latest(application: Application) -> None:
     application.release("1")
     application.release("2")
     assert application.shown()["version"] == "1"
     assert application.shown("2")["version"] == "2"
 
 
-def test_what_is_released_at_once_is_there_in_whatever_order(application: Application) -> None:
+def test_concurrent_releases_are_all_stored(application: Application) -> None:
     versions = ["1", "2", "3", "4", "5", "5"]
     wanted = [{"serverSpecification": specification(application.name, version)} for version in versions]
     calls = [application.connection.start("ReleaseMcpServerRequest", each) for each in wanted]
@@ -121,34 +121,32 @@ def test_what_is_released_at_once_is_there_in_whatever_order(application: Applic
 
 
 @pytest.mark.parametrize("protocol", PROTOCOLS)
-def test_endpoints_are_there_as_long_as_their_connections(
-    application: Application, other: Application, protocol: str
-) -> None:
+def test_endpoint_disappears_with_its_connection(application: Application, other: Application, protocol: str) -> None:
     application.release(protocol=protocol)
     assert application.ports() == []
     application.register(80)
     other.register(81, "1.0.0")
     assert application.ports() == other.ports() == [80, 81]
-    taken_back = {"type": "deregisterEndpoint", "address": "10.0.0.9"}
-    application.done("McpServerEndpoint", **taken_back, port=82)
-    assert application.ports() == [80, 81], "that is not its endpoint"
-    application.done("McpServerEndpoint", **taken_back, port=80)
+    deregistration = {"type": "deregisterEndpoint", "address": "10.0.0.9"}
+    application.call("McpServerEndpoint", **deregistration, port=82)
+    assert application.ports() == [80, 81], "port 82 is not registered"
+    application.call("McpServerEndpoint", **deregistration, port=80)
     assert application.ports() == [81]
     other.connection.close()
-    application.connection.settle(0.3)
+    application.connection.process_events(0.3)
     assert application.ports() == []
 
 
-def test_an_endpoint_is_taken_back_where_it_was_registered(application: Application) -> None:
+def test_endpoint_is_removed_from_the_version_it_belongs_to(application: Application) -> None:
     application.release("1", "mcp-sse")
     application.register(80)
     application.release("2", "mcp-sse", versionDetail={"version": "2", "is_latest": True})
     assert (application.ports(), application.ports("1")) == ([], [80])
-    application.done("McpServerEndpoint", type="deregisterEndpoint", address="10.0.0.9", port=80)
+    application.call("McpServerEndpoint", type="deregisterEndpoint", address="10.0.0.9", port=80)
     assert application.ports("1") == []
 
 
-def test_what_is_no_mcp_server_registers_at_its_gateway(application: Application) -> None:
+def test_endpoint_of_an_http_server_registers_at_its_gateway(application: Application) -> None:
     fronts = [{"endpointType": "REF", "endpointData": {"groupName": "g", "serviceName": f"{application.name}-gate"}}]
     application.release(protocol="http", remoteServerConfig={"frontEndpointConfigList": fronts})
     application.register(80)
@@ -156,27 +154,29 @@ def test_what_is_no_mcp_server_registers_at_its_gateway(application: Application
     assert ([each["port"] for each in shown["frontendEndpoints"]], shown["backendEndpoints"]) == ([80], [])
 
 
-def test_what_cannot_be_done_is_said(node: NodeProcess, application: Application) -> None:
-    assert f"`{application.name}` not found" in application.refused(404, "QueryMcpServer")
-    assert "mcpName" in application.refused(400, "QueryMcpServer", mcpName=" ")
-    assert application.refused(400, "QueryMcpServer", mcpName="a b").startswith("Param check invalid:Param 'mcpName'")
-    assert "serverSpecification" in application.refused(400, "ReleaseMcpServer", serverSpecification=None)
+def test_invalid_mcp_requests_are_refused_with_a_reason(node: NodeProcess, application: Application) -> None:
+    assert f"`{application.name}` not found" in application.call_refused(404, "QueryMcpServer")
+    assert "mcpName" in application.call_refused(400, "QueryMcpServer", mcpName=" ")
+    assert application.call_refused(400, "QueryMcpServer", mcpName="a b").startswith(
+        "Param check invalid:Param 'mcpName'"
+    )
+    assert "serverSpecification" in application.call_refused(400, "ReleaseMcpServer", serverSpecification=None)
     without = specification(application.name, None)
-    assert "ersion" in application.refused(400, "ReleaseMcpServer", serverSpecification=without)
+    assert "ersion" in application.call_refused(400, "ReleaseMcpServer", serverSpecification=without)
     endpoint = {"address": "10.0.0.9", "port": 80}
-    assert "not found" in application.refused(404, "McpServerEndpoint", type="registerEndpoint", **endpoint)
+    assert "not found" in application.call_refused(404, "McpServerEndpoint", type="registerEndpoint", **endpoint)
     application.release()
-    assert "for version `9`" in application.refused(404, "QueryMcpServer", version="9")
-    assert "endpoint service" in application.refused(404, "McpServerEndpoint", type="registerEndpoint", **endpoint)
-    assert "but was other" in application.refused(400, "McpServerEndpoint", type="other", **endpoint)
+    assert "for version `9`" in application.call_refused(404, "QueryMcpServer", version="9")
+    assert "endpoint service" in application.call_refused(404, "McpServerEndpoint", type="registerEndpoint", **endpoint)
+    assert "but was other" in application.call_refused(400, "McpServerEndpoint", type="other", **endpoint)
     application.release("2", "mcp-sse", versionDetail={"version": "2", "is_latest": True})
     wrong = {"type": "registerEndpoint", "address": "", "port": 80}
-    assert application.refused(400, "McpServerEndpoint", **wrong)
+    assert application.call_refused(400, "McpServerEndpoint", **wrong)
 
 
-def test_both_apis_are_about_the_same_servers(node: NodeProcess, application: Application) -> None:
+def test_grpc_and_http_manage_the_same_mcp_servers(node: NodeProcess, application: Application) -> None:
     server_id = application.release("1", "mcp-sse")
     path = "/nacos/v3/admin/ai/mcp"
     assert call_http(node.port, "GET", path, {"mcpName": application.name}).json["data"]["id"] == server_id
     assert call_http(node.port, "DELETE", path, {"mcpName": application.name}).status == 200
-    application.refused(404, "QueryMcpServer")
+    application.call_refused(404, "QueryMcpServer")

@@ -1,4 +1,4 @@
-"""The registry of MCP servers as administrators and consoles use it, and what others find stored of it."""
+"""The MCP registry for administrators and consoles, and the configurations in which it is stored."""
 
 from __future__ import annotations
 
@@ -42,7 +42,7 @@ def remote(name: str, version: str = "1.0.0", **config: Any) -> dict[str, Any]:
 
 
 class Registry:
-    """The servers of a namespace of its own, under one of the two paths."""
+    """The MCP servers of a separate namespace, with one of the two APIs."""
 
     def __init__(self, port: int, path: str = ADMIN) -> None:
         self.port = port
@@ -57,21 +57,21 @@ class Registry:
             self.port, method, self.path + path, None if as_form else given, form=given if as_form else None
         )
 
-    def done(self, method: str, path: str = "", **parameters: Any) -> Any:
+    def call(self, method: str, path: str = "", **parameters: Any) -> Any:
         answer = self.ask(method, path, **parameters)
         assert (answer.status, answer.json["code"]) == (200, 0), answer.text
         return answer.json["data"]
 
-    def refused(self, status: int, code: int, method: str, path: str = "", **parameters: Any) -> str:
+    def call_refused(self, status: int, code: int, method: str, path: str = "", **parameters: Any) -> str:
         answer = self.ask(method, path, **parameters)
         assert (answer.status, answer.json["code"]) == (status, code), answer.text
         return str(answer.json["data"])
 
     def names(self, **parameters: Any) -> list[str]:
-        return [each["name"] for each in self.done("GET", "/list", **parameters)["pageItems"]]
+        return [each["name"] for each in self.call("GET", "/list", **parameters)["pageItems"]]
 
     def stored(self, group: str, data_id: str) -> Any:
-        """As a gateway reads it; None: there is no such configuration."""
+        """Read a configuration of the registry as a gateway does; return None if it does not exist."""
         query = {"tenant": self.namespace, "group": group, "dataId": data_id}
         answer = call_http(self.port, "GET", phrases.V1_CONFIG, query)
         return answer.json if answer.status == 200 else None
@@ -88,10 +88,10 @@ def registry(node: NodeProcess) -> Registry:
 
 
 @pytest.mark.parametrize("path", [ADMIN, CONSOLE])
-def test_a_local_server_from_its_first_version_to_its_end(node: NodeProcess, path: str) -> None:
+def test_local_mcp_server_is_created_read_and_deleted(node: NodeProcess, path: str) -> None:
     registry = Registry(node.port, path)
-    server_id = registry.done("POST", serverSpecification=local("a"), toolSpecification=TOOLS)
-    shown = registry.done("GET", mcpName="a")
+    server_id = registry.call("POST", serverSpecification=local("a"), toolSpecification=TOOLS)
+    shown = registry.call("GET", mcpName="a")
     [version] = shown["allVersions"]
     assert (version["version"], version["is_latest"]) == ("1.0.0", True)
     assert version["release_date"].endswith("Z")
@@ -109,41 +109,41 @@ def test_a_local_server_from_its_first_version_to_its_end(node: NodeProcess, pat
         "allVersions": [version],
         "toolSpec": TOOLS,
     }
-    assert registry.done("GET", mcpId=server_id) == shown
-    assert registry.done("DELETE", mcpName="a") == "ok"
-    assert "`a` not found" in registry.refused(404, 50000, "GET", mcpName="a")
+    assert registry.call("GET", mcpId=server_id) == shown
+    assert registry.call("DELETE", mcpName="a") == "ok"
+    assert "`a` not found" in registry.call_refused(404, 50000, "GET", mcpName="a")
     assert registry.names() == []
 
 
-def test_versions_are_added_replaced_and_deleted(registry: Registry) -> None:
-    server_id = registry.done("POST", serverSpecification=local("a"), toolSpecification=TOOLS)
+def test_mcp_versions_are_added_replaced_and_deleted(registry: Registry) -> None:
+    server_id = registry.call("POST", serverSpecification=local("a"), toolSpecification=TOOLS)
 
     def versions() -> dict[str, bool]:
-        return {each["version"]: each["is_latest"] for each in registry.done("GET", mcpName="a")["allVersions"]}
+        return {each["version"]: each["is_latest"] for each in registry.call("GET", mcpName="a")["allVersions"]}
 
-    assert registry.done("PUT", serverSpecification=local("a", "2.0.0", description="new"), latest="false") == "ok"
+    assert registry.call("PUT", serverSpecification=local("a", "2.0.0", description="new"), latest="false") == "ok"
     assert versions() == {"1.0.0": True, "2.0.0": False}
-    assert registry.done("GET", mcpName="a")["description"] == "counts"
-    assert registry.done("GET", mcpName="a", version="2.0.0")["description"] == "new"
-    assert "toolSpec" not in registry.done("GET", mcpName="a", version="2.0.0")
-    assert registry.done("PUT", serverSpecification=local("a", "2.0.0", description="newer")) == "ok"
+    assert registry.call("GET", mcpName="a")["description"] == "counts"
+    assert registry.call("GET", mcpName="a", version="2.0.0")["description"] == "new"
+    assert "toolSpec" not in registry.call("GET", mcpName="a", version="2.0.0")
+    assert registry.call("PUT", serverSpecification=local("a", "2.0.0", description="newer")) == "ok"
     assert versions() == {"1.0.0": False, "2.0.0": True}
-    [entry] = registry.done("GET", "/list")["pageItems"]
+    [entry] = registry.call("GET", "/list")["pageItems"]
     assert (entry["description"], entry["version"], entry["latestPublishedVersion"]) == ("newer", "2.0.0", "2.0.0")
-    assert registry.done("PUT", serverSpecification=local("a", "1.0.0"), latest="false") == "ok"
-    assert "toolSpec" not in registry.done("GET", mcpName="a", version="1.0.0"), "its tools went with the new one"
-    assert registry.refused(404, 50001, "GET", mcpName="a", version="3").endswith("for version `3` not found")
-    assert registry.refused(404, 50001, "DELETE", mcpName="a", version="3")
-    assert registry.done("DELETE", mcpName="a", version="2.0.0") == "ok"
+    assert registry.call("PUT", serverSpecification=local("a", "1.0.0"), latest="false") == "ok"
+    assert "toolSpec" not in registry.call("GET", mcpName="a", version="1.0.0"), "an update without tools removes them"
+    assert registry.call_refused(404, 50001, "GET", mcpName="a", version="3").endswith("for version `3` not found")
+    assert registry.call_refused(404, 50001, "DELETE", mcpName="a", version="3")
+    assert registry.call("DELETE", mcpName="a", version="2.0.0") == "ok"
     assert versions() == {"1.0.0": True}
-    [entry] = registry.done("GET", "/list")["pageItems"]
+    [entry] = registry.call("GET", "/list")["pageItems"]
     assert (entry["id"], entry["description"], entry["version"]) == (server_id, "counts", "1.0.0")
-    assert registry.done("DELETE", mcpId=server_id, version="1.0.0") == "ok"
-    registry.refused(404, 50000, "DELETE", mcpId=server_id)
+    assert registry.call("DELETE", mcpId=server_id, version="1.0.0") == "ok"
+    registry.call_refused(404, 50000, "DELETE", mcpId=server_id)
 
 
-def test_gateways_find_everything_in_configurations(registry: Registry) -> None:
-    server_id = registry.done(
+def test_registry_is_readable_as_configurations(registry: Registry) -> None:
+    server_id = registry.call(
         "POST", serverSpecification=remote("a"), toolSpecification=TOOLS, endpointSpecification=DIRECT
     )
     listed = registry.stored("mcp-server-versions", f"{server_id}-mcp-versions.json")
@@ -166,13 +166,13 @@ def test_gateways_find_everything_in_configurations(registry: Registry) -> None:
     query = {"namespaceId": registry.namespace, "configTags": "mcpServerName=a", "search": "blur"}
     found = call_http(registry.port, "GET", "/nacos/v3/admin/cs/config/list", query).json["data"]["pageItems"]
     assert [each["groupName"] for each in found] == ["mcp-server-versions"]
-    assert registry.done("DELETE", mcpName="a") == "ok"
+    assert registry.call("DELETE", mcpName="a") == "ok"
     assert call_http(registry.port, "GET", "/nacos/v3/admin/cs/config/list", query).json["data"]["totalCount"] == 0
     assert registry.stored("mcp-server", f"{server_id}-1.0.0-mcp-server.json") is None
     assert registry.stored("mcp-tools", tools_id) is None
 
 
-def test_what_others_store_is_a_server_like_any_other(registry: Registry) -> None:
+def test_servers_published_as_configurations_are_listed(registry: Registry) -> None:
     server_id = "6a1b2c3d-0000-4000-8000-000000000001"
 
     def publish(group: str, data_id: str, content: Any) -> None:
@@ -182,54 +182,54 @@ def test_what_others_store_is_a_server_like_any_other(registry: Registry) -> Non
     versions = {"versionDetails": [{"version": "1"}], "latestPublishedVersion": "1"}
     publish("mcp-server-versions", f"{server_id}-mcp-versions.json", {"id": server_id, "name": "theirs"} | versions)
     assert registry.names() == ["theirs"]
-    registry.refused(404, 50001, "GET", mcpName="theirs")
+    registry.call_refused(404, 50001, "GET", mcpName="theirs")
     publish("mcp-server", f"{server_id}-1-mcp-server.json", {"name": "theirs", "protocol": "stdio", "version": None})
-    assert registry.done("GET", mcpName="theirs")["id"] == server_id
+    assert registry.call("GET", mcpName="theirs")["id"] == server_id
     publish("mcp-server", f"{server_id}-1-mcp-server.json", ["no", "server"])
-    assert "tells nothing of an MCP server" in registry.refused(500, 30000, "GET", mcpName="theirs")
+    assert "tells nothing of an MCP server" in registry.call_refused(500, 30000, "GET", mcpName="theirs")
 
 
-def test_servers_come_into_another_namespace_with_their_configurations(registry: Registry) -> None:
+def test_cloned_configurations_create_the_server(registry: Registry) -> None:
     other = Registry(registry.port)
     namespace = {"namespaceId": other.namespace, "namespaceName": "n"}
     assert call_http(registry.port, "POST", "/nacos/v3/admin/core/namespace", form=namespace).status == 200
     name = "n" * 128
-    server_id = registry.done("POST", serverSpecification=local(name), toolSpecification=TOOLS)
+    server_id = registry.call("POST", serverSpecification=local(name), toolSpecification=TOOLS)
     configs = "/nacos/v3/admin/cs/config"
     listed = call_http(registry.port, "GET", f"{configs}/list", {"namespaceId": registry.namespace}).json["data"]
     chosen = json.dumps([{"configId": each["id"]} for each in listed["pageItems"]]).encode()
     path = f"{configs}/clone?namespaceId={other.namespace}"
     assert call_http(registry.port, "POST", path, form=chosen).json["data"]["succCount"] == 3
-    shown = other.done("GET", mcpName=name)
+    shown = other.call("GET", mcpName=name)
     assert (shown["id"], shown["namespaceId"], shown["toolSpec"]) == (server_id, other.namespace, TOOLS)
 
 
-def test_an_address_becomes_an_instance_that_stays_with_its_version(registry: Registry) -> None:
+def test_direct_address_becomes_an_instance_of_its_version(registry: Registry) -> None:
     endpoint = {"protocol": "https", "address": "10.0.0.7", "port": 8080, "path": "/sse"}
-    registry.done("POST", serverSpecification=remote("a"), endpointSpecification=DIRECT)
-    shown = registry.done("GET", mcpName="a")
+    registry.call("POST", serverSpecification=remote("a"), endpointSpecification=DIRECT)
+    shown = registry.call("GET", mcpName="a")
     assert (shown["backendEndpoints"], shown["frontendEndpoints"]) == ([endpoint], [])
     assert registry.instances("a::1.0.0") == [("10.0.0.7", 8080)]
     moved = {"type": "DIRECT", "data": {"address": "10.0.0.8", "port": 81}}
-    registry.done("PUT", serverSpecification=remote("a"), endpointSpecification=moved)
-    assert registry.instances("a::1.0.0") == [("10.0.0.8", 81)], "in place of the one before"
+    registry.call("PUT", serverSpecification=remote("a"), endpointSpecification=moved)
+    assert registry.instances("a::1.0.0") == [("10.0.0.8", 81)], "the new address replaces the old one"
     elsewhere = {"type": "REF", "data": {"groupName": "g", "serviceName": "s"}}
-    registry.done("PUT", serverSpecification=remote("a"), endpointSpecification=elsewhere)
+    registry.call("PUT", serverSpecification=remote("a"), endpointSpecification=elsewhere)
     assert registry.instances("a::1.0.0") == []
     query = {"namespaceId": registry.namespace, "groupNameParam": "mcp-endpoints"}
     services = "/nacos/v3/admin/ns/service/list"
     assert call_http(registry.port, "GET", services, query).json["data"]["totalCount"] == 0
-    registry.done("PUT", serverSpecification=remote("a", "2"), endpointSpecification=DIRECT)
+    registry.call("PUT", serverSpecification=remote("a", "2"), endpointSpecification=DIRECT)
     assert registry.instances("a::2") == [("10.0.0.7", 8080)]
     theirs = {"type": "REF", "data": {"groupName": "mcp-endpoints", "serviceName": "a::2"}}
-    registry.done("POST", serverSpecification=remote("b", "2"), endpointSpecification=theirs)
-    registry.done("DELETE", mcpName="b")
-    assert registry.instances("a::2") == [("10.0.0.7", 8080)], "what another server points at is not its own"
-    registry.done("DELETE", mcpName="a")
+    registry.call("POST", serverSpecification=remote("b", "2"), endpointSpecification=theirs)
+    registry.call("DELETE", mcpName="b")
+    assert registry.instances("a::2") == [("10.0.0.7", 8080)], "deleting a server keeps services that it only refers to"
+    registry.call("DELETE", mcpName="a")
     assert call_http(registry.port, "GET", services, query).json["data"]["totalCount"] == 0
 
 
-def test_endpoints_may_be_those_of_a_service_and_frontends_elsewhere(registry: Registry) -> None:
+def test_endpoints_come_from_services_and_frontend_settings(registry: Registry) -> None:
     for port in (80, 81):
         form = {"namespaceId": registry.namespace, "groupName": "g", "serviceName": "s", "ip": "10.1.1.1", "port": port}
         call_http(registry.port, "POST", phrases.V3_INSTANCE, form=form)
@@ -241,8 +241,8 @@ def test_endpoints_may_be_those_of_a_service_and_frontends_elsewhere(registry: R
         {"endpointType": "BACKEND"},
     ]
     specification = remote("a", frontEndpointConfigList=fronts)
-    registry.done("POST", serverSpecification=specification, endpointSpecification=elsewhere)
-    shown = registry.done("GET", mcpName="a")
+    registry.call("POST", serverSpecification=specification, endpointSpecification=elsewhere)
+    shown = registry.call("GET", mcpName="a")
     backends = [{"address": "10.1.1.1", "port": port, "path": "/sse"} for port in (80, 81)]
     assert shown["backendEndpoints"] == backends
     assert shown["frontendEndpoints"] == [
@@ -253,19 +253,19 @@ def test_endpoints_may_be_those_of_a_service_and_frontends_elsewhere(registry: R
     ]
 
 
-def test_servers_are_listed_by_name_and_page(registry: Registry) -> None:
+def test_mcp_servers_are_listed_by_name_and_page(registry: Registry) -> None:
     for name in ("orders-b", "users", "orders-a", "io.github.x/tool"):
-        registry.done("POST", serverSpecification=local(name))
+        registry.call("POST", serverSpecification=local(name))
     assert registry.names() == ["io.github.x/tool", "orders-a", "orders-b", "users"]
     assert registry.names(search="blur") == registry.names()
     assert registry.names(mcpName="orders-", search="blur") == ["orders-a", "orders-b"]
     assert registry.names(mcpName="orders-") == []
     assert registry.names(mcpName="users", search="accurate") == ["users"]
-    page = registry.done("GET", "/list", pageNo="2", pageSize="3")
+    page = registry.call("GET", "/list", pageNo="2", pageSize="3")
     assert (page["totalCount"], page["pageNumber"], page["pagesAvailable"]) == (4, 2, 2)
     assert [each["name"] for each in page["pageItems"]] == ["users"]
-    assert registry.refused(400, 20002, "GET", "/list", search="exact")
-    assert registry.refused(400, 20002, "GET", "/list", pageNo="0")
+    assert registry.call_refused(400, 20002, "GET", "/list", search="exact")
+    assert registry.call_refused(400, 20002, "GET", "/list", pageNo="0")
     registry.namespace = phrases.unique("other")
     assert registry.names() == []
 
@@ -288,27 +288,27 @@ def test_servers_are_listed_by_name_and_page(registry: Registry) -> None:
         (400, 20002, "no address", {"serverSpecification": remote("a", frontEndpointConfigList=[NOWHERE])}),
     ],
 )
-def test_what_cannot_be_used_is_named(
+def test_invalid_server_specifications_are_refused(
     registry: Registry, status: int, code: int, words: str, parameters: dict[str, Any]
 ) -> None:
-    assert words in registry.refused(status, code, "POST", **parameters)
+    assert words in registry.call_refused(status, code, "POST", **parameters)
     assert registry.names() == []
 
 
-def test_names_and_ids_are_taken_once(registry: Registry) -> None:
+def test_server_names_and_ids_are_unique(registry: Registry) -> None:
     mine = "6a1b2c3d-0000-4000-8000-000000000002"
-    assert registry.done("POST", serverSpecification=local("a", id=mine)) == mine
-    assert "`a` has existed" in registry.refused(409, 20005, "POST", serverSpecification=local("a"))
-    assert "id" in registry.refused(409, 20005, "POST", serverSpecification=local("b", id=mine))
-    second = registry.done("POST", serverSpecification=local("b"))
-    assert "`a`" in registry.refused(409, 20005, "PUT", serverSpecification=local("a", id=second))
-    assert registry.done("PUT", serverSpecification=local("c", id=second)) == "ok"
+    assert registry.call("POST", serverSpecification=local("a", id=mine)) == mine
+    assert "`a` has existed" in registry.call_refused(409, 20005, "POST", serverSpecification=local("a"))
+    assert "id" in registry.call_refused(409, 20005, "POST", serverSpecification=local("b", id=mine))
+    second = registry.call("POST", serverSpecification=local("b"))
+    assert "`a`" in registry.call_refused(409, 20005, "PUT", serverSpecification=local("a", id=second))
+    assert registry.call("PUT", serverSpecification=local("c", id=second)) == "ok"
     assert registry.names() == ["a", "c"]
-    assert registry.done("POST", serverSpecification=local("b")) not in (mine, second)
-    registry.refused(404, 50000, "PUT", serverSpecification=local("d"))
+    assert registry.call("POST", serverSpecification=local("b")) not in (mine, second)
+    registry.call_refused(404, 50000, "PUT", serverSpecification=local("d"))
     answer = registry.ask("GET", mcpName="no name")
     assert (answer.status, answer.text) == (
         400,
         "Param 'mcpName' is illegal, illegal characters should not appear in the param.\r\n",
     )
-    assert "at lease one" in registry.refused(400, 10000, "GET")
+    assert "at lease one" in registry.call_refused(400, 10000, "GET")

@@ -1,4 +1,4 @@
-"""Namespaces in the words of v1, v2 and v3 (protocol/http.md sections 5, 6 and 7; semantics.md section 5)."""
+"""Namespaces with v1, v2 and v3 (protocol/http.md sections 5, 6 and 7; semantics.md section 5)."""
 
 from __future__ import annotations
 
@@ -47,7 +47,7 @@ def refusal(answer: HttpAnswer) -> tuple[int, int, str]:
 
 
 @pytest.mark.parametrize("path", RESULTS)
-def test_one_is_made_changed_and_removed(node: NodeProcess, path: str) -> None:
+def test_namespace_is_created_updated_and_removed(node: NodeProcess, path: str) -> None:
     id = phrases.unique("ns")
     assert create(node, path, f" {id} ", namespaceDesc="what for").json == DONE
     shown = {"namespace": id, "namespaceShowName": "A name", "namespaceDesc": "what for"}
@@ -59,14 +59,16 @@ def test_one_is_made_changed_and_removed(node: NodeProcess, path: str) -> None:
     assert [each for each in listed(node, f"{path}/list") if each["namespace"] == id] == [changed]
     assert call_http(node.port, "DELETE", path, {"namespaceId": id}).json == DONE
     assert id not in ids(node)
-    assert call_http(node.port, "DELETE", path, {"namespaceId": id}).json == DONE, "it is gone already"
+    assert call_http(node.port, "DELETE", path, {"namespaceId": id}).json == DONE, (
+        "removing an absent namespace succeeds"
+    )
 
 
-def test_v1_says_it_bare(node: NodeProcess) -> None:
+def test_v1_namespace_api_returns_bare_values(node: NodeProcess) -> None:
     id = phrases.unique("ns")
     form = {"customNamespaceId": id, "namespaceName": "A name", "namespaceDesc": "what for"}
     assert call_http(node.port, "POST", V1, form=form).text == "true"
-    assert call_http(node.port, "POST", V1, form=form).text == "false", "it is there already"
+    assert call_http(node.port, "POST", V1, form=form).text == "false", "the namespace exists already"
     answer = ask(node, V1).json
     assert (answer["code"], answer["message"]) == (200, None)
     assert answer["data"] == listed(node)
@@ -79,11 +81,11 @@ def test_v1_says_it_bare(node: NodeProcess) -> None:
     assert call_http(node.port, "DELETE", V1, {"namespaceId": id}).text == "true"
     assert ask(node, V1, checkNamespaceIdExist="true", customNamespaceId=id).json is False
     assert ask(node, V1, show="all", namespaceId=id).status == 404
-    assert call_http(node.port, "PUT", V1, form=form).text == "false", "there is none to change"
+    assert call_http(node.port, "PUT", V1, form=form).text == "false", "the namespace does not exist"
     assert call_http(node.port, "DELETE", V1, {"namespaceId": id}).text == "true"
 
 
-def test_v1_says_false_to_what_cannot_be(node: NodeProcess) -> None:
+def test_v1_returns_false_for_invalid_requests(node: NodeProcess) -> None:
     before = ids(node)
     for id, name in (("a b", "n"), ("a" * 65, "n"), ("public", "n"), ("fine", "n@"), ("fine", "")):
         answer = call_http(node.port, "POST", V1, form={"customNamespaceId": id, "namespaceName": name})
@@ -93,7 +95,7 @@ def test_v1_says_false_to_what_cannot_be(node: NodeProcess) -> None:
     assert ids(node) == before
 
 
-def test_v1_names_what_is_missing(node: NodeProcess) -> None:
+def test_v1_names_the_missing_parameter(node: NodeProcess) -> None:
     asked: list[tuple[str, dict[str, str], str]] = [
         ("POST", {"customNamespaceId": "a"}, "namespaceName"),
         ("PUT", {"namespaceShowName": "a"}, "namespace"),
@@ -108,7 +110,7 @@ def test_v1_names_what_is_missing(node: NodeProcess) -> None:
 
 
 @pytest.mark.parametrize("path", RESULTS)
-def test_an_id_is_made_up_where_none_is_given(node: NodeProcess, path: str) -> None:
+def test_missing_namespace_id_is_generated(node: NodeProcess, path: str) -> None:
     for id in (None, "", " "):
         before = set(ids(node))
         assert create(node, path, id).json == DONE
@@ -117,7 +119,7 @@ def test_an_id_is_made_up_where_none_is_given(node: NodeProcess, path: str) -> N
 
 
 @pytest.mark.parametrize("path", RESULTS)
-def test_an_id_that_is_taken_is_refused(node: NodeProcess, path: str) -> None:
+def test_existing_namespace_id_is_refused(node: NodeProcess, path: str) -> None:
     id = phrases.unique("ns")
     create(node, path, id)
     answer = create(node, path, id, "Another")
@@ -129,7 +131,7 @@ def test_an_id_that_is_taken_is_refused(node: NodeProcess, path: str) -> None:
 
 
 @pytest.mark.parametrize("path", RESULTS)
-def test_what_it_cannot_be_called_is_refused(node: NodeProcess, path: str) -> None:
+def test_invalid_namespace_ids_and_names_are_refused(node: NodeProcess, path: str) -> None:
     before = ids(node)
     for id in ("a b", "a.b", "a/b", "a:b", "\u00e4"):
         assert refusal(create(node, path, id)) == (400, 22000, f"namespaceId [{id}] mismatch the pattern")
@@ -145,7 +147,7 @@ def test_what_it_cannot_be_called_is_refused(node: NodeProcess, path: str) -> No
 
 
 @pytest.mark.parametrize("path", RESULTS)
-def test_what_is_missing_is_named(node: NodeProcess, path: str) -> None:
+def test_missing_parameter_is_named(node: NodeProcess, path: str) -> None:
     name = "required parameter 'namespaceName' is missing"
     assert refusal(create(node, path, "a", None)) == (400, 10000, name)
     assert refusal(call_http(node.port, "PUT", path, form={"namespaceId": "a"})) == (400, 10000, name)
@@ -158,7 +160,7 @@ def test_what_is_missing_is_named(node: NodeProcess, path: str) -> None:
 
 
 @pytest.mark.parametrize("path", RESULTS)
-def test_one_that_nobody_made_is_not_there(node: NodeProcess, path: str) -> None:
+def test_absent_namespace_is_not_found(node: NodeProcess, path: str) -> None:
     id = phrases.unique("none")
     absent = (404, 22001, f"namespaceId [ {id} ] not exist")
     assert refusal(ask(node, path, namespaceId=id)) == absent
@@ -167,7 +169,7 @@ def test_one_that_nobody_made_is_not_there(node: NodeProcess, path: str) -> None
 
 
 @pytest.mark.parametrize("path", RESULTS)
-def test_the_default_one_is_there_and_stays_as_it_is(node: NodeProcess, path: str) -> None:
+def test_default_namespace_exists_and_cannot_be_changed(node: NodeProcess, path: str) -> None:
     first = listed(node, f"{path}/list")[0]
     assert {name: first[name] for name in DEFAULT} == DEFAULT
     assert (first["quota"], first["type"]) == (200, 0)
@@ -178,7 +180,7 @@ def test_the_default_one_is_there_and_stays_as_it_is(node: NodeProcess, path: st
     assert refusal(call_http(node.port, "DELETE", path, {"namespaceId": "public"}))[:2] == (400, 22000)
 
 
-def test_whether_an_id_is_taken(node: NodeProcess) -> None:
+def test_namespace_id_check_finds_taken_ids(node: NodeProcess) -> None:
     id = phrases.unique("ns")
     asked = [(id, 0, False), ("public", 0, True), ("", 0, False)]
     for each, count, is_taken in asked:
@@ -189,11 +191,13 @@ def test_whether_an_id_is_taken(node: NodeProcess) -> None:
     assert ask(node, f"{CONSOLE}/exist", customNamespaceId=id).json["data"] is True
 
 
-def test_configurations_are_counted_and_stay_when_their_namespace_goes(node: NodeProcess) -> None:
+def test_configs_are_counted_and_outlive_their_namespace(node: NodeProcess) -> None:
     id = phrases.unique("ns")
     of_default = listed(node)[0]["configCount"]
     form = {"dataId": "a", "group": phrases.GROUP, "tenant": id, "content": "1"}
-    assert call_http(node.port, "POST", phrases.V1_CONFIG, form=form).text == "true", "nobody has to make it first"
+    assert call_http(node.port, "POST", phrases.V1_CONFIG, form=form).text == "true", (
+        "publishing does not require that the namespace exists"
+    )
     create(node, ADMIN, id)
     assert call_http(node.port, "POST", phrases.V1_CONFIG, form=form | {"dataId": "b"}).text == "true"
     assert ask(node, ADMIN, namespaceId=id).json["data"]["configCount"] == 2
@@ -203,7 +207,7 @@ def test_configurations_are_counted_and_stay_when_their_namespace_goes(node: Nod
     assert call_http(node.port, "GET", phrases.V1_CONFIG, key).text == "1"
 
 
-def test_they_are_there_after_a_restart(tmp_path_factory: pytest.TempPathFactory) -> None:
+def test_namespaces_survive_a_restart(tmp_path_factory: pytest.TempPathFactory) -> None:
     from support.node_process import NodeProcess
 
     with NodeProcess(tmp_path_factory.mktemp("namespaces")) as node:

@@ -1,4 +1,4 @@
-"""Services, clusters and instances as operators see and change them, over the v1 and the v3 API."""
+"""Operators list and change services, clusters and instances with v1 and v3."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ IP = "10.3.0.1"
 
 
 class Operator:
-    """Calls about one service of its own."""
+    """Requests of an operator about one service with a unique name."""
 
     def __init__(self, port: int, name: str) -> None:
         self.port = port
@@ -60,17 +60,17 @@ def is_result(answer: HttpAnswer, status: int, code: int) -> bool:
     return answer.status == status and set(answer.json) == {"code", "message", "data"} and answer.json["code"] == code
 
 
-def done(answer: HttpAnswer) -> bool:
+def succeeded(answer: HttpAnswer) -> bool:
     return answer.status == 200 and (
         answer.text == "ok" or answer.json == {"code": 0, "message": "success", "data": "ok"}
     )
 
 
 @pytest.mark.parametrize("base", [V1, V3])
-def test_the_life_of_a_service(operator: Operator, base: str) -> None:
+def test_service_is_created_updated_and_deleted(operator: Operator, base: str) -> None:
     path = f"{base}/service"
     metadata, selector = json.dumps({"a": "1"}), json.dumps({"type": "label", "expression": "x = y"})
-    assert done(operator.call("POST", path, protectThreshold="0.5", metadata=metadata, selector=selector))
+    assert succeeded(operator.call("POST", path, protectThreshold="0.5", metadata=metadata, selector=selector))
     assert operator.detail() == {
         "namespaceId": "public",
         "serviceName": operator.name,
@@ -81,7 +81,7 @@ def test_the_life_of_a_service(operator: Operator, base: str) -> None:
         "selector": {"type": "label", "contextType": "CMDB", "expression": "x = y"},
         "ephemeral": False,
     }
-    assert done(operator.call("PUT", path, protectThreshold="0", metadata="b=2,c=3"))
+    assert succeeded(operator.call("PUT", path, protectThreshold="0", metadata="b=2,c=3"))
     assert operator.call("GET", f"{V1}/service").json == {
         "namespaceId": "public",
         "groupName": phrases.GROUP,
@@ -91,11 +91,11 @@ def test_the_life_of_a_service(operator: Operator, base: str) -> None:
         "selector": {"type": "none", "contextType": "NONE"},
         "clusters": [],
     }
-    assert done(operator.call("DELETE", path))
+    assert succeeded(operator.call("DELETE", path))
     assert operator.call("GET", path).status in (400, 404)
 
 
-def test_v1_says_in_words_what_is_wrong_with_a_service(operator: Operator) -> None:
+def test_v1_service_errors_have_texts(operator: Operator) -> None:
     path = f"{V1}/service"
     absent = operator.call("GET", path)
     assert absent.text == f"service not found, namespace: public, serviceName: {operator.grouped}"
@@ -124,7 +124,7 @@ def test_v1_says_in_words_what_is_wrong_with_a_service(operator: Operator) -> No
     assert other.call("GET", path).status == 400, "none of them was created"
 
 
-def test_v3_says_by_codes_what_is_wrong_with_a_service(operator: Operator) -> None:
+def test_v3_service_errors_have_codes(operator: Operator) -> None:
     path = f"{V3}/service"
     assert is_result(operator.call("GET", path), 404, 21008)
     assert is_result(operator.call("PUT", path), 400, 21008)
@@ -137,7 +137,7 @@ def test_v3_says_by_codes_what_is_wrong_with_a_service(operator: Operator) -> No
     assert is_result(operator.call("DELETE", path), 400, 21009)
 
 
-def test_a_created_service_has_the_kind_it_was_created_with(operator: Operator) -> None:
+def test_service_accepts_only_instances_of_its_kind(operator: Operator) -> None:
     operator.call("POST", f"{V1}/service")
     refused = operator.instance("POST", phrases.V1_INSTANCE)
     assert (refused.status, "is persistent service" in refused.text) == (400, True)
@@ -147,7 +147,7 @@ def test_a_created_service_has_the_kind_it_was_created_with(operator: Operator) 
     other.register()
 
 
-def test_protection_is_reached_where_the_ratio_is_equal(operator: Operator) -> None:
+def test_protection_threshold_includes_the_equal_ratio(operator: Operator) -> None:
     operator.register()
     operator.register(port=81, healthy="false")
     assert operator.listed()["reachProtectionThreshold"] is False
@@ -160,8 +160,8 @@ def test_protection_is_reached_where_the_ratio_is_equal(operator: Operator) -> N
     assert operator.listed()["reachProtectionThreshold"] is False
 
 
-def test_every_list_is_protected_and_says_so(operator: Operator, connection: GrpcConnection) -> None:
-    """Of the clusters together half of the instances are healthy, of each alone all or none."""
+def test_protection_applies_to_all_queries_and_pushes(operator: Operator, connection: GrpcConnection) -> None:
+    """Half of all instances are healthy, but all instances of cluster c1 and none of cluster c2."""
     operator.register(clusterName="c1")
     operator.register(port=81, clusterName="c2", healthy="false")
     connection.call("SubscribeServiceRequest", phrases.subscribe(operator.name))
@@ -195,15 +195,15 @@ def test_every_list_is_protected_and_says_so(operator: Operator, connection: Grp
     )
 
 
-def test_without_data_of_clients_a_selector_of_labels_leaves_nothing_out(operator: Operator) -> None:
+def test_label_selector_without_client_data_returns_everything(operator: Operator) -> None:
     operator.register()
     selector = json.dumps({"type": "label", "expression": "CONSUMER.label.zone = PROVIDER.label.zone"})
-    assert done(operator.call("PUT", f"{V1}/service", protectThreshold="0", selector=selector))
+    assert succeeded(operator.call("PUT", f"{V1}/service", protectThreshold="0", selector=selector))
     assert len(operator.listed()["hosts"]) == 1
     assert operator.detail()["selector"]["type"] == "label"
 
 
-def test_lists_of_services(operator: Operator) -> None:
+def test_services_are_listed(operator: Operator) -> None:
     operator.register()
     operator.register(port=81, healthy="false", clusterName="c1")
     empty = Operator(operator.port, f"{operator.name}-empty")
@@ -246,13 +246,13 @@ def test_lists_of_services(operator: Operator) -> None:
 
 
 @pytest.mark.parametrize("base", [V1, V3])
-def test_a_cluster_is_described(operator: Operator, base: str) -> None:
+def test_cluster_settings_are_updated(operator: Operator, base: str) -> None:
     checker = json.dumps({"type": "http", "path": "/health", "expectedResponseCode": 200})
     fields = {"clusterName": "c1", "checkPort": 81, "useInstancePort4Check": "false", "healthChecker": checker}
     path = f"{base}/cluster"
-    assert operator.call("PUT", path, **fields).status == 400, "there is no such service"
+    assert operator.call("PUT", path, **fields).status == 400, "the service does not exist yet"
     operator.register()
-    assert done(operator.call("PUT", path, **fields, metadata='{"a":"1"}'))
+    assert succeeded(operator.call("PUT", path, **fields, metadata='{"a":"1"}'))
     assert operator.detail()["clusterMap"]["c1"] == {
         "clusterName": "c1",
         "healthChecker": {"type": "HTTP", "path": "/health", "headers": "", "expectedResponseCode": 200},
@@ -270,39 +270,37 @@ def test_a_cluster_is_described(operator: Operator, base: str) -> None:
 
 
 @pytest.mark.parametrize("base", [V1, V3])
-def test_what_is_said_of_an_instance_beats_its_registrant(operator: Operator, base: str) -> None:
+def test_operator_settings_override_the_registration(operator: Operator, base: str) -> None:
     path = f"{base}/instance"
     operator.register(weight="1", metadata='{"a":"1"}')
-    assert done(operator.instance("PUT", path, weight="2.5", metadata='{"b":"2"}'))
+    assert succeeded(operator.instance("PUT", path, weight="2.5", metadata='{"b":"2"}'))
     operator.register(weight="7", metadata='{"a":"3"}')
     assert (operator.host()["weight"], operator.host()["metadata"]) == (2.5, {"a": "3", "b": "2"})
-    assert done(operator.instance("PUT", path, enabled="false"))
+    assert succeeded(operator.instance("PUT", path, enabled="false"))
     assert operator.listed()["hosts"] == []
     shown = operator.instance("GET", f"{V3}/instance").json["data"]
     assert (shown["enabled"], shown["weight"], shown["metadata"]) == (False, 2.5, {"a": "3", "b": "2"})
 
 
 @pytest.mark.parametrize("base", [V1, V3])
-def test_new_release_is_listed_as_it_registers_after_the_console_repeated_old_fields(
-    operator: Operator, base: str
-) -> None:
+def test_console_update_with_old_values_is_no_override(operator: Operator, base: str) -> None:
     old = {"weight": "1", "metadata": '{"version":"1"}'}
     operator.register(**old)
     for enabled in ("false", "true"):
-        assert done(operator.instance("PUT", f"{base}/instance", enabled=enabled, **old))
+        assert succeeded(operator.instance("PUT", f"{base}/instance", enabled=enabled, **old))
     operator.instance("DELETE", f"{V1}/instance")
     operator.register(weight="3", metadata='{"version":"2"}')
     assert (operator.host()["weight"], operator.host()["metadata"]) == (3.0, {"version": "2"})
 
 
 @pytest.mark.parametrize("base", [V1, V3])
-def test_update_without_a_cluster_changes_the_instance_that_is_there(operator: Operator, base: str) -> None:
+def test_update_without_cluster_finds_the_instance(operator: Operator, base: str) -> None:
     operator.register(clusterName="c1")
-    assert done(operator.instance("PUT", f"{base}/instance", weight="4"))
+    assert succeeded(operator.instance("PUT", f"{base}/instance", weight="4"))
     assert (operator.host()["clusterName"], operator.host()["weight"]) == ("c1", 4.0)
 
 
-def test_persistent_instance_is_updated_and_removed_without_naming_its_kind(operator: Operator) -> None:
+def test_persistent_instance_is_changed_without_its_kind(operator: Operator) -> None:
     operator.register(ephemeral="false")
     operator.register(weight="2")
     assert (operator.host()["ephemeral"], operator.host()["weight"]) == (False, 2.0)
@@ -311,17 +309,17 @@ def test_persistent_instance_is_updated_and_removed_without_naming_its_kind(oper
 
 
 @pytest.mark.parametrize(("method", "path"), [("PATCH", f"{V1}/instance"), ("PUT", f"{V3}/instance/partial")])
-def test_a_patch_leaves_what_it_does_not_name(operator: Operator, method: str, path: str) -> None:
+def test_partial_update_keeps_omitted_fields(operator: Operator, method: str, path: str) -> None:
     assert operator.instance(method, path, weight="2").status == 404
     operator.register(weight="5", metadata='{"a":"1"}')
-    assert done(operator.instance(method, path, metadata='{"b":"2"}'))
+    assert succeeded(operator.instance(method, path, metadata='{"b":"2"}'))
     assert (operator.host()["weight"], operator.host()["metadata"]) == (5.0, {"a": "1", "b": "2"})
-    assert done(operator.instance(method, path, weight="3"))
+    assert succeeded(operator.instance(method, path, weight="3"))
     assert (operator.host()["weight"], operator.host()["metadata"]) == (3.0, {"a": "1", "b": "2"})
     assert operator.instance(method, path, ip="10.9.9.9").status == 404
 
 
-def test_one_instance_is_shown(operator: Operator) -> None:
+def test_instance_detail_is_returned(operator: Operator) -> None:
     missing = operator.instance("GET", f"{V1}/instance")
     assert (missing.status, missing.text) == (404, f"no ips found for cluster DEFAULT in service {operator.grouped}")
     operator.register(clusterName="c1")
@@ -345,7 +343,7 @@ def test_one_instance_is_shown(operator: Operator) -> None:
         assert phrases.ports(shown) == expected
 
 
-def test_bad_parameters_of_an_instance_are_named(operator: Operator) -> None:
+def test_invalid_instance_parameters_are_named(operator: Operator) -> None:
     operator.register()
     for fields in ({"port": "x"}, {"port": "70000"}, {"port": "-1"}):
         answer = operator.instance("PUT", f"{V1}/instance", **fields)
@@ -367,7 +365,7 @@ def test_bad_parameters_of_an_instance_are_named(operator: Operator) -> None:
 
 
 @pytest.mark.parametrize("base", [V1, V3])
-def test_metadata_of_many_is_added_and_taken_out(operator: Operator, base: str) -> None:
+def test_metadata_batch_is_added_and_removed(operator: Operator, base: str) -> None:
     path = f"{base}/instance/metadata/batch"
     operator.register(metadata='{"a":"1"}')
     operator.register(port=81, clusterName="c1")
@@ -386,42 +384,40 @@ def test_metadata_of_many_is_added_and_taken_out(operator: Operator, base: str) 
     assert shown == {80: {"a": "1", "b": "2"}, 81: {"b": "2", "c": "3"}}
     assert updated(operator.call("DELETE", path, metadata='{"a":"","b":""}', instances="[]")) == {of_80, of_81}
     shown = {host["port"]: host["metadata"] for host in operator.listed()["hosts"]}
-    assert shown == {80: {"a": "1"}, 81: {"c": "3"}}, "what the registrant says stays"
+    assert shown == {80: {"a": "1"}, 81: {"c": "3"}}, "metadata of the registration stays"
     assert operator.call("PUT", path).status == 400
     for bad in ("x", "{}", '[{"ip":1}]'):
         assert operator.call("PUT", path, metadata='{"b":"2"}', instances=bad).status == 400, bad
 
 
 @pytest.mark.parametrize("path", [f"{V1}/health", f"{V1}/health/instance", f"{V3}/health/instance"])
-def test_health_may_be_set_where_nobody_checks_it(operator: Operator, path: str) -> None:
+def test_health_can_be_set_without_health_checks(operator: Operator, path: str) -> None:
     operator.register(ephemeral="false")
     refused = operator.instance("PUT", path, healthy="false")
     assert (refused.status, "health check is still working" in refused.text) == (400, True)
     checker = json.dumps({"type": "NONE"})
     fields = {"clusterName": "DEFAULT", "checkPort": 80, "useInstancePort4Check": "true", "healthChecker": checker}
-    assert done(operator.call("PUT", f"{V1}/cluster", **fields))
+    assert succeeded(operator.call("PUT", f"{V1}/cluster", **fields))
     assert operator.instance("PUT", path).status == 400
-    assert done(operator.instance("PUT", path, healthy="false"))
-    # With metadata there is protection: with none healthy, all are shown.
+    assert succeeded(operator.instance("PUT", path, healthy="false"))
+    # The threshold protects only lists: a query of the single instance shows its real health.
     assert operator.instance("GET", f"{V1}/instance").json["healthy"] is False
     assert operator.listed()["reachProtectionThreshold"] is True
-    assert done(operator.instance("PUT", path, healthy="true"))
+    assert succeeded(operator.instance("PUT", path, healthy="true"))
     assert operator.listed()["reachProtectionThreshold"] is False
     absent = operator.instance("PUT", path, port="81", healthy="true")
     assert (absent.status, f"no persistent instance {IP}:81" in absent.text) == (404, True)
 
 
-def test_a_service_can_be_deleted_once_the_last_of_a_batch_was_taken_out(
-    operator: Operator, connection: GrpcConnection
-) -> None:
-    """Clients then send what is left of the batch, which is nothing, and go on living."""
+def test_service_can_be_deleted_after_an_empty_batch(operator: Operator, connection: GrpcConnection) -> None:
+    """Clients deregister the last instance of a batch by sending an empty batch and stay connected."""
     for instances, status in (([phrases.instance()], 400), ([], 200)):
         assert connection.call("BatchInstanceRequest", phrases.batch(operator.name, instances)).body["success"] is True
         assert operator.call("DELETE", f"{V1}/service").status == status
     assert operator.call("GET", f"{V3}/service").status == 404
 
 
-def test_subscribers_hear_of_what_operators_say(operator: Operator, connection: GrpcConnection) -> None:
+def test_subscribers_are_notified_of_instance_updates(operator: Operator, connection: GrpcConnection) -> None:
     operator.register()
     connection.call("SubscribeServiceRequest", phrases.subscribe(operator.name))
     operator.instance("PUT", f"{V1}/instance", weight="4")
@@ -432,9 +428,9 @@ def test_subscribers_hear_of_what_operators_say(operator: Operator, connection: 
     connection.wait_push("NotifySubscriberRequest", 5, weighs_4)
 
 
-def test_administrators_register_by_v3_too(operator: Operator) -> None:
-    assert done(operator.instance("POST", f"{V3}/instance"))
+def test_v3_admin_api_registers_instances(operator: Operator) -> None:
+    assert succeeded(operator.instance("POST", f"{V3}/instance"))
     assert operator.host()["ip"] == IP
-    assert done(operator.instance("DELETE", f"{V3}/instance"))
+    assert succeeded(operator.instance("DELETE", f"{V3}/instance"))
     assert operator.listed()["hosts"] == []
     assert operator.call("PATCH", f"{V3}/instance").status == 405

@@ -1,4 +1,4 @@
-"""Naming for 1.x clients and the 3.x client API: beats instead of a connection, and pushes by UDP."""
+"""Naming for 1.x clients and for the 3.x client API: beats instead of a connection, and pushes over UDP."""
 
 from __future__ import annotations
 
@@ -17,13 +17,13 @@ if TYPE_CHECKING:
     from support.node_process import NodeProcess
 
 JAVA_AGENT = "Nacos-Java-Client:v1.4.0"
-IMPATIENT = {
+SHORT_TIMEOUTS = {
     "preserved.heart.beat.interval": "1000",
     "preserved.heart.beat.timeout": "2000",
     "preserved.ip.delete.timeout": "4000",
 }
-CHECK_EVERY_S = 5.0
-"""The server looks at beats this often, so it may see a late one this much later."""
+CHECK_INTERVAL_S = 5.0
+"""Interval at which the server checks beats; it may notice a missing beat this much later."""
 
 
 def register(node: NodeProcess, name: str, port: int = 80, **fields: Any) -> HttpAnswer:
@@ -43,7 +43,7 @@ def beat(node: NodeProcess, name: str, port: int = 80, **fields: Any) -> dict[st
     return answer
 
 
-def test_a_light_beat_of_an_unknown_instance_asks_for_registration(node: NodeProcess) -> None:
+def test_light_beat_of_unknown_instance_asks_to_register(node: NodeProcess) -> None:
     name = phrases.unique("beat")
     assert beat(node, name)["code"] == 20404
     assert register(node, name).text == "ok"
@@ -51,22 +51,22 @@ def test_a_light_beat_of_an_unknown_instance_asks_for_registration(node: NodePro
     assert beat(node, name, port=81)["code"] == 20404
 
 
-def test_a_full_beat_registers_what_it_tells_of(node: NodeProcess) -> None:
+def test_full_beat_registers_its_instance(node: NodeProcess) -> None:
     name = phrases.unique("beat")
-    told = {"ip": "10.3.0.2", "port": 90, "serviceName": f"{phrases.GROUP}@@{name}", "cluster": "c1", "weight": 2}
-    told["metadata"] = {"a": "1"}
-    assert beat(node, name, beat=json.dumps(told))["code"] == 10200
+    instance = {"ip": "10.3.0.2", "port": 90, "serviceName": f"{phrases.GROUP}@@{name}", "cluster": "c1", "weight": 2}
+    instance["metadata"] = {"a": "1"}
+    assert beat(node, name, beat=json.dumps(instance))["code"] == 10200
     (host,) = listed(node, name)
     assert (host["ip"], host["port"], host["weight"], host["clusterName"]) == ("10.3.0.2", 90, 2.0, "c1")
     assert host["metadata"] == {"a": "1"}
 
 
-def test_scripts_may_write_numbers_as_texts_and_texts_as_numbers(node: NodeProcess, connection: GrpcConnection) -> None:
-    """Without this their beats would be refused, and their instances removed after half a minute."""
+def test_instance_fields_accept_numbers_as_strings(node: NodeProcess, connection: GrpcConnection) -> None:
+    """Scripts confuse the types. Refusing their beats would remove their instances after 30 seconds."""
     name = phrases.unique("beat")
-    told = {"ip": "10.3.0.2", "port": "90", "weight": "2", "metadata": {"version": 3, "canary": True, "none": None}}
-    assert beat(node, name, beat=json.dumps(told))["code"] == 10200
-    request = phrases.register(name) | {"instance": told | {"healthy": "false"}}
+    instance = {"ip": "10.3.0.2", "port": "90", "weight": "2", "metadata": {"version": 3, "canary": True, "none": None}}
+    assert beat(node, name, beat=json.dumps(instance))["code"] == 10200
+    request = phrases.register(name) | {"instance": instance | {"healthy": "false"}}
     assert connection.call("InstanceRequest", request).body["success"] is True
     for host, is_healthy in zip(
         sorted(listed(node, name), key=lambda host: -host["healthy"]), (True, False), strict=True
@@ -76,8 +76,8 @@ def test_scripts_may_write_numbers_as_texts_and_texts_as_numbers(node: NodeProce
 
 
 @pytest.mark.parametrize("path", [phrases.V1_INSTANCE, "/nacos/v2/ns/instance", "/nacos/v3/admin/ns/instance"])
-def test_flags_are_read_as_scripts_write_them_and_refused_if_they_say_nothing(node: NodeProcess, path: str) -> None:
-    """A word that counts as no by mistake makes an instance persistent, and hides it."""
+def test_flags_accept_common_spellings_and_refuse_others(node: NodeProcess, path: str) -> None:
+    """A misspelt flag that counted as false would make an instance persistent or hide it."""
     name = phrases.unique("flags")
     form = {"serviceName": name, "ip": "10.3.0.1", "port": 80}
     for yes, no in (("1", "0"), ("yes", "no"), ("on", "off"), ("True", "False")):
@@ -93,45 +93,43 @@ def test_flags_are_read_as_scripts_write_them_and_refused_if_they_say_nothing(no
     assert call_http(node.port, "GET", phrases.V1_LIST, {"serviceName": name, "healthyOnly": "maybe"}).status == 400
 
 
-def test_the_interval_of_beats_may_be_set_by_metadata(node: NodeProcess) -> None:
+def test_metadata_sets_the_beat_interval(node: NodeProcess) -> None:
     name = phrases.unique("beat")
     register(node, name, metadata=json.dumps({"preserved.heart.beat.interval": "3000"}))
     assert beat(node, name)["clientBeatInterval"] == 3000
 
 
-def test_timeouts_shorter_than_the_interval_are_refused(node: NodeProcess) -> None:
+def test_timeout_shorter_than_the_beat_interval_is_refused(node: NodeProcess) -> None:
     short = {"preserved.heart.beat.interval": "5000", "preserved.heart.beat.timeout": "1000"}
     assert register(node, phrases.unique("beat"), metadata=json.dumps(short)).status == 400
 
 
-def test_a_silent_instance_turns_unhealthy_then_vanishes_and_subscribers_hear_both(
-    node: NodeProcess, connection: GrpcConnection
-) -> None:
+def test_missing_beats_make_an_instance_unhealthy_then_remove_it(node: NodeProcess, connection: GrpcConnection) -> None:
     name, alive = phrases.unique("silent"), phrases.unique("alive")
     connection.call("SubscribeServiceRequest", phrases.subscribe(name))
     for each in (name, alive):
-        register(node, each, metadata=json.dumps(IMPATIENT))
+        register(node, each, metadata=json.dumps(SHORT_TIMEOUTS))
     began = time.monotonic()
-    heard: dict[str, float] = {}
-    while "removed" not in heard and time.monotonic() - began < 4.0 + 2 * CHECK_EVERY_S:
+    seen: dict[str, float] = {}
+    while "removed" not in seen and time.monotonic() - began < 4.0 + 2 * CHECK_INTERVAL_S:
         beat(node, alive)
-        connection.settle(0.2)
+        connection.process_events(0.2)
         for push in connection.pushes:
             hosts = push.body["serviceInfo"]["hosts"]
-            told = "removed" if not hosts else "healthy" if hosts[0]["healthy"] else "unhealthy"
-            if told != "removed" or "healthy" in heard:
-                heard.setdefault(told, time.monotonic() - began)
+            state = "removed" if not hosts else "healthy" if hosts[0]["healthy"] else "unhealthy"
+            if state != "removed" or "healthy" in seen:
+                seen.setdefault(state, time.monotonic() - began)
         connection.pushes.clear()
-    assert set(heard) == {"healthy", "unhealthy", "removed"}
-    assert 2.0 <= heard["unhealthy"] <= 2.0 + CHECK_EVERY_S + 1
-    assert 4.0 <= heard["removed"] <= 4.0 + CHECK_EVERY_S + 1
-    assert [host["healthy"] for host in listed(node, alive)] == [True], "what goes on beating stays"
+    assert set(seen) == {"healthy", "unhealthy", "removed"}
+    assert 2.0 <= seen["unhealthy"] <= 2.0 + CHECK_INTERVAL_S + 1
+    assert 4.0 <= seen["removed"] <= 4.0 + CHECK_INTERVAL_S + 1
+    assert [host["healthy"] for host in listed(node, alive)] == [True], "an instance that sends beats stays healthy"
     assert beat(node, name)["code"] == 20404
 
 
-def test_a_beat_heals_an_unhealthy_instance(node: NodeProcess, connection: GrpcConnection) -> None:
+def test_beat_makes_an_instance_healthy_again(node: NodeProcess, connection: GrpcConnection) -> None:
     name = phrases.unique("healed")
-    slow = IMPATIENT | {"preserved.ip.delete.timeout": "60000"}
+    slow = SHORT_TIMEOUTS | {"preserved.ip.delete.timeout": "60000"}
     register(node, name, metadata=json.dumps(slow))
     connection.call("SubscribeServiceRequest", phrases.subscribe(name))
     connection.wait_push("NotifySubscriberRequest", 10, lambda body: healths(body) == [False])
@@ -140,13 +138,13 @@ def test_a_beat_heals_an_unhealthy_instance(node: NodeProcess, connection: GrpcC
     connection.wait_push("NotifySubscriberRequest", 2, lambda body: healths(body) == [True])
 
 
-def test_operators_may_give_an_instance_more_time(node: NodeProcess) -> None:
+def test_operators_can_extend_the_timeouts_of_an_instance(node: NodeProcess) -> None:
     name = phrases.unique("patient")
-    told = {"serviceName": name, "ip": "10.3.0.1", "port": 80}
-    register(node, name, metadata=json.dumps(IMPATIENT))
+    key = {"serviceName": name, "ip": "10.3.0.1", "port": 80}
+    register(node, name, metadata=json.dumps(SHORT_TIMEOUTS))
     patience = {"preserved.heart.beat.interval": "3000", "preserved.heart.beat.timeout": "60000"}
     more = json.dumps(patience | {"preserved.ip.delete.timeout": "60000"})
-    assert call_http(node.port, "PUT", phrases.V1_INSTANCE, told | {"metadata": more}).text == "ok"
+    assert call_http(node.port, "PUT", phrases.V1_INSTANCE, key | {"metadata": more}).text == "ok"
     time.sleep(4.0 + 1.5)
     assert [host["healthy"] for host in listed(node, name)] == [True]
     assert beat(node, name)["clientBeatInterval"] == 3000
@@ -156,7 +154,7 @@ def healths(body: dict[str, Any]) -> list[bool]:
     return [host["healthy"] for host in body["serviceInfo"]["hosts"]]
 
 
-def test_deregistration_compares_the_address_and_succeeds_for_what_is_absent(node: NodeProcess) -> None:
+def test_deregistration_matches_the_address_and_is_idempotent(node: NodeProcess) -> None:
     name = phrases.unique("leaves")
     register(node, name, 1)
     register(node, name, 2)
@@ -166,7 +164,7 @@ def test_deregistration_compares_the_address_and_succeeds_for_what_is_absent(nod
     assert phrases.ports(listed(node, name)) == [2]
 
 
-def test_services_are_listed_by_group_and_page(node: NodeProcess) -> None:
+def test_service_names_are_listed_by_group_and_page(node: NodeProcess) -> None:
     group = phrases.unique("group")
     names = [f"service-{number}" for number in range(5)]
     for name in names:
@@ -184,7 +182,7 @@ def test_services_are_listed_by_group_and_page(node: NodeProcess) -> None:
     assert page(0, 10) == page(1, 10)
 
 
-def test_groups_and_namespaces_are_apart(node: NodeProcess) -> None:
+def test_groups_and_namespaces_are_separate(node: NodeProcess) -> None:
     name = phrases.unique("apart")
     register(node, name, 1)
     register(node, name, 2, groupName="other")
@@ -196,12 +194,12 @@ def test_groups_and_namespaces_are_apart(node: NodeProcess) -> None:
     assert phrases.ports(listed(node, name, namespaceId="public")) == [1]
 
 
-def test_an_instance_may_ask_for_an_id_with_a_number(node: NodeProcess, connection: GrpcConnection) -> None:
+def test_snowflake_generator_creates_unique_instance_ids(node: NodeProcess, connection: GrpcConnection) -> None:
     name, generator = phrases.unique("ids"), {"preserved.instance.id.generator": "snowflake"}
     for port in (80, 81):
         register(node, name, port, metadata=json.dumps(generator), clusterName="c1")
-    told = {"ip": "10.3.0.1", "port": 82, "metadata": generator}
-    assert beat(node, name, beat=json.dumps(told))["code"] == 10200
+    beating = {"ip": "10.3.0.1", "port": 82, "metadata": generator}
+    assert beat(node, name, beat=json.dumps(beating))["code"] == 10200
     connection.call("InstanceRequest", phrases.register(name, 83, metadata=generator))
     kept = {"instanceId": "mine", "metadata": generator}
     batch = phrases.batch(f"{name}-batch", [phrases.instance(84, metadata=generator), phrases.instance(85, **kept)])
@@ -220,20 +218,20 @@ def test_an_instance_may_ask_for_an_id_with_a_number(node: NodeProcess, connecti
 
 
 @pytest.mark.parametrize("metadata", ['{"a":"1","b":"2"}', "a=1,b=2"])
-def test_metadata_comes_as_json_or_as_pairs(node: NodeProcess, metadata: str) -> None:
+def test_metadata_is_accepted_as_json_and_as_pairs(node: NodeProcess, metadata: str) -> None:
     name = phrases.unique("metadata")
     assert register(node, name, metadata=metadata).text == "ok"
     assert [host["metadata"] for host in listed(node, name)] == [{"a": "1", "b": "2"}]
 
 
-def test_the_other_spellings_of_parameters_are_read(node: NodeProcess) -> None:
+def test_alternative_parameter_names_are_accepted(node: NodeProcess) -> None:
     name = phrases.unique("spelling")
     register(node, name, cluster="c1", enable="false")
     register(node, name, 81, cluster="c1", enabled="true")
     assert [(host["port"], host["clusterName"]) for host in listed(node, name)] == [(81, "c1")]
 
 
-def test_the_client_api_of_3x_renews_lists_and_removes(node: NodeProcess) -> None:
+def test_v3_client_api_registers_renews_and_removes(node: NodeProcess) -> None:
     keys = {"serviceName": phrases.unique("v3"), "ip": "10.3.0.1", "port": 80}
 
     def post(**more: Any) -> int:
@@ -249,7 +247,7 @@ def test_the_client_api_of_3x_renews_lists_and_removes(node: NodeProcess) -> Non
     assert post(heartBeat="true") == 21003
 
 
-def test_client_api_of_3x_lists_all_clusters_unless_one_is_named(node: NodeProcess) -> None:
+def test_v3_client_api_lists_all_clusters_by_default(node: NodeProcess) -> None:
     name = phrases.unique("v3")
     for port, more in ((80, {}), (81, {"healthy": "false"}), (82, {"enabled": "false"}), (83, {"clusterName": "c1"})):
         form = {"serviceName": name, "ip": "10.3.0.1", "port": port} | more
@@ -262,10 +260,10 @@ def test_client_api_of_3x_lists_all_clusters_unless_one_is_named(node: NodeProce
     assert ports() == ports(clusterName="") == [80, 81, 83]
     assert ports(clusterName="DEFAULT") == [80, 81]
     assert ports(clusterName="c1") == [83]
-    assert ports(healthyOnly="true") == [80, 81, 83], "which it does not take"
+    assert ports(healthyOnly="true") == [80, 81, 83], "this API ignores the parameter"
 
 
-def test_a_list_request_with_a_udp_port_subscribes(node: NodeProcess) -> None:
+def test_list_request_with_udp_port_subscribes(node: NodeProcess) -> None:
     name = phrases.unique("udp")
     with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as listener:
         listener.bind(("127.0.0.1", 0))
@@ -273,15 +271,17 @@ def test_a_list_request_with_a_udp_port_subscribes(node: NodeProcess) -> None:
         query = {"serviceName": name, "udpPort": listener.getsockname()[1], "clientIP": "127.0.0.1"}
         call_http(node.port, "GET", phrases.V1_LIST, query, headers={"User-Agent": JAVA_AGENT})
         register(node, name, 1)
-        first = hear(listener, 1)
+        first = receive_push(listener, 1)
         assert first["name"] == f"{phrases.GROUP}@@{name}"
         for port in range(2, 12):
             register(node, name, port, metadata=json.dumps({"padding": "x" * 100}))
-        assert hear(listener, 11)["lastRefTime"] > first["lastRefTime"], "gzip, as it is longer than 1024 bytes"
+        assert receive_push(listener, 11)["lastRefTime"] > first["lastRefTime"], (
+            "pushes of more than 1024 bytes are compressed"
+        )
 
 
-def hear(listener: socket.socket, count: int) -> dict[str, Any]:
-    """Acknowledges pushes until one tells of so many instances; returns its service."""
+def receive_push(listener: socket.socket, count: int) -> dict[str, Any]:
+    """Acknowledge pushes until one contains `count` instances; return its service."""
     while True:
         datagram, sender = listener.recvfrom(65536)
         packed = datagram[:2] == b"\x1f\x8b"
@@ -290,12 +290,12 @@ def hear(listener: socket.socket, count: int) -> dict[str, Any]:
         assert push["type"] == "dom"
         answer = {"type": "push-ack", "lastRefTime": push["lastRefTime"], "data": ""}
         listener.sendto(json.dumps(answer).encode(), sender)
-        told: dict[str, Any] = json.loads(push["data"])
-        if len(told["hosts"]) == count:
-            return told
+        service: dict[str, Any] = json.loads(push["data"])
+        if len(service["hosts"]) == count:
+            return service
 
 
-def test_a_namespace_has_plain_characters(node: NodeProcess) -> None:
+def test_namespace_with_invalid_characters_is_refused(node: NodeProcess) -> None:
     for namespace, status in (("dev-1_a", 200), ("n\u00e9", 400), ("a b", 400), ("n" * 65, 400)):
         form = {"namespaceId": namespace, "serviceName": "s", "ip": "10.0.0.1", "port": "80"}
         assert call_http(node.port, "POST", phrases.V1_INSTANCE, form=form).status == status, namespace

@@ -1,4 +1,4 @@
-"""What operators do to a running node: levels of loggers, its log, and what it refuses to do."""
+"""Operations on a running node: log levels, snapshots, ids and client redistribution."""
 
 from __future__ import annotations
 
@@ -40,32 +40,32 @@ def raft_state(node: NodeProcess) -> dict[str, int]:
 
 
 def take_snapshot(node: NodeProcess, path: str = RAFT) -> HttpAnswer:
-    """With something new to have in it."""
+    """Publish a configuration, so that the snapshot has new content, and take a snapshot."""
     form = {"dataId": phrases.unique("op"), "group": phrases.GROUP, "content": "x"}
     assert call_http(node.port, "POST", phrases.V1_CONFIG, form=form).text == "true"
     return operate(node, path, command="doSnapshot")
 
 
-def snapshots_told(node: NodeProcess) -> int:
-    return node.errors.count("DEBUG nacos_core.drivers.raft: snapshot of ")
+def count_logged_snapshots(node: NodeProcess) -> int:
+    return node.errors.count("DEBUG nacos_core.drivers.raft: snapshot saved: ")
 
 
 @pytest.mark.parametrize("path", LOGS)
 @pytest.mark.parametrize("name", ["nacos_core.drivers.raft", "nacos_core.drivers", "nacos_core", "core-raft"])
-def test_a_logger_is_as_loud_as_it_is_told_to_be(own: NodeProcess, path: str, name: str) -> None:
-    def told_of_one_more() -> bool:
-        before = snapshots_told(own)
+def test_log_level_applies_to_the_named_logger(own: NodeProcess, path: str, name: str) -> None:
+    def logs_a_snapshot() -> bool:
+        before = count_logged_snapshots(own)
         assert take_snapshot(own).status == 200
-        return snapshots_told(own) == before + 1
+        return count_logged_snapshots(own) == before + 1
 
-    assert not told_of_one_more()
+    assert not logs_a_snapshot()
     assert set_level(own, path, name, "DEBUG").json == {"code": 0, "message": "success", "data": "ok"}
-    assert told_of_one_more()
+    assert logs_a_snapshot()
     assert set_level(own, path, name, "info").json["code"] == 0
-    assert not told_of_one_more()
+    assert not logs_a_snapshot()
 
 
-def test_a_level_comes_as_json_too_and_over_old_paths(own: NodeProcess) -> None:
+def test_log_level_is_accepted_as_json_and_on_old_paths(own: NodeProcess) -> None:
     wanted = json.dumps({"logName": "nacos_core", "logLevel": "WARN"}).encode()
     assert call_http(own.port, "PUT", LOGS[0], form=wanted).json["code"] == 0
     assert set_level(own, "/nacos/v1/ns/operator/log", "nacos_core", "error").text == "ok"
@@ -73,7 +73,7 @@ def test_a_level_comes_as_json_too_and_over_old_paths(own: NodeProcess) -> None:
         assert set_level(own, path, "nacos_core", "info").status == 200
 
 
-def test_what_is_wrong_with_a_level_is_named(own: NodeProcess) -> None:
+def test_invalid_log_levels_and_names_are_refused(own: NodeProcess) -> None:
     level = set_level(own, LOGS[0], "nacos_core", "loud")
     assert (level.status, level.json["code"]) == (400, 20002)
     assert "'loud'" in level.json["data"]
@@ -81,21 +81,25 @@ def test_what_is_wrong_with_a_level_is_named(own: NodeProcess) -> None:
     for name in ("root", "nacos_core.absent", "nacos_corex", ""):
         answer = set_level(own, LOGS[0], name, "info")
         assert answer.status == 400, name
-    assert "nacos_core.drivers.raft" in set_level(own, LOGS[0], "trio", "info").json["data"], "those that there are"
+    assert "nacos_core.drivers.raft" in set_level(own, LOGS[0], "trio", "info").json["data"], (
+        "the error lists the available loggers"
+    )
     for body in (b"{", b"[]", b'{"logName": 1, "logLevel": "info"}', b'{"logName": "nacos_core"}'):
         assert call_http(own.port, "PUT", LOGS[0], form=body).status == 400, body
 
 
-def test_a_snapshot_is_taken_when_it_is_asked_for(own: NodeProcess) -> None:
+def test_snapshot_is_taken_on_request(own: NodeProcess) -> None:
     before = raft_state(own)
     assert take_snapshot(own).json == {"code": 0, "message": "success", "data": None}
     after = raft_state(own)
     assert before["snapshotIndex"] < after["snapshotIndex"] == after["lastApplied"]
-    assert operate(own, command="doSnapshot", value=own.address).json["code"] == 0, "there is nothing new to have in it"
+    assert operate(own, command="doSnapshot", value=own.address).json["code"] == 0, (
+        "a snapshot without new entries succeeds"
+    )
     assert raft_state(own)["snapshotIndex"] == after["snapshotIndex"]
     assert take_snapshot(own, OLD_RAFT).json["code"] == 0
     form = {"command": "doSnapshot", "groupId": "naming_persistent_service"}
-    assert call_http(own.port, "POST", RAFT, form=form).json["code"] == 0, "as the Java client sends it"
+    assert call_http(own.port, "POST", RAFT, form=form).json["code"] == 0, "the form that the Java client sends"
     assert call_http(own.port, "POST", "/nacos/v1/core/ops/raft", form=form).json == {
         "code": 200,
         "message": None,
@@ -103,7 +107,7 @@ def test_a_snapshot_is_taken_when_it_is_asked_for(own: NodeProcess) -> None:
     }
 
 
-def test_what_came_after_a_snapshot_and_what_is_in_it_are_there_after_a_restart(
+def test_snapshot_and_later_entries_survive_a_crash(
     tmp_path_factory: pytest.TempPathFactory,
 ) -> None:
     with NodeProcess(tmp_path_factory.mktemp("restarted")) as node:
@@ -121,14 +125,14 @@ def test_what_came_after_a_snapshot_and_what_is_in_it_are_there_after_a_restart(
 
 
 @pytest.mark.parametrize("command", ["removePeers", "changePeers", "restRaftCluster", "resetRaftCluster"])
-def test_what_could_lose_what_was_agreed_on_is_refused_by_name(own: NodeProcess, command: str) -> None:
+def test_unsafe_raft_commands_are_refused_with_an_alternative(own: NodeProcess, command: str) -> None:
     answer = operate(own, command=command, value="127.0.0.1:1")
     assert (answer.status, answer.json["code"]) == (400, 20002)
     assert f"{command} is not offered" in answer.json["data"]
     assert "/nacos/v3/admin/core/cluster/member" in answer.json["data"]
 
 
-def test_what_is_wrong_with_an_operation_is_named(own: NodeProcess) -> None:
+def test_invalid_raft_commands_are_refused(own: NodeProcess) -> None:
     def refusal(**wanted: str | None) -> str:
         answer = operate(own, **wanted)
         assert answer.status == 400, wanted
@@ -145,7 +149,7 @@ def test_what_is_wrong_with_an_operation_is_named(own: NodeProcess) -> None:
     assert "'x'" in old.json["message"]
 
 
-def test_members_are_not_looked_up_or_reported_and_the_right_way_is_named(own: NodeProcess) -> None:
+def test_member_lookup_is_refused_with_an_alternative(own: NodeProcess) -> None:
     for path in ("lookup", "node/list"):
         for root in ("/nacos/v3/admin/core/cluster", "/nacos/v2/core/cluster"):
             answer = call_http(own.port, "PUT", f"{root}/{path}", {"type": "file"})
@@ -153,30 +157,30 @@ def test_members_are_not_looked_up_or_reported_and_the_right_way_is_named(own: N
             assert "/nacos/v3/admin/core/cluster/member" in answer.json["data"]
 
 
-def test_ids_are_counted_by_one_counter(own: NodeProcess) -> None:
-    def told() -> dict[str, object]:
+def test_ids_operation_reports_one_counter(own: NodeProcess) -> None:
+    def id_generator() -> dict[str, object]:
         [generator] = call_http(own.port, "GET", "/nacos/v3/admin/core/ops/ids").json["data"]
         return dict(generator)
 
-    before = told()
+    before = id_generator()
     assert (before["resource"], before["info"]["workerId"]) == ("config", 0)  # type: ignore[index]
     form = {"dataId": phrases.unique("id"), "group": phrases.GROUP, "content": "x"}
     assert call_http(own.port, "POST", phrases.V1_CONFIG, form=form).text == "true"
     query = {"dataId": form["dataId"], "groupName": phrases.GROUP}
     shown = call_http(own.port, "GET", "/nacos/v3/admin/cs/config", query).json["data"]
-    assert told()["info"]["currentId"] == int(shown["id"]) == before["info"]["currentId"] + 1  # type: ignore[index]
+    assert id_generator()["info"]["currentId"] == int(shown["id"]) == before["info"]["currentId"] + 1  # type: ignore[index]
 
 
-def test_a_node_alone_tells_of_its_clients_as_of_a_cluster_of_one(own: NodeProcess) -> None:
+def test_single_node_reports_loads_like_a_cluster(own: NodeProcess) -> None:
     with GrpcConnection(own.grpc_port) as one, GrpcConnection(own.grpc_port) as other:
         ids = {one.set_up(), other.set_up()}
-        told = call_http(own.port, "GET", "/nacos/v3/admin/core/loader/cluster").json["data"]
-        [detail] = told.pop("detail")
-        assert told == {"completed": True, "threshold": "2.2"} | dict.fromkeys(("memberCount", "metricsCount"), 1) | (
+        report = call_http(own.port, "GET", "/nacos/v3/admin/core/loader/cluster").json["data"]
+        [detail] = report.pop("detail")
+        assert report == {"completed": True, "threshold": "2.2"} | dict.fromkeys(("memberCount", "metricsCount"), 1) | (
             dict.fromkeys(("max", "min", "avg", "total"), 2)
         )
         assert (detail["address"], detail["sdkConCount"]) == (own.address, 2)
-        assert detail["conCount"] > 2, "the one that asks is one, too"
+        assert detail["conCount"] > 2, "the connection of this request counts, too"
         assert 0 <= float(detail["cpu"]) <= 1
         assert float(detail["load"]) >= 0
         old = call_http(own.port, "GET", "/nacos/v2/core/loader/cluster").json
@@ -185,7 +189,7 @@ def test_a_node_alone_tells_of_its_clients_as_of_a_cluster_of_one(own: NodeProce
         assert call_http(own.port, "POST", "/nacos/v3/admin/core/loader/smartReloadCluster").json["data"] == "ignore"
 
 
-def test_version_2_asks_clients_to_leave_with_get_and_is_answered_with_a_word(own: NodeProcess) -> None:
+def test_v2_reload_uses_get_and_returns_a_word(own: NodeProcess) -> None:
     with GrpcConnection(own.grpc_port) as connection:
         wanted = connection.set_up()
         root = "/nacos/v2/core/loader"
@@ -197,7 +201,7 @@ def test_version_2_asks_clients_to_leave_with_get_and_is_answered_with_a_word(ow
 
 
 @pytest.mark.parametrize("factor", ["-1", "x", "nan", "inf"])
-def test_a_share_is_a_number(own: NodeProcess, factor: str) -> None:
+def test_invalid_loader_factor_is_refused(own: NodeProcess, factor: str) -> None:
     for name in ("loaderFactor", "loaderFactorStr"):
         path = "/nacos/v3/admin/core/loader/smartReloadCluster"
         answer = call_http(own.port, "POST", path, form={name: factor})

@@ -1,4 +1,4 @@
-"""Old APIs can be switched off, each kind alone; then every path of it answers 410, whoever would have answered."""
+"""Old APIs can be switched off separately for clients, administrators and consoles; their paths then return 410."""
 
 from __future__ import annotations
 
@@ -7,8 +7,8 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from nacos_core.server.compatibility import Audience, audience_of
-from nacos_core.server.http_api import ALL_ROUTES
+from nacos_core.server.endpoint import GET, Audience
+from support import api
 from support.node_process import NodeProcess
 from wire import phrases
 from wire.client import call_http
@@ -16,15 +16,15 @@ from wire.client import call_http
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-Without = tuple[Audience, NodeProcess]
-"""What is off, and the node where it is."""
+DisabledApi = tuple[Audience, NodeProcess]
+"""The audience whose API is off, and the node."""
 
-OLD = sorted(route for route in ALL_ROUTES if route[1].startswith(("/nacos/v1/", "/nacos/v2/")))
+OLD = sorted(route for route in api.ROUTES if route[1].startswith(("/nacos/v1/", "/nacos/v2/")))
 PROBES = {
     ("GET", f"/nacos/v{version}/console/health/{name}") for version in (1, 2) for name in ("liveness", "readiness")
 } | {("GET", "/nacos/v1/cs/health")}
 CONFIGS = "/nacos/v1/cs/configs"
-FOR_CONSOLES = [
+CONSOLE_VARIANTS = [
     ("GET", {"search": "accurate"}),
     ("GET", {"show": "all"}),
     ("GET", {"export": "true"}),
@@ -35,11 +35,11 @@ FOR_CONSOLES = [
     ("DELETE", {"delType": "ids"}),
     ("DELETE", {"beta": "true"}),
 ]
-"""What consoles ask under the path of clients."""
+"""Requests of consoles that share a path with requests of clients."""
 
 
 @pytest.fixture(scope="module", params=Audience)
-def without(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Without]:
+def disabled_api(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory) -> Iterator[DisabledApi]:
     audience: Audience = request.param
     with NodeProcess(tmp_path_factory.mktemp(audience.value), f"--api-compatibility-{audience.value}", "off") as node:
         yield audience, node
@@ -50,27 +50,27 @@ def is_gone(node: NodeProcess, method: str, path: str, query: dict[str, str] | N
     return call_http(node.port, method, path, query).status == 410
 
 
-def test_there_are_old_routes_of_the_core_and_of_handlers() -> None:
+def test_old_routes_have_all_audiences() -> None:
     assert len(OLD) > 80
-    assert {audience_of(*route) for route in OLD} == {None, *Audience}
+    assert {api.AUDIENCES[route] for route in OLD} == {None, *Audience}
 
 
-def test_every_old_route_is_gone_with_its_switch_and_only_then(without: Without) -> None:
-    off, node = without
-    assert [route for route in OLD if is_gone(node, *route)] == [route for route in OLD if audience_of(*route) is off]
+def test_switch_disables_exactly_its_old_routes(disabled_api: DisabledApi) -> None:
+    off, node = disabled_api
+    assert [route for route in OLD if is_gone(node, *route)] == [route for route in OLD if api.AUDIENCES[route] is off]
 
 
-def test_nothing_is_gone_that_nobody_has_switched_off(node: NodeProcess) -> None:
-    assert [route for route in ALL_ROUTES if is_gone(node, *route)] == []
+def test_all_routes_are_available_by_default(node: NodeProcess) -> None:
+    assert [route for route in api.ROUTES if is_gone(node, *route)] == []
 
 
-def test_what_is_new_stays_whatever_is_off(without: Without) -> None:
-    _, node = without
-    assert [route for route in ALL_ROUTES if route not in OLD and is_gone(node, *route)] == []
+def test_switches_do_not_disable_new_routes(disabled_api: DisabledApi) -> None:
+    _, node = disabled_api
+    assert [route for route in api.ROUTES if route not in OLD and is_gone(node, *route)] == []
 
 
-def test_probes_have_no_switch() -> None:
-    assert {route for route in OLD if audience_of(*route) is None} == PROBES
+def test_health_probes_cannot_be_disabled() -> None:
+    assert {route for route in OLD if api.AUDIENCES[route] is None} == PROBES
 
 
 @pytest.mark.parametrize(
@@ -92,40 +92,40 @@ def test_probes_have_no_switch() -> None:
         (Audience.CONSOLE, "GET", "/nacos/v2/console/namespace/list"),
     ],
 )
-def test_for_whom_a_path_is(audience: Audience, method: str, path: str) -> None:
-    assert audience_of(method, path) is audience
+def test_audience_of_old_routes(audience: Audience, method: str, path: str) -> None:
+    assert api.AUDIENCES[method, path] is audience
 
 
-def test_an_old_path_that_nobody_has_tagged_is_found() -> None:
-    with pytest.raises(LookupError, match="GET /nacos/v1/ns/instance/newest"):
-        audience_of("GET", "/nacos/v1/ns/instance/newest")
+def test_old_route_without_audience_is_an_error() -> None:
+    with pytest.raises(ValueError, match="GET /nacos/v1/ns/instance/newest"):
+        GET("/nacos/v1/ns/instance/newest")
 
 
-@pytest.mark.parametrize(("method", "query"), FOR_CONSOLES)
-def test_what_consoles_ask_under_the_path_of_clients_is_theirs(
-    without: Without, method: str, query: dict[str, str]
+@pytest.mark.parametrize(("method", "query"), CONSOLE_VARIANTS)
+def test_console_variants_follow_the_console_switch(
+    disabled_api: DisabledApi, method: str, query: dict[str, str]
 ) -> None:
-    off, node = without
+    off, node = disabled_api
     assert is_gone(node, method, CONFIGS, query) is (off is Audience.CONSOLE)
 
 
-def test_what_is_gone_says_so_in_the_shape_of_the_protocol(without: Without) -> None:
-    off, node = without
-    method, path = next(route for route in OLD if audience_of(*route) is off)
+def test_disabled_api_returns_the_error_of_the_protocol(disabled_api: DisabledApi) -> None:
+    off, node = disabled_api
+    method, path = next(route for route in OLD if api.AUDIENCES[route] is off)
     answer = call_http(node.port, method, path)
     assert {key: answer.json[key] for key in ("status", "error", "path")} == {
         "status": 410,
         "error": "Gone",
         "path": path,
     }
-    told = json.loads(answer.json["message"])
-    assert (told["code"], told["data"]) == (40000, None)
-    assert told["message"].startswith("Current API will be deprecated, ")
-    assert f"--api-compatibility-{off.value} off" in told["message"]
+    error = json.loads(answer.json["message"])
+    assert (error["code"], error["data"]) == (40000, None)
+    assert error["message"].startswith("Current API will be deprecated, ")
+    assert f"--api-compatibility-{off.value} off" in error["message"]
 
 
-def test_what_is_gone_changes_nothing(without: Without) -> None:
-    off, node = without
+def test_disabled_api_changes_nothing(disabled_api: DisabledApi) -> None:
+    off, node = disabled_api
     name = phrases.unique("gone")
     form = {"serviceName": name, "ip": "10.0.0.1", "port": 80}
     registered = call_http(node.port, "POST", phrases.V1_INSTANCE, form=form)
@@ -134,7 +134,7 @@ def test_what_is_gone_changes_nothing(without: Without) -> None:
     assert len(listed) == (0 if off is Audience.CLIENT else 1)
 
 
-def test_who_is_not_known_is_told_that_it_is_gone_too(tmp_path_factory: pytest.TempPathFactory) -> None:
+def test_disabled_api_returns_410_without_authentication(tmp_path_factory: pytest.TempPathFactory) -> None:
     arguments = ("--auth", "on", "--api-compatibility-client", "off")
     with NodeProcess(tmp_path_factory.mktemp("guarded"), *arguments) as node:
         assert is_gone(node, "GET", "/nacos/v1/ns/instance/list", {"serviceName": "s"})

@@ -1,4 +1,4 @@
-"""Switches, metrics and what probes and scrapers ask for."""
+"""Switches, metrics, health probes and other endpoints for operators and monitoring."""
 
 from __future__ import annotations
 
@@ -25,12 +25,12 @@ SWITCHES = (
     "/nacos/v2/ns/ops/switches",
     "/nacos/v3/admin/ns/ops/switches",
 )
-SAMPLE = re.compile(r'^(nacos_core_[a-z0-9_]+)(?:\{((?:[a-z_]+="(?:[^"\\\n]|\\.)*",?)+)\})? (-?[0-9.e+-]+)$')
+SAMPLE = re.compile(r'^([a-z][a-z0-9_]+)(?:\{((?:[a-zA-Z_]+="(?:[^"\\\n]|\\.)*",?)+)\})? (-?[0-9.e+-]+)$')
 
 
 @pytest.fixture(autouse=True)
 def defaults(node: NodeProcess) -> Iterator[None]:
-    """Other tests share the node."""
+    """Restore the defaults, because other tests share the node."""
     yield
     for entry, value in (("lightBeatEnabled", "true"), ("pushEnabled", "true"), ("overriddenServerStatus", "")):
         call_http(node.port, "PUT", SWITCHES[-1], form={"entry": entry, "value": value})
@@ -42,7 +42,7 @@ def switches(node: NodeProcess, path: str) -> dict[str, Any]:
 
 
 @pytest.mark.parametrize("path", SWITCHES)
-def test_a_switch_is_set_and_shown(node: NodeProcess, path: str) -> None:
+def test_switch_is_set_and_shown(node: NodeProcess, path: str) -> None:
     before = switches(node, path)
     assert (before["lightBeatEnabled"], before["checkTimes"], before["distroThreshold"]) == (True, 3, 0.7)
     assert before["tcpHealthParams"] == {"max": 5000, "min": 1000, "factor": 0.75}
@@ -55,7 +55,7 @@ def test_a_switch_is_set_and_shown(node: NodeProcess, path: str) -> None:
     assert call_http(node.port, "PUT", phrases.V1_BEAT, beat).json["lightBeatEnabled"] is False
 
 
-def test_a_switch_that_there_is_not_is_refused(node: NodeProcess) -> None:
+def test_unknown_switches_and_invalid_values_are_refused(node: NodeProcess) -> None:
     for form in ({"entry": "unheard", "value": "1"}, {"entry": "healthCheckTimes", "value": "0"}):
         answer = call_http(node.port, "PUT", SWITCHES[-1], form=form)
         assert (answer.status, answer.json["code"]) == (400, 20002)
@@ -64,17 +64,17 @@ def test_a_switch_that_there_is_not_is_refused(node: NodeProcess) -> None:
     assert call_http(node.port, "PUT", SWITCHES[-1], form={"value": "1"}).json["code"] == 10000
 
 
-def test_no_subscriber_is_told_while_pushes_are_off_and_all_are_afterwards(node: NodeProcess) -> None:
+def test_disabled_pushes_are_sent_after_reenabling(node: NodeProcess) -> None:
     name = phrases.unique("switched")
     with GrpcConnection(node.grpc_port) as connection:
         connection.set_up()
         connection.call("SubscribeServiceRequest", phrases.subscribe(name))
-        connection.settle(0.3)
+        connection.process_events(0.3)
         connection.pushes.clear()
         call_http(node.port, "PUT", SWITCHES[-1], form={"entry": "pushEnabled", "value": "false"})
         form = {"serviceName": name, "ip": "10.7.0.1", "port": 80}
         assert call_http(node.port, "POST", phrases.V1_INSTANCE, form=form).text == "ok"
-        connection.settle(0.5)
+        connection.process_events(0.5)
         assert connection.pushes == []
         call_http(node.port, "PUT", SWITCHES[-1], form={"entry": "pushEnabled", "value": "true"})
         (host,) = connection.wait_push("NotifySubscriberRequest").body["serviceInfo"]["hosts"]
@@ -84,7 +84,7 @@ def test_no_subscriber_is_told_while_pushes_are_off_and_all_are_afterwards(node:
 @pytest.mark.parametrize(
     "path", ["/nacos/v1/ns/ops/metrics", "/nacos/v2/ns/operator/metrics", "/nacos/v3/admin/ns/ops/metrics"]
 )
-def test_metrics_count_what_there_is(node: NodeProcess, path: str) -> None:
+def test_naming_metrics_count_the_registry(node: NodeProcess, path: str) -> None:
     def metrics(**fields: str) -> dict[str, Any]:
         answer = call_http(node.port, "GET", path, fields).json
         shown: dict[str, Any] = answer if "/v1/" in path else answer["data"]
@@ -102,28 +102,28 @@ def test_metrics_count_what_there_is(node: NodeProcess, path: str) -> None:
 
 
 @pytest.mark.parametrize("path", ["/nacos/v1/ns/operator/push/state", "/nacos/v1/ns/ops/push/state"])
-def test_an_operator_is_told_how_pushes_fare(node: NodeProcess, path: str) -> None:
+def test_push_metrics_are_reported(node: NodeProcess, path: str) -> None:
     name = phrases.unique("pushed")
     with GrpcConnection(node.grpc_port) as connection:
         connection.set_up()
         connection.call("SubscribeServiceRequest", phrases.subscribe(name))
         connection.wait_push("NotifySubscriberRequest")
-        connection.settle(0.2)
+        connection.process_events(0.2)
         assert call_http(node.port, "GET", path, {"reset": "true"}).json["reset"] is True
         none = {"succeed": 0, "total": 0, "ratio": 0, "reset": False}
         assert call_http(node.port, "GET", path).json == none
         connection.call("InstanceRequest", phrases.register(name))
         connection.wait_push("NotifySubscriberRequest")
-        connection.settle(0.2)
-        told = call_http(node.port, "GET", path, {"detail": "true"}).json
-    assert (told["succeed"], told["total"], told["ratio"]) == (1, 1, 1.0)
-    assert 0 <= told["detail"]["avgPushCost"] == told["detail"]["maxPushCost"] < 5000
-    told_ever = samples(call_http(node.port, "GET", "/nacos/actuator/prometheus").text)
-    assert told_ever['nacos_core_pushes_total{kind="service",result="acknowledged"}'] >= 2
+        connection.process_events(0.2)
+        statistics = call_http(node.port, "GET", path, {"detail": "true"}).json
+    assert (statistics["succeed"], statistics["total"], statistics["ratio"]) == (1, 1, 1.0)
+    assert 0 <= statistics["detail"]["avgPushCost"] == statistics["detail"]["maxPushCost"] < 5000
+    metrics = samples(call_http(node.port, "GET", "/nacos/actuator/prometheus").text)
+    assert metrics['nacos_core_pushes_total{kind="service",result="acknowledged"}'] >= 2
 
 
 @pytest.mark.parametrize("path", ["/nacos/v1/ns/health/checkers", "/nacos/v3/admin/ns/health/checkers"])
-def test_the_health_checkers_are_told(node: NodeProcess, path: str) -> None:
+def test_health_checkers_are_listed(node: NodeProcess, path: str) -> None:
     answer = call_http(node.port, "GET", path).json
     checkers = answer if "/v1/" in path else answer["data"]
     assert set(checkers) == {"TCP", "HTTP", "MYSQL", "NONE"}
@@ -131,7 +131,7 @@ def test_the_health_checkers_are_told(node: NodeProcess, path: str) -> None:
     assert checkers["HTTP"]["expectedResponseCode"] == 200
 
 
-def test_a_cluster_may_be_checked_as_mysql(node: NodeProcess) -> None:
+def test_cluster_accepts_a_mysql_health_checker(node: NodeProcess) -> None:
     name = phrases.unique("mysql")
     base = "/nacos/v3/admin/ns"
     assert call_http(node.port, "POST", f"{base}/service", {"serviceName": name}).json["code"] == 0
@@ -143,7 +143,7 @@ def test_a_cluster_may_be_checked_as_mysql(node: NodeProcess) -> None:
     assert detail["clusterMap"]["c"]["healthChecker"] == checker | {"type": "MYSQL"}
 
 
-def test_who_is_about_to_expire_is_told(node: NodeProcess) -> None:
+def test_missing_beats_are_reported(node: NodeProcess) -> None:
     name = phrases.unique("silent")
     metadata = json.dumps({"preserved.heart.beat.interval": "1000", "preserved.heart.beat.timeout": "3000"})
     form = {"serviceName": name, "ip": "10.7.0.3", "port": 80, "metadata": metadata}
@@ -161,16 +161,16 @@ def test_who_is_about_to_expire_is_told(node: NodeProcess) -> None:
 
 
 def samples(text: str) -> dict[str, float]:
-    """Every line is a comment or a sample, each family is announced, and none comes twice."""
+    """Parse Prometheus metrics. Check that each family has a type and that no sample occurs twice."""
     found: dict[str, float] = {}
     announced: set[str] = set()
     for line in text.splitlines():
         if line.startswith("# TYPE "):
             _, _, name, kind = line.split(" ")
             assert name not in announced
-            assert kind in ("gauge", "counter")
+            assert kind in ("gauge", "counter", "histogram")
             assert (kind == "counter") == name.endswith("_total")
-            announced.add(name)
+            announced |= {f"{name}_{part}" for part in ("bucket", "sum", "count")} if kind == "histogram" else {name}
         elif not line.startswith("# HELP "):
             sample = SAMPLE.match(line)
             assert sample is not None, line
@@ -181,7 +181,7 @@ def samples(text: str) -> dict[str, float]:
     return found
 
 
-def test_a_scraper_is_told_everything(node: NodeProcess) -> None:
+def test_prometheus_metrics_are_complete(node: NodeProcess) -> None:
     def scrape() -> dict[str, float]:
         answer = call_http(node.port, "GET", "/nacos/actuator/prometheus")
         assert answer.status == 200
@@ -210,7 +210,7 @@ def test_a_scraper_is_told_everything(node: NodeProcess) -> None:
     assert f'version="{__version__}"' in info
 
 
-def test_probes_of_the_actuator_and_of_the_console_are_answered(node: NodeProcess) -> None:
+def test_actuator_and_console_probes_are_answered(node: NodeProcess) -> None:
     assert call_http(node.port, "GET", "/nacos/actuator/health").json == {"status": "UP"}
     for probe in ("liveness", "readiness"):
         answer = call_http(node.port, "GET", f"/nacos/v3/console/health/{probe}")
@@ -219,10 +219,15 @@ def test_probes_of_the_actuator_and_of_the_console_are_answered(node: NodeProces
         assert call_http(node.port, "GET", f"/nacos/actuator/{dump}").status == 404
 
 
-def test_the_console_is_told_of_the_server(node: NodeProcess) -> None:
+def test_console_gets_the_server_state(node: NodeProcess) -> None:
     console = "/nacos/v3/console"
     state = call_http(node.port, "GET", f"{console}/server/state").json
-    assert (state["version"], state["standalone_mode"]) == (__version__, "standalone")
+    assert (state["version"], state["startup_mode"]) == (__version__, "standalone")
+    assert state["standalone_mode"] == "standalone", "the name in Nacos 1 and 2"
+    assert (state["console_ui_enabled"], state["auth_admin_request"]) == ("true", "false"), "Nacos shows its pages"
+    assert (state["login_page_enabled"], state["auth_system_type"]) == ("false", "nacos")
+    assert (state["config_retention_days"], state["defaultMaxSize"]) == ("30", "102400")
+    assert all(value is None or isinstance(value, str) for value in state.values())
     nodes = call_http(node.port, "GET", f"{console}/core/cluster/nodes").json["data"]
     assert [member["address"] for member in nodes] == [node.address]
     assert call_http(node.port, "GET", f"{console}/core/cluster/nodes", {"keyword": "nowhere"}).json["data"] == []
@@ -230,6 +235,12 @@ def test_the_console_is_told_of_the_server(node: NodeProcess) -> None:
         assert call_http(node.port, "GET", f"{console}/server/{page}").json["code"] == 0
 
 
-def test_a_node_that_took_a_free_port_says_which(node: NodeProcess) -> None:
+def test_console_cannot_make_members_leave(node: NodeProcess) -> None:
+    path = "/nacos/v3/console/core/cluster/server/leave"
+    answer = call_http(node.port, "POST", path, form=json.dumps([node.address]).encode())
+    assert (answer.status, "/nacos/v3/admin/core/cluster/member" in answer.json["data"]) == (501, True)
+
+
+def test_node_reports_the_free_port_it_uses(node: NodeProcess) -> None:
     state = call_http(node.port, "GET", "/nacos/v3/admin/core/state").json["data"]
     assert state["server_port"] == str(node.port)

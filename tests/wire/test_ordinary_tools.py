@@ -1,4 +1,4 @@
-"""HTTP as curl, browsers, probes, load balancers and monitors send it, apart from clients of the protocol."""
+"""HTTP as curl, browsers, probes, load balancers and monitoring send it."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ MULTIPART = {"Content-Type": "multipart/form-data; boundary=mark"}
 
 
 def parts(fields: Mapping[str, str]) -> bytes:
-    """As `curl -F` sends them."""
+    """Build a multipart form as `curl -F` does."""
     each = [f'--mark\r\nContent-Disposition: form-data; name="{name}"\r\n\r\n{fields[name]}\r\n' for name in fields]
     return "".join([*each, "--mark--\r\n"]).encode()
 
@@ -43,7 +43,7 @@ def publish(node: NodeProcess, data_id: str, text: str = "x", **headers: str) ->
 # --- forms
 
 
-def test_forms_of_several_parts_are_read_by_core_and_handlers(node: NodeProcess) -> None:
+def test_multipart_forms_are_read_by_core_and_python(node: NodeProcess) -> None:
     name, text = phrases.unique("parts"), '<a b="1&2">x + y %41</a>\r\n'
     body = parts({"dataId": name, "group": phrases.GROUP, "content": text, "type": "xml"})
     assert call_http(node.port, "POST", phrases.V1_CONFIG, form=body, headers=MULTIPART).text == "true"
@@ -53,14 +53,14 @@ def test_forms_of_several_parts_are_read_by_core_and_handlers(node: NodeProcess)
     assert call_http(node.port, "POST", phrases.V1_INSTANCE, form=body, headers=MULTIPART).text == "ok"
 
 
-def test_a_form_of_parts_without_its_boundary_says_so(node: NodeProcess) -> None:
+def test_multipart_form_without_boundary_is_refused(node: NodeProcess) -> None:
     headers = {"Content-Type": "multipart/form-data"}
     answer = call_http(node.port, "POST", phrases.V1_CONFIG, form=parts({"dataId": "a"}), headers=headers)
     assert (answer.status, "boundary" in answer.text) == (400, True)
 
 
 @pytest.mark.parametrize("text", ["a: x?b=1&c=2", "db:\n  url: jdbc:x?a=b&c=d\nnext: 1", "a=1&  b: 2", "a&b\nc"])
-def test_a_content_that_was_not_encoded_is_refused_instead_of_cut(node: NodeProcess, text: str) -> None:
+def test_unencoded_content_is_refused_instead_of_truncated(node: NodeProcess, text: str) -> None:
     name = phrases.unique("plain")
     body = f"dataId={name}&group={phrases.GROUP}&content={text}".encode()
     headers = {"Content-Type": "application/x-www-form-urlencoded"}
@@ -69,7 +69,7 @@ def test_a_content_that_was_not_encoded_is_refused_instead_of_cut(node: NodeProc
     assert content(node, name).status == 404
 
 
-def test_known_parameters_may_follow_a_content_that_was_not_encoded(node: NodeProcess) -> None:
+def test_unencoded_content_may_precede_known_parameters(node: NodeProcess) -> None:
     name = phrases.unique("plain")
     body = f"dataId={name}&group={phrases.GROUP}&content=a: b=c&type=yaml&username=x&namespaceId=".encode()
     headers = {"Content-Type": "application/x-www-form-urlencoded"}
@@ -77,12 +77,12 @@ def test_known_parameters_may_follow_a_content_that_was_not_encoded(node: NodePr
     assert content(node, name).text == "a: b=c"
 
 
-def test_names_of_other_versions_mean_the_same(node: NodeProcess) -> None:
+def test_parameter_names_of_all_versions_are_accepted(node: NodeProcess) -> None:
     name, namespace = phrases.unique("names"), "other-names"
     v3 = {"dataId": name, "groupName": phrases.GROUP, "namespaceId": namespace}
     v1 = {"dataId": name, "group": phrases.GROUP, "tenant": namespace}
     assert call_http(node.port, "POST", phrases.V1_CONFIG, form=v3 | {"content": "1"}).text == "true"
-    assert content(node, name).status == 404, "it is not in the default namespace"
+    assert content(node, name).status == 404, "the default namespace must not contain it"
     for names in (v1, v3):
         assert call_http(node.port, "GET", phrases.V1_CONFIG, names).text == "1"
         assert call_http(node.port, "GET", phrases.V3_CONFIG, names).json["data"]["content"] == "1"
@@ -94,54 +94,54 @@ def test_names_of_other_versions_mean_the_same(node: NodeProcess) -> None:
 @pytest.mark.parametrize(
     "flag", [{"beta": "false"}, {"beta": "TRUE"}, {"export": "false"}, {"exportV2": "false"}, {"show": "one"}], ids=str
 )
-def test_a_flag_that_is_off_does_not_hide_a_content(node: NodeProcess, flag: dict[str, str]) -> None:
+def test_disabled_flags_do_not_hide_the_content(node: NodeProcess, flag: dict[str, str]) -> None:
     name = phrases.unique("flags")
     assert publish(node, name).text == "true"
     assert (content(node, name, **flag).status, content(node, name, **flag).text) == (200, "x")
     assert content(node, name + "-absent", **flag).status == 404
 
 
-def test_metadata_that_is_no_json_is_a_wrong_parameter(node: NodeProcess) -> None:
+def test_metadata_with_malformed_json_is_refused(node: NodeProcess) -> None:
     form = {"serviceName": phrases.unique("metadata"), "ip": "10.0.0.1", "port": "80"}
     assert call_http(node.port, "POST", phrases.V1_INSTANCE, form=form).text == "ok"
     answer = call_http(node.port, "PUT", phrases.V1_INSTANCE, form=form | {"metadata": "{bad"})
     assert (answer.status, "metadata format incorrect" in answer.text) == (400, True)
 
 
-# --- methods, paths and the first page
+# --- methods, paths and the start page
 
 
 @pytest.mark.parametrize("path", [*PROBES, "/nacos", "/nacos/v3/api-docs", "/nacos/v1/ns/unknown"])
-def test_head_is_get_without_the_body(node: NodeProcess, path: str) -> None:
+def test_head_returns_the_headers_of_get(node: NodeProcess, path: str) -> None:
     got, headed = (call_http(node.port, method, path) for method in ("GET", "HEAD"))
     assert (headed.status, headed.content) == (got.status, b"")
     assert headed.headers["content-length"] == str(len(got.content))
 
 
 @pytest.mark.parametrize("path", [*PROBES, "/"])
-def test_options_is_a_probe_that_names_the_methods(node: NodeProcess, path: str) -> None:
+def test_options_lists_the_methods_without_cors(node: NodeProcess, path: str) -> None:
     answer = call_http(node.port, "OPTIONS", path)
     assert (answer.status, answer.content, answer.headers["allow"]) == (200, b"", "GET, HEAD, OPTIONS")
     assert not [name for name in answer.headers if name.startswith("access-control")]
 
 
 @pytest.mark.parametrize("path", ["{}/", "/{}", "{}//", "/nacos/%61ctuator/health"])
-def test_odd_spellings_of_a_path_are_understood(node: NodeProcess, path: str) -> None:
+def test_extra_slashes_and_encoded_paths_are_accepted(node: NodeProcess, path: str) -> None:
     assert call_http(node.port, "GET", path.format(PROBES[0])).json == {"status": "UP"}
 
 
-def test_the_first_page_is_for_people_and_programs(node: NodeProcess) -> None:
+def test_front_page_is_html_or_json(node: NodeProcess) -> None:
     assert call_http(node.port, "GET", "/").headers["location"] == "/nacos/"
     page = call_http(node.port, "GET", "/nacos/")
     assert (page.status, page.headers["content-type"]) == (200, "text/html;charset=UTF-8")
-    told = call_http(node.port, "GET", "/nacos", headers={"Accept": "application/json"}).json
-    assert told["name"] == "nacos-core"
-    for path in told["links"].values():
+    links = call_http(node.port, "GET", "/nacos", headers={"Accept": "application/json"}).json
+    assert links["name"] == "nacos-core"
+    for path in links["links"].values():
         assert call_http(node.port, "GET", path).status == 200
         assert f'href="{path}"' in page.text
 
 
-# --- pages of other sites
+# --- requests from other web sites
 
 
 @pytest.mark.parametrize(
@@ -154,7 +154,7 @@ def test_the_first_page_is_for_people_and_programs(node: NodeProcess) -> None:
     ],
     ids=str,
 )
-def test_a_page_of_another_site_can_change_nothing(node: NodeProcess, headers: dict[str, str]) -> None:
+def test_requests_from_other_sites_are_refused(node: NodeProcess, headers: dict[str, str]) -> None:
     name = phrases.unique("foreign")
     refused: list[tuple[str, str, dict[str, Any]]] = [
         ("POST", phrases.V1_CONFIG, {"dataId": name, "group": phrases.GROUP, "content": "x"}),
@@ -164,11 +164,11 @@ def test_a_page_of_another_site_can_change_nothing(node: NodeProcess, headers: d
     ]
     for method, path, fields in refused:
         answer = call_http(node.port, method, path, fields, headers=headers)
-        assert (answer.status, "page" in answer.json["message"]) == (403, True), (method, path)
+        assert (answer.status, "ages of " in answer.json["message"]) == (403, True), (method, path)
     assert content(node, name).status == 404
 
 
-def test_pages_of_the_node_itself_may_change_something(node: NodeProcess) -> None:
+def test_requests_from_own_pages_are_accepted(node: NodeProcess) -> None:
     for headers in ({"Origin": f"http://127.0.0.1:{node.port}"}, {"Sec-Fetch-Site": "same-origin"}):
         assert publish(node, phrases.unique("own"), **headers).text == "true"
 
@@ -176,8 +176,8 @@ def test_pages_of_the_node_itself_may_change_something(node: NodeProcess) -> Non
 # --- connections
 
 
-def test_a_client_that_sends_all_of_a_refused_body_sees_the_answer(node: NodeProcess) -> None:
-    """Closed with unread bytes, the connection would be reset while the client still writes."""
+def test_client_can_read_the_refusal_of_a_large_body(node: NodeProcess) -> None:
+    """Closing a connection with unread data would reset it while the client still writes."""
     size = 40 * 1024 * 1024
     with socket.create_connection(("127.0.0.1", node.port), 60) as raw:
         raw.sendall(b"POST /nacos/v1/cs/configs HTTP/1.1\r\nHost: a\r\nContent-Length: %d\r\n\r\n" % size)
@@ -189,17 +189,17 @@ def test_a_client_that_sends_all_of_a_refused_body_sees_the_answer(node: NodePro
     assert received.startswith(b"HTTP/1.1 413 ")
 
 
-def test_both_loopback_addresses_answer(node: NodeProcess) -> None:
+def test_node_listens_on_both_loopback_addresses(node: NodeProcess) -> None:
     try:
         socket.create_server(("::1", 0), family=socket.AF_INET6).close()
     except OSError:
-        pytest.skip("there is no IPv6 here")
+        pytest.skip("this machine has no IPv6")
     assert call_http(node.port, "GET", PROBES[0], host="::1").status == 200
     with GrpcConnection(node.grpc_port, "::1") as connection:
         assert connection.call("ServerCheckRequest", {}).body["success"] is True
 
 
-def test_the_list_of_servers_is_read_by_each_client(node: NodeProcess) -> None:
+def test_server_list_has_the_line_ends_of_each_client(node: NodeProcess) -> None:
     address = f"127.0.0.1:{node.port}"
     assert call_http(node.port, "GET", "/nacos/serverlist").text == f"{address}\n"
     node_js = {"User-Agent": "Nacos-Java-Client:v1.0.0"}

@@ -1,4 +1,4 @@
-"""Lists come in pages: how many are on one if nobody says, how many there are, and what is beyond the last."""
+"""Page size, total count and last page of all paged lists."""
 
 from __future__ import annotations
 
@@ -15,13 +15,13 @@ if TYPE_CHECKING:
     from support.node_process import NodeProcess
 
     Fill = Callable[[NodeProcess, str, int], dict[str, str]]
-    """Makes so many of what is listed, all by a name of the test's own, and says what to ask for."""
+    """Creates `count` items under a unique name and returns the query that lists them."""
 
 ADMIN, CONSOLE = "/nacos/v3/admin", "/nacos/v3/console"
 V3_INSTANCE = f"{ADMIN}/ns/instance"
 CONFIG = f"{ADMIN}/cs/config"
 SIZE = 100
-"""Of a page of version 3 (protocol/http.md section 6.2)."""
+"""Default page size of v3 (protocol/http.md section 6.2)."""
 
 
 def post(node: NodeProcess, path: str, **form: Any) -> None:
@@ -71,39 +71,39 @@ def subscribers(node: NodeProcess, name: str, count: int) -> dict[str, str]:
         (f"{CONSOLE}/cs/config/list", configs),
     ],
 )
-def test_a_page_has_a_hundred_unless_said(node: NodeProcess, path: str, fill: Fill) -> None:
+def test_default_page_size_is_100(node: NodeProcess, path: str, fill: Fill) -> None:
     asked = fill(node, phrases.unique("page"), SIZE + 1)
 
     def page(**query: int) -> dict[str, Any]:
         shown: dict[str, Any] = call_http(node.port, "GET", path, asked | query).json["data"]
         return shown
 
-    def figures(shown: dict[str, Any]) -> tuple[int, int, int, int]:
+    def summary(shown: dict[str, Any]) -> tuple[int, int, int, int]:
         return (shown["totalCount"], shown["pageNumber"], shown["pagesAvailable"], len(shown["pageItems"]))
 
-    assert figures(page()) == (SIZE + 1, 1, 2, SIZE)
-    assert figures(page(pageNo=2)) == (SIZE + 1, 2, 2, 1)
-    assert figures(page(pageNo=3)) == (SIZE + 1, 3, 2, 0)
-    assert figures(page(pageNo=2, pageSize=40)) == (SIZE + 1, 2, 3, 40)
-    assert figures(page(pageSize=SIZE + 1)) == (SIZE + 1, 1, 1, SIZE + 1)
+    assert summary(page()) == (SIZE + 1, 1, 2, SIZE)
+    assert summary(page(pageNo=2)) == (SIZE + 1, 2, 2, 1)
+    assert summary(page(pageNo=3)) == (SIZE + 1, 3, 2, 0)
+    assert summary(page(pageNo=2, pageSize=40)) == (SIZE + 1, 2, 3, 40)
+    assert summary(page(pageSize=SIZE + 1)) == (SIZE + 1, 1, 1, SIZE + 1)
     parts = [page(pageNo=number, pageSize=40)["pageItems"] for number in (1, 2, 3)]
     assert [each for part in parts for each in part] == page(pageSize=SIZE + 1)["pageItems"]
 
 
 @pytest.mark.parametrize("api", [ADMIN, CONSOLE, "/nacos/v2"])
-def test_a_page_of_history_has_a_hundred_unless_said(node: NodeProcess, api: str) -> None:
-    asked = events(node, phrases.unique("page"), SIZE)  # as many as are kept
+def test_default_page_size_of_history_is_100(node: NodeProcess, api: str) -> None:
+    asked = events(node, phrases.unique("page"), SIZE)  # the history keeps no more events
     shown = call_http(node.port, "GET", f"{api}/cs/history/list", asked).json["data"]
     assert (shown["totalCount"], shown["pagesAvailable"], len(shown["pageItems"])) == (SIZE, 1, SIZE)
 
 
-def test_version_2_lists_twenty_services(node: NodeProcess) -> None:
+def test_v2_lists_twenty_services_by_default(node: NodeProcess) -> None:
     asked = services(node, phrases.unique("page"), 21)
     shown = call_http(node.port, "GET", "/nacos/v2/ns/service/list", asked).json["data"]
     assert (shown["count"], len(shown["services"])) == (21, 20)
 
 
-def test_version_1_lists_many_subscribers(node: NodeProcess) -> None:
+def test_v1_lists_all_subscribers(node: NodeProcess) -> None:
     asked = subscribers(node, phrases.unique("page"), SIZE + 1)
     shown = call_http(node.port, "GET", "/nacos/v1/ns/service/subscribers", asked).json
     assert (shown["count"], len(shown["subscribers"])) == (SIZE + 1, SIZE + 1)

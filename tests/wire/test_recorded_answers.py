@@ -1,6 +1,6 @@
-"""What Nacos 3.1 answered, asked again of an empty node: HTTP first, then gRPC on one connection, then its pushes.
+"""Replay of requests recorded with Nacos 3.1 against an empty node: HTTP, gRPC on one connection, and its pushes.
 
-An answer that belongs to later work waits in a list with its reason; it has to leave the list when it comes to pass.
+Differences that are accepted for now are listed with a reason. A test fails if a listed difference no longer exists.
 """
 
 from __future__ import annotations
@@ -27,10 +27,10 @@ GRPC: dict[str, list[dict[str, Any]]] = json.loads((ANSWERS / "grpc.json").read_
 DEFERRED_HTTP: dict[str, str] = {}
 DEFERRED_GRPC: dict[str, str] = {}
 ADDED_GRPC = {"LockOperationRequest": ("fencingToken", int)}
-"""What is told beyond the recorded answer, for clients that know of it."""
+"""Fields that we add to a recorded response, with their types."""
 
 LAST_REQUEST = "NamingFuzzyWatchRequest"
-"""The recording ended before what it led to was acknowledged, and so before what would have followed."""
+"""The recording ended before the client acknowledged the push after this request, so the replay sends none."""
 
 PUSH_FOLLOWS = {
     "InstanceRequest",
@@ -39,12 +39,12 @@ PUSH_FOLLOWS = {
     "publish while listened to",
     "ConfigRemoveRequest",
 }
-"""Requests that cause a push, which has to arrive before the next request or it would be merged with the next one."""
+"""Requests that cause a push. The replay waits for it, because the server would merge it with the next push."""
 
 
 @dataclass
 class Replay:
-    """Every answer of the node to the recorded requests."""
+    """All responses and pushes of the node during the replay."""
 
     http: dict[str, HttpAnswer] = field(default_factory=dict)
     grpc: dict[str, GrpcAnswer] = field(default_factory=dict)
@@ -80,17 +80,17 @@ def replay_grpc(connection: GrpcConnection, done: Replay) -> None:
             connection.acknowledges = False
         done.grpc[entry["name"]] = connection.call(asked["type"], body)
         if entry["name"] in PUSH_FOLLOWS:
-            wait_for_one_more(connection, seen)
-    connection.settle(0.8)
+            wait_for_next_push(connection, seen)
+    connection.process_events(0.8)
     done.pushes = connection.pushes
 
 
-def wait_for_one_more(connection: GrpcConnection, seen: int) -> None:
-    """The next push, or the time that the recording left for it."""
+def wait_for_next_push(connection: GrpcConnection, seen: int) -> None:
+    """Wait for the next push, but not longer than the recording did."""
     for _ in range(8):
         if len(connection.pushes) > seen:
             return
-        connection.settle(0.1)
+        connection.process_events(0.1)
 
 
 @pytest.mark.parametrize("entry", HTTP, ids=lambda entry: entry["name"])
@@ -109,20 +109,20 @@ def test_grpc(replay: Replay, entry: dict[str, Any]) -> None:
     expect(found, DEFERRED_GRPC.get(entry["name"]))
 
 
-def test_pushes_come_in_the_recorded_order_and_shape(replay: Replay) -> None:
+def test_pushes_match_the_recorded_ones(replay: Replay) -> None:
     recorded = [entry["push"] for entry in GRPC["pushes"]]
     assert [push.kind for push in replay.pushes] == [push["type"] for push in recorded]
     for push, ours in zip(recorded, replay.pushes, strict=True):
         assert differences(push["body"], ours.body, ours.kind) == []
 
 
-def test_each_push_has_an_id_of_its_own(replay: Replay) -> None:
+def test_pushes_have_unique_request_ids(replay: Replay) -> None:
     ids = [push.body["requestId"] for push in replay.pushes if "requestId" in push.body]
     assert len(set(ids)) == len(ids) > 0
 
 
-def test_last_ref_time_strictly_grows_between_lists_that_differ(replay: Replay) -> None:
-    """Go and Python clients discard a list whose lastRefTime is equal to the one they hold."""
+def test_last_ref_time_differs_between_different_lists(replay: Replay) -> None:
+    """Go and Python SDKs discard a list whose lastRefTime equals the one they have."""
     answered = [answer.body.get("serviceInfo") for answer in replay.grpc.values()]
     pushed = [push.body.get("serviceInfo") for push in replay.pushes]
     lists = [info for info in answered + pushed if info and info["name"] == "demo-grpc"]
@@ -136,7 +136,7 @@ def expect(found: list[str], deferred: str | None) -> None:
     if deferred is None:
         assert found == []
     else:
-        assert found, f"as recorded now: take it off the list of what waits ({deferred})"
+        assert found, f"the difference no longer exists: remove it from the list ({deferred})"
 
 
 def http_differences(entry: dict[str, Any], ours: HttpAnswer) -> list[str]:

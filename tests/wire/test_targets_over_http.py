@@ -1,4 +1,4 @@
-"""Instances as Prometheus asks for them, as targets."""
+"""Instances as targets for the HTTP service discovery of Prometheus."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ def ask(node: NodeProcess, *names: str) -> HttpAnswer:
 
 
 def targets(node: NodeProcess, *names: str) -> dict[str, dict[str, Any]]:
-    """Labels by target."""
+    """Return the labels of each target."""
     answer = ask(node, *names)
     assert answer.status == 200
     assert answer.headers["content-type"].replace(" ", "").lower() == "application/json;charset=utf-8"
@@ -36,7 +36,7 @@ def targets(node: NodeProcess, *names: str) -> dict[str, dict[str, Any]]:
     return {each["targets"][0]: each["labels"] for each in answer.json}
 
 
-def test_instances_are_told_with_what_a_scraper_wants_to_know(node: NodeProcess) -> None:
+def test_prometheus_targets_have_labels(node: NodeProcess) -> None:
     namespace = phrases.unique("scraped")
     metadata = '{"__metrics_path__":"/m","app.kubernetes.io/name":"shop","0day":"x","__meta_serviceName":"forged"}'
     register(node, namespace, "orders", "10.9.0.1", metadata=metadata, clusterName="c1", groupName="g")
@@ -64,9 +64,9 @@ def test_instances_are_told_with_what_a_scraper_wants_to_know(node: NodeProcess)
     }
 
 
-def test_all_those_of_a_namespace_or_those_of_a_service_are_told(node: NodeProcess) -> None:
+def test_prometheus_targets_are_filtered(node: NodeProcess) -> None:
     one, other = phrases.unique("scraped"), phrases.unique("scraped")
-    for number in range(50):  # more than are looked at in one piece
+    for number in range(50):  # more than the server scans in one slice
         register(node, one, f"s{number}", f"10.9.1.{number}")
     register(node, one, "s1", "10.9.2.1", groupName="g")
     register(node, other, "s1", "10.9.3.1")
@@ -76,15 +76,15 @@ def test_all_those_of_a_namespace_or_those_of_a_service_are_told(node: NodeProce
     assert targets(node, one, "s1").keys() == {"10.9.1.1:80", "10.9.2.1:80"}
     assert targets(node, one, "g@@s1").keys() == {"10.9.2.1:80"}
     assert targets(node, one, "s").keys() == targets(node, phrases.unique("scraped")).keys() == set()
-    assert list(targets(node, one)) == list(targets(node, one)), "in an order of their own"
+    assert list(targets(node, one)) == list(targets(node, one)), "the order is stable"
 
 
 @pytest.mark.parametrize("path", ["/namespaceId", "/namespaceId/", "/namespaceId/a/service", "/namespaceId/a/service/"])
-def test_a_path_that_is_cut_off_is_none(node: NodeProcess, path: str) -> None:
+def test_incomplete_path_is_not_found(node: NodeProcess, path: str) -> None:
     assert call_http(node.port, "GET", ALL + path).status == 404
 
 
-def test_other_methods_are_not_for_these(node: NodeProcess) -> None:
+def test_targets_refuse_post(node: NodeProcess) -> None:
     for path in (ALL, f"{ALL}/namespaceId/a", f"{ALL}/namespaceId/a/service/b"):
         answer = call_http(node.port, "POST", path)
         assert (answer.status, answer.headers["allow"]) == (405, "GET, HEAD, OPTIONS")

@@ -1,7 +1,7 @@
-"""Clients that write a request in two parts, as the Rust client's gRPC stack and many HTTP libraries do.
+"""Clients that write a request in two parts, as the gRPC library of the Rust SDK and many HTTP libraries do.
 
-Nagle's algorithm (RFC 896) holds such a client's second part back until the first is acknowledged, and an
-acknowledgement that waits for an answer to travel with (RFC 9293 section 3.8.6.3) comes about 40 ms later.
+Nagle's algorithm (RFC 896) delays the second part until the server acknowledges the first one. A delayed
+acknowledgement (RFC 9293 section 3.8.6.3), which waits for data to send with it, takes about 40 ms.
 """
 
 from __future__ import annotations
@@ -18,7 +18,7 @@ from support.patience import PATIENCE_S
 if TYPE_CHECKING:
     from support.node_process import NodeProcess
 
-REQUESTS_COUNT = 30  # the first dozen segments of a connection are acknowledged at once in any case
+REQUESTS_COUNT = 30  # Linux acknowledges the first dozen segments of a connection without delay
 FORM = b"serviceName=two-writes&ip=10.0.0.1&port=80"
 HEAD = (
     b"POST /nacos/v1/ns/instance HTTP/1.1\r\nHost: x\r\nContent-Type: application/x-www-form-urlencoded\r\n"
@@ -27,8 +27,8 @@ HEAD = (
 
 
 @pytest.mark.process
-@pytest.mark.skipif(sys.platform != "linux", reason="elsewhere the system alone decides when to acknowledge")
-def test_the_first_part_of_a_request_is_acknowledged_without_delay(node: NodeProcess) -> None:
+@pytest.mark.skipif(sys.platform != "linux", reason="only Linux lets a server acknowledge without delay")
+def test_first_part_of_a_request_is_acknowledged_at_once(node: NodeProcess) -> None:
     with socket.create_connection((node.host, node.port), timeout=PATIENCE_S) as client:
         client.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 0)
         began = time.monotonic()

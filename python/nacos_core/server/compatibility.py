@@ -1,144 +1,46 @@
-"""The paths of versions 1 and 2: for whom each is, and which of them a node does not answer (protocol/http.md 1.1).
+"""Options that retire the endpoints of versions 1 and 2 (docs/protocol/http.md section 1.1).
 
-All are answered unless the settings say otherwise. Probes have no switch: what looks whether a node runs must not be
-cut off with the API of its time. The core is told the routes that are retired, so that it hands them up.
+By default, all of them are answered. Each endpoint declares its audience (endpoint.py). Probes have no option, because
+load balancers and supervisors must not lose a node with the API of its time. The core gets the retired routes, so that
+it delegates their requests.
 """
 
-from collections.abc import Callable, Iterable, Mapping
-from enum import Enum
+from collections.abc import Iterable
 from typing import TYPE_CHECKING, Final
 
-from nacos_core.server import pages
+from nacos_core.server.endpoint import Audience, Route
+from nacos_core.server.responses import DEPRECATED, Result, to_json
 
 if TYPE_CHECKING:
-    from nacos_core._core import HttpRequest
     from nacos_core.settings import Settings
-
-Route = tuple[str, str]
-"""Method and path."""
-
-
-class Audience(Enum):
-    """Whom an old path serves; the value is the end of the name of its switch."""
-
-    CLIENT = "client"
-    ADMIN = "admin"
-    CONSOLE = "console"
-
-
-_OLD: Final = ("/nacos/v1/", "/nacos/v2/")
-_DEPRECATED: Final = 40000
-"""The code of section 8."""
-
-
-def _below(root: str, *paths: str) -> frozenset[str]:
-    return frozenset(f"/nacos/{root}{path}" for path in paths)
-
-
-_PROBES: Final = _below("v1/cs/", "health") | frozenset(
-    f"/nacos/{version}/console/health/{name}" for version in ("v1", "v2") for name in ("liveness", "readiness")
-)
-_CLIENT: Final = {
-    "/nacos/v1/ns/instance": ("POST", "DELETE"),
-    "/nacos/v1/ns/instance/beat": ("PUT",),
-    "/nacos/v1/ns/instance/list": ("GET",),
-    "/nacos/v1/ns/service/list": ("GET",),
-    "/nacos/v1/ns/operator/metrics": ("GET",),
-    "/nacos/v1/ns/ops/metrics": ("GET",),
-    "/nacos/v1/cs/configs": ("GET", "POST", "DELETE"),
-    "/nacos/v1/cs/configs/listener": ("POST",),
-    "/nacos/v1/auth/login": ("POST",),
-    "/nacos/v1/auth/users/login": ("POST",),
-}
-"""What clients of 1.x live on; other methods of these paths are for others."""
-
-_ADMIN: Final = (
-    _below("v1/core/", "cluster/self", "cluster/nodes", "cluster/simple/nodes", "cluster/health", "ops/raft")
-    | _below("v2/core/cluster/", "node/self", "node/list", "node/self/health", "lookup")
-    | _below("v2/core/", "ops/raft")
-    | _below("v2/core/loader/", "current", "cluster", "reloadClient", "reloadCurrent", "smartReloadCluster")
-    | _below("v1/cs/", "configs/listener", "listener", "capacity")
-    | _below("v1/ns/", "instance", "instance/metadata/batch", "instance/statuses", "cluster")
-    | _below("v1/ns/health", "", "/checkers", "/instance", "/server")
-    | _below("v1/ns/service", "", "/names", "/subscribers", "/selector/types")
-    | _below("v1/ns/", "operator/switches", "operator/distro/client", "operator/log", "ops/switches", "ops/log")
-    | _below("v1/ns/", "operator/push/state", "ops/push/state")
-    | _below("v2/cs/", "config")
-    | _below("v2/ns/instance", "", "/list", "/beat", "/metadata/batch")
-    | _below("v2/ns/", "service", "service/list", "catalog/instances", "health/instance")
-    | _below("v2/ns/client", "", "/list", "/publish/list", "/subscribe/list")
-    | _below("v2/ns/client/service/", "publisher/list", "subscriber/list")
-    | _below("v2/ns/operator/", "switches", "metrics", "log")
-    | _below("v2/ns/ops/", "switches", "metrics", "log")
-)
-_CONSOLE: Final = (
-    _below("v1/console/", "namespaces", "server/state")
-    | _below("v1/auth/users", "", "/search", "/admin")
-    | _below("v1/auth/", "roles", "roles/search", "permissions")
-    | _below("v1/ns/catalog/", "services", "service", "instances")
-    | _below("v1/cs/configs/", "catalog")
-    | _below("v1/cs/history", "", "/previous", "/configs")
-    | _below("v2/console/", "namespace", "namespace/list")
-    | _below("v2/cs/history", "", "/list", "/detail", "/previous", "/configs")
-    | _below("v2/cs/config/", "searchDetail")
-)
-
-
-def audience_of(method: str, path: str) -> Audience | None:
-    """None: not an old path, or a probe.
-
-    Raises:
-        LookupError: an old path that is in none of the tables.
-    """
-    if not path.startswith(_OLD) or path in _PROBES:
-        return None
-    if method in _CLIENT.get(path, ()):
-        return Audience.CLIENT
-    if path in _ADMIN:
-        return Audience.ADMIN
-    if path in _CONSOLE:
-        return Audience.CONSOLE
-    raise LookupError(f"nobody has said for whom {method} {path} is: put it in a table of {__name__}")
 
 
 class Compatibility:
-    """What is left of the old APIs.
+    """The old endpoints that a node does not answer.
 
     Args:
-        routes: all that a node answers.
-        asked_by_consoles: for routes of clients under which consoles ask, too: gives not None for their requests.
+        routes: the routes of all endpoints.
     """
 
-    def __init__(
-        self,
-        settings: "Settings",
-        routes: Iterable[Route],
-        asked_by_consoles: "Mapping[Route, Callable[[HttpRequest], object]]",
-    ) -> None:
-        answered = {
+    def __init__(self, settings: "Settings", routes: Iterable[Route]) -> None:
+        is_answered = {
             Audience.CLIENT: settings.api_compatibility_client,
             Audience.ADMIN: settings.api_compatibility_admin,
             Audience.CONSOLE: settings.api_compatibility_console,
         }
-        self._asked_by_consoles = asked_by_consoles
-        self._off = {audience for audience, is_answered in answered.items() if not is_answered}
-        self.retired: Final = frozenset(route for route in routes if self._off and audience_of(*route) in self._off)
-        """The routes that nobody is answered on, apart from what consoles ask under the path of clients."""
+        # Not a set: the hash of an enum runs Python code, and every request would need it.
+        self._off = [audience for audience, is_on in is_answered.items() if not is_on]
+        self.retired: Final = {
+            (route.method, route.path) for route in routes if route.audience in self._off and route.variant is None
+        }
+        """Method and path, of which only requests for a variant may still be answered."""
 
-    def why_gone(self, request: "HttpRequest") -> str | None:
-        """The message of the error page for an old request that is not answered; None: it is."""
-        if not self._off:
-            return None
-        route = (request.method, request.path)
-        other = self._asked_by_consoles.get(route)
-        if other is not None and other(request) is not None:
-            gone = Audience.CONSOLE if Audience.CONSOLE in self._off else None
-        else:
-            gone = audience_of(*route) if route in self.retired else None
-        if gone is None:
+    def retired_reason(self, route: Route) -> str | None:
+        """Return the message for requests to a retired endpoint; None if it is answered."""
+        if route.audience is None or route.audience not in self._off:
             return None
         text = (
-            f"Current API will be deprecated, and this node was started with --api-compatibility-{gone.value} off. "
-            "Version 3 is described under /nacos/v3/api-docs."
+            "Current API will be deprecated, and this node was started with "
+            f"--api-compatibility-{route.audience.value} off. Version 3 is described under /nacos/v3/api-docs."
         )
-        return pages.to_json(pages.Result(_DEPRECATED, text, None)).decode()
+        return to_json(Result(DEPRECATED, text, None)).decode()

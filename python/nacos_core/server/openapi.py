@@ -1,18 +1,17 @@
-"""The API document (OpenAPI 3.1), made of what the routes say of themselves (description.py)."""
+"""The API document (OpenAPI 3.1), generated from the declarations of the endpoints."""
 
 import re
 from collections.abc import Iterable, Mapping
-from dataclasses import asdict
-from typing import Final, TypeAlias
+from typing import Any, Final, TypeAlias
 
-from nacos_core.server.compatibility import audience_of
-from nacos_core.server.description import Description, Needs
-from nacos_core.server.parameters import HEADERS, PARAMETERS, Parameter
-from nacos_core.server.versions import V1, V2, V3, Version
+import msgspec
 
-_Json: TypeAlias = dict[str, object]
-Routes: TypeAlias = Mapping[tuple[str, str], tuple[Description, bool]]
-"""By method and path; the flag: anybody may ask."""
+from nacos_core.auth.rules import READER_ROLE
+from nacos_core.server.endpoint import Access, Endpoint, Operation, PathOperations
+from nacos_core.server.parameters import Input
+from nacos_core.server.responses import ErrorPage, Page, Result
+
+_Json: TypeAlias = dict[str, Any]
 
 _AREAS: Final = {
     "ns": "naming",
@@ -29,179 +28,172 @@ _TYPES: Final[dict[str, _Json]] = {
     "integer": {"type": "integer"},
     "number": {"type": "number"},
     "boolean": {"type": "boolean"},
-    "json": _TEXT,
+    "json": {**_TEXT, "contentMediaType": "application/json"},
 }
 _ANYTHING: Final[_Json] = {"*/*": {}}
+_REFERENCE: Final = "#/components/schemas/{name}"
 _STATUSES: Final = {
-    302: "Location says where it is.",
-    400: "The request makes no sense; the answer says why: a result, an error page or a text.",
-    403: "The sender is not known, may not do it, or gave the key of something else.",
-    404: "What is asked for is not there.",
-    409: "It is there already.",
-    429: "Too many logins; Retry-After says when to try again.",
-    410: "Old paths of this kind are not answered by this node: an error page whose message is a JSON text.",
+    302: "Redirect to the address in the Location header.",
+    304: "The client has the current version.",
+    400: "The request is invalid. The response says why: a result, an error page or a text.",
+    403: "The user is unknown or lacks the permission, or the id belongs to another resource.",
+    404: "The resource does not exist.",
+    409: "The resource exists already.",
+    410: "An option of this node retires these old endpoints. The message of the error page is a JSON text.",
+    429: "Too many logins. The Retry-After header says when to try again.",
     500: (
-        "What the protocol says with this status: casMd5 is not the md5 of what is there, metadata (v1) cannot be "
-        "read, or the node is not ready."
+        "The protocol uses this status if `casMd5` is not the MD5 of the current content, if metadata cannot be parsed "
+        "(v1), and if the node is not ready."
     ),
-    501: "This server does not offer it; the answer says what there is instead.",
-    503: "The node is starting or leaving, is busy, or finds no leader; nothing was written.",
-    504: "It is not known in time whether the write was made.",
+    501: "This server does not support the operation. The response names the alternative.",
+    503: "The node is starting, stopping or busy, or there is no leader. Nothing was written.",
+    504: "The outcome of the write is unknown.",
 }
 _ALWAYS_RESULTS: Final = (404, 409, 501)
-"""Of v2 and v3. With other statuses there may be a text or an error page, from before a handler was asked."""
-_RESULT: Final[_Json] = {"application/json": {"schema": {"$ref": "#/components/schemas/Result"}}}
-_SCHEMAS: Final[_Json] = {
-    "Result": {
-        "type": "object",
-        "description": "Every answer of v2 and v3.",
-        "required": ["code", "message", "data"],
-        "properties": {
-            "code": {"type": "integer", "description": "0: it was done."},
-            "message": _TEXT,
-            "data": {},
-        },
-    },
-    "Page": {
-        "type": "object",
-        "description": "A page of a list.",
-        "required": ["totalCount", "pageNumber", "pagesAvailable", "pageItems"],
-        "properties": {
-            "totalCount": {"type": "integer"},
-            "pageNumber": {"type": "integer"},
-            "pagesAvailable": {"type": "integer"},
-            "pageItems": {"type": "array"},
-        },
-    },
-    "PageResult": {
-        "allOf": [{"$ref": "#/components/schemas/Result"}],
-        "type": "object",
-        "properties": {"data": {"$ref": "#/components/schemas/Page"}},
-    },
-    "ErrorPage": {
-        "type": "object",
-        "description": "What is said before any handler is asked.",
-        "required": ["timestamp", "status", "error", "message", "path"],
-        "properties": {
-            "timestamp": _TEXT,
-            "status": {"type": "integer"},
-            "error": _TEXT,
-            "message": _TEXT,
-            "path": _TEXT,
-        },
-    },
-    "ConfigurationIds": {
-        "type": "array",
-        "description": "Configurations by their ids, and what their clones are to be called.",
-        "items": {
-            "type": "object",
-            "properties": {
-                "configId": {"type": ["integer", "string"]},
-                "cfgId": {"type": ["integer", "string"]},
-                "targetDataId": _TEXT,
-                "dataId": _TEXT,
-                "targetGroupName": _TEXT,
-                "group": _TEXT,
-            },
-        },
-    },
-    "LogLevel": {
-        "type": "object",
-        "required": ["logName", "logLevel"],
-        "properties": {"logName": _TEXT, "logLevel": _TEXT},
-    },
-    "RaftOperation": {
-        "type": "object",
-        "required": ["command"],
-        "properties": {
-            "command": _TEXT,
-            "value": {"type": ["string", "null"]},
-            "groupId": {"type": ["string", "null"]},
-        },
-    },
-    "Archive": {
-        "type": "object",
-        "required": ["file"],
-        "properties": {"file": {"type": "string", "contentMediaType": "application/zip"}},
-        "additionalProperties": {"type": "string", "description": "A parameter that is not in the query."},
-    },
-}
-_OPERATIONS: Final = {"logLevel": "LogLevel", "raft": "RaftOperation"}
-_NEEDS: Final[dict[Needs, str]] = {
-    "administrator": "With authentication on, this is for the administrator.",
-    "right": "With authentication on, this needs the right to do that with what it names.",
-    "identity": "With authentication on, this is for every user.",
+"""Statuses with which v2 and v3 always return a result. Others may come from before the endpoint."""
+_ACCESS: Final[dict[Access, str]] = {
+    "administrator": "With authentication on, only administrators may call this.",
+    "reader": f"With authentication on, only administrators and users with the role {READER_ROLE} may call this.",
+    "permission": "With authentication on, this needs the permission for the resource that the request names.",
+    "identity": "With authentication on, every user may call this.",
 }
 _SECURITY: Final[_Json] = {
     "basic": {"type": "http", "scheme": "basic"},
-    "bearer": {"type": "http", "scheme": "bearer", "description": "The accessToken that a login gave."},
+    "bearer": {"type": "http", "scheme": "bearer", "description": "The accessToken of a login."},
     "header": {"type": "apiKey", "in": "header", "name": "accessToken"},
     "parameter": {"type": "apiKey", "in": "query", "name": "accessToken"},
 }
 _ABOUT: Final = (
-    "Naming and configuration over the Nacos protocol. Parameters may be in the query or in a form, whatever the "
-    "method; what is in the query counts. Without authentication the security schemes do not matter."
+    "Service discovery and configuration over the Nacos protocol. All methods take parameters in the query and in a "
+    "form; those in the query take precedence. Without authentication the security schemes are ignored."
 )
+_ARCHIVE: Final[_Json] = {
+    "type": "object",
+    "required": ["file"],
+    "properties": {"file": {"type": "string", "contentMediaType": "application/zip"}},
+    "additionalProperties": {"type": "string", "description": "A parameter that is not in the query."},
+}
 
 
-def document(routes: Routes, version: str) -> _Json:
-    """The document as JSON. ``version``: of the server; the shape of its API changes with its first two numbers."""
+def document(operations: Mapping[tuple[str, str], PathOperations], version: str) -> _Json:
+    """Return the document. ``version``: of the server; the API only changes with its first two numbers."""
+    schemas = _Schemas(each for operation in operations.values() for each in _endpoints(operation))
     paths: dict[str, _Json] = {}
-    for (method, path), (description, is_open) in sorted(routes.items(), key=lambda item: (item[0][1], item[0][0])):
-        paths.setdefault(path, {})[method.lower()] = _operation(method, path, description, is_open)
+    for method, path in sorted(operations, key=lambda each: (each[1], each[0])):
+        paths.setdefault(path, {})[method.lower()] = _operation(operations[method, path], schemas)
     return {
         "openapi": "3.1.0",
         "info": {"title": "nacos-core", "version": ".".join(version.split(".")[:2]), "description": _ABOUT},
         "security": [{name: []} for name in _SECURITY],
         "paths": paths,
         "components": {
-            "schemas": _SCHEMAS,
+            "schemas": schemas.components,
             "securitySchemes": _SECURITY,
             "responses": {
                 **{f"status{each}": {"description": text, "content": _ANYTHING} for each, text in _STATUSES.items()},
-                **{f"result{each}": {"description": _STATUSES[each], "content": _RESULT} for each in _ALWAYS_RESULTS},
+                **{
+                    f"result{each}": {"description": _STATUSES[each], "content": schemas.result(None)}
+                    for each in _ALWAYS_RESULTS
+                },
             },
         },
     }
 
 
-def version_of(path: str) -> Version:
-    """Whose words a path is asked in."""
-    return next((version for version in (V1, V2) if path.startswith(f"/nacos/v{version.number}/")), V3)
+class _Schemas:
+    """The schemas of all types in requests and responses."""
+
+    def __init__(self, endpoints: Iterable[Endpoint]) -> None:
+        types: list[Any] = [Result, ErrorPage, Page]
+        for endpoint in endpoints:
+            types += [endpoint.response] if endpoint.response is not None else []
+            types += [each.body.schema for each in endpoint.declarations if each.body is not None and each.body.schema]
+        found, self.components = msgspec.json.schema_components(
+            types, ref_template=_REFERENCE, schema_hook=lambda type: {"description": "Any JSON value."}
+        )
+        self._schemas = {str(type): schema for type, schema in zip(types, found, strict=True)}
+
+    def of(self, type: Any) -> _Json:
+        """Return the schema of a type."""
+        return self._schemas[str(type)]
+
+    def result(self, type: Any) -> _Json:
+        """Return the content of a v2 or v3 response with data of this type."""
+        return {"application/json": {"schema": self._result(type)}}
+
+    def result_or_failure(self, type: Any) -> _Json:
+        """Return the content of a v2 or v3 response that also reports errors with status 200."""
+        failure = {"allOf": [self.of(Result)], "properties": {"code": {"not": {"const": 0}}}}
+        return {"application/json": {"schema": {"anyOf": [self._result(type), failure]}}}
+
+    def _result(self, type: Any) -> _Json:
+        schema = self.of(Result)
+        return schema if type is None else {"allOf": [schema], "properties": {"data": self.of(type)}}
 
 
-def wire_names(names: Iterable[str], version: Version) -> list[str]:
-    """The names of parameters, with those that depend on the version as that has them, each once."""
-    roles = asdict(version)
-    return list(dict.fromkeys(name.format_map(roles) for name in names))
+def _endpoints(operations: PathOperations) -> list[Endpoint]:
+    return [each.endpoint for each in (operations.default, *operations.variants)]
 
 
-def _operation(method: str, path: str, description: Description, is_open: bool) -> _Json:
-    version = version_of(path)
+class _Named:
+    """A parameter under one of its names."""
+
+    def __init__(self, name: str, input: Input) -> None:
+        self.name = name
+        self.meaning = input.meaning
+        self.schema = _TYPES[input.type]
+        self.in_query = input.in_query
+        self.is_required = False
+
+
+def _parameters(operations: PathOperations) -> dict[str, _Named]:
+    """Return the parameters of all endpoints under a path. Those that all of them require are required."""
+    version = operations.default.route.version
+    found: dict[str, _Named] = {}
+    required: list[set[str]] = []
+    for endpoint in _endpoints(operations):
+        inputs = [input for each in endpoint.declarations for input in each.inputs]
+        required.append({input.name_in(version) for input in inputs if version in input.required})
+        for input in inputs:
+            for name in input.names_in(version):
+                found.setdefault(name, _Named(name, input))
+    for name in set.intersection(*required):
+        found[name].is_required = True
+    for each in operations.variants:
+        if each.route.variant is not None:
+            name, value = each.route.variant.value
+            summary = each.endpoint.summary[0].lower() + each.endpoint.summary[1:]
+            chosen = f"`{value}`" if value else "Any text"
+            more = f" {found[name].meaning}" if name in found else ""
+            meaning = f"{chosen} selects another operation: {summary}{more}"
+            found[name] = _Named(name, Input(name, meaning, in_query=True))
+    return found
+
+
+def _operation(operations: PathOperations, schemas: _Schemas) -> _Json:
+    route, endpoint = operations.default.route, operations.default.endpoint
+    is_open = endpoint.access == "open"
+    named = _parameters(operations)
+    in_path = re.findall(r"{(\w+)}", route.path)
+    in_form = [each for each in named.values() if route.method in _WITH_BODY and not each.in_query]
+    in_query = [each for each in named.values() if each not in in_form and each.name not in in_path]
     operation: _Json = {
-        "operationId": _operation_id(method, path),
-        "summary": description.summary,
-        **({} if is_open else {"description": _NEEDS[description.needs]}),
-        "tags": [_area(path)],
-        "parameters": [],
+        "operationId": _operation_id(route.method, route.path),
+        "summary": endpoint.summary,
+        **({} if is_open else {"description": _ACCESS[endpoint.access]}),
+        "tags": [next((area for word, area in _AREAS.items() if f"/{word}/" in route.path), "operations")],
+        "parameters": [
+            *(_parameter(named[name], "path", is_required=True) for name in in_path),
+            *(_parameter(each, "query", is_required=each.is_required) for each in in_query),
+            *_headers(operations),
+        ],
     }
-    required = wire_names(description.required_names(version.number), version)
-    names = wire_names(description.names(version.number), version)
-    in_path = re.findall(r"{(\w+)}", path)
-    stays = set(names if method not in _WITH_BODY else wire_names(description.in_query, version))
-    in_query = [name for name in names if name in stays and name not in in_path]
-    operation["parameters"] = [
-        *(_parameter(name, "path", PARAMETERS[name], True) for name in in_path),
-        *(_parameter(name, "query", PARAMETERS[name], name in required) for name in in_query),
-        *(_parameter(HEADERS[name][0], "header", HEADERS[name][1], False) for name in description.headers),
-    ]
-    in_form = [name for name in names if name not in stays]
-    if in_form or description.bodies:
-        operation["requestBody"] = _body(description, in_form, [name for name in in_form if name in required])
-    operation["responses"] = _responses(method, path, description, is_open, names)
+    if body := _body(operations, in_form, schemas):
+        operation["requestBody"] = body
+    operation["responses"] = _responses(operations.default, _endpoints(operations), {*named}, schemas)
     if is_open:
         operation["security"] = []
-    if audience_of(method, path) is not None:
+    if route.audience is not None:
         operation["deprecated"] = True
     return operation
 
@@ -211,61 +203,62 @@ def _operation_id(method: str, path: str) -> str:
     return method.lower() + "".join(word[:1].upper() + word[1:] for word in words)
 
 
-def _area(path: str) -> str:
-    return next((area for word, area in _AREAS.items() if f"/{word}/" in path), "operations")
-
-
-def _parameter(name: str, place: str, parameter: Parameter, is_required: bool) -> _Json:
-    described: _Json = {"name": name, "in": place, "description": parameter.meaning, "schema": _schema(parameter)}
+def _parameter(named: _Named, place: str, *, is_required: bool) -> _Json:
+    described = {"name": named.name, "in": place, "description": named.meaning, "schema": named.schema}
     return described | {"required": True} if is_required else described
 
 
-def _schema(parameter: Parameter) -> _Json:
-    schema = _TYPES[parameter.type]
-    return schema | {"contentMediaType": "application/json"} if parameter.type == "json" else schema
+def _headers(operations: PathOperations) -> list[_Json]:
+    inputs = (input for endpoint in _endpoints(operations) for each in endpoint.declarations for input in each.inputs)
+    headers = {input.header: input for input in inputs if input.header}
+    return [
+        {"name": name, "in": "header", "description": input.meaning, "schema": _TYPES[input.type]}
+        for name, input in headers.items()
+    ]
 
 
-def _body(description: Description, names: list[str], required: list[str]) -> _Json:
+def _body(operations: PathOperations, in_form: list[_Named], schemas: _Schemas) -> _Json:
     content: _Json = {}
-    if names:
-        properties = {name: _schema(PARAMETERS[name]) | {"description": PARAMETERS[name].meaning} for name in names}
+    required = [each.name for each in in_form if each.is_required]
+    if in_form:
+        properties = {each.name: each.schema | {"description": each.meaning} for each in in_form}
         form: _Json = {"type": "object", "properties": properties}
         content["application/x-www-form-urlencoded"] = {"schema": form | ({"required": required} if required else {})}
-    for body in description.bodies:
-        match body:
-            case "ids":
-                content["application/json"] = {"schema": {"$ref": "#/components/schemas/ConfigurationIds"}}
-            case "logLevel" | "raft":
-                content["application/json"] = {"schema": {"$ref": f"#/components/schemas/{_OPERATIONS[body]}"}}
-            case "file":
-                content["multipart/form-data"] = {"schema": {"$ref": "#/components/schemas/Archive"}}
-    return {"required": bool(required) or not names, "content": content}
+    for body in (each.body for endpoint in _endpoints(operations) for each in endpoint.declarations):
+        if body is not None and body.schema is None:
+            content["multipart/form-data"] = {"schema": _ARCHIVE}
+        elif body is not None:
+            content["application/json"] = {"schema": schemas.of(body.schema)}
+    return {"required": bool(required) or not in_form, "content": content} if content else {}
 
 
-def _responses(method: str, path: str, description: Description, is_open: bool, names: list[str]) -> _Json:
-    statuses = {400, *description.statuses, *description.statuses_in.get(version_of(path).number, ())}
-    if audience_of(method, path) is not None:
+def _responses(default: Operation, endpoints: list[Endpoint], names: set[str], schemas: _Schemas) -> _Json:
+    route, endpoint = default.route, default.endpoint
+    statuses = {400, *(status for each in endpoints for status in each.statuses)}
+    if route.audience is not None:
         statuses.add(410)
-    if not is_open:
+    if endpoint.access != "open":
         statuses |= {403, 429, 503}
-    if not is_open and (method != "GET" or "linearizable" in names):
-        statuses.add(504)
-    done: _Json = {"description": "It was done, or is answered.", "content": _content(path, description)}
-    results = () if version_of(path) is V1 or description.answer == "bare" else _ALWAYS_RESULTS
-    names_of = {each: f"result{each}" if each in results else f"status{each}" for each in sorted(statuses)}
-    return {"200": done, **{str(each): {"$ref": f"#/components/responses/{name}"} for each, name in names_of.items()}}
+        if route.method != "GET" or "linearizable" in names:
+            statuses.add(504)
+    results = () if route.version == 1 or endpoint.content == "bare" else _ALWAYS_RESULTS
+    references = {each: f"result{each}" if each in results else f"status{each}" for each in sorted(statuses - {200})}
+    return {
+        "200": {"description": "Success.", "content": _content(default, schemas)},
+        **{str(each): {"$ref": f"#/components/responses/{name}"} for each, name in references.items()},
+    }
 
 
-def _content(path: str, description: Description) -> _Json:
-    is_v1 = version_of(path) is V1
-    match description.answer:
-        case "by version" if not is_v1:
-            return _RESULT
-        case "page" if not is_v1:
-            return {"application/json": {"schema": {"$ref": "#/components/schemas/PageResult"}}}
+def _content(operation: Operation, schemas: _Schemas) -> _Json:
+    endpoint = operation.endpoint
+    match endpoint.content:
         case "archive":
             return {"application/octet-stream": {}}
         case "text":
             return {"text/plain": {}}
+        case "bare" if endpoint.response is not None:
+            return {"application/json": {"schema": schemas.of(endpoint.response)}}
+        case "data" if operation.route.version != 1 and "/v2/core/loader/" not in operation.route.path:
+            return (schemas.result_or_failure if 200 in endpoint.statuses else schemas.result)(endpoint.response)
         case _:
             return _ANYTHING

@@ -1,190 +1,313 @@
-"""What each parameter means, whichever route takes it (protocol/http.md). All are texts on the wire."""
+"""Declarations of request parameters.
 
-from typing import Final, Literal, NamedTuple, TypeAlias
+A handler takes a struct, a subclass of ``Parameters``. The default value of each field is a declaration, made by one of
+the functions below, and its type is the one that this function returns::
 
+    class ListServices(Parameters):
+        namespace: str = text("namespaceId", "Namespace id (default: public).")
+        page_no: int = whole_number("pageNo", "Page number, from 1.", default=1)
+
+The declaration holds everything about the parameter: its names in the API versions, its meaning for the API document,
+its conversion and its default. A ``Plan`` binds the declarations to the names of one version. Fields are read in their
+order, so the first one that is wrong decides the response.
+"""
+
+from collections.abc import Callable, Iterable, Mapping
+from functools import cache
+from typing import TYPE_CHECKING, Any, Final, Literal, TypeAlias, TypeVar, cast
+
+import msgspec
+
+from nacos_core import _core
+from nacos_core.server.writers import InvalidFlag, MissingParameter
+
+if TYPE_CHECKING:
+    from nacos_core._core import HttpRequest
+    from nacos_core.server.call import Call
+
+T = TypeVar("T")
+Texts: TypeAlias = Mapping[Any, str]
+"""The texts of a request by the keys of the inputs."""
+Read: TypeAlias = "Callable[[Call, Texts], object]"
 Type: TypeAlias = Literal["string", "integer", "number", "boolean", "json"]
 
-
-class Parameter(NamedTuple):
-    """How its text is read, and what it means."""
-
-    type: Type
-    meaning: str
+ALWAYS: Final = (1, 2, 3)
+"""Value of ``required`` for parameters that every version of the API requires."""
 
 
-def _text(meaning: str) -> Parameter:
-    return Parameter("string", meaning)
+class Input:
+    """One parameter or header as it is on the wire.
+
+    Args:
+        name: its name in version 3, and in the others unless ``v1`` or ``v2`` differ.
+        also: other names for it in the same version; the first one that is not empty counts.
+        required: the API versions that require it.
+        versions: the API versions that know it.
+        header: a header that may carry it instead, and then counts; without a ``name`` it is only a header.
+        in_query: it is always in the query, because the body of its requests may be something else than a form.
+    """
+
+    __slots__ = ("_v1", "_v2", "also", "header", "in_query", "meaning", "name", "required", "type", "versions")
+
+    def __init__(
+        self,
+        name: str,
+        meaning: str,
+        type: Type = "string",
+        *,
+        v1: str = "",
+        v2: str = "",
+        also: tuple[str, ...] = (),
+        required: tuple[int, ...] = (),
+        versions: tuple[int, ...] = ALWAYS,
+        header: str = "",
+        in_query: bool = False,
+    ) -> None:
+        self.name = name
+        self.meaning = meaning
+        self.type: Type = type
+        self._v1 = v1 or name
+        self._v2 = v2 or name
+        self.also = also
+        self.required = required
+        self.versions = versions
+        self.header = header
+        self.in_query = in_query
+
+    def name_in(self, version: int) -> str:
+        """Return its name in a version of the API."""
+        return (self._v1, self._v2, self.name)[version - 1]
+
+    def names_in(self, version: int) -> tuple[str, ...]:
+        """Return all its names in a version; none if that does not know it."""
+        return (self.name_in(version), *self.also) if self.name and version in self.versions else ()
+
+    def key_in(self, version: int) -> object:
+        """Return the key of its text: its name in a version, or itself if it has none there."""
+        return self.name_in(version) if self.names_in(version) else self
+
+    def foreign_names(self, version: int, taken: Iterable[str]) -> tuple[str, ...]:
+        """Return its names in other versions, which requests may use as well, without those that are ``taken``.
+
+        If a ``namespaceId`` was ignored, for example, version 1 would write into the default namespace.
+        """
+        if self._v1 == self._v2 == self.name:
+            return ()
+        return tuple(name for name in dict.fromkeys((self._v1, self._v2, self.name)) if name not in taken)
 
 
-def _integer(meaning: str) -> Parameter:
-    return Parameter("integer", meaning)
+class Body:
+    """A body that a request may have instead of a form.
+
+    Args:
+        schema: type of its JSON; None for an uploaded file.
+    """
+
+    __slots__ = ("schema",)
+
+    def __init__(self, schema: Any = None) -> None:
+        self.schema = schema
 
 
-def _flag(meaning: str) -> Parameter:
-    return Parameter("boolean", meaning)
+class Declaration:
+    """How one field of a struct is read from a request.
+
+    Args:
+        bind: returns the function that reads the value in a version.
+        default: value for requests without any of the inputs. If there is none, the function is called for them, too.
+    """
+
+    __slots__ = ("bind", "body", "default", "inputs")
+
+    def __init__(
+        self, bind: Callable[[int], Read], *inputs: Input, default: object = msgspec.UNSET, body: Body | None = None
+    ) -> None:
+        self.bind = bind
+        self.inputs = inputs
+        self.default = default
+        self.body = body
+
+    def optional_keys(self, version: int) -> list[object] | None:
+        """Return the keys of the inputs, or None if the value must be read even if the request has none of them."""
+        if self.default is msgspec.UNSET or any(version in each.required for each in self.inputs):
+            return None
+        return [each.key_in(version) for each in self.inputs]
 
 
-def _json(meaning: str) -> Parameter:
-    return Parameter("json", meaning)
+class Parameters(msgspec.Struct):
+    """Base of the structs that handlers take."""
 
 
-_NAMESPACE: Final = _text("Id of the namespace; public where it may be left out.")
-_GROUP: Final = _text("Group; DEFAULT_GROUP where it may be left out.")
-_CLUSTER: Final = _text("Cluster within the service; DEFAULT where one is named and it is not given.")
-_ENABLED: Final = _flag("Whether clients are told of the instance.")
-_HEALTHY: Final = _flag("Whether the instance is healthy.")
-_TAGS: Final = _text("Tags of a configuration, by commas.")
-_TYPES: Final = _text("Types of configurations, by commas: text, json, xml, yaml, html, properties, toml.")
-_DETAIL: Final = _text("A text that the content must hold.")
-_USER: Final = _text("Who did it, for the history.")
-_PUBLISHED: Final = "of the configuration that is published."
+def declarations(parameters: type[Parameters]) -> tuple[Declaration, ...]:
+    """Return the declarations of the fields of a struct, in their order."""
+    return cast("tuple[Declaration, ...]", parameters.__struct_defaults__)
 
-PARAMETERS: Final[dict[str, Parameter]] = {
-    "Listening-Configs": _text("Keys and md5: words end with the character 2, lines with the character 1."),
-    "action": _text("r: reading, w: writing, rw: both."),
-    "address": _text("host:port of a node, or a part of it."),
-    "aggregation": _flag("Whether the other nodes are asked, too; true unless said."),
-    "all": _flag("Whether all namespaces are looked at."),
-    "appName": _text("Name of the application that a configuration belongs to."),
-    "authToken": _text("Token for the MCP server."),
-    "baseUrl": _text("Address of the MCP server: http or https, host and port."),
-    "beat": _json("What a heartbeat tells of its instance: an object with ip and port, weight, cluster and metadata."),
-    "beta": _flag("Asks for the beta release."),
-    "betaIps": _text("Addresses, by commas: publishes a beta release for them alone."),
-    "casMd5": _text("Only if this is the md5 of what is there now."),
-    "checkNamespaceIdExist": _flag("Asks whether there is a namespace of the id customNamespaceId."),
-    "checkPort": _integer("Port at which the instances of a cluster are checked."),
-    "clientId": _text("Id of a client: of its connection, or its address."),
-    "clone": _flag("Clones configurations that the body names."),
-    "cluster": _CLUSTER,
-    "clusterName": _CLUSTER,
-    "clusters": _text("Clusters, by commas; all if none is given."),
-    "command": _text("What is done: transferLeader, removePeer or doSnapshot."),
-    "configDetail": _DETAIL,
-    "configTags": _TAGS,
-    "config_detail": _DETAIL,
-    "config_tags": _TAGS,
-    "connectionId": _text("Id of a gRPC connection."),
-    "consistencyType": _text("ephemeral or persist: only instances of this kind; of both if it is not given."),
-    "content": _text(f"The content {_PUBLISHED}"),
-    "count": _integer("How many stay, or are shown."),
-    "createOnly": _flag("Only if there is no such configuration yet; otherwise the code is 410."),
-    "customNamespaceId": _text("Id of a namespace; one is made up for a new one without it."),
-    "dataId": _text("Name of the configuration within its group."),
-    "delType": _text("ids: removes the configurations that ids names."),
-    "desc": _text(f"Description {_PUBLISHED}"),
-    "detail": _flag("Shows how long it took, too."),
-    "effect": _text(f"Effect {_PUBLISHED}"),
-    "enable": _ENABLED,
-    "enabled": _ENABLED,
-    "enabledOnly": _flag("Chooses what clients are told of; false: what they are not told of."),
-    "encryptedDataKey": _text("Key with which a client encrypted the content; kept as it is."),
-    "entry": _text("Name of a switch."),
-    "ephemeral": _flag("Whether instances live as long as their clients say so."),
-    "export": _flag("Asks for an archive of the first layout."),
-    "exportV2": _flag("Asks for an archive of the second layout."),
-    "endpoint": _text("Path at which the MCP server listens."),
-    "endpointSpecification": _json(
-        "Where a remote MCP server is: type DIRECT and data with address and port, or REF and groupName, serviceName."
-    ),
-    "expr": _text("A part of the name, group@@name."),
-    "from": _integer("Id of the event to compare."),
-    "grayLabels": _text("Label expression: publishes a gray release for the clients that it takes."),
-    "grayName": _text("Name of a gray release."),
-    "grayPercent": _text("Share of the clients that get a gray release, in percent."),
-    "grayPriority": _text("Which of several gray releases a client gets: the one with the highest."),
-    "group": _GROUP,
-    "groupName": _GROUP,
-    "groupNameParam": _text("A part of the name of the group, or all of it with * for any text."),
-    "hasIpCount": _flag("Leaves out services without instances."),
-    "healthChecker": _json("How a cluster is checked: an object with type TCP, HTTP, MYSQL or NONE, and its fields."),
-    "healthy": _HEALTHY,
-    "healthyOnly": _flag("Leaves out what is not healthy."),
-    "heartBeat": _flag("Says that the instance is still there, instead of registering it."),
-    "id": _integer("Id of an event or of a configuration."),
-    "ids": _text("Ids of configurations, by commas."),
-    "ignoreEmptyService": _flag("Leaves out services without instances."),
-    "import": _flag("Imports the archive in the body."),
-    "instances": _json("A list of objects with ip, port and clusterName; all instances if it is not given."),
-    "ip": _text("Address of the instance or client."),
-    "key": _text("Names a service: group@@name, or namespace##group@@name."),
-    "keyword": _text("A part of the address."),
-    "latest": _flag("Whether clients get this version that name none; true unless said."),
-    "linearizable": _flag("Has the leader confirm that the answer is not older than the question."),
-    "loaderFactor": Parameter(
-        "number", "How far from the average, as a share of it, a member may be; 0.1 unless said."
-    ),
-    "loaderFactorStr": Parameter("number", "The same as loaderFactor."),
-    "logLevel": _text("all, trace, debug, info, warn, error or off."),
-    "logName": _text("Name of a logger of the node."),
-    "maxAggrCount": _integer("Of aggregated configurations, which do not exist: it is not kept."),
-    "maxAggrSize": _integer("Of aggregated configurations, which do not exist: it is not kept."),
-    "maxSize": _integer("How many bytes the content of a configuration may have; 0: as many as of others."),
-    "mcpId": _text("Id of the MCP server; without one, its name finds it."),
-    "mcpName": _text("Name of the MCP server, or in a search a part of it."),
-    "member": _text("Id or host:port of a member of the cluster."),
-    "metadata": _json("Metadata: an object of texts, or pairs of name=value by commas."),
-    "namespace": _NAMESPACE,
-    "namespaceDesc": _text("Description of the namespace."),
-    "namespaceId": _NAMESPACE,
-    "namespaceName": _text("Name of the namespace."),
-    "namespaceShowName": _text("Name of the namespace."),
-    "newPassword": _text("The password that the user has from now on."),
-    "nid": _integer("Id of an event of the history."),
-    "onlyStatus": _flag("Leaves out the counts; true unless said."),
-    "pageNo": _integer("Number of the page; the first is 1."),
-    "pageSize": _integer("How many a page holds."),
-    "password": _text("Password of the user."),
-    "policy": _text("What is done with a configuration that is there: ABORT (unless said), SKIP or OVERWRITE."),
-    "port": _integer("Port of the instance or client."),
-    "protectThreshold": Parameter("number", "Share of healthy instances, from 0 to 1, up to which all are told of."),
-    "quota": _integer("How many configurations there may be; 0: as many as of others."),
-    "redirectAddress": _text("ip:port that the clients are asked to go to."),
-    "reset": _flag("Counts anew afterwards."),
-    "resource": _text("namespace:group:type/name, with config or naming as type and * for any text, as in dev:*:*."),
-    "role": _text("Name of a role."),
-    "schema": _text(
-        "JSON Schema of the content; empty: none any more. Without this parameter there is the same as before."
-    ),
-    "search": _text("accurate: names are taken as they are; blur: as patterns with *."),
-    "selector": _json("Which instances a client is told of: an object with type none or label, and expression."),
-    "serverSpecification": _json("The MCP server: an object with name, protocol, versionDetail and more."),
-    "serviceName": _text("Name of the service; its group may stand before it, as in group@@name."),
-    "serviceNameParam": _text("A part of the name of the service, or all of it with * for any text."),
-    "show": _text("all: asks for one with all its attributes."),
-    "srcUser": _USER,
-    "src_user": _USER,
-    "state": _text("State of a node: UP, SUSPICIOUS or DOWN."),
-    "tag": _text("Tag of a release."),
-    "targetNamespaceId": _text("Id of the namespace to write to."),
-    "tenant": _NAMESPACE,
-    "toolSpecification": _json("The tools of the MCP server: an object with tools, toolsMeta and securitySchemes."),
-    "to": _integer("Id of the event to compare with; what is there now if it is not given."),
-    "transportType": _text("How the MCP server is spoken to: mcp-sse or mcp-streamable."),
-    "type": _text("Type of the configuration: text, json, xml, yaml, html, properties, toml; in searches several."),
-    "types": _TYPES,
-    "udpPort": _integer("Port at which the client takes pushes over UDP."),
-    "use": _text(f"Use {_PUBLISHED}"),
-    "useInstancePort4Check": _flag("Checks instances at their own port."),
-    "username": _text("Name of the user."),
-    "valid": _HEALTHY,
-    "value": _text("What the switch is set to; the member that an operation is about, by its id or host:port."),
-    "version": _text("Version of the MCP server."),
-    "weight": Parameter("number", "How often the instance is chosen, against others; from 0 to 10000."),
-    "withInstances": _flag("Whether the instances are shown, too."),
-    "withinMs": _integer("How far to look ahead."),
-}
 
-HEADERS: Final[dict[str, tuple[str, Parameter]]] = {
-    "accept": ("Accept", _text("application/json asks for JSON.")),
-    "betaips": ("betaIps", PARAMETERS["betaIps"]),
-    "casmd5": ("casMd5", PARAMETERS["casMd5"]),
-    "long-pulling-timeout": ("Long-Pulling-Timeout", _integer("How many milliseconds the client waits.")),
-    "long-pulling-timeout-no-hangup": (
-        "Long-Pulling-Timeout-No-Hangup",
-        _flag("Has the poll answered at once, whatever it finds."),
-    ),
-    "user-agent": ("User-Agent", _text("Name and version of the client.")),
-    "vipserver-tag": ("Vipserver-Tag", _text("Tag of the client, for releases by tag.")),
-}
-"""By the name in lower case: as clients write it, and what it means."""
+class Plan:
+    """The way to read a struct from requests to one version of the API.
+
+    It is fast for most requests, which have few of the parameters, under their names in that version.
+    """
+
+    __slots__ = ("_fields", "_headers", "_other_names", "_parameters", "_sources")
+
+    def __init__(self, parameters: type[Parameters], version: int) -> None:
+        declared = declarations(parameters)
+        inputs = [input for each in declared for input in each.inputs if version in input.versions]
+        taken = {name for input in inputs for name in input.names_in(version)}
+        self._parameters = parameters
+        self._fields = [(each.bind(version), each.optional_keys(version), each.default) for each in declared]
+        self._sources: list[tuple[object, str, tuple[str, ...]]] = []
+        """Inputs that may have another name or a header: key, header, names."""
+        for input in inputs:
+            names = (*input.names_in(version), *input.foreign_names(version, taken))
+            if input.header or len(names) > 1:
+                self._sources.append((input.key_in(version), input.header.lower(), names))
+        self._other_names = {name for key, _, names in self._sources for name in names if name != key}
+        self._headers = {header for _, header, _ in self._sources if header}
+
+    def read(self, call: "Call") -> Parameters:
+        """Return the struct; raise the error of the first parameter that is wrong."""
+        texts = self._texts(call.request)
+        given = texts.keys()
+        return self._parameters(
+            *[
+                read(call, texts) if keys is None or not given.isdisjoint(keys) else default
+                for read, keys, default in self._fields
+            ]
+        )
+
+    def _texts(self, request: "HttpRequest") -> Texts:
+        parameters, headers = request.parameters, request.headers
+        if parameters.keys().isdisjoint(self._other_names) and headers.keys().isdisjoint(self._headers):
+            return parameters
+        texts: dict[Any, str] = dict(parameters)
+        for key, header, names in self._sources:
+            found = [text for text in (headers.get(header), *map(parameters.get, names)) if text is not None]
+            if found:
+                texts[key] = next(filter(None, found), "")
+        return texts
+
+
+plan: Final = cache(Plan)
+"""Returns the plan of a struct and a version, which all routes of that version share."""
+
+
+# --- kinds of parameters
+
+
+def converted(input: Input, convert: Callable[[str, str], T], default: T, *, missing: str = "") -> T:
+    """Declare a parameter whose text is converted; an empty text is like none.
+
+    Args:
+        convert: takes the name in the version of the request and the text.
+        missing: text of the error if it is required and missing, where Nacos has one of its own.
+    """
+
+    def bind(version: int) -> Read:
+        key, name, is_required = input.key_in(version), input.name_in(version), version in input.required
+
+        def read(call: "Call", texts: Texts) -> object:
+            text = texts.get(key)
+            if text:
+                return convert(name, text)
+            if is_required:
+                raise MissingParameter(name, missing)
+            return default
+
+        return read
+
+    return cast("T", Declaration(bind, input, default=default))
+
+
+def composed(
+    convert: "Callable[..., T]",
+    *inputs: Input,
+    default: T | msgspec.UnsetType = msgspec.UNSET,
+    body: Body | None = None,
+) -> T:
+    """Declare a value that is made of several parameters, or needs the request.
+
+    Args:
+        convert: takes the call, and the text of each input or None.
+        default: value for requests without any of the inputs. If there is none, ``convert`` handles them as well.
+        body: of requests that may carry the value as something else than parameters.
+    """
+
+    def bind(version: int) -> Read:
+        keys = [each.key_in(version) for each in inputs]
+        return lambda call, texts: convert(call, *map(texts.get, keys))
+
+    return cast("T", Declaration(bind, *inputs, default=default, body=body))
+
+
+def text(
+    name: str,
+    meaning: str,
+    *,
+    default: str = "",
+    strip: bool = False,
+    v1: str = "",
+    v2: str = "",
+    also: tuple[str, ...] = (),
+    required: tuple[int, ...] = (),
+    header: str = "",
+) -> str:
+    """Declare a text; an empty one is like none."""
+    input = Input(name, meaning, v1=v1, v2=v2, also=also, required=required, header=header)
+    return converted(input, _strip if strip else _keep, default)
+
+
+def optional_text(input: Input, *, missing: str = "") -> str | None:
+    """Declare a text that may be missing (None) or empty, which is not the same. If required, it may still be empty."""
+
+    def bind(version: int) -> Read:
+        key, name, is_required = input.key_in(version), input.name_in(version), version in input.required
+
+        def read(call: "Call", texts: Texts) -> str | None:
+            text = texts.get(key)
+            if text is None and is_required:
+                raise MissingParameter(name, missing)
+            return text
+
+        return read
+
+    return cast("str | None", Declaration(bind, input, default=None))
+
+
+def given_text(
+    name: str, meaning: str, *, v1: str = "", v2: str = "", required: tuple[int, ...] = ALWAYS, missing: str = ""
+) -> str:
+    """Declare a text that must be sent but may be empty."""
+    return cast("str", optional_text(Input(name, meaning, v1=v1, v2=v2, required=required), missing=missing))
+
+
+def flag(name: str, meaning: str, *, default: bool = False, required: tuple[int, ...] = ()) -> bool:
+    """Declare a flag: true, false, or another word that clients use for them."""
+    return converted(Input(name, meaning, "boolean", required=required), read_flag, default)
+
+
+def optional_flag(name: str, meaning: str, *, also: tuple[str, ...] = ()) -> bool | None:
+    """Declare a flag that may be missing."""
+    return converted(Input(name, meaning, "boolean", also=also), read_flag, None)
+
+
+def lenient_flag(name: str, meaning: str, *, default: bool = False) -> bool:
+    """Declare a flag that is only changed by the opposite of its default: everything else is ignored."""
+    opposite = str(not default).lower()
+    return converted(Input(name, meaning, "boolean"), lambda _, text: default is (text.lower() != opposite), default)
+
+
+def _keep(name: str, text: str) -> str:
+    return text
+
+
+def _strip(name: str, text: str) -> str:
+    return text.strip()
+
+
+def read_flag(name: str, text: str) -> bool:
+    value = _core.read_flag(text)
+    if value is None:
+        raise InvalidFlag(name)
+    return value

@@ -1,0 +1,122 @@
+"""One HTTP request while a handler works on it, and all ways to answer it."""
+
+import logging
+from collections.abc import Awaitable, Callable
+from typing import TYPE_CHECKING, Final, TypeVar
+
+import msgspec
+
+from nacos_core.errors import NacosCoreError
+from nacos_core.server import audit
+from nacos_core.server.responses import SERVER_ERROR, Headers, Reply
+from nacos_core.server.streaming import Parts, join_lists, send_in_parts
+from nacos_core.server.writers import EXPECTED_ERRORS, RequestError, Writer
+
+if TYPE_CHECKING:
+    from nacos_core._core import HttpRequest
+    from nacos_core.replication.commands import Command
+    from nacos_core.replication.proposals import Result
+    from nacos_core.server.context import Context
+
+T = TypeVar("T")
+
+INTERNAL_ERROR: Final = "Internal error, see the log of the server."
+_BUSY: Final = "too many long requests are running, try again later"
+
+_logger = logging.getLogger(__name__)
+
+
+class Deferred:
+    """Return value of handlers whose response is sent later, or was sent already."""
+
+
+DEFERRED: Final = Deferred()
+
+
+class Call(msgspec.Struct, eq=False):
+    """A request with the writer for its API version."""
+
+    context: "Context"
+    request: "HttpRequest"
+    version: int
+    """1, 2 or 3."""
+    writer: Writer
+
+    def answer(self, outcome: object) -> None:
+        """Send the return value of a handler."""
+        if not isinstance(outcome, Deferred):
+            self._send(outcome if isinstance(outcome, Reply) else self.writer.success(outcome))
+
+    def fail(self, error: Exception) -> None:
+        """Send the response for an error."""
+        self._send(self.writer.failure(error, self.request.path, self.context.wall_clock()))
+
+    def when_done(
+        self, show: Callable[[T], object], explain: Callable[[NacosCoreError], Exception] | None = None
+    ) -> Callable[[T | NacosCoreError], None]:
+        """Return a callback that answers with ``show(result)``, or with the error that it gets instead of a result.
+
+        Args:
+            explain: replaces errors that mean something special for this request.
+        """
+
+        # The quotes save the evaluation of the type for every request.
+        def complete(result: "T | NacosCoreError") -> None:
+            if isinstance(result, NacosCoreError):
+                self.fail(result if explain is None else explain(result))
+                return
+            try:
+                outcome = show(result)
+            except EXPECTED_ERRORS as error:
+                self.fail(error)
+            else:
+                self.answer(outcome)
+
+        return complete
+
+    def propose(
+        self,
+        command: "Command",
+        show: "Callable[[Result], object]" = lambda _: True,
+        explain: Callable[[NacosCoreError], Exception] | None = None,
+    ) -> Deferred:
+        """Append a command to the log and answer with ``show(outcome)`` once it is applied."""
+        audit.propose(self.context, self.request, command, self.when_done(show, explain))
+        return DEFERRED
+
+    def note(self, action: str, object: str, detail: str = "") -> None:
+        """Record an operation that needs no command in the audit log."""
+        audit.note(self.context, self.request, action, object, detail)
+
+    def start(self, work: Callable[[], Awaitable[object]]) -> Deferred:
+        """Do work that takes long in the background, and answer with its return value."""
+
+        async def run() -> None:
+            try:
+                self.answer(await work())
+            except EXPECTED_ERRORS as error:
+                # The traceback would keep everything alive that the frames refer to, and the error itself.
+                self.fail(error.with_traceback(None))
+            except Exception:
+                _logger.exception("%s %s failed", self.request.method, self.request.path)
+                self.fail(RequestError(500, SERVER_ERROR, INTERNAL_ERROR))
+
+        if not self.context.background.start(run):
+            self.fail(RequestError(503, SERVER_ERROR, _BUSY))
+        return DEFERRED
+
+    async def stream(self, headers: Headers, parts: Parts) -> Deferred:
+        """Answer with a body that is produced in parts."""
+        await send_in_parts(self.context, self.request, headers, parts)
+        return DEFERRED
+
+    async def stream_list(self, parts: Parts, around: tuple[bytes, bytes] | None = None) -> Deferred:
+        """Answer with a list that is produced in parts, each a JSON array.
+
+        Args:
+            around: the bytes before and after the list, if it is only a part of the data.
+        """
+        return await self.stream(self.writer.headers, join_lists(parts, *(around or self.writer.around_list())))
+
+    def _send(self, reply: Reply) -> None:
+        self.context.hub.connections.reply_http(self.request.connection, self.request.call, *reply)

@@ -1,0 +1,82 @@
+"""What clones and imports have in common: where they write to, and how they fail.
+
+As in Nacos, a copy that cannot be made has status 200, and the code says why.
+"""
+
+from typing import TYPE_CHECKING, Final
+
+from nacos_core.config.copies import Policy
+from nacos_core.config.rules import DEFAULT_NAMESPACE, check_key, namespace_of
+from nacos_core.server import responses
+from nacos_core.server.authorization import author_of, check, check_namespace
+from nacos_core.server.call import Call
+from nacos_core.server.parameters import Input, Parameters, composed
+from nacos_core.server.responses import Code, Reply
+
+if TYPE_CHECKING:
+    from nacos_core.replication.commands import PublishConfig
+
+
+class NotCopied(Exception):
+    """The copy cannot be made, with the code of the reason."""
+
+    def __init__(self, code: Code, text: str = "") -> None:
+        super().__init__(text)
+        self.code = code
+
+
+def _read_target(call: Call, console: str | None, own: str | None, import_v1: str | None) -> str:
+    return namespace_of(console or own or import_v1)
+
+
+def _read_author(call: Call, v1: str | None, own: str | None) -> str | None:
+    return author_of(call.context, call.request, v1 or own)
+
+
+# The body is not a form, so these parameters are in the query.
+_POLICY: Final = composed(
+    lambda call, text: "ABORT" if text is None else text,
+    Input("policy", "Existing configurations: ABORT (default), SKIP or OVERWRITE.", in_query=True),
+)
+_TARGET: Final = composed(
+    _read_target,
+    Input("targetNamespaceId", "Id of the namespace to write to.", in_query=True),
+    Input("namespaceId", "Id of the namespace to write to.", v1="tenant", in_query=True),
+    Input("namespace", "Id of the namespace to write to.", versions=(1,), in_query=True),
+)
+_AUTHOR: Final = composed(
+    _read_author,
+    Input("src_user", "User for the history, if authentication is off.", in_query=True),
+    Input("srcUser", "User for the history, if authentication is off.", v1="src_user", in_query=True),
+)
+
+
+class CopyTarget(Parameters):
+    """Where and how copies are written."""
+
+    policy: str = _POLICY
+    namespace: str = _TARGET
+    author: str | None = _AUTHOR
+
+
+def check_target(call: Call, asked: CopyTarget) -> Policy:
+    """Check that the namespace exists and may be written to, and return the policy."""
+    policy, namespace = Policy.named(asked.policy), asked.namespace
+    check_key(namespace, "", "")
+    # Users without permission must not find out which namespaces exist.
+    check_namespace(call.context, call.request, namespace)
+    if namespace != DEFAULT_NAMESPACE and not call.context.namespaces.is_created(namespace):
+        raise NotCopied(responses.NAMESPACE_ABSENT, namespace)
+    return policy
+
+
+def check_write(call: Call, command: "PublishConfig") -> None:
+    """Raise ``Denied`` unless the user may publish this copy."""
+    check(call.context, call.request, "w", "config", (command.namespace, command.group, command.data_id))
+
+
+def refuse(call: Call, error: NotCopied) -> Reply:
+    """Return the response for a copy that was not made."""
+    code, text = error.code
+    message = f"{text}: {error}" if str(error) else text
+    return Reply(200, call.writer.headers, responses.failure((code, message), {"succCount": 0}))

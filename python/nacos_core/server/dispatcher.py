@@ -1,0 +1,91 @@
+"""Passes each event of the core to its handler."""
+
+import logging
+from functools import partial
+from typing import TYPE_CHECKING, Any
+
+import trio
+
+from nacos_core import _core, limits
+from nacos_core.server import grpc_dispatcher
+from nacos_core.server.audit import note_instance
+from nacos_core.server.compatibility import Compatibility
+from nacos_core.server.context import Context
+from nacos_core.server.http_dispatcher import HttpDispatcher
+from nacos_core.server.naming import persistent
+from nacos_core.server.routes import measured_routes
+from nacos_core.system.clock import elapsed_seconds
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Sequence
+
+    from nacos_core._core import ConnectionReady, Event, PushAcknowledged
+    from nacos_core.drivers.forwarding import Forwarding
+    from nacos_core.drivers.stalls import Stalls
+
+_logger = logging.getLogger(__name__)
+
+
+class Dispatcher:
+    """An exception in a handler ends only its event: it is logged, and the next event follows.
+
+    Args:
+        forwarding: None for a node that stands alone and forwards no requests to other members.
+    """
+
+    def __init__(
+        self, context: Context, compatibility: Compatibility, forwarding: "Forwarding | None", stalls: "Stalls"
+    ) -> None:
+        self._context = context
+        self._stalls = stalls
+        context.hub.connections.measure(measured_routes())
+        pushes = context.pushes
+        self.handlers: dict[type, Callable[[Any], None]] = {
+            _core.HttpRequest: HttpDispatcher(context, compatibility).handle,
+            _core.GrpcRequest: partial(grpc_dispatcher.handle, context),
+            _core.PersistentInstance: partial(persistent.handle, context),
+            _core.InstanceChanged: lambda event: note_instance(context, event.request),
+            _core.LongPoll: pushes.add_long_poll,
+            _core.UdpSubscribed: pushes.add_udp_subscription,
+            _core.FuzzyWatched: pushes.start_fuzzy_watch,
+            _core.ConnectionReady: _log_connection,
+            _core.ConnectionClosed: lambda event: pushes.drop_connection(event.connection),
+            _core.PushAcknowledged: self._acknowledge,
+        }
+        """Handlers by the type of the event."""
+        if forwarding is not None:
+            self.handlers[_core.ForwardRequired] = forwarding.forward_to_owner
+
+    def dispatch(self, events: "Sequence[Event]") -> None:
+        """Handle a batch of events."""
+        before = elapsed_seconds()
+        for event in events:
+            try:
+                self.handlers[type(event)](event)
+            except Exception:
+                _logger.exception("handling %s failed", type(event).__name__)
+            now = elapsed_seconds()
+            if now - before >= limits.DELAY_SECONDS:
+                ended = trio.current_time()
+                self._stalls.record_delay(f"{_describe(event)} kept the node busy", ended - (now - before), ended)
+            before = now
+
+    def _acknowledge(self, event: "PushAcknowledged") -> None:
+        if event.body:
+            self._context.cluster_query.holdings.acknowledged(event)
+        else:
+            self._context.pushes.record_response(event)
+
+
+def _describe(event: "Event") -> str:
+    match event:
+        case _core.HttpRequest():
+            return f"{event.method} {event.path[: limits.LOGGED_PATH_CHARACTERS]}"
+        case _core.GrpcRequest():
+            return event.type[: limits.LOGGED_PATH_CHARACTERS]
+        case _:
+            return type(event).__name__
+
+
+def _log_connection(event: "ConnectionReady") -> None:
+    _logger.debug("connection %s of %s", event.connection_id, event.client_version)

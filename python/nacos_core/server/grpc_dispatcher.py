@@ -1,0 +1,72 @@
+"""Routing of the gRPC requests that the core delegates (docs/protocol/grpc.md sections 1.2, 4 and 8)."""
+
+import logging
+from functools import partial
+from typing import TYPE_CHECKING, Final
+
+from nacos_core.errors import DECODING_ERRORS, Denied
+from nacos_core.server.authorization import check_administrator
+from nacos_core.server.call import INTERNAL_ERROR
+from nacos_core.server.context import Context
+from nacos_core.server.grpc_responses import (
+    BAD_PAYLOAD,
+    ERROR_RESPONSE,
+    NO_HANDLER,
+    NO_RIGHT,
+    OVER_THRESHOLD,
+    SERVER_ERROR,
+    fail,
+)
+from nacos_core.server.routes import GRPC_ENDPOINTS, RESPONSE_TYPES
+
+if TYPE_CHECKING:
+    from nacos_core._core import GrpcRequest
+
+_logger = logging.getLogger(__name__)
+
+_BETWEEN_NODES: Final = frozenset(
+    {"ServerLoaderInfoRequest", "ServerReloadRequest", "MemberReportRequest"}
+    | {"DistroDataRequest", "ConfigChangeClusterSyncRequest"}
+)
+"""Requests that Nacos servers send each other, and refuse from clients (docs/protocol/grpc.md section 3)."""
+
+
+def handle(context: Context, request: "GrpcRequest") -> None:
+    """Answer a request, now or once its work is done. An unexpected error becomes the failure of the request."""
+    try:
+        _route(context, request)
+    except Denied as error:
+        fail(context, request, RESPONSE_TYPES.get(request.type, ERROR_RESPONSE), NO_RIGHT, str(error))
+    except DECODING_ERRORS:
+        fail(context, request, ERROR_RESPONSE, BAD_PAYLOAD, "errCode: 101, errMsg: Nacos deserialize failed.  ")
+    except Exception:
+        _logger.exception("%s failed", request.type)
+        fail(context, request, ERROR_RESPONSE, SERVER_ERROR, INTERNAL_ERROR)
+
+
+def _route(context: Context, request: "GrpcRequest") -> None:
+    endpoint = GRPC_ENDPOINTS.get(request.type)
+    if not request.authorized:
+        assert context.authenticator is not None, "without authentication the core authorizes everything"
+        response_type = RESPONSE_TYPES.get(request.type, ERROR_RESPONSE)
+        context.authenticator.admit(
+            request,
+            parameters={},
+            refuse=partial(fail, context, request, response_type, NO_RIGHT),
+            busy=partial(_refuse_busy, context, request, response_type),
+        )
+    elif request.denied is not None:
+        raise Denied(request.denied)
+    elif endpoint is not None:
+        if endpoint.access == "administrator":
+            check_administrator(context, request, request.type)
+        endpoint.handle(context, request)
+    elif request.type in _BETWEEN_NODES:
+        fail(context, request, ERROR_RESPONSE, BAD_PAYLOAD, f"{request.type} is for nodes, not for clients")
+    else:
+        fail(context, request, ERROR_RESPONSE, NO_HANDLER, "RequestHandler Not Found")
+
+
+def _refuse_busy(context: Context, request: "GrpcRequest", response_type: str, retry_seconds: int) -> None:
+    message = f"Too many logins, try again in {retry_seconds} s."
+    fail(context, request, response_type, OVER_THRESHOLD, message)

@@ -1,0 +1,157 @@
+"""Declaration of gRPC requests, and the table that maps error types to their codes.
+
+A handler takes a struct with the fields of the request, and answers with the fields of the response::
+
+    @grpc_endpoint("ConfigRemoveRequest", "ConfigRemoveResponse", access="permission")
+    def remove_config(call: GrpcCall, asked: RemovedConfig) -> None:
+        \"\"\"Remove a configuration.\"\"\"
+        call.propose(...)
+"""
+
+from collections.abc import Callable
+from typing import TYPE_CHECKING, Any, Final
+
+import msgspec
+
+from nacos_core.config.rules import ConfigRefused, ParameterRefused
+from nacos_core.errors import (
+    AlreadyExists,
+    CommandRefused,
+    Denied,
+    InvalidParameter,
+    NacosCoreError,
+    OutcomeUnknown,
+    OverQuota,
+)
+from nacos_core.mcp.rules import McpRefused, Unreadable
+from nacos_core.server import audit
+from nacos_core.server.endpoint import Access
+from nacos_core.server.grpc_responses import (
+    CONFIG_EXISTS,
+    INVALID_PARAMETER,
+    NO_RIGHT,
+    OVER_THRESHOLD,
+    SERVER_ERROR,
+    fail,
+    succeed,
+)
+from nacos_core.server.responses import OVER_QUOTA
+from nacos_core.server.writers import EXPECTED_ERRORS, InvalidFlag, RequestError, status_and_code
+
+if TYPE_CHECKING:
+    from nacos_core._core import GrpcRequest
+    from nacos_core.replication.commands import Command
+    from nacos_core.replication.proposals import Result
+    from nacos_core.server.context import Context
+
+_ERRORS: Final[dict[type[Exception], int]] = {
+    Denied: NO_RIGHT,
+    AlreadyExists: CONFIG_EXISTS,
+    CommandRefused: SERVER_ERROR,
+    InvalidParameter: INVALID_PARAMETER,
+    OutcomeUnknown: SERVER_ERROR,
+    NacosCoreError: OVER_THRESHOLD,
+}
+"""Code by type; the entry of the closest base class counts."""
+
+
+class GrpcError(Exception):
+    """A request that cannot be answered, with the code of its response."""
+
+    def __init__(self, code: int, text: str) -> None:
+        super().__init__(text)
+        self.code = code
+
+
+class GrpcParameters(msgspec.Struct, rename="camel", gc=False):
+    """Base of the structs that handlers take."""
+
+    request_id: str | None = None
+
+
+class GrpcCall(msgspec.Struct, eq=False):
+    """One request while a handler works on it."""
+
+    context: "Context"
+    request: "GrpcRequest"
+    response_type: str
+    request_id: str | None
+    refused_code: int | None
+
+    def answer(self, **fields: object) -> None:
+        """Send a success with the fields of the response type."""
+        succeed(self.context, self.request, self.response_type, self.request_id, fields)
+
+    def fail(self, error: Exception) -> None:
+        """Send the response for an error."""
+        code, text = self._code(error), str(error)
+        if isinstance(error, ParameterRefused | InvalidFlag):
+            text = f"Param check invalid:{error}"
+        fail(self.context, self.request, self.response_type, code, text, self.request_id)
+
+    def propose(self, command: "Command", show: "Callable[[Result], dict[str, object]]" = lambda _: {}) -> None:
+        """Append a command to the log and answer with ``show(outcome)`` once it is applied."""
+
+        def finish(result: "Result") -> None:
+            if isinstance(result, NacosCoreError):
+                self.fail(result)
+            else:
+                self.answer(**show(result))
+
+        audit.propose(self.context, self.request, command, finish)
+
+    def _code(self, error: Exception) -> int:
+        match error:
+            case GrpcError():
+                return error.code
+            case RequestError() | McpRefused() | Unreadable():
+                return status_and_code(error)[0]
+            case CommandRefused() | ConfigRefused() if self.refused_code is not None:
+                return self.refused_code
+            case OverQuota():
+                return OVER_QUOTA[error.level][0]
+            case _:
+                return next(_ERRORS[base] for base in type(error).__mro__ if base in _ERRORS)
+
+
+class GrpcEndpoint:
+    """A handler with its declaration."""
+
+    __slots__ = ("_decode", "_handler", "_refused_code", "access", "request_type", "response_type")
+
+    def __init__(
+        self,
+        handler: Callable[[GrpcCall, Any], None],
+        request_type: str,
+        response_type: str,
+        access: Access,
+        refused_code: int | None,
+    ) -> None:
+        self.request_type = request_type
+        self.response_type = response_type
+        self.access = access
+        self._handler = handler
+        self._refused_code = refused_code
+        self._decode = msgspec.json.Decoder(handler.__annotations__["asked"]).decode
+
+    def handle(self, context: "Context", request: "GrpcRequest") -> None:
+        """Answer a request, now or once its work is done."""
+        asked = self._decode(request.body)
+        call = GrpcCall(context, request, self.response_type, asked.request_id, self._refused_code)
+        try:
+            self._handler(call, asked)
+        except Denied:
+            raise  # the response has no id then
+        except (GrpcError, *EXPECTED_ERRORS) as error:
+            call.fail(error)
+
+
+def grpc_endpoint(
+    request_type: str, response_type: str, *, access: Access, refused_code: int | None = None
+) -> Callable[[Callable[[GrpcCall, Any], None]], GrpcEndpoint]:
+    """Declare the function below it as the handler of a request type.
+
+    Args:
+        refused_code: code of the response if the log refuses the command, where it differs from the table.
+    """
+    return lambda handler: GrpcEndpoint(handler, request_type, response_type, access, refused_code)

@@ -1,0 +1,174 @@
+"""Routing of the HTTP requests that the core delegates: only method and path decide.
+
+Parts of a path in braces stand for parameters. The core has normalized the path, and turned HEAD into GET. Requests
+that the core answers itself come here only if the user is not known yet, the node is not ready, or the resource is
+absent.
+"""
+
+import logging
+from collections import defaultdict
+from collections.abc import Iterable
+from functools import cache, partial
+from typing import TYPE_CHECKING, Final
+from urllib.parse import unquote
+
+from nacos_core.errors import Denied
+from nacos_core.server import responses
+from nacos_core.server.accounts.login import refuse_busy
+from nacos_core.server.applications import is_for_applications
+from nacos_core.server.authorization import check_administrator, check_reader
+from nacos_core.server.call import INTERNAL_ERROR
+from nacos_core.server.compatibility import Compatibility
+from nacos_core.server.context import Context
+from nacos_core.server.endpoint import Operation, PathOperations
+from nacos_core.server.responses import Reply
+from nacos_core.server.routes import OPERATIONS
+
+if TYPE_CHECKING:
+    from nacos_core._core import HttpRequest
+
+_logger = logging.getLogger(__name__)
+
+_CUT_OFF: Final = (
+    "Parameter '{}' is unknown and follows a content that was not encoded, so it is probably the rest of it. Nothing "
+    "was changed. Encode the content (curl: --data-urlencode 'content@FILE' or -F 'content=<FILE')."
+)
+_SHOWN_CHARACTERS_MAX: Final = 40
+_CREDENTIALS: Final = ("accessToken", "Authorization", "username", "password")
+
+
+def _methods_by_path() -> dict[str, tuple[str, ...]]:
+    methods: defaultdict[str, tuple[str, ...]] = defaultdict(tuple)
+    # The endpoints of the core come first in Allow headers.
+    for method, path in sorted(OPERATIONS, key=lambda each: OPERATIONS[each].default.endpoint.handler is not None):
+        methods[path] += (method,)
+    return dict(methods)
+
+
+_METHODS: Final = _methods_by_path()
+_TEMPLATES: Final = [(path, path.split("/")) for path in _METHODS if "{" in path]
+
+
+class HttpDispatcher:
+    """Answers the HTTP requests of one node."""
+
+    def __init__(self, context: Context, compatibility: Compatibility) -> None:
+        self._context = context
+        self._compatibility = compatibility
+
+    def handle(self, request: "HttpRequest") -> None:
+        """Answer a request, now or once its work is done. An unexpected error becomes its status 500."""
+        try:
+            self._route(request)
+        except Denied as error:
+            self._refuse(request, 403, str(error))
+        except Exception:
+            _logger.exception("%s %s failed", request.method, request.path)
+            self._refuse(request, 500, INTERNAL_ERROR)
+
+    def _route(self, request: "HttpRequest") -> None:
+        context = self._context
+        path, operations = _find(request)
+        operation = None if operations is None else operations.select(request.parameters)
+        reason = None if operation is None else self._compatibility.retired_reason(operation.route)
+        if reason is not None:
+            self._refuse(request, 410, reason)
+        elif operation is not None and operation.endpoint.access == "open":
+            operation.handle(context, request)
+        elif request.method == "OPTIONS" and _is_open(path):
+            self._answer_options(request, path)
+        elif not context.is_ready():
+            # Data that is not loaded yet must not look like data that does not exist.
+            self._refuse(request, 503, "Server is starting, please try again later!")
+        elif not request.authorized or (operation is not None and self._is_for_people(request, operation)):
+            assert context.authenticator is not None, "without authentication the core authorizes everything"
+            context.authenticator.admit(
+                request,
+                parameters=request.parameters,
+                refuse=partial(self._refuse, request, 403),
+                busy=partial(refuse_busy, context, request),
+            )
+        elif request.denied is not None:
+            raise Denied(request.denied)
+        elif operation is not None and operations is not None and operation.endpoint.handler is not None:
+            self._run(request, operations, operation)
+        elif request.method == "OPTIONS" and path in _METHODS:
+            self._answer_options(request, path)
+        elif path in _METHODS:
+            text = f"Method '{request.method}' is not supported."
+            self._refuse(request, 405, text, ("Allow", _allow(_METHODS[path])))
+        else:
+            self._refuse(request, 404, f"No endpoint {request.method} {request.path}.")
+
+    def _is_for_people(self, request: "HttpRequest", operation: Operation) -> bool:
+        """Return whether a request without a user selects an operation for people under a path of applications."""
+        context = self._context
+        return request.user is None and context.settings.auth == "console" and not is_for_applications(operation.route)
+
+    def _run(self, request: "HttpRequest", operations: PathOperations, operation: Operation) -> None:
+        if operation.endpoint.access == "administrator":
+            check_administrator(self._context, request, f"{request.method} {request.path}")
+        elif operation.endpoint.access == "reader":
+            check_reader(self._context, request, f"{request.method} {request.path}")
+        if request.is_foreign and operation.route.has_effect:
+            self._refuse(request, 403, "Pages of other sites must not send this request.")
+        elif (name := _find_cut_off(request, operations)) is not None:
+            self._refuse(request, 400, _CUT_OFF.format(name[:_SHOWN_CHARACTERS_MAX]))
+        else:
+            operation.handle(self._context, request)
+
+    def _answer_options(self, request: "HttpRequest", path: str) -> None:
+        """Return the methods of a path. Load balancers check health with it, so the status says if the node serves."""
+        is_well = self._context.is_ready() or path.endswith("/liveness")
+        headers = (*responses.TEXT, ("Allow", _allow(_METHODS[path])))
+        self._send(request, Reply(200 if is_well else 503, headers, b""))
+
+    def _refuse(self, request: "HttpRequest", status: int, message: str, *more_headers: tuple[str, str]) -> None:
+        page = responses.error_page(status, message, request.path, self._context.wall_clock())
+        self._send(request, page._replace(headers=(*page.headers, *more_headers)))
+
+    def _send(self, request: "HttpRequest", reply: Reply) -> None:
+        self._context.hub.connections.reply_http(request.connection, request.call, *reply)
+
+
+def _find(request: "HttpRequest") -> tuple[str, PathOperations | None]:
+    """Return the path as endpoints declare it, and its endpoints. Add the parameters in the path to the request."""
+    path = request.path
+    found = OPERATIONS.get((request.method, path))
+    if found is not None:
+        return path, found
+    parts = path.split("/")
+    for template, names in _TEMPLATES:
+        pairs = list(zip(names, parts, strict=False))
+        if len(names) == len(parts) and all(part if name.startswith("{") else part == name for name, part in pairs):
+            request.parameters.update({name[1:-1]: unquote(part) for name, part in pairs if name.startswith("{")})
+            return template, OPERATIONS.get((request.method, template))
+    return path, None
+
+
+def _is_open(path: str) -> bool:
+    routes = (OPERATIONS[method, path] for method in _METHODS.get(path, ()))
+    return any(each.default.endpoint.access == "open" for each in routes)
+
+
+def _allow(methods: Iterable[str]) -> str:
+    methods = tuple(methods)
+    return ", ".join([*methods, *(["HEAD"] if "GET" in methods else []), "OPTIONS"])
+
+
+def _find_cut_off(request: "HttpRequest", operations: PathOperations) -> str | None:
+    """Return the first unknown parameter after a content that was not encoded: it is the rest of the content."""
+    if not request.names_after_content:
+        return None
+    known = _known_names(operations)
+    return next((name for name in request.names_after_content if name not in known), None)
+
+
+@cache
+def _known_names(operations: PathOperations) -> frozenset[str]:
+    names = set(_CREDENTIALS)
+    for operation in (operations.default, *operations.variants):
+        version = operation.route.version
+        for input in (input for each in operation.endpoint.declarations for input in each.inputs):
+            names.update(input.names_in(version), input.foreign_names(version, ()))
+    return frozenset(names)

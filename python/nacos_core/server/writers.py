@@ -1,0 +1,251 @@
+"""Response styles of the API versions, and the one table that maps error types to status and code.
+
+v1 answers with bare values and texts, v2 and v3 with results (docs/protocol/http.md section 1). Handlers return data or
+raise errors; the writer of their route turns both into bytes. Only the type of an error decides its response.
+"""
+
+from typing import Final
+
+from nacos_core.config.gray import GrayNameRefused, GrayRefused
+from nacos_core.config.rules import ParameterRefused
+from nacos_core.errors import (
+    AlreadyExists,
+    CallRefused,
+    CasMismatch,
+    CommandRefused,
+    Denied,
+    GrayAbsent,
+    HandshakeRefused,
+    InvalidParameter,
+    MembershipRefused,
+    NacosCoreError,
+    OutcomeUnknown,
+    OverQuota,
+    TooManyGrays,
+)
+from nacos_core.mcp.rules import McpRefused, Reason, Unreadable
+from nacos_core.namespaces.rules import NamespaceAbsent, NamespaceExists, NamespaceRefused
+from nacos_core.server import responses
+from nacos_core.server.responses import Code, Headers, Reply, RestResult, to_json
+
+
+class RequestError(Exception):
+    """A request that cannot be answered, with the status and code of its response."""
+
+    def __init__(self, status: int, code: Code, text: str) -> None:
+        super().__init__(text)
+        self.status = status
+        self.code = code
+
+
+class MissingParameter(RequestError):
+    """A required parameter is missing. Each style has its own text for it."""
+
+    def __init__(self, name: str, text: str = "") -> None:
+        super().__init__(
+            400, responses.PARAMETER_MISSING, text or f"Required parameter '{name}' type String is not present"
+        )
+        self.name = name
+
+
+class InvalidFlag(RequestError):
+    """A parameter is neither true nor false. For configurations the parameter filter finds this."""
+
+    def __init__(self, name: str) -> None:
+        super().__init__(400, responses.VALIDATION, f"Param '{name}' is illegal, it should be true or false.")
+
+
+class InvalidInstanceMetadata(RequestError):
+    """Metadata of an instance is neither JSON nor pairs. v1 answers this like an internal error."""
+
+    def __init__(self, text: str) -> None:
+        super().__init__(400, (21002, "instance metadata error"), text)
+
+
+EXPECTED_ERRORS: Final = (RequestError, NacosCoreError, Unreadable)
+"""Errors that are answered. All others are logged as bugs."""
+
+_ERRORS: Final[dict[type[Exception], tuple[int, Code]]] = {
+    CasMismatch: (500, responses.CONFLICT),
+    AlreadyExists: (409, responses.CONFIG_EXISTS),
+    TooManyGrays: (400, responses.GRAY_COUNT),
+    GrayAbsent: (404, responses.NOT_FOUND),
+    CommandRefused: (400, responses.VALIDATION),
+    GrayRefused: (400, responses.GRAY_RULE),
+    GrayNameRefused: (400, responses.GRAY_NAME),
+    NamespaceAbsent: (404, responses.NAMESPACE_ABSENT),
+    NamespaceExists: (400, responses.NAMESPACE_EXISTS),
+    NamespaceRefused: (400, responses.NAMESPACE_ILLEGAL),
+    InvalidParameter: (400, responses.VALIDATION),
+    MembershipRefused: (400, responses.VALIDATION),
+    CallRefused: (400, responses.VALIDATION),
+    HandshakeRefused: (400, responses.VALIDATION),
+    Unreadable: (500, responses.SERVER_ERROR),
+    OutcomeUnknown: (504, responses.SERVER_ERROR),
+    NacosCoreError: (503, responses.SERVER_ERROR),
+    Exception: (500, responses.SERVER_ERROR),
+}
+"""Status and code by type; the entry of the closest base class counts."""
+_MCP_ERRORS: Final[dict[Reason, tuple[int, Code]]] = {
+    Reason.MISSING: (400, responses.PARAMETER_MISSING),
+    Reason.INVALID: (400, responses.VALIDATION),
+    Reason.EXISTS: (409, responses.CONFLICT),
+    Reason.ABSENT: (404, (50000, "MCP server not found")),
+    Reason.VERSION_ABSENT: (404, (50001, "MCP server version not found")),
+    Reason.VERSION_EXISTS: (409, (50002, "MCP server version has existed")),
+    Reason.SERVICE_ABSENT: (404, (50003, "MCP server ref endpoint service not found")),
+}
+
+
+def status_and_code(error: Exception) -> tuple[int, Code]:
+    """Return the HTTP status and the result code of an error."""
+    match error:
+        case RequestError():
+            return error.status, error.code
+        case OverQuota():
+            return 400, responses.OVER_QUOTA[error.level]
+        case McpRefused():
+            return _MCP_ERRORS[error.reason]
+        case _:
+            return next(_ERRORS[base] for base in type(error).__mro__ if base in _ERRORS)
+
+
+class Writer:
+    """Base of the styles."""
+
+    def __init__(self, headers: Headers, filtered: Headers) -> None:
+        self.headers = headers
+        """Headers of a successful JSON response."""
+        self._filtered = filtered
+
+    def success(self, data: object) -> Reply:
+        """Return the response that carries the data of a handler."""
+        return Reply(200, self.headers, to_json(data))
+
+    def around_list(self) -> tuple[bytes, bytes]:
+        """Return the bytes before and after a list that is sent in parts."""
+        return b"", b""
+
+    def failure(self, error: Exception, path: str, now_ms: int) -> Reply:
+        """Return the response for an error."""
+        match error:
+            case Denied():
+                return responses.error_page(403, str(error), path, now_ms)
+            case ParameterRefused():
+                return self._filter_failure(self._filter_text(error))
+            case _:
+                return self._failure(error, path, now_ms)
+
+    def _filter_failure(self, text: str) -> Reply:
+        return Reply(400, self._filtered, f"{text}\r\n".encode(errors="replace"))
+
+    def _filter_text(self, error: ParameterRefused) -> str:
+        return str(error)
+
+    def _failure(self, error: Exception, path: str, now_ms: int) -> Reply:
+        status, code = status_and_code(error)
+        return Reply(status, self.headers, responses.failure(code, str(error)))
+
+
+class NamingTextWriter(Writer):
+    """v1 of naming: texts stay bare, everything else is JSON, and errors are texts."""
+
+    def success(self, data: object) -> Reply:
+        return Reply(200, responses.TEXT, data.encode()) if isinstance(data, str) else super().success(data)
+
+    def _failure(self, error: Exception, path: str, now_ms: int) -> Reply:
+        match error:
+            case InvalidInstanceMetadata():
+                text = f"Server failed, caused: ErrCode:400, ErrMsg:{error};caused: {error};"
+                return responses.error_page(400, text, path, now_ms)
+            case MissingParameter():
+                text = f"Param '{error.name}' is required."
+            case _:
+                text = str(error)
+        return Reply(status_and_code(error)[0], responses.TEXT, text.encode())
+
+
+class BareWriter(Writer):
+    """v1 of configuration, accounts and the console: bare JSON, and errors as pages or texts."""
+
+    def _failure(self, error: Exception, path: str, now_ms: int) -> Reply:
+        status, code = status_and_code(error)
+        match error:
+            case InvalidFlag():
+                return self._filter_failure(str(error))
+            case MissingParameter():
+                text = f"Required parameter '{error.name}' is not present."
+                return responses.error_page(400, text, path, now_ms, self.headers)
+            case RequestError() if status == 400:
+                return responses.error_page(400, str(error), path, now_ms, self.headers)
+            case CasMismatch():
+                return Reply(status, self.headers, b"false")
+            case OverQuota() | AlreadyExists():  # clients look for the code in the text
+                text = f"errCode: {code[0]}, errMsg: {error}"
+            case _:
+                text = str(error)
+        return Reply(status, self.headers, f"caused: {text};".encode())
+
+
+class RestResultWriter(Writer):
+    """v1 of the cluster: every response is a REST result."""
+
+    def success(self, data: object) -> Reply:
+        return super().success(responses.rest_result(data))
+
+    def _failure(self, error: Exception, path: str, now_ms: int) -> Reply:
+        status, _ = status_and_code(error)
+        return Reply(status, self.headers, to_json(RestResult(status, str(error), None)))
+
+
+class ResultWriter(Writer):
+    """v2 and v3: every response is a result."""
+
+    def __init__(self, filtered: Headers, *, is_detailed: bool) -> None:
+        super().__init__(responses.JSON, filtered)
+        self._is_detailed = is_detailed
+
+    def success(self, data: object) -> Reply:
+        return Reply(200, self.headers, responses.success(data.data if isinstance(data, RestResult) else data))
+
+    def around_list(self) -> tuple[bytes, bytes]:
+        before, _, after = responses.success([]).partition(b"[]")
+        return before, after
+
+    def _filter_text(self, error: ParameterRefused) -> str:
+        # Clients of older versions may compare the whole text.
+        return f"{error} {error.detail}" if self._is_detailed and error.detail else str(error)
+
+    def _failure(self, error: Exception, path: str, now_ms: int) -> Reply:
+        if isinstance(error, InvalidFlag) and self._filtered is responses.FILTERED:
+            return self._filter_failure(str(error))
+        return super()._failure(error, path, now_ms)
+
+
+class BareResultWriter(ResultWriter):
+    """v2 of the loader: bare texts and JSON, but errors are results."""
+
+    def success(self, data: object) -> Reply:
+        if isinstance(data, str):
+            return Reply(200, responses.TEXT, data.encode())
+        return Reply(200, self.headers, to_json(data))
+
+
+_WRITERS: Final[tuple[tuple[str, Writer], ...]] = (
+    ("/nacos/v1/ns/", NamingTextWriter(responses.JSON, responses.FILTERED_TEXT)),
+    ("/nacos/v1/core/", RestResultWriter(responses.JSON, responses.FILTERED)),
+    ("/nacos/v1/console/", BareWriter(responses.JSON, responses.FILTERED)),
+    ("/nacos/v1/", BareWriter(responses.JSON_UTF8, responses.FILTERED)),
+    ("/nacos/v2/core/loader/", BareResultWriter(responses.FILTERED, is_detailed=False)),
+    ("/nacos/v2/ns/", ResultWriter(responses.FILTERED_TEXT, is_detailed=False)),
+    ("/nacos/v2/", ResultWriter(responses.FILTERED, is_detailed=False)),
+    ("/nacos/v3/admin/ns/", ResultWriter(responses.FILTERED_TEXT, is_detailed=False)),
+    ("/nacos/v3/console/ns/", ResultWriter(responses.FILTERED_TEXT, is_detailed=False)),
+    ("/nacos/prometheus", BareWriter(responses.JSON_UTF8, responses.FILTERED)),
+    ("/", ResultWriter(responses.FILTERED, is_detailed=True)),
+)
+
+
+def writer_of(path: str) -> Writer:
+    """Return the writer of the responses under a path."""
+    return next(writer for prefix, writer in _WRITERS if path.startswith(prefix))

@@ -1,0 +1,72 @@
+"""Endpoints of the console for connected clients and everything that they use."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Any
+
+import trio
+
+import nacos_core
+from nacos_core.limits import GRPC_PORT_OFFSET
+from support.patience import PATIENCE_S
+from wire import phrases
+from wire.client import GrpcConnection, call_http
+
+if TYPE_CHECKING:
+    from support.node_process import NodeProcess
+
+CONSOLE = "/nacos/v3/console/ns"
+
+
+def get(port: int, path: str, /, **fields: Any) -> Any:
+    answer = call_http(port, "GET", f"{CONSOLE}/{path}", fields)
+    assert (answer.status, answer.json["code"]) == (200, 0), answer.text
+    return answer.json["data"]
+
+
+def use_everything(client: GrpcConnection, name: str) -> None:
+    client.call("InstanceRequest", phrases.register(name, 81))
+    client.call("SubscribeServiceRequest", phrases.subscribe(name))
+    client.call("ConfigBatchListenRequest", phrases.listen((name, "")))
+
+
+def test_connected_clients_are_found(node: NodeProcess) -> None:
+    application = phrases.unique("shop")
+    with GrpcConnection(node.grpc_port) as idle, GrpcConnection(node.grpc_port) as busy:
+        idle.set_up(labels={"AppName": application}, version="Nacos-Go-Client:v2")
+        client_id = busy.set_up(labels={"AppName": application}, version="Nacos-Java-Client:v3")
+        use_everything(busy, phrases.unique("used"))
+        found = get(node.port, "client/list", search=application.upper(), orderBy="instances", descending="true")
+        assert found["totalCount"] == 2
+        first, second = found["pageItems"]
+        assert (first["clientId"], first["version"]) == (client_id, "Nacos-Java-Client:v3")
+        assert (first["instances"], first["subscriptions"], first["listeners"]) == (1, 1, 1)
+        assert (second["instances"], second["nodeAddress"]) == (0, node.address)
+        assert get(node.port, "client/list", search=application, pageNo=2, pageSize=1)["totalCount"] == 2
+    assert get(node.port, "client/list", search=application)["pageItems"] == []
+    assert call_http(node.port, "GET", f"{CONSOLE}/client/list", {"orderBy": "x"}).status == 400
+
+
+async def test_client_is_described_by_any_member() -> None:
+    def converse(here: int, there: int) -> None:
+        name = phrases.unique("used")
+        with GrpcConnection(there + GRPC_PORT_OFFSET) as client:
+            client_id = client.set_up(version="Nacos-Java-Client:v3")
+            use_everything(client, name)
+            (listed,) = get(here, "client/list", search=client_id)["pageItems"]
+            found = get(here, "client", clientId=client_id)
+            assert found["client"] == listed | {"heardTime": found["client"]["heardTime"]}
+            assert listed["nodeAddress"].endswith(f":{there}")
+            assert [(each["serviceName"], each["port"]) for each in found["instances"]] == [(name, 81)]
+            assert [each["serviceName"] for each in found["subscriptions"]] == [name]
+            assert [each["dataId"] for each in found["listeners"]] == [name]
+            query = {"serviceName": name, "ip": "10.3.0.1", "port": 81}
+            (registration,) = get(here, "instance/registrations", **query)
+            assert (registration["clientId"], registration["state"]) == (client_id, "present")
+            assert registration["nodeAddress"] == listed["nodeAddress"]
+        assert call_http(here, "GET", f"{CONSOLE}/client", {"clientId": client_id}).status == 404
+
+    with trio.fail_after(PATIENCE_S):
+        async with nacos_core.open_cluster(3) as cluster:
+            ports = [node.http_port or 0 for node in cluster.nodes]
+            await trio.to_thread.run_sync(converse, *ports[:2])

@@ -1,0 +1,87 @@
+"""Successful responses of all GET endpoints have the schemas of the API document."""
+
+from __future__ import annotations
+
+import http.client
+import re
+from typing import TYPE_CHECKING
+
+import pytest
+from openapi_schema_validator import OAS31Validator
+
+from support import api
+from support.patience import PATIENCE_S
+from wire.client import ask_http
+
+if TYPE_CHECKING:
+    from support.node_process import NodeProcess
+
+NAMESPACE, GROUP = "schemas", "g"
+PLACE = {"namespaceId": NAMESPACE, "groupName": GROUP}
+V3 = "/nacos/v3/admin"
+NEW = [
+    ("POST", f"{V3}/core/namespace", {"namespaceId": NAMESPACE, "namespaceName": "Schemas"}),
+    ("POST", f"{V3}/cs/config", PLACE | {"dataId": "a", "content": "1"}),
+    ("POST", f"{V3}/cs/config", PLACE | {"dataId": "a", "content": "2", "betaIps": "10.0.0.1"}),
+    ("POST", f"{V3}/cs/config", PLACE | {"dataId": "a", "content": "3", "grayPercent": "10", "grayName": "own"}),
+    ("POST", f"{V3}/ns/instance", PLACE | {"serviceName": "orders", "ip": "10.0.0.1", "port": "80"}),
+    (
+        "POST",
+        f"{V3}/ai/mcp",
+        {
+            "namespaceId": NAMESPACE,
+            "serverSpecification": '{"name":"tools","protocol":"stdio","versionDetail":{"version":"1"}}',
+        },
+    ),
+]
+VALUES = PLACE | {
+    **dict.fromkeys(("tenant", "namespace", "customNamespaceId"), NAMESPACE),
+    "group": GROUP,
+    "dataId": "a",
+    "grayName": "own",
+    "grayPercent": "10",
+    "mcpName": "tools",
+    "serviceName": "orders",
+    "clusterName": "DEFAULT",
+    "ip": "10.0.0.1",
+    "port": "80",
+    "clientId": "10.0.0.1:80#true",
+    "pageNo": "1",
+    "pageSize": "10",
+    "username": "a",
+    "role": "a",
+    "resource": "a:*:*",
+    "action": "r",
+}
+ROUTES = [
+    (method, path)
+    for method, path in api.ROUTES
+    if method == "GET"
+    and "application/json" in api.operation(method, path)["responses"]["200"]["content"]
+    and "importTools" not in path
+]
+
+
+@pytest.fixture(scope="module")
+def event_id(node: NodeProcess) -> str:
+    """Create one resource of each kind, and return the id of an event of the configuration."""
+    connection = http.client.HTTPConnection("127.0.0.1", node.port, timeout=PATIENCE_S)
+    for method, path, query in NEW:
+        answer = ask_http(connection, method, path, query)
+        assert answer.status == 200, answer
+    page = ask_http(connection, "GET", f"{V3}/cs/history/list", PLACE | {"dataId": "a"}).json["data"]
+    connection.close()
+    found: str = page["pageItems"][-1]["id"]
+    return found
+
+
+@pytest.mark.parametrize(("method", "path"), ROUTES)
+def test_response_has_the_described_schema(node: NodeProcess, event_id: str, method: str, path: str) -> None:
+    values = VALUES | dict.fromkeys(("nid", "id", "from"), event_id)
+    query = {name: values[name] for name in api.parameters(method, path) if name in values}
+    connection = http.client.HTTPConnection("127.0.0.1", node.port, timeout=PATIENCE_S)
+    answer = ask_http(connection, method, re.sub(r"\{(\w+)\}", lambda name: values[name[1]], path), query)
+    connection.close()
+    assert answer.status == 200, answer
+    schema = api.operation(method, path)["responses"]["200"]["content"]["application/json"]["schema"]
+    OAS31Validator(schema | {"components": api.DOCUMENT["components"]}).validate(answer.json)
