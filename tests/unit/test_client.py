@@ -18,9 +18,10 @@ from nacos_core.client import AccessDenied, Instance, ServerRefused, Unreachable
 from nacos_core.client.login import Login, _LoggedIn
 from nacos_core.client.servers import parse_servers
 from nacos_core.errors import AlreadyExists, CasMismatch, SettingsError
-from support.client_runs import addresses, eventually, run, the_next, until
+from support.client_runs import addresses, eventually, next_state, run, until
 from support.node_thread import NodeThread
 from support.patience import PATIENCE_S
+from wire.client import call_http
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -32,7 +33,7 @@ if TYPE_CHECKING:
 # --- configuration
 
 
-def test_what_is_published_is_read_until_it_is_removed(backend: str, node: NodeThread) -> None:
+def test_config_is_readable_until_removed(backend: str, node: NodeThread) -> None:
     async def work() -> None:
         async with open_client(node.url, namespace="dev") as client:
             assert await client.config.get("app.yaml") is None
@@ -50,7 +51,7 @@ def test_what_is_published_is_read_until_it_is_removed(backend: str, node: NodeT
     run(backend, work)
 
 
-def test_a_large_content_goes_both_ways(node: NodeThread) -> None:
+def test_large_content_is_published_and_read(node: NodeThread) -> None:
     async def work() -> None:
         content = "0123456789abcdef" * 128 * 1024
         async with open_client(node.url) as client:
@@ -62,7 +63,7 @@ def test_a_large_content_goes_both_ways(node: NodeThread) -> None:
     run("trio", work)
 
 
-def test_what_is_too_large_for_a_server_is_refused_and_not_tried_again(node: NodeThread) -> None:
+def test_request_above_size_limit_is_refused_without_retry(node: NodeThread) -> None:
     async def work() -> None:
         async with open_client(node.url, request_timeout_seconds=60) as client:
             with anyio.fail_after(PATIENCE_S), pytest.raises(ServerRefused, match="larger than the limit"):
@@ -74,7 +75,7 @@ def test_what_is_too_large_for_a_server_is_refused_and_not_tried_again(node: Nod
     run("trio", work)
 
 
-def test_compare_and_set_publishes_only_over_what_was_seen(backend: str, node: NodeThread) -> None:
+def test_publish_with_outdated_cas_md5_is_refused(backend: str, node: NodeThread) -> None:
     async def work() -> None:
         async with open_client(node.url) as client:
             first = await client.config.publish("a", "1")
@@ -89,7 +90,7 @@ def test_compare_and_set_publishes_only_over_what_was_seen(backend: str, node: N
     run(backend, work)
 
 
-def test_only_what_is_not_there_is_created(backend: str, node: NodeThread) -> None:
+def test_create_only_refuses_existing_config(backend: str, node: NodeThread) -> None:
     async def work() -> None:
         async with open_client(node.url) as client:
             await client.config.publish("a", "1", create_only=True)
@@ -100,13 +101,13 @@ def test_only_what_is_not_there_is_created(backend: str, node: NodeThread) -> No
             assert config.content == "1"
             await client.config.remove("a")
             await client.config.publish("a", "3", create_only=True)
-            with pytest.raises(SettingsError, match="one of them"):
+            with pytest.raises(SettingsError, match="cannot be combined"):
                 await client.config.publish("a", "4", create_only=True, cas_md5=config.md5)
 
     run(backend, work)
 
 
-def test_every_attribute_that_is_published_is_there(node: NodeThread) -> None:
+def test_publish_stores_all_attributes(node: NodeThread) -> None:
     async def work() -> None:
         async with open_client(node.url) as client, httpx.AsyncClient(base_url=node.url) as http:
             more = {"description": "what for", "application": "shop", "tags": "a,b", "encrypted_data_key": "key"}
@@ -122,37 +123,37 @@ def test_every_attribute_that_is_published_is_there(node: NodeThread) -> None:
     run("trio", work)
 
 
-def test_a_change_is_heard_within_two_seconds(backend: str, node: NodeThread) -> None:
+def test_watch_reports_each_change(backend: str, node: NodeThread) -> None:
     async def work() -> None:
         async with (
             open_client(node.url) as client,
             open_client(node.url) as other,
             client.config.watch("a") as states,
         ):
-            assert await the_next(states) is None
+            assert await next_state(states) is None
             for content in ("1", "2", "3"):
                 await other.config.publish("a", content)
-                assert (await the_next(states)).content == content
+                assert (await next_state(states)).content == content
             await other.config.remove("a")
-            assert await the_next(states) is None
+            assert await next_state(states) is None
             await other.config.publish("b", "1")
             with pytest.raises(TimeoutError):
-                await the_next(states, 0.3)
+                await next_state(states, 0.3)
 
     run(backend, work)
 
 
-def test_several_watch_one_configuration(node: NodeThread) -> None:
+def test_two_watches_of_one_config_get_each_change(node: NodeThread) -> None:
     async def work() -> None:
         async with open_client(node.url) as client:
             await client.config.publish("a", "1")
             async with client.config.watch("a") as first:
                 async with client.config.watch("a") as second:
-                    assert [(await the_next(each)).content for each in (first, second)] == ["1", "1"]
+                    assert [(await next_state(each)).content for each in (first, second)] == ["1", "1"]
                     await client.config.publish("a", "2")
-                    assert [(await the_next(each)).content for each in (first, second)] == ["2", "2"]
+                    assert [(await next_state(each)).content for each in (first, second)] == ["2", "2"]
                 await client.config.publish("a", "3")
-                assert (await the_next(first)).content == "3"
+                assert (await next_state(first)).content == "3"
 
     run("trio", work)
 
@@ -160,7 +161,7 @@ def test_several_watch_one_configuration(node: NodeThread) -> None:
 # --- naming
 
 
-def test_instances_are_registered_listed_and_gone_with_the_client(backend: str, node: NodeThread) -> None:
+def test_instances_are_listed_until_client_closes(backend: str, node: NodeThread) -> None:
     async def work() -> None:
         async with open_client(node.url) as watcher:
             async with open_client(node.url) as client:
@@ -176,15 +177,15 @@ def test_instances_are_registered_listed_and_gone_with_the_client(backend: str, 
                 await client.naming.deregister("orders", "10.0.0.1", 80)
                 assert addresses(await watcher.naming.list("orders")) == ["10.0.0.2:80"]
 
-            async def nobody() -> bool:
+            async def is_empty() -> bool:
                 return not (await watcher.naming.list("orders")).hosts
 
-            await eventually(nobody)
+            await eventually(is_empty)
 
     run(backend, work)
 
 
-def test_a_batch_is_registered_at_once(node: NodeThread) -> None:
+def test_register_batch_registers_all_instances(node: NodeThread) -> None:
     async def work() -> None:
         async with open_client(node.url) as client:
             await client.naming.register_batch("s", [Instance(ip="10.0.0.1", port=port) for port in (1, 2, 3)])
@@ -195,7 +196,7 @@ def test_a_batch_is_registered_at_once(node: NodeThread) -> None:
     run("trio", work)
 
 
-def test_a_persistent_instance_outlives_its_client(backend: str, node: NodeThread) -> None:
+def test_persistent_instance_stays_after_client_closes(backend: str, node: NodeThread) -> None:
     async def work() -> None:
         async with open_client(node.url) as client:
             await client.naming.register("db", "10.0.0.1", 5432, ephemeral=False)
@@ -208,26 +209,26 @@ def test_a_persistent_instance_outlives_its_client(backend: str, node: NodeThrea
     run(backend, work)
 
 
-def test_a_subscriber_hears_of_every_list(backend: str, node: NodeThread) -> None:
+def test_subscription_reports_each_change(backend: str, node: NodeThread) -> None:
     async def work() -> None:
         async with (
             open_client(node.url) as client,
             open_client(node.url) as other,
             client.naming.subscribe("s") as states,
         ):
-            assert (await the_next(states)).hosts == ()
+            assert (await next_state(states)).hosts == ()
             await other.naming.register("s", "10.0.0.1", 80)
-            assert addresses(await the_next(states)) == ["10.0.0.1:80"]
+            assert addresses(await next_state(states)) == ["10.0.0.1:80"]
             await other.naming.deregister("s", "10.0.0.1", 80)
-            assert (await the_next(states)).hosts == ()
+            assert (await next_state(states)).hosts == ()
 
     run(backend, work)
 
 
-def test_a_list_that_was_overtaken_by_a_newer_one_is_not_told(backend: str, node: NodeThread) -> None:
+def test_outdated_push_is_ignored(backend: str, node: NodeThread) -> None:
     async def work() -> None:
         async with open_client(node.url) as client, client.naming.subscribe("s") as states:
-            first = await the_next(states)
+            first = await next_state(states)
             for port, later_ms, known in ((1, 2, 1), (2, 1, 1), (3, 3, 3)):
                 hosts, last_ref_time = (Instance(ip="10.0.0.1", port=port),), first.last_ref_time + later_ms
                 pushed = msgspec.structs.replace(first, hosts=hosts, last_ref_time=last_ref_time)
@@ -235,12 +236,12 @@ def test_a_list_that_was_overtaken_by_a_newer_one_is_not_told(backend: str, node
                 one = await client.naming.select_one("s")
                 assert one is not None
                 assert one.port == known
-            assert addresses(await the_next(states)) == ["10.0.0.1:3"]
+            assert addresses(await next_state(states)) == ["10.0.0.1:3"]
 
     run(backend, work)
 
 
-def test_one_is_selected_by_weight_among_those_that_can_be_used(node: NodeThread) -> None:
+def test_select_one_uses_weights_of_usable_instances(node: NodeThread) -> None:
     async def work() -> None:
         async with open_client(node.url, chance=random.Random(7)) as client:
             assert await client.naming.select_one("s") is None
@@ -260,17 +261,17 @@ def test_one_is_selected_by_weight_among_those_that_can_be_used(node: NodeThread
             assert 700 < ports[2] < 800
             again = await client.naming.select_one("s")
             assert again is not None
-            assert again.port in (1, 2), "without a subscription, too"
+            assert again.port in (1, 2), "works without a subscription"
             await client.naming.register("drained", "10.0.0.1", 1, weight=0)
             assert await client.naming.select_one("drained") is None
 
     run("trio", work)
 
 
-# --- what outlives the server
+# --- cache
 
 
-def test_the_cache_tells_what_was_heard_last(backend: str, node: NodeThread, tmp_path: Path) -> None:
+def test_cache_is_used_while_no_server_answers(backend: str, node: NodeThread, tmp_path: Path) -> None:
     cache = tmp_path / "cache"
 
     async def fill() -> None:
@@ -281,9 +282,6 @@ def test_the_cache_tells_what_was_heard_last(backend: str, node: NodeThread, tmp
             await client.config.get("removed")
             await client.config.remove("removed")
             assert await client.config.get("removed") is None
-            await client.naming.register_batch(
-                "s", [Instance(ip="10.0.0.1", port=80), Instance(ip="10.0.0.2", port=80, cluster="c2", healthy=False)]
-            )
             async with client.naming.subscribe("s") as states:
                 await until(states, lambda service: len(service.hosts) == 2)
             await client.naming.list("s")
@@ -302,20 +300,24 @@ def test_the_cache_tells_what_was_heard_last(backend: str, node: NodeThread, tmp
                 with pytest.raises(Unreachable):
                     await client.config.get(absent)
             async with client.config.watch("a:odd") as configs, client.naming.subscribe("s") as services:
-                assert (await the_next(configs)).is_stale
-                assert (await the_next(services)).is_stale
+                assert (await next_state(configs)).is_stale
+                assert (await next_state(services)).is_stale
                 await anyio.to_thread.run_sync(node.start)
                 fresh = await until(configs, lambda config: not config.is_stale)
                 assert fresh.content == "kept"
                 kept = await until(services, lambda service: not service.is_stale)
                 assert addresses(kept) == ["10.0.0.1:80", "10.0.0.2:80"]
 
+    # Instances of the client would disappear with it.
+    for number, more in ((1, {}), (2, {"clusterName": "c2", "healthy": "false"})):
+        form = {"serviceName": "s", "ip": f"10.0.0.{number}", "port": "80"} | more
+        assert call_http(node.port, "POST", "/nacos/v1/ns/instance", form=form).text == "ok"
     run(backend, fill)
     node.stop()
     run(backend, read)
 
 
-def test_a_cache_that_cannot_be_read_counts_as_nothing(node: NodeThread, tmp_path: Path) -> None:
+def test_damaged_cache_is_ignored(node: NodeThread, tmp_path: Path) -> None:
     cache = tmp_path / "cache"
 
     async def fill() -> None:
@@ -339,13 +341,13 @@ def test_a_cache_that_cannot_be_read_counts_as_nothing(node: NodeThread, tmp_pat
         run("trio", read)
 
 
-# --- who may
+# --- login
 
 
-def test_a_user_is_logged_in_and_again_when_the_token_is_refused(backend: str, tmp_path: Path) -> None:
+def test_client_logs_in_again_after_refused_token(backend: str, tmp_path: Path) -> None:
     async def work(node: NodeThread) -> None:
         async with open_client(
-            node.url, username="nacos", password="a secret of tests", request_timeout_seconds=60
+            node.url, username="nacos", password="a secret of tests", request_timeout_seconds=2 * PATIENCE_S
         ) as client:
             await client.config.publish("a", "1")
             assert client._session._login is not None
@@ -357,11 +359,13 @@ def test_a_user_is_logged_in_and_again_when_the_token_is_refused(backend: str, t
             assert config is not None
             assert config.content == "1"
             tokens[server] = ("not.a.token", fetched_at, anyio.current_time() - 1)
-            assert await client.config.get("a") is not None, "it was due to be renewed"
+            assert await client.config.get("a") is not None, "an expired token is renewed"
         async with open_client(node.url) as client:
             with pytest.raises(AccessDenied):
                 await client.config.get("a")
-        async with open_client(node.url, username="nacos", password="wrong") as client:
+        async with open_client(
+            node.url, username="nacos", password="wrong", request_timeout_seconds=2 * PATIENCE_S
+        ) as client:
             with pytest.raises(AccessDenied, match="password"):
                 await client.config.get("a")
 
@@ -373,7 +377,7 @@ def test_a_user_is_logged_in_and_again_when_the_token_is_refused(backend: str, t
 
 
 @pytest.mark.parametrize("content", [{"a": 1}, None, b"\xff"])
-def test_publish_content_that_is_no_text_is_refused(node: NodeThread, content: Any) -> None:
+def test_publish_refuses_content_that_is_not_text(node: NodeThread, content: Any) -> None:
     async def work() -> None:
         async with open_client(node.url) as client:
             with pytest.raises(SettingsError, match=r"content (must be str|is not UTF-8)"):
@@ -410,7 +414,18 @@ async def test_login_has_its_own_time_limit(monkeypatch: pytest.MonkeyPatch, tmp
             assert await client.config.get("a") is None
 
 
-async def test_a_token_is_renewed_before_it_ends(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_login_names_silent_server(backend: str) -> None:
+    async def work() -> None:
+        async with await anyio.create_tcp_listener(local_host="127.0.0.1") as silent:
+            (server,) = parse_servers(f"127.0.0.1:{silent.extra(anyio.abc.SocketAttribute.local_port)}")
+            with pytest.raises(Unreachable) as refused:
+                await Login("nacos", "a secret of tests", timeout_seconds=0.01).token(server)
+            assert str(refused.value) == f"{server}: login: no response in time"
+
+    run(backend, work)
+
+
+async def test_token_is_renewed_before_it_expires(monkeypatch: pytest.MonkeyPatch) -> None:
     given = []
 
     async def fetch(login: Login, server: ServerAddress) -> _LoggedIn:
@@ -426,28 +441,28 @@ async def test_a_token_is_renewed_before_it_ends(monkeypatch: pytest.MonkeyPatch
     for clock_seconds[0] in (0.0, 89.0, 91.0, 180.0, 182.0):
         tokens.append(await login.token(one))
     assert [given.index(token) for token in tokens] == [0, 0, 1, 1, 2]
-    assert await login.token(other) not in tokens, "each server gives its own"
+    assert await login.token(other) not in tokens, "each server issues its own token"
 
 
-def test_a_server_says_what_is_wrong(backend: str, node: NodeThread) -> None:
+def test_invalid_request_raises_server_message(backend: str, node: NodeThread) -> None:
     async def work() -> None:
         async with open_client(node.url) as client:
-            for ask in (
+            for request in (
                 partial(client.config.publish, "a b", "1"),
                 partial(client.config.publish, "a", ""),
                 partial(client.naming.register, "s", "10.0.0.1", 80, cluster="no such/name"),
                 partial(client.naming.register, "s", "10.0.0.1", 80, weight=-1.0),
             ):
                 with pytest.raises(ServerRefused) as refused:
-                    await ask()
+                    await request()
                 assert str(refused.value)
             await client.naming.register("s", "10.0.0.1", 80)
-            assert addresses(await client.naming.list("s")) == ["10.0.0.1:80"], "what was refused is not told again"
+            assert addresses(await client.naming.list("s")) == ["10.0.0.1:80"], "refused instances are not sent again"
 
     run(backend, work)
 
 
-def test_addresses_of_servers() -> None:
+def test_parse_servers() -> None:
     found = parse_servers("http://a:1, b,c:65,[::1]:8848/nacos")
     assert [str(each) for each in found] == ["http://a:1", "http://b:8848", "http://c:65", "http://[::1]:8848"]
     assert [each.grpc_port for each in found] == [1001, 9848, 1065, 9848]
@@ -458,7 +473,7 @@ def test_addresses_of_servers() -> None:
             parse_servers(wrong)
 
 
-def test_arguments_that_make_no_sense_are_refused(backend: str) -> None:
+def test_open_client_refuses_invalid_arguments(backend: str) -> None:
     async def work(**arguments: Any) -> None:
         async with open_client("a:1", **arguments):
             raise AssertionError("opened")
@@ -468,29 +483,29 @@ def test_arguments_that_make_no_sense_are_refused(backend: str) -> None:
             run(backend, partial(work, **arguments))
 
 
-def test_arguments_of_a_wrong_type_are_named_and_nothing_is_sent(node: NodeThread) -> None:
+def test_register_refuses_port_of_wrong_type(node: NodeThread) -> None:
     async def work() -> None:
         async with open_client(node.url) as client:
-            of_environment: Any = "80"
+            port_as_text: Any = "80"
             for ephemeral in (True, False):
                 with pytest.raises(SettingsError, match=r"Expected `int`, got `str` - at `\$.port`"):
-                    await client.naming.register("s", "10.0.0.1", of_environment, ephemeral=ephemeral)
+                    await client.naming.register("s", "10.0.0.1", port_as_text, ephemeral=ephemeral)
             await client.naming.register("s", "10.0.0.1", 80, weight=2)
 
     run("trio", work)
 
 
-def test_an_error_in_the_block_comes_out_as_it_is(backend: str, node: NodeThread) -> None:
+def test_error_in_client_block_is_not_wrapped(backend: str, node: NodeThread) -> None:
     async def work() -> None:
         async with open_client(node.url) as client:
             await client.config.get("a")
-            raise LookupError("of the caller")
+            raise LookupError("error of the caller")
 
-    with pytest.raises(LookupError, match="of the caller"):
+    with pytest.raises(LookupError, match="error of the caller"):
         run(backend, work)
 
 
-def test_it_is_public(node: NodeThread) -> None:
+def test_open_client_is_public(node: NodeThread) -> None:
     async def work() -> Client:
         async with nacos_core.open_client(node.url) as client:
             return client

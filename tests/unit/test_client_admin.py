@@ -1,4 +1,4 @@
-"""What administrators do, against servers of 3.x and against older ones, which know nothing of those paths."""
+"""The client for administrators, against servers of 3.x and against older ones without the v3 API."""
 
 from __future__ import annotations
 
@@ -17,7 +17,8 @@ from nacos_core.client.admin import Admin
 from nacos_core.client.servers import parse_servers
 from support.client_runs import run
 from support.patience import PATIENCE_S
-from support.silent_server import breaking_off
+from support.ports import closed_address
+from support.silent_server import disconnecting_server
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -26,8 +27,8 @@ if TYPE_CHECKING:
 
 
 @contextmanager
-def of_2x(node: NodeThread) -> Iterator[str]:
-    """The URL of what answers like a node of 2.x: there is no v3, and the default namespace has no name."""
+def node_of_2x(node: NodeThread) -> Iterator[str]:
+    """Yield the URL of a proxy that imitates Nacos 2.x: no v3 API, and an empty name of the default namespace."""
 
     class Old(BaseHTTPRequestHandler):
         def do_GET(self) -> None:
@@ -67,7 +68,7 @@ def of_2x(node: NodeThread) -> Iterator[str]:
 
 @pytest.mark.parametrize("namespace", ["public", "dev"])
 @pytest.mark.parametrize("is_old", [False, True], ids=["3.x", "2.x"])
-def test_configurations_are_administered(
+def test_admin_operations_on_configs(
     backend: str,
     node: NodeThread,
     is_old: bool,
@@ -83,11 +84,11 @@ def test_configurations_are_administered(
             for wanted in ({"data_id": "a*"}, {"tags": "t"}, {"application": "shop"}, {"content": "*new*"}):
                 found = [each async for each, _ in admin.search(**wanted)]
                 assert [(each.data_id, each.type, each.application) for each in found] == [("a.yaml", "yaml", "shop")]
-            changed, made = await admin.history("a.yaml")
-            assert (changed.operation, made.operation) == ("U", "I")
-            event = await admin.event("a.yaml", changed.id)
+            updated, created = await admin.history("a.yaml")
+            assert (updated.operation, created.operation) == ("U", "I")
+            event = await admin.event("a.yaml", updated.id)
             assert event.content == "old: 1\n"
-            assert "-old: 1\n+new: 1\n" in await admin.difference("a.yaml", changed.id, None, "new: 1\n")
+            assert "-old: 1\n+new: 1\n" in await admin.difference("a.yaml", updated.id, None, "new: 1\n")
             with pytest.raises(NotFound):
                 await admin.event("a.yaml", "999")
             file = io.BytesIO()
@@ -97,33 +98,33 @@ def test_configurations_are_administered(
                 assert imported["succCount"] == 2
             if is_old:
                 with pytest.raises(ServerRefused, match="cannot roll back"):
-                    await admin.roll_back("a.yaml", changed.id)
+                    await admin.roll_back("a.yaml", updated.id)
             else:
-                assert await admin.roll_back("a.yaml", changed.id) == changed_md5(event.content)
+                assert await admin.roll_back("a.yaml", updated.id) == md5_of(event.content)
 
-    with of_2x(node) as old:
+    with node_of_2x(node) as old:
         run(backend, work, old if is_old else node.url)
 
 
-def test_another_server_is_asked_but_for_a_write_that_may_have_been_done(backend: str, node: NodeThread) -> None:
+def test_admin_tries_next_server_unless_write_may_be_done(backend: str, node: NodeThread) -> None:
     async def work(breaking: str) -> None:
         async with open_client(node.url) as client:
             await client.config.publish("a", "1")
             await client.config.publish("a", "2")
-        async with Admin(parse_servers(f"127.0.0.1:1,{node.url}"), "public") as admin:
+        async with Admin(parse_servers(f"{closed_address()},{node.url}"), "public") as admin:
             changed, _ = await admin.history("a")
-            await admin.roll_back("a", changed.id)  # nobody was there to do it
+            await admin.roll_back("a", changed.id)  # the unreachable server is skipped
         async with Admin(parse_servers(f"{breaking},{node.url}"), "public") as admin:
             assert len(await admin.history("a")) == 3
-            with pytest.raises(OutcomeUnknown, match="may have been done or not"):
+            with pytest.raises(OutcomeUnknown, match="the outcome is unknown"):
                 await admin.roll_back("a", changed.id)
-            assert len(await admin.history("a")) == 3, "it was not done by another one"
+            assert len(await admin.history("a")) == 3, "the write was not repeated at the other server"
 
-    with breaking_off() as breaking:
+    with disconnecting_server() as breaking:
         run(backend, work, breaking)
 
 
-def changed_md5(content: str | None) -> str:
+def md5_of(content: str | None) -> str:
     import hashlib
 
     return hashlib.md5((content or "").encode(), usedforsecurity=False).hexdigest()

@@ -1,4 +1,4 @@
-"""``python -m nacos_core config``, ``naming`` and ``cluster`` without a server; tests/process has them with one."""
+"""``python -m nacos_core config``, ``naming`` and ``cluster`` without a server. tests/process runs them with one."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 import pytest
 
 from nacos_core.tools import remote
-from support.silent_server import breaking_off
+from support.silent_server import disconnecting_server
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -36,7 +36,7 @@ def run(*arguments: str) -> int:
         ["config", "get", "a", "--timeout", "-1"],
         ["config", "get", "a", "--username", "nacos"],
         ["config", "get", "a", "--ca-file", "ca.pem"],
-        ["config", "list", "--ca-file", "/no/such/file", "--server", "https://127.0.0.1:1"],
+        ["config", "list", "--ca-file", "/no/such/file", "--server", "https://127.0.0.1"],
         ["config", "list", "--username", "nacos"],
         ["config", "set", "a", "--file", "/no/such/file"],
         ["config", "set", "a", "--file", "/"],
@@ -64,16 +64,16 @@ def run(*arguments: str) -> int:
         ["cluster", "list", "--timeout", "0"],
     ],
 )
-def test_wrong_arguments_end_with_a_code_of_their_own(arguments: list[str], capsys: pytest.CaptureFixture[str]) -> None:
+def test_invalid_arguments_exit_with_2(arguments: list[str], capsys: pytest.CaptureFixture[str]) -> None:
     assert run(*arguments) == 2
-    told = capsys.readouterr()
-    assert told.out == ""
-    assert told.err
-    assert "Errno" not in told.err
-    assert " _" not in told.err, "no name of the program's own"
+    output = capsys.readouterr()
+    assert output.out == ""
+    assert output.err
+    assert "Errno" not in output.err
+    assert " _" not in output.err, "no internal names"
 
 
-def test_a_file_that_is_no_text_is_not_published(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+def test_binary_file_is_not_published(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     (tmp_path / "image").write_bytes(b"\x89PNG\r\n")
     assert run("config", "set", "a", "--file", str(tmp_path / "image")) == 2
     assert "image is not UTF-8: byte 0x89 in line 1" in capsys.readouterr().err
@@ -82,25 +82,26 @@ def test_a_file_that_is_no_text_is_not_published(tmp_path: Path, capsys: pytest.
 
 
 @pytest.mark.parametrize("arguments", [["config", "rollback", "a", "1"], ["cluster", "remove", "127.0.0.1:1"]])
-def test_a_write_that_nobody_answered_has_a_code_of_its_own(
-    arguments: list[str], capsys: pytest.CaptureFixture[str]
-) -> None:
-    with breaking_off() as url:
+def test_unconfirmed_write_exits_with_4(arguments: list[str], capsys: pytest.CaptureFixture[str]) -> None:
+    with disconnecting_server() as url:
         assert run(*arguments, "--server", url) == 4
-    assert "it may have been done or not" in capsys.readouterr().err
+    assert "the outcome is unknown" in capsys.readouterr().err
 
 
-@pytest.mark.parametrize("tool", ["config", "naming", "cluster"])
-def test_the_help_of_each_command_says_what_the_exit_codes_mean(tool: str, capsys: pytest.CaptureFixture[str]) -> None:
+@pytest.mark.parametrize("tool", ["config", "naming", "cluster", "user", "role", "permission"])
+def test_help_of_each_command_explains_exit_codes(tool: str, capsys: pytest.CaptureFixture[str]) -> None:
     assert run(tool, "--help") == 0
-    told = capsys.readouterr().out
-    found = re.search(r"[{]?((?:[a-z]+[|])+[a-z]+)", told)
+    help_text = capsys.readouterr().out
+    found = re.search(r"[{]?((?:[a-z]+[|])+[a-z]+)", help_text)
     assert found is not None
     for command in found[1].split("|"):
         assert run(tool, command, "--help") == 0
         help_text = capsys.readouterr().out
-        for code in (remote.DONE, remote.REFUSED, remote.USAGE, remote.UNREACHABLE, remote.UNKNOWN, remote.INTERRUPTED):
+        needs_server = command != "recover"
+        codes = [remote.DONE, remote.REFUSED, remote.USAGE, remote.INTERRUPTED]
+        for code in [*codes, *((remote.UNREACHABLE, remote.UNKNOWN) if needs_server else ())]:
             assert re.search(rf"\b{code}\b", help_text.partition("Exit codes:")[2]), command
-        held = () if tool == "cluster" else ("--namespace", "--group")
-        for option in ("--server", "--json", "--username", "--password", "--timeout", *held):
+        keys = ("--namespace", "--group") if tool in ("config", "naming") else ()
+        of_servers = ("--server", "--username", "--password", "--timeout") if needs_server else ()
+        for option in ("--json", *of_servers, *keys):
             assert option in help_text

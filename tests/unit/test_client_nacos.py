@@ -1,4 +1,4 @@
-"""The client against answers that were recorded from an official Nacos server."""
+"""The client against recorded responses of an official Nacos server."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ RECORDED = json.loads((Path(__file__).parent / "recorded" / "nacos-2.5.1.json").
 
 
 class RecordedConnection(Connection):
-    """Answers as the server did, which tells naming clients from others by their labels."""
+    """Returns recorded responses. Nacos responds differently to clients without the labels of naming clients."""
 
     labels: Mapping[str, str] | None = None
 

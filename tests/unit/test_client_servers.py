@@ -1,4 +1,4 @@
-"""The client while servers come, go and send it away, under trio and under asyncio."""
+"""The client while servers fail, return and redirect it, under trio and under asyncio."""
 
 from __future__ import annotations
 
@@ -9,20 +9,24 @@ from functools import partial
 from typing import TYPE_CHECKING, Any
 
 import anyio
+import anyio.lowlevel
 import httpx
 import pytest
 
-from nacos_core.client import Unreachable, open_client
+from nacos_core.client import Instance, Unreachable, open_client
 from nacos_core.errors import OutcomeUnknown
-from support.client_runs import addresses, eventually, run, the_next, until
+from support.client_runs import addresses, eventually, next_state, run, until
 from support.node_thread import NodeThread
 from support.patience import PATIENCE_S
+from support.ports import closed_address
 
 if TYPE_CHECKING:
     from pathlib import Path
 
+    from nacos_core.client import Client
 
-def test_everything_is_told_again_after_a_restart(backend: str, node: NodeThread) -> None:
+
+def test_client_restores_state_after_server_restart(backend: str, node: NodeThread) -> None:
     async def work() -> None:
         async with AsyncExitStack() as stack:
             client = await stack.enter_async_context(open_client(node.url))
@@ -31,8 +35,8 @@ def test_everything_is_told_again_after_a_restart(backend: str, node: NodeThread
             await client.config.publish("a", "1")
             configs = await stack.enter_async_context(client.config.watch("a"))
             services = await stack.enter_async_context(client.naming.subscribe("s"))
-            assert (await the_next(configs)).content == "1"
-            assert len((await the_next(services)).hosts) == 2
+            assert (await next_state(configs)).content == "1"
+            assert len((await next_state(services)).hosts) == 2
             await anyio.to_thread.run_sync(node.stop)
             with pytest.raises(Unreachable, match=node.url):
                 await client.config.get("a")
@@ -53,29 +57,29 @@ def test_everything_is_told_again_after_a_restart(backend: str, node: NodeThread
     run(backend, work)
 
 
-def test_the_next_server_of_the_list_is_used(backend: str, node: NodeThread, tmp_path: Path) -> None:
+def test_client_uses_next_server_after_failure(backend: str, node: NodeThread, tmp_path: Path) -> None:
     async def work(other: NodeThread) -> None:
         async with open_client([node.url, other.url], chance=random.Random(1)) as client:
             await client.naming.register("s", "10.0.0.1", 80)
-            at_first = node if client.server == node.url else other
-            the_other = other if at_first is node else node
-            await anyio.to_thread.run_sync(at_first.stop)
-            async with open_client(the_other.url) as watcher, watcher.naming.subscribe("s") as states:
+            first = node if client.server == node.url else other
+            second = other if first is node else node
+            await anyio.to_thread.run_sync(first.stop)
+            async with open_client(second.url) as watcher, watcher.naming.subscribe("s") as states:
                 assert addresses(await until(states, lambda service: bool(service.hosts))) == ["10.0.0.1:80"]
-            assert client.server == the_other.url
+            assert client.server == second.url
 
     with NodeThread(tmp_path / "other") as other:
         run(backend, work, other)
 
 
-def test_nobody_answers(backend: str) -> None:
+def test_unreachable_server_is_reported(backend: str) -> None:
     with socket.socket() as unused:
         unused.bind(("127.0.0.1", 0))
         port = unused.getsockname()[1]
 
     async def work() -> None:
         async with open_client(f"127.0.0.1:{port}", grpc_port_offset=0) as client:
-            for ask in (
+            for request in (
                 partial(client.config.get, "a"),
                 partial(client.config.publish, "a", "1"),
                 partial(client.naming.register, "s", "10.0.0.1", 80),
@@ -83,19 +87,19 @@ def test_nobody_answers(backend: str) -> None:
                 partial(client.naming.select_one, "s"),
             ):
                 with anyio.fail_after(PATIENCE_S), pytest.raises(Unreachable, match=f"127.0.0.1:{port}"):
-                    await ask()
+                    await request()
             with pytest.raises(Unreachable):
                 async with client.config.watch("a"):
-                    raise AssertionError("there is nothing to watch")
+                    raise AssertionError("the watch must not start")
             with pytest.raises(Unreachable):
                 async with client.naming.subscribe("s"):
-                    raise AssertionError("there is nothing to subscribe to")
+                    raise AssertionError("the subscription must not start")
 
     run(backend, work)
 
 
 @pytest.mark.parametrize("greeting", [b"", b"HTTP/1.1 400 Bad Request\r\n\r\n", b"\0" * 100])
-def test_what_is_no_such_server_is_told_from_one(greeting: bytes) -> None:
+def test_other_protocol_is_reported_as_unreachable(greeting: bytes) -> None:
     async def serve(stream: Any) -> None:
         async with stream:
             await stream.send(greeting) if greeting else None
@@ -116,71 +120,115 @@ def test_what_is_no_such_server_is_told_from_one(greeting: bytes) -> None:
 
 
 @pytest.mark.parametrize("breaks", [False, True])
-def test_a_write_that_nobody_answered_may_have_been_done(backend: str, node: NodeThread, breaks: bool) -> None:
-    """Between client and server a wire that swallows what is asked from some time on, and breaks then or does not."""
+def test_unconfirmed_publish_has_unknown_outcome(backend: str, node: NodeThread, breaks: bool) -> None:
+    """A proxy drops all data after the first request; ``breaks``: it then closes the connection."""
 
     async def work() -> None:
         timeout_seconds = 30.0 if breaks else 0.5
         async with (
-            _wire(node.port + 1000) as wire,
+            _Proxy(node.port + 1000) as proxy,
             open_client(
-                f"127.0.0.1:{wire.port}", grpc_port_offset=0, request_timeout_seconds=timeout_seconds
+                f"127.0.0.1:{proxy.port}", grpc_port_offset=0, request_timeout_seconds=timeout_seconds
             ) as client,
         ):
             await client.config.publish("a", "1")
-            wire.is_cut = True
+            proxy.is_cut = True
             async with anyio.create_task_group() as tasks:
                 if breaks:
-                    tasks.start_soon(wire.break_after, 0.2)
-                with anyio.fail_after(PATIENCE_S), pytest.raises(OutcomeUnknown, match="may have been done or not"):
+                    tasks.start_soon(proxy.break_after, 0.2)
+                with anyio.fail_after(PATIENCE_S), pytest.raises(OutcomeUnknown, match="the outcome is unknown"):
                     await client.config.publish("a", "2")
 
     run(backend, work)
 
 
-def test_a_client_that_is_asked_to_leave_goes_to_the_next_server(
-    backend: str, node: NodeThread, tmp_path: Path
-) -> None:
+async def ask_to_leave(server: str | None) -> None:
+    async with httpx.AsyncClient() as http:
+        answer = await http.post(f"{server}/nacos/v3/admin/core/loader/reloadCurrent", data={"count": "0"})
+        assert answer.status_code == 200, answer.text
+
+
+async def wait_for_new_connection(client: Client) -> None:
+    """Wait without a pause, so that the caller sees the state directly after the change."""
+    before = client._session._current
+    with anyio.fail_after(PATIENCE_S):
+        while client._session._current is before:
+            await anyio.lowlevel.checkpoint()
+
+
+def test_client_moves_when_server_rebalances(backend: str, node: NodeThread, tmp_path: Path) -> None:
+    """The servers form no cluster, so only the client can make the new one list its instances in time."""
+
     async def work(other: NodeThread) -> None:
         async with open_client([node.url, other.url]) as client:
             await client.naming.register("s", "10.0.0.1", 80)
-            at_first = client.server
-            async with httpx.AsyncClient() as http:
-                path = f"{at_first}/nacos/v3/admin/core/loader/reloadCurrent"
-                answer = await http.post(path, data={"count": "0"})
-            assert answer.status_code == 200, answer.text
-
-            async def has_moved() -> bool:
-                return client.server not in (None, at_first)
-
-            await eventually(has_moved)
-            assert addresses(await client.naming.list("s")) == ["10.0.0.1:80"]
+            await client.naming.register_batch("t", [Instance(ip="10.0.0.1", port=port) for port in (80, 81)])
+            for _ in range(4):
+                before = client.server
+                await ask_to_leave(before)
+                await wait_for_new_connection(client)
+                assert client.server not in (None, before)
+                assert set(addresses(await client.naming.list("s"))) == {"10.0.0.1:80"}
+                assert set(addresses(await client.naming.list("t"))) == {"10.0.0.1:80", "10.0.0.1:81"}
 
     with NodeThread(tmp_path / "other") as other:
         run(backend, work, other)
 
 
-def test_a_client_goes_to_the_server_that_it_is_sent_to(backend: str, tmp_path: Path) -> None:
+def test_change_after_move_reaches_both_servers(backend: str, node: NodeThread, tmp_path: Path) -> None:
+    async def work(other: NodeThread) -> None:
+        async with AsyncExitStack() as stack:
+            client = await stack.enter_async_context(open_client([node.url, other.url]))
+            readers = [await stack.enter_async_context(open_client(each.url)) for each in (node, other)]
+            await client.naming.register("s", "10.0.0.1", 80)
+            await client.naming.register("s", "10.0.0.1", 81)
+            await ask_to_leave(client.server)
+            await wait_for_new_connection(client)
+            for port, rest in ((80, ["10.0.0.1:81"]), (81, [])):
+                assert [len((await reader.naming.list("s")).hosts) for reader in readers] == [len(rest) + 1] * 2
+                await client.naming.deregister("s", "10.0.0.1", port)
+                assert [addresses(await reader.naming.list("s")) for reader in readers] == [rest] * 2
+
+    with NodeThread(tmp_path / "other") as other:
+        run(backend, work, other)
+
+
+def test_client_stays_if_other_server_refuses_its_instances(backend: str, node: NodeThread, tmp_path: Path) -> None:
+    async def work(other: NodeThread) -> None:
+        async with open_client(other.url) as owner:
+            await owner.naming.register("s", "10.0.0.9", 80, ephemeral=False)
+        async with open_client([node.url, other.url], chance=random.Random(1)) as client:
+            await client.naming.register("s", "10.0.0.1", 80)
+            await ask_to_leave(node.url)
+            await wait_for_new_connection(client)
+            assert client.server == node.url
+            assert set(addresses(await client.naming.list("s"))) == {"10.0.0.1:80"}
+
+    with NodeThread(tmp_path / "other") as other:
+        run(backend, work, other)
+
+
+def test_client_follows_redirect_to_named_server(backend: str, tmp_path: Path) -> None:
     async def work(nodes: dict[str, NodeThread]) -> None:
         async with open_client(list(nodes)) as client, httpx.AsyncClient() as http:
 
             async def is_at(url: str) -> bool:
                 return client.server == url
 
-            async def send(url: str) -> None:
+            async def redirect(url: str) -> None:
                 form = {"count": "0", "redirectAddress": url.removeprefix("http://")}
                 answer = await http.post(f"{client.server}/nacos/v3/admin/core/loader/reloadCurrent", data=form)
                 assert answer.status_code == 200, answer.text
 
             await client.config.get("a")
             assert client.server is not None
-            for _ in range(2):  # the one after the next, which comes last in turn
+            for _ in range(2):  # redirect to the server that the client would try last
                 urls = list(nodes)
                 url = urls[(urls.index(client.server) + 2) % 3]
-                await send(url)
+                await redirect(url)
                 await eventually(partial(is_at, url))
             before = client.server
-            await send("http://127.0.0.1:1")
+            await redirect(f"http://{closed_address()}")
 
             async def has_moved() -> bool:
                 return client.server not in (None, before)
@@ -192,13 +240,13 @@ def test_a_client_goes_to_the_server_that_it_is_sent_to(backend: str, tmp_path: 
         run(backend, work, {node.url: node for node in started})
 
 
-class _wire:
+class _Proxy:
     def __init__(self, target: int) -> None:
         self.target = target
         self.is_cut = False
         self.streams: list[Any] = []
 
-    async def __aenter__(self) -> _wire:
+    async def __aenter__(self) -> _Proxy:
         self.stack = AsyncExitStack()
         listener = await self.stack.enter_async_context(await anyio.create_tcp_listener(local_host="127.0.0.1"))
         self.port = listener.extra(anyio.abc.SocketAttribute.local_port)

@@ -1,4 +1,4 @@
-"""The client knows which services there are, and hears of those that come and go."""
+"""The client watches which services exist."""
 
 from __future__ import annotations
 
@@ -9,9 +9,9 @@ import pytest
 
 from nacos_core import limits
 from nacos_core.client import ServerRefused, ServiceName, open_client
-from nacos_core.client.services import ServiceWatches, check_pattern, is_like
+from nacos_core.client.services import ServiceWatches, check_pattern, matches_pattern
 from nacos_core.errors import SettingsError
-from support.client_runs import run, the_next, until
+from support.client_runs import next_state, run, until
 from support.node_thread import NodeThread
 
 if TYPE_CHECKING:
@@ -25,29 +25,29 @@ def names(found: Names) -> list[str]:
     return sorted(each.name for each in found)
 
 
-def test_services_that_come_and_go_are_heard_of(backend: str, node: NodeThread) -> None:
+def test_watch_reports_added_and_removed_services(backend: str, node: NodeThread) -> None:
     async def work() -> None:
         async with open_client(node.url) as client, open_client(node.url) as other:
             for number in range(25):  # more than one batch of a push
                 await other.naming.register(f"shop-{number}", "10.0.0.1", 80)
             await other.naming.register("cart", "10.0.0.1", 80)
             async with client.naming.watch("shop-*") as states:
-                assert names(await the_next(states)) == sorted(f"shop-{number}" for number in range(25))
+                assert names(await next_state(states)) == sorted(f"shop-{number}" for number in range(25))
                 await other.naming.register("shop-new", "10.0.0.1", 80)
-                assert ServiceName("DEFAULT_GROUP", "shop-new") in await the_next(states)
+                assert ServiceName("DEFAULT_GROUP", "shop-new") in await next_state(states)
                 await other.naming.register("cart-2", "10.0.0.1", 80)
                 await other.naming.deregister("shop-new", "10.0.0.1", 80)
-                assert names(await the_next(states)) == sorted(f"shop-{number}" for number in range(25))
+                assert names(await next_state(states)) == sorted(f"shop-{number}" for number in range(25))
             async with client.naming.watch(group="*") as states:
-                assert len(await the_next(states)) == 27
+                assert len(await next_state(states)) == 27
 
     run(backend, work)
 
 
-def test_what_happened_while_no_server_answered_is_seen_when_one_does(tmp_path: Path) -> None:
+def test_watch_catches_up_after_server_restart(tmp_path: Path) -> None:
     async def work(started: NodeThread) -> None:
         async with open_client(started.url) as client, client.naming.watch("s*") as states:
-            assert await the_next(states) == frozenset()
+            assert await next_state(states) == frozenset()
             async with open_client(started.url) as other:
                 await other.naming.register("s1", "10.0.0.1", 80, ephemeral=False)
                 assert names(await until(states, bool)) == ["s1"]
@@ -61,7 +61,7 @@ def test_what_happened_while_no_server_answered_is_seen_when_one_does(tmp_path: 
         run("trio", work, started)
 
 
-def test_more_than_a_server_tells_is_asked_for(monkeypatch: pytest.MonkeyPatch, node: NodeThread) -> None:
+def test_client_polls_services_above_watch_limit(monkeypatch: pytest.MonkeyPatch, node: NodeThread) -> None:
     monkeypatch.setattr(limits, "CLIENT_SERVICES_SECONDS", 0.1)
 
     async def work() -> None:
@@ -69,7 +69,7 @@ def test_more_than_a_server_tells_is_asked_for(monkeypatch: pytest.MonkeyPatch, 
             for number in range(510):
                 await other.naming.register(f"s{number}", "10.0.0.1", 80)
             async with client.naming.watch("s*") as states:
-                assert len(await the_next(states)) == 510
+                assert len(await next_state(states)) == 510
                 await other.naming.register("s-new", "10.0.0.1", 80)
                 await until(states, lambda found: len(found) == 511)
             with pytest.raises(ServerRefused, match="more like it"):
@@ -79,17 +79,17 @@ def test_more_than_a_server_tells_is_asked_for(monkeypatch: pytest.MonkeyPatch, 
     run("trio", work)
 
 
-class WithoutWatches:
-    """A session with a server that has services and no fuzzy watch."""
+class SessionWithoutWatches:
+    """A session with a server that does not support fuzzy watch."""
 
     server = None
 
     def __init__(self) -> None:
         self.names = ["shop", "other"]
-        self.asked: list[str] = []
+        self.requests: list[str] = []
 
-    async def ask(self, type: str, *_: object) -> Any:
-        self.asked.append(type)
+    async def request(self, type: str, *_: object) -> Any:
+        self.requests.append(type)
         raise ServerRefused("RequestHandler Not Found", 302)
 
     async def connected_after(self, number: int) -> int:
@@ -101,21 +101,21 @@ class WithoutWatches:
         return self.names if group == "g" else []
 
 
-def test_a_server_that_cannot_watch_is_asked_again_and_again(
+def test_client_polls_server_without_fuzzy_watch(
     backend: str,
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     monkeypatch.setattr(limits, "CLIENT_SERVICES_SECONDS", 0.05)
 
     async def work() -> None:
-        session = WithoutWatches()
+        session = SessionWithoutWatches()
         watches = ServiceWatches(session, "public", session.list_names)  # type: ignore[arg-type]
         async with anyio.create_task_group() as tasks, watches.watch("sh*", "g") as states:
             tasks.start_soon(watches.run)
-            assert names(await the_next(states)) == ["shop"]
+            assert names(await next_state(states)) == ["shop"]
             session.names = ["shoes", "other"]
-            assert names(await the_next(states)) == ["shoes"]
-            assert set(session.asked) == {"NamingFuzzyWatchRequest"}
+            assert names(await next_state(states)) == ["shoes"]
+            assert set(session.requests) == {"NamingFuzzyWatchRequest"}
             with pytest.raises(ServerRefused):
                 async with watches.watch("*", "*"):
                     pass
@@ -124,7 +124,7 @@ def test_a_server_that_cannot_watch_is_asked_again_and_again(
     run(backend, work)
 
 
-def test_a_pattern_has_its_star_before_or_behind() -> None:
+def test_patterns_of_service_names() -> None:
     for pattern, like, unlike in (
         ("a", ["a"], ["ab", ""]),
         ("*", ["a", "", "*"], []),
@@ -133,8 +133,8 @@ def test_a_pattern_has_its_star_before_or_behind() -> None:
         ("*a*", ["a", "bab"], ["b"]),
     ):
         check_pattern(pattern)
-        assert all(is_like(pattern, name) for name in like)
-        assert not any(is_like(pattern, name) for name in unlike)
+        assert all(matches_pattern(pattern, name) for name in like)
+        assert not any(matches_pattern(pattern, name) for name in unlike)
     for pattern in ("", "**", "a*b", "*a*b*", "***"):
-        with pytest.raises(SettingsError, match="no pattern"):
+        with pytest.raises(SettingsError, match="invalid pattern"):
             check_pattern(pattern)

@@ -1,4 +1,4 @@
-"""The client speaks TLS where a server's URL says https, under trio and under asyncio."""
+"""The client uses TLS for https:// URLs, under trio and under asyncio."""
 
 from __future__ import annotations
 
@@ -20,18 +20,19 @@ from nacos_core.client.tls import tls_for
 from nacos_core.errors import SettingsError
 from support.client_runs import run
 from support.node_thread import NodeThread
+from support.patience import PATIENCE_S
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator
 
 CERTIFICATE = Path(__file__).parents[1] / "support" / "localhost.pem"
-"""For localhost and 127.0.0.1, with its key, signed by itself: of no worth anywhere else."""
+"""Self-signed certificate with its key, for localhost and 127.0.0.1. Only tests use it."""
 PASSWORD = "correct horse battery staple"
 
 
 @asynccontextmanager
-async def tls_before(node: NodeThread) -> AsyncIterator[tuple[str, int]]:
-    """The URL of something that speaks TLS and hands everything on to a node; and where its gRPC port is from there."""
+async def tls_proxy(node: NodeThread) -> AsyncIterator[tuple[str, int]]:
+    """Run a TLS proxy for a node. Yield its URL and the offset of its gRPC port."""
     async with AsyncExitStack() as stack, anyio.create_task_group() as tasks:
         ports = []
         for target, protocols in ((node.port, ["http/1.1"]), (node.port + 1000, ["h2"])):
@@ -41,12 +42,12 @@ async def tls_before(node: NodeThread) -> AsyncIterator[tuple[str, int]]:
             listener = await stack.enter_async_context(await anyio.create_tcp_listener(local_host="127.0.0.1"))
             ports.append(listener.extra(anyio.abc.SocketAttribute.local_port))
             secure = TLSListener(listener, context, standard_compatible=False)
-            tasks.start_soon(secure.serve, partial(hand_on, target, protocols))
+            tasks.start_soon(secure.serve, partial(forward, target, protocols))
         yield f"https://127.0.0.1:{ports[0]}", ports[1] - ports[0]
         tasks.cancel_scope.cancel()
 
 
-async def hand_on(target: int, protocols: list[str], near: Any) -> None:
+async def forward(target: int, protocols: list[str], near: Any) -> None:
     assert near.extra(anyio.streams.tls.TLSAttribute.alpn_protocol) in (*protocols, None)
     async with near, await anyio.connect_tcp("127.0.0.1", target) as far, anyio.create_task_group() as tasks:
 
@@ -62,35 +63,37 @@ async def hand_on(target: int, protocols: list[str], near: Any) -> None:
         await copy(near, far)
 
 
-def test_everything_goes_over_tls(backend: str, tmp_path: Path) -> None:
+def test_client_and_admin_use_tls(backend: str, tmp_path: Path) -> None:
     async def work(guarded: NodeThread) -> None:
-        async with tls_before(guarded) as (url, offset):
+        async with tls_proxy(guarded) as (url, offset):
             user = {"username": "nacos", "password": PASSWORD}
-            async with open_client(url, grpc_port_offset=offset, ca_file=CERTIFICATE, **user) as client:
+            async with open_client(
+                url, grpc_port_offset=offset, ca_file=CERTIFICATE, request_timeout_seconds=2 * PATIENCE_S, **user
+            ) as client:
                 await client.config.publish("a", "x" * 300_000)
                 assert client.server == url
                 await client.naming.register("s", "10.0.0.1", 80)
                 assert len((await client.naming.list("s")).hosts) == 1
                 servers = parse_servers(url)
                 tls = tls_for(servers, CERTIFICATE)
-                login = Login("nacos", PASSWORD, tls)
-                async with Admin(servers, "public", login, tls=tls) as admin:
+                login = Login("nacos", PASSWORD, tls, timeout_seconds=PATIENCE_S)
+                async with Admin(servers, "public", login, tls=tls, timeout_seconds=PATIENCE_S) as admin:
                     assert [each.data_id async for each, _ in admin.search()] == ["a"]
 
     with NodeThread(tmp_path / "node", admin_password=PASSWORD) as guarded:
         run(backend, work, guarded)
 
 
-def test_a_certificate_that_is_not_trusted_is_said_to_be_none(backend: str, node: NodeThread) -> None:
+def test_untrusted_certificate_is_reported(backend: str, node: NodeThread) -> None:
     async def work() -> None:
-        async with tls_before(node) as (url, offset), open_client(url, grpc_port_offset=offset) as client:
+        async with tls_proxy(node) as (url, offset), open_client(url, grpc_port_offset=offset) as client:
             with pytest.raises(Unreachable, match="certificate verify failed"):
                 await client.config.get("a")
 
     run(backend, work)
 
 
-def test_a_server_without_tls_is_told_from_one_with_it(backend: str, node: NodeThread) -> None:
+def test_server_without_tls_is_reported(backend: str, node: NodeThread) -> None:
     async def work() -> None:
         async with open_client(node.url.replace("http:", "https:"), ca_file=CERTIFICATE) as client:
             with pytest.raises(Unreachable, match="TLS"):
@@ -99,10 +102,10 @@ def test_a_server_without_tls_is_told_from_one_with_it(backend: str, node: NodeT
     run(backend, work)
 
 
-def test_certificates_must_be_some_and_of_use(tmp_path: Path) -> None:
+def test_invalid_or_unused_certificates_are_refused(tmp_path: Path) -> None:
     (tmp_path / "empty").touch()
     secure = parse_servers("https://127.0.0.1")
     for servers, file in ((secure, tmp_path / "none"), (secure, tmp_path / "empty"), (parse_servers("a"), CERTIFICATE)):
-        with pytest.raises(SettingsError, match="certificates"):
+        with pytest.raises(SettingsError, match=r"certificates|cannot read"):
             tls_for(servers, file)
     assert tls_for(parse_servers("a"), None) is None

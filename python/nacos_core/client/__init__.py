@@ -1,23 +1,27 @@
-"""An asynchronous client for any server of this protocol, under trio and under asyncio.
+"""A client for nacos-core and Nacos servers.
 
-``async with nacos_core.open_client("http://127.0.0.1:8848") as client:`` gives ``client.config`` and ``client.naming``.
-``nacos_core.client.admin`` has what administrators do.
+``with nacos_core.connect("127.0.0.1:8848") as client:`` provides ``client.config`` and ``client.naming``. The same
+methods exist for trio and asyncio: ``async with nacos_core.open_client("127.0.0.1:8848") as client:``.
+
+This module contains the asynchronous client, its types and its errors, ``nacos_core.client.blocking`` the other client,
+and ``nacos_core.client.admin`` the operations of administrators.
 """
 
 from nacos_core.client.config import Config, ConfigClient
-from nacos_core.client.errors import AccessDenied, ClientError, NotFound, ServerRefused, Unreachable
-from nacos_core.client.naming import NamingClient, Service
+from nacos_core.client.errors import AccessDenied, ClientClosed, ClientError, NotFound, ServerRefused, Unreachable
+from nacos_core.client.naming import NamingClient
 from nacos_core.client.opening import Client, open_client
 from nacos_core.client.services import ServiceName
 from nacos_core.client.states import States
 from nacos_core.errors import AlreadyExists, CasMismatch, OutcomeUnknown, SettingsError
-from nacos_core.naming.model import Instance
+from nacos_core.naming.model import Instance, Service
 
 __all__ = [
     "AccessDenied",
     "AlreadyExists",
     "CasMismatch",
     "Client",
+    "ClientClosed",
     "ClientError",
     "Config",
     "ConfigClient",

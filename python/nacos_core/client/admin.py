@@ -1,39 +1,46 @@
-"""What administrators do with configurations, over HTTP: listed, searched, exported, imported, looked at over time.
+"""Operations of administrators on configurations over HTTP: list, search, export, import, history and rollback.
 
-Servers of 3.x have the paths of ``V3``; what answers none of them is asked in the words of ``V1``.
+Requests use the API of Nacos 3.x (``V3``). If a server does not have it, they fall back to the API of 1.x (``V1``).
 """
 
-from collections.abc import AsyncIterator, Callable, Iterator, Mapping, Sequence
+import copy
+import ssl
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass
+from functools import partial
 from types import TracebackType
 from typing import IO, Any, Final, Self
 
 import anyio
+import anyio.to_thread
 import httpx
 import msgspec
 
 from nacos_core import limits
+from nacos_core.client.bulk import read_many
 from nacos_core.client.errors import AccessDenied, NotFound, ServerRefused, Unreachable, reason_of
 from nacos_core.client.login import Login
 from nacos_core.client.servers import ServerAddress
-from nacos_core.client.tls import Tls
+from nacos_core.client.tls import Tls, http_context
 from nacos_core.config.difference import content_name, unified
 from nacos_core.config.rules import DEFAULT_NAMESPACE
 from nacos_core.errors import OutcomeUnknown
 from nacos_core.naming.model import DEFAULT_GROUP
 
 Progress = Callable[[int, int | None], None]
-"""Is told how many bytes have gone, of how many; None: nobody knows."""
+"""Callback with the number of transferred bytes and the total. None: the total is unknown."""
 
 _CHUNK_BYTES: Final = 64 * 1024
 _NOT_FOUND: Final = (20004, 404)
 _ACCESS_DENIED: Final = (10001, 403)
+_PLAIN: Final = (b"", b"ok", b"null")
+"""Bodies of successful responses of 1.x that have no data."""
 
 
 @dataclass(frozen=True, slots=True, eq=False)
 class Dialect:
-    """How one version of the API names things."""
+    """Paths and parameter names of one version of the API."""
 
     namespace: str
     group: str
@@ -65,6 +72,7 @@ V1: Final = Dialect(
     export=("/nacos/v1/cs/configs", {"exportV2": "true"}),
     import_=("/nacos/v1/cs/configs", {"import": "true"}),
 )
+_BACKUP: Final = "/nacos/v3/admin/core/backup"
 _ROLLBACK: Final = "/nacos/v3/admin/cs/history/rollback"
 
 
@@ -79,27 +87,27 @@ class FoundConfig(msgspec.Struct, frozen=True, kw_only=True, rename="camel"):
 
 
 class HistoryEvent(msgspec.Struct, frozen=True, kw_only=True, rename="camel"):
-    """Something that happened to a configuration."""
+    """An event in the history of a configuration."""
 
     id: str
     data_id: str
     group: str
     operation: str
-    """I: it was made; U: it was changed; D: it was removed."""
+    """I: created; U: updated; D: removed."""
     time: int | str
-    """Milliseconds since 1970, or as the server writes it."""
+    """Milliseconds since 1970, or a text in the format of the server."""
     source_ip: str
     source_user: str
     content: str | None = None
-    """What was there before, except for I: what came. Only where one event is asked for."""
+    """The content before the event; for I, the new content. Set only in a request for a single event."""
 
 
 class _NoSuchPath(Exception):
-    """The server does not speak this dialect."""
+    """The server does not have this version of the API."""
 
 
 class Admin:
-    """Asks one server after the other until one answers. To be used as a context."""
+    """Client for administrators. It tries the servers in order until one responds. Use it as a context manager."""
 
     def __init__(
         self,
@@ -111,12 +119,13 @@ class Admin:
         tls: Tls | None = None,
         dialect: Dialect = V3,
     ) -> None:
-        self._servers = tuple(servers)
+        self.servers: Final = tuple(servers)
         self._namespace = namespace
         self._login = login
+        self._tls = tls
         self._dialect = dialect
         self._timeout = httpx.Timeout(timeout_seconds)
-        self._http = httpx.AsyncClient(timeout=self._timeout, trust_env=False, verify=True if tls is None else tls.http)
+        self._http = httpx.AsyncClient(timeout=self._timeout, trust_env=False, verify=http_context(tls))
 
     async def __aenter__(self) -> Self:
         return self
@@ -126,6 +135,12 @@ class Admin:
     ) -> None:
         with anyio.CancelScope(shield=True):
             await self._http.aclose()
+
+    def in_namespace(self, namespace: str, dialect: Dialect) -> "Admin":
+        """Return a client for another namespace that shares the connections of this one."""
+        other = copy.copy(self)
+        other._namespace, other._dialect = namespace, dialect
+        return other
 
     async def search(
         self,
@@ -138,19 +153,19 @@ class Admin:
         types: str = "",
         count: int | None = None,
     ) -> AsyncIterator[tuple[FoundConfig, int]]:
-        """Each configuration of the namespace that is asked for, with the count of all of them.
+        """Yield each matching configuration of the namespace, with the total number of matches.
 
         Args:
             data_id, group, content: patterns with ``*``; empty: any.
-            tags, types: with commas between.
-            count: stop after so many; None: all.
+            tags, types: lists separated by commas.
+            count: maximum number of results; None: all.
 
         Raises:
             Unreachable, ServerRefused.
         """
         number = 1
         while True:
-            found = await self._ask(
+            found = await self._send_with_fallback(
                 "GET",
                 "list",
                 {
@@ -169,121 +184,175 @@ class Admin:
             )
             items = found.get("pageItems") or []
             for one in items:
-                yield _found(one), int(found.get("totalCount") or 0)
+                yield _parse_config(one), int(found.get("totalCount") or 0)
             if count or number >= int(found.get("pagesAvailable") or 0) or not items:
                 return
             number += 1
 
     async def history(self, data_id: str, *, group: str = DEFAULT_GROUP, count: int = 100) -> list[HistoryEvent]:
-        """What happened to a configuration, the newest first.
+        """Return the history of a configuration, newest event first.
 
         Raises:
             Unreachable, ServerRefused.
         """
-        names = {"dataId": data_id, "$group": group, "pageNo": "1", "pageSize": str(count)}
-        found = await self._ask("GET", "history_list", names)
-        return [_event(one) for one in found.get("pageItems") or []]
+        parameters = {"dataId": data_id, "$group": group, "pageNo": "1", "pageSize": str(count)}
+        found = await self._send_with_fallback("GET", "history_list", parameters)
+        return [_parse_event(one) for one in found.get("pageItems") or []]
 
     async def event(self, data_id: str, id: str, *, group: str = DEFAULT_GROUP) -> HistoryEvent:
-        """One event, with its content.
+        """Return an event with its content.
 
         Raises:
-            NotFound: there is no such event of this configuration.
+            NotFound: the configuration has no such event.
             Unreachable, ServerRefused.
         """
-        with _one_of_its_events(data_id, id):
-            found = await self._ask("GET", "history", {"dataId": data_id, "$group": group, "nid": id})
+        with _report_missing_event(data_id, id):
+            found = await self._send_with_fallback("GET", "history", {"dataId": data_id, "$group": group, "nid": id})
         if not isinstance(found, dict):
             raise NotFound(f"there is no event {id} of {data_id}")
-        return _event(found)
+        return _parse_event(found)
 
     async def roll_back(self, data_id: str, id: str, *, group: str = DEFAULT_GROUP) -> str | None:
-        """Makes a configuration what it was before an event, as one command; its md5 then, None: it was not there.
+        """Restore the version before an event, in one command. Return its MD5; None: the configuration was removed.
 
         Raises:
-            NotFound: there is no such event of this configuration.
-            OutcomeUnknown: it was sent, and nobody said what became of it.
-            Unreachable, ServerRefused: a server that has no such command is one that refuses.
+            NotFound: the configuration has no such event.
+            OutcomeUnknown: the request was sent but not confirmed.
+            Unreachable, ServerRefused: the server refuses also if it has no such command.
         """
-        names = {"dataId": data_id, "groupName": group, "namespaceId": self._namespace, "nid": id}
+        parameters = {"dataId": data_id, "groupName": group, "namespaceId": self._namespace, "nid": id}
         try:
-            with _one_of_its_events(data_id, id):
-                done = await self._send("POST", _ROLLBACK, form=names)
+            with _report_missing_event(data_id, id):
+                done = await self._send("POST", _ROLLBACK, form=parameters)
         except _NoSuchPath:
-            raise ServerRefused("this server cannot roll back: publish the content that the event shows") from None
+            raise ServerRefused("this server cannot roll back: publish the content of the event instead") from None
         md5 = done.get("md5")
         return None if md5 is None else str(md5)
 
     async def difference(self, data_id: str, old: str, new: str | None, now: str, *, group: str = DEFAULT_GROUP) -> str:
-        """What is different between the contents of two events, as ``diff -u`` writes it.
+        """Return the difference between the contents of two events, in the format of ``diff -u``.
 
         Args:
-            new: None: compares with ``now``, the content that is there.
+            new: None: compare with ``now``, the current content.
 
         Raises:
-            NotFound: there is no such event of this configuration.
+            NotFound: the configuration has no such event.
             Unreachable, ServerRefused.
         """
-        before, before_name = await self._shown(data_id, old, group)
-        after, after_name = (now, f"{data_id} now") if new is None else await self._shown(data_id, new, group)
+        before, before_name = await self._load_version(data_id, old, group)
+        after, after_name = (now, f"{data_id} now") if new is None else await self._load_version(data_id, new, group)
         return unified(before, after, before_name, after_name)
 
-    async def ask(self, method: str, path: str, names: Mapping[str, str]) -> Any:
-        """The data of the answer to a request of 3.x that has no method of its own here. POST sends a form.
+    async def request(
+        self, method: str, path: str, parameters: Mapping[str, str], headers: Mapping[str, str] | None = None
+    ) -> Any:
+        """Send a request that has no method of its own, and return the data of the response. POST and PUT send a form.
 
         Raises:
-            NotFound: there is no such path, or what is asked for is not there.
-            OutcomeUnknown: something was to be changed, and nobody said what became of it.
+            NotFound: the server does not have this path or the requested object.
+            OutcomeUnknown: a change was sent but not confirmed.
             Unreachable, ServerRefused.
         """
         try:
-            if method == "POST":
-                return await self._send(method, path, form=names)
-            return await self._send(method, path, query=names)
+            if method in ("POST", "PUT"):
+                return await self._send(method, path, form=parameters, headers=headers)
+            return await self._send(method, path, query=parameters, headers=headers)
         except _NoSuchPath as error:
             raise NotFound(str(error), 404) from None
 
-    async def _shown(self, data_id: str, id: str, group: str) -> tuple[str, str]:
+    async def read_many(self, path: str, queries: Sequence[Mapping[str, str]]) -> list[Any]:
+        """Return the data of many GET requests in their order; None for objects that do not exist.
+
+        Raises:
+            Unreachable, ServerRefused.
+        """
+
+        def parse(status: int, body: bytes) -> Any:
+            try:
+                return _parse_response(status, body)
+            except (NotFound, _NoSuchPath):
+                return None
+
+        failures = []
+        for server in self.servers:
+            token = {} if self._login is None else {"accessToken": await self._login.token(server)}
+            read = partial(
+                read_many,
+                server,
+                path,
+                queries,
+                headers=token,
+                context=None if self._tls is None else self._tls.http,
+                timeout_seconds=self._timeout.read or limits.CLIENT_REQUEST_SECONDS,
+                parse=parse,
+            )
+            try:
+                return list(await anyio.to_thread.run_sync(read, abandon_on_cancel=True))
+            except Unreachable as error:
+                failures.append(str(error))
+        raise Unreachable(f"no server answers: {'; '.join(failures)}")
+
+    async def _load_version(self, data_id: str, id: str, group: str) -> tuple[str, str]:
         event = await self.event(data_id, id, group=group)
         return event.content or "", content_name(data_id, id, event.operation)
 
     async def export(
-        self, file: IO[bytes], *, data_id: str = "", group: str = "", progress: Progress = lambda done, whole: None
+        self,
+        file: IO[bytes],
+        *,
+        data_id: str = "",
+        group: str = "",
+        ids: Sequence[str] = (),
+        progress: Progress = lambda done, whole: None,
     ) -> int:
-        """Writes an archive of the namespace, or of what is asked for, into the file; its bytes.
+        """Write an archive of the namespace, or of the selected configurations, to ``file``. Return its size in bytes.
+
+        Args:
+            ids: ids of configurations, as lists show them. With them, data id and group do not count.
 
         Raises:
-            Unreachable, ServerRefused: what the file holds then is of no use.
+            Unreachable, ServerRefused: the file is then incomplete.
         """
-        names = {"dataId": data_id, "$group": group, "appName": ""}
-        patience = httpx.Timeout(self._timeout.connect, read=limits.CLIENT_TRANSFER_SECONDS)
+        parameters = {"dataId": data_id, "$group": group, "appName": "", "ids": ",".join(ids)}
+        http_timeout = httpx.Timeout(self._timeout.connect, read=limits.CLIENT_TRANSFER_SECONDS)
+        read_body = _save_to(file, progress)
+        return int(
+            await self._send_with_fallback("GET", "export", parameters, http_timeout=http_timeout, read_body=read_body)
+        )
 
-        async def take(answer: httpx.Response) -> int:
-            if answer.headers.get("content-type", "").startswith("application/json"):
-                _data(answer.status_code, await answer.aread())
-            length = answer.headers.get("content-length")
-            count = 0
-            async for chunk in answer.aiter_bytes(_CHUNK_BYTES):
-                file.write(chunk)
-                count += len(chunk)
-                progress(count, None if length is None else int(length))
-            return count
+    async def backup(self, file: IO[bytes], *, progress: Progress = lambda done, whole: None) -> int:
+        """Write a backup of all data of the server to ``file``, which is empty. Return its size in bytes.
 
-        return int(await self._ask("GET", "export", names, patience=patience, take=take))
+        Raises:
+            NotFound: the server makes no backups.
+            Unreachable, ServerRefused: the file is then incomplete.
+        """
+        http_timeout = httpx.Timeout(self._timeout.connect, read=limits.CLIENT_TRANSFER_SECONDS)
+        save = _save_to(file, progress)
+
+        async def read_body(response: httpx.Response) -> int:
+            file.seek(0)  # another server may have failed in the middle
+            file.truncate()
+            return await save(response)
+
+        try:
+            return int(await self._send("GET", _BACKUP, http_timeout=http_timeout, read_body=read_body))
+        except _NoSuchPath:
+            raise NotFound("this server makes no backups: it is Nacos, or an older version", 404) from None
 
     async def import_(
         self, content: bytes, *, policy: str = "ABORT", progress: Progress = lambda done, whole: None
     ) -> dict[str, Any]:
-        """Publishes what an archive of either layout holds; the server's account of it.
+        """Publish the configurations of an archive in either format. Return the report of the server.
 
         Args:
-            policy: what becomes of configurations that are there already: ABORT, SKIP or OVERWRITE.
+            policy: handling of configurations that already exist: ABORT, SKIP or OVERWRITE.
 
         Raises:
-            OutcomeUnknown: it was sent, and nobody said what became of it.
+            OutcomeUnknown: the request was sent but not confirmed.
             Unreachable, ServerRefused.
         """
-        patience = httpx.Timeout(self._timeout.connect, read=limits.CLIENT_TRANSFER_SECONDS)
+        http_timeout = httpx.Timeout(self._timeout.connect, read=limits.CLIENT_TRANSFER_SECONDS)
         body, content_type = _multipart(content)
 
         async def chunks() -> AsyncIterator[bytes]:
@@ -292,29 +361,31 @@ class Admin:
                 progress(min(at + _CHUNK_BYTES, len(body)), len(body))
 
         headers = {"Content-Type": content_type, "Content-Length": str(len(body))}
-        data = await self._ask("POST", "import_", {"policy": policy}, patience=patience, headers=headers, body=chunks)
+        data = await self._send_with_fallback(
+            "POST", "import_", {"policy": policy}, http_timeout=http_timeout, headers=headers, body=chunks
+        )
         return dict(data or {})
 
-    async def _ask(self, method: str, what: str, names: Mapping[str, str], **more: Any) -> Any:
-        """In the words of 3.x, then in those of 1.x, which are kept to once they were answered."""
+    async def _send_with_fallback(self, method: str, operation: str, parameters: Mapping[str, str], **more: Any) -> Any:
+        """Send a request with the API of 3.x, then of 1.x. Keep using the version that the server understood."""
         text = ""
         for dialect in dict.fromkeys((self._dialect, V1)):
-            path, fixed = getattr(dialect, what)
+            path, fixed = getattr(dialect, operation)
             renamed = {"$group": dialect.group, "$tags": dialect.tags}
-            query = {renamed.get(name, name): value for name, value in names.items() if value or dialect is V1}
-            # Servers of 1.x and 2.x keep the default namespace without a name (protocol/semantics.md section 1).
+            query = {renamed.get(name, name): value for name, value in parameters.items() if value or dialect is V1}
+            # Servers of 1.x and 2.x use an empty name for the default namespace (protocol/semantics.md section 1).
             namespace = "" if dialect is V1 and self._namespace == DEFAULT_NAMESPACE else self._namespace
             query |= fixed | {dialect.namespace: namespace}
-            if dialect is V1 and what == "import_":
+            if dialect is V1 and operation == "import_":
                 query["namespace"] = namespace
             try:
-                answer = await self._send(method, path, query=query, **more)
+                response = await self._send(method, path, query=query, **more)
             except _NoSuchPath as error:
                 text = str(error)
                 continue
             self._dialect = dialect
-            return answer
-        raise NotFound(text, 404)  # 1.x says so too of what is not there
+            return response
+        raise NotFound(text, 404)  # 1.x responds with 404 also if the object does not exist
 
     async def _send(
         self,
@@ -325,11 +396,11 @@ class Admin:
         form: Mapping[str, str] | None = None,
         headers: Mapping[str, str] | None = None,
         body: Callable[[], AsyncIterator[bytes]] | None = None,
-        patience: httpx.Timeout | None = None,
-        take: Callable[[httpx.Response], Any] | None = None,
+        http_timeout: httpx.Timeout | None = None,
+        read_body: Callable[[httpx.Response], Any] | None = None,
     ) -> Any:
         failures = []
-        for server in self._servers:
+        for server in self.servers:
             try:
                 token = {} if self._login is None else {"accessToken": await self._login.token(server)}
                 async with self._http.stream(
@@ -339,24 +410,41 @@ class Admin:
                     data=form,
                     content=None if body is None else body(),
                     headers={**(headers or {}), **token},
-                    timeout=patience or self._timeout,
-                ) as answer:
-                    if take is not None and answer.status_code == 200:
-                        return await take(answer)
-                    return _data(answer.status_code, await answer.aread())
+                    timeout=http_timeout or self._timeout,
+                ) as response:
+                    if read_body is not None and response.status_code == 200:
+                        return await read_body(response)
+                    return _parse_response(response.status_code, await response.aread())
             except Unreachable as error:
                 failures.append(str(error))
-            except httpx.HTTPError as error:
-                told = f"{server}: {reason_of(error)}"
+            except (httpx.HTTPError, ssl.SSLError) as error:  # httpx does not wrap a refused client certificate
+                reason = f"{server}: {reason_of(error)}"
                 if method != "GET" and not isinstance(error, httpx.ConnectError | httpx.ConnectTimeout):
-                    raise OutcomeUnknown(f"{told}; it may have been done or not") from None
-                failures.append(told)
+                    raise OutcomeUnknown(f"{reason}; the outcome is unknown") from None
+                failures.append(reason)
         raise Unreachable(f"no server answers: {'; '.join(failures)}")
 
 
+def _save_to(file: IO[bytes], progress: Progress) -> Callable[[httpx.Response], Awaitable[int]]:
+    """Return a function that writes the body of a response to ``file`` and returns its size in bytes."""
+
+    async def read_body(response: httpx.Response) -> int:
+        if response.headers.get("content-type", "").startswith("application/json"):
+            _parse_response(response.status_code, await response.aread())
+        length = response.headers.get("content-length")
+        count = 0
+        async for chunk in response.aiter_bytes(_CHUNK_BYTES):
+            file.write(chunk)
+            count += len(chunk)
+            progress(count, None if length is None else int(length))
+        return count
+
+    return read_body
+
+
 @contextmanager
-def _one_of_its_events(data_id: str, id: str) -> Iterator[None]:
-    """Servers say that an event is of another configuration as if it were forbidden."""
+def _report_missing_event(data_id: str, id: str) -> Iterator[None]:
+    """Raise ``NotFound`` for an event of another configuration. Servers report it as a denied access."""
     try:
         yield
     except (NotFound, AccessDenied) as error:
@@ -365,26 +453,26 @@ def _one_of_its_events(data_id: str, id: str) -> Iterator[None]:
         raise NotFound(f"there is no event {id} of {data_id}", error.code) from None
 
 
-def _data(status: int, body: bytes) -> Any:
-    """What an answer holds, whichever version's shape it has."""
+def _parse_response(status: int, body: bytes) -> Any:
+    """Return the data of a response of any version."""
     try:
-        answer = msgspec.json.decode(body)
+        response = msgspec.json.decode(body)
     except msgspec.MsgspecError:
-        answer = None
-    code = answer.get("code") if isinstance(answer, dict) else None
+        response = None
+    code = response.get("code") if isinstance(response, dict) else None
     if code is None or (status in (404, 405, 410, 501) and code == status):
-        if status == 200 and isinstance(answer, dict):
-            return answer  # 1.x, bare
-        said = answer.get("message") if isinstance(answer, dict) else None
-        text = str(said or body.decode(errors="replace").strip()[:200] or f"HTTP status {status}")
+        if status == 200 and (response is not None or body.strip() in _PLAIN):
+            return response  # 1.x sends the data without an envelope
+        detail = response.get("message") if isinstance(response, dict) else None
+        text = str(detail or body.decode(errors="replace").strip()[:200] or f"HTTP status {status}")
         if status in (401, 403):
             raise AccessDenied(text, status)
         if status in (404, 405, 410, 501):
             raise _NoSuchPath(text)
         raise ServerRefused(text, status)
     if code in (0, 200):
-        return answer.get("data")
-    data, message = answer.get("data"), answer.get("message")
+        return response.get("data")
+    data, message = response.get("data"), response.get("message")
     text = str(data if isinstance(data, str) and data else message or f"code {code}")
     if code in _NOT_FOUND:
         raise NotFound(text, code)
@@ -393,7 +481,7 @@ def _data(status: int, body: bytes) -> Any:
     raise ServerRefused(text, code)
 
 
-def _found(item: Mapping[str, Any]) -> FoundConfig:
+def _parse_config(item: Mapping[str, Any]) -> FoundConfig:
     return FoundConfig(
         data_id=str(item.get("dataId")),
         group=str(item.get("groupName") or item.get("group") or ""),
@@ -403,7 +491,7 @@ def _found(item: Mapping[str, Any]) -> FoundConfig:
     )
 
 
-def _event(item: Mapping[str, Any]) -> HistoryEvent:
+def _parse_event(item: Mapping[str, Any]) -> HistoryEvent:
     content = item.get("content")
     return HistoryEvent(
         id=str(item.get("id")),
@@ -418,7 +506,7 @@ def _event(item: Mapping[str, Any]) -> HistoryEvent:
 
 
 def _multipart(content: bytes) -> tuple[bytes, str]:
-    """One file named ``file`` (RFC 7578). The boundary must not occur in it."""
+    """Build a form with one file named ``file`` (RFC 7578). The boundary must not occur in its content."""
     boundary = "nacos-core"
     while boundary.encode() in content:
         boundary += "-"

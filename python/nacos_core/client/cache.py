@@ -1,14 +1,12 @@
-"""What was last heard, on disk: it outlives the servers, and this process.
+"""Cache of configurations and services on disk. It survives restarts of the servers and of this process.
 
-One file for each configuration and each list of instances. A file is replaced as a whole, so that a crash leaves the
-old one or the new one; what cannot be read is left alone and counts as nothing.
+Each configuration and each list of instances has its own file. Files are replaced atomically, so that a crash leaves
+the old or the new content. Unreadable files are ignored.
 """
 
 import hashlib
 import logging
-import os
 import re
-import tempfile
 from collections.abc import Callable
 from pathlib import Path
 from typing import Generic, TypeVar, TypeVarTuple
@@ -16,6 +14,8 @@ from typing import Generic, TypeVar, TypeVarTuple
 import anyio
 import anyio.to_thread
 import msgspec
+
+from nacos_core.system.atomic_file import replace_atomically
 
 _logger = logging.getLogger(__name__)
 
@@ -28,16 +28,16 @@ Key = tuple[str, str, str]
 
 
 class _Entry(msgspec.Struct, Generic[Value]):
-    """The key stands in it, for the name of the file is only a digest of it."""
+    """Content of a file. It includes the key, because the file name contains only a digest of the key."""
 
     key: Key
     value: Value
 
 
 class Cache:
-    """A folder that several processes may share. None: nothing is kept.
+    """A cache folder that several processes may share. None: the cache is off.
 
-    ``kind`` tells configurations from lists; a key is namespace, group and name.
+    ``kind`` separates configurations from services. A key consists of namespace, group and name.
     """
 
     def __init__(self, folder: Path | None) -> None:
@@ -45,17 +45,19 @@ class Cache:
         self._lock = anyio.Lock()
 
     async def save(self, kind: str, key: Key, value: object) -> None:
-        """Replaces what was there. A disk that is full or read-only is no reason to fail: it is logged."""
+        """Replace the saved value. Failures, for example of a full or read-only disk, are only logged."""
         if self._folder is not None:
-            await self._in_turn(_replace, self._path(kind, key), msgspec.json.encode({"key": key, "value": value}))
+            await self._run_serialized(
+                _replace, self._path(kind, key), msgspec.json.encode({"key": key, "value": value})
+            )
 
     async def forget(self, kind: str, key: Key) -> None:
-        """A server said that it is not there any more."""
+        """Delete the saved value, because it does not exist on the server any more."""
         if self._folder is not None:
-            await self._in_turn(_remove, self._path(kind, key))
+            await self._run_serialized(_remove, self._path(kind, key))
 
     async def load(self, kind: str, key: Key, type: type[Value]) -> Value | None:
-        """What was saved last; None if there is nothing that can be read."""
+        """Return the saved value; None if there is no readable one."""
         if self._folder is None:
             return None
         path = self._path(kind, key)
@@ -64,36 +66,29 @@ class Cache:
         except FileNotFoundError:
             return None
         except (OSError, msgspec.MsgspecError) as error:
-            _logger.warning("%s is of no use: %s", path, error)
+            _logger.warning("ignoring unreadable cache file %s: %s", path, error)
             return None
         return entry.value if entry.key == key else None
 
     def _path(self, kind: str, key: Key) -> Path:
-        assert self._folder is not None, "there is a folder"
+        assert self._folder is not None
         digest = hashlib.sha256(msgspec.json.encode(key)).hexdigest()[:_DIGEST_CHARACTERS]
         readable = re.sub(r"[^a-zA-Z0-9._-]", "_", key[2])[:_NAME_CHARACTERS]
         return self._folder / kind / f"{readable}-{digest}.json"
 
-    async def _in_turn(self, action: Callable[[*Arguments], None], *arguments: *Arguments) -> None:
-        """One after the other, so that what was heard last stays."""
+    async def _run_serialized(self, action: Callable[[*Arguments], None], *arguments: *Arguments) -> None:
+        """Run one action at a time, so that the latest value is kept."""
         async with self._lock:
             try:
                 await anyio.to_thread.run_sync(action, *arguments)
             except OSError as error:
-                _logger.warning("the cache in %s cannot be written: %s", self._folder, error)
+                _logger.warning("cannot write to the cache in %s: %s", self._folder, error)
 
 
 def _replace(path: Path, content: bytes) -> None:
     path.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
-    with tempfile.NamedTemporaryFile(dir=path.parent, prefix=".", suffix=".new", delete=False) as file:
-        try:
-            file.write(content)
-            file.flush()
-            os.fsync(file.fileno())
-            os.replace(file.name, path)
-        except BaseException:
-            os.unlink(file.name)
-            raise
+    with replace_atomically(path) as file:
+        file.write(content)
 
 
 def _remove(path: Path) -> None:

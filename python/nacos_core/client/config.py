@@ -1,4 +1,4 @@
-"""Configuration over gRPC: read, published, removed and watched."""
+"""Configurations over gRPC: read, publish, remove and watch."""
 
 import hashlib
 import logging
@@ -12,43 +12,51 @@ import msgspec
 from nacos_core import limits
 from nacos_core.client.cache import Cache
 from nacos_core.client.errors import ClientError, Unreachable
-from nacos_core.client.session import GrpcAnswer, Session
-from nacos_core.client.states import States
+from nacos_core.client.session import GrpcResponse, Session
 from nacos_core.config.contents import read_content
 from nacos_core.config.rules import DEFAULT_NAMESPACE
 from nacos_core.errors import AlreadyExists, CasMismatch, InvalidParameter, NacosCoreError, SettingsError
-from nacos_core.naming.model import DEFAULT_GROUP
+from nacos_core.latest_value import LatestValue
+from nacos_core.naming.model import DEFAULT_GROUP, short_repr
 
 _logger = logging.getLogger(__name__)
 
 _CACHE: Final = "config"
 _ABSENT: Final = 300
-_OF_NOTHING: Final = "0" * 32
-"""The md5 of no content: what is not there is published with any ``casMd5``, what is there with its own alone."""
+_NO_CONTENT_MD5: Final = "0" * 32
+"""MD5 that matches no content. Servers ignore ``casMd5`` for a new configuration, and otherwise compare it."""
 
 
 class Config(msgspec.Struct, frozen=True, kw_only=True, rename="camel"):
-    """A configuration as it was read."""
+    """A configuration as returned by a server or the cache.
+
+    The configurations of ``node.config`` have the same attributes, and those that the protocol does not send to
+    clients, such as the description. Their ``content`` is bytes, so programs for both use ``text``.
+    """
 
     namespace: str
     group: str
     data_id: str
     content: str
+    """The same as ``text``."""
     type: str
     """text, json, xml, yaml, html, properties or toml."""
     md5: str
     last_modified_ms: int
     encrypted_data_key: str = ""
     is_stale: bool = False
-    """No server answered: this is what the cache on disk held."""
+    """No server responded, and this is the cached version."""
 
     @property
     def text(self) -> str:
-        """The content as text, under the same name as in ``node.config.get``."""
+        """Return the content."""
         return self.content
 
+    def __repr__(self) -> str:
+        return short_repr(self, "data_id", "group", "namespace", "type", "md5", "is_stale")
 
-class _Queried(GrpcAnswer, rename="camel"):
+
+class _ConfigResponse(GrpcResponse, rename="camel"):
     content: str = ""
     content_type: str = "text"
     md5: str = ""
@@ -62,36 +70,39 @@ class _Key(msgspec.Struct, rename="camel", frozen=True):
     tenant: str | None = None
 
 
-class _Changed(GrpcAnswer, rename="camel"):
+class _ListenResponse(GrpcResponse, rename="camel"):
     changed_configs: tuple[_Key, ...] = ()
 
 
 class _Watched:
     def __init__(self, config: Config | None) -> None:
         self.config = config
-        self.states: list[States[Config | None]] = []
+        self.values: list[LatestValue[Config | None]] = []
         self.is_dirty = True
-        """Something may have changed, or the server has not been told of it."""
+        """The configuration may have changed, or the server does not know its current MD5."""
 
 
 class ConfigClient:
-    """The configurations of one namespace. ``run`` keeps what is watched up to date."""
+    """The configurations of a namespace. ``run`` keeps the watched ones up to date."""
 
     def __init__(self, session: Session, cache: Cache, namespace: str) -> None:
         self._session = session
         self._cache = cache
         self._namespace = namespace
-        # What the protocol knows as the default namespace has no name on this path (protocol/semantics.md section 1).
+        # The default namespace has an empty name in these requests (protocol/semantics.md section 1).
         self._tenant = "" if namespace == DEFAULT_NAMESPACE else namespace
         self._watched: dict[tuple[str, str], _Watched] = {}
         self._has_work = anyio.Event()
 
+    def __repr__(self) -> str:
+        return f"<nacos_core.client.ConfigClient namespace={self._namespace!r}>"
+
     async def get(self, data_id: str, *, group: str = DEFAULT_GROUP) -> Config | None:
-        """What is published now; None: nothing. If no server answers, what is in the cache, marked as stale.
+        """Return the current configuration, or the cached one if no server responds; None if it does not exist.
 
         Raises:
-            Unreachable: no server answers, and the cache has nothing of it.
-            ServerRefused: a server does not tell.
+            Unreachable: no server responds, and the configuration is not in the cache.
+            ServerRefused: the server refused the request.
         """
         try:
             return await self._query(data_id, group)
@@ -116,31 +127,31 @@ class ConfigClient:
         tags: str | None = None,
         schema: str | None = None,
     ) -> str:
-        """Publishes, and gives the md5 of what is there now.
+        """Publish a configuration and return its MD5.
 
         Args:
-            cas_md5: publishes only if this is the md5 of what is there, or if nothing is there; empty: in any case.
-            create_only: publishes only if nothing is there.
-            encrypted_data_key: of a content that the caller has encrypted; readers get it with the content.
+            cas_md5: publish only if the current content has this MD5 or does not exist; empty: always publish.
+            create_only: publish only if the configuration does not exist.
+            encrypted_data_key: key of content that the caller has encrypted. Readers receive it with the content.
             type, description, application, tags, schema: None keeps the current value, an empty text removes it (a type
                 cannot be removed). ``tags`` is a comma list, ``schema`` a JSON Schema for the content. Nacos itself
                 keeps only application and tags.
 
         Raises:
-            CasMismatch: ``cas_md5`` is not the md5 of what is there.
-            AlreadyExists: ``create_only``, and something is there.
-            SettingsError: ``cas_md5`` and ``create_only`` are both given, or the content is no text.
-            Unreachable: no server answers, nothing was written.
-            OutcomeUnknown: it was sent, and nobody said what became of it.
-            ServerRefused: a server says no.
+            CasMismatch: the current content does not have the MD5 ``cas_md5``.
+            AlreadyExists: ``create_only`` is set, and the configuration exists.
+            SettingsError: both ``cas_md5`` and ``create_only`` are set, or the content is not a text.
+            Unreachable: no server responds; nothing was published.
+            OutcomeUnknown: the request was sent but not confirmed.
+            ServerRefused: the server refused the request.
         """
         try:
             content = read_content(content)
         except InvalidParameter as error:
             raise SettingsError(str(error)) from None
         if create_only and cas_md5:
-            raise SettingsError("cas_md5 is for what is there, create_only for what is not: one of them is wanted")
-        cas_md5 = _OF_NOTHING if create_only else cas_md5
+            raise SettingsError("cas_md5 and create_only cannot be combined: cas_md5 updates, create_only creates")
+        cas_md5 = _NO_CONTENT_MD5 if create_only else cas_md5
         more = {"type": type, "desc": description, "appName": application, "config_tags": tags, "schema": schema}
         more["encryptedDataKey"] = encrypted_data_key or None
         fields = self._names(data_id, group) | {
@@ -149,7 +160,7 @@ class ConfigClient:
             "additionMap": {name: value for name, value in more.items() if value is not None},
         }
         try:
-            await self._session.ask("ConfigPublishRequest", fields, GrpcAnswer, is_repeatable=False)
+            await self._session.request("ConfigPublishRequest", fields, GrpcResponse, is_repeatable=False)
         except ClientError as error:
             if cas_md5 and "cas" in str(error).lower() and "md5" in str(error):
                 raise (AlreadyExists if create_only else CasMismatch) from None
@@ -157,75 +168,75 @@ class ConfigClient:
         return hashlib.md5(content.encode(), usedforsecurity=False).hexdigest()
 
     async def remove(self, data_id: str, *, group: str = DEFAULT_GROUP) -> None:
-        """Removes it; if it was not there, that is fine.
+        """Remove a configuration. Succeed if it does not exist.
 
         Raises:
             Unreachable, ServerRefused: as ``get``.
         """
-        await self._session.ask("ConfigRemoveRequest", self._names(data_id, group), GrpcAnswer)
+        await self._session.request("ConfigRemoveRequest", self._names(data_id, group), GrpcResponse)
 
     @asynccontextmanager
-    async def watch(self, data_id: str, *, group: str = DEFAULT_GROUP) -> AsyncIterator[States[Config | None]]:
-        """Inside the block, iterate over the configuration: as it is now, then after each change; None: absent.
+    async def watch(self, data_id: str, *, group: str = DEFAULT_GROUP) -> AsyncIterator[LatestValue[Config | None]]:
+        """Iterate inside the block over the configuration: its current version, then the latest after each change.
 
-        Whoever iterates slowly misses states in between, never the last one. While no server answers there are no
-        changes; what happened meanwhile is seen when one does.
+        The value is None while the configuration does not exist. A slow consumer skips intermediate versions. Changes
+        made while no server is reachable are reported after the next connection.
 
         Raises:
-            Unreachable, ServerRefused: as ``get``, when it begins.
+            Unreachable, ServerRefused: as ``get``, on entering the block.
         """
         config = await self.get(data_id, group=group)
         key = (group, data_id)
         watched = self._watched.setdefault(key, _Watched(config))
-        states = States(lambda: watched.config)
-        watched.states.append(states)
+        value = LatestValue(anyio.Event, lambda: watched.config)
+        watched.values.append(value)
         self._wake()
         try:
-            yield states
+            yield value
         finally:
-            watched.states.remove(states)
-            if not watched.states and self._watched.get(key) is watched:
+            watched.values.remove(value)
+            if not watched.values and self._watched.get(key) is watched:
                 del self._watched[key]
 
     def changed(self, body: bytes) -> None:
-        """Takes in a push."""
+        """Handle a change notification of the server."""
         pushed = msgspec.json.decode(body, type=_Key)
         if watched := self._watched.get((pushed.group, pushed.data_id)):
             watched.is_dirty = True
             self._wake()
 
     async def run_reconnects(self) -> None:
-        """Tells each new connection everything: its server knows nothing of this client yet."""
+        """Send all watches again after each new connection, because the server does not know them yet."""
         number = 0
         while True:
             number = await self._session.connected_after(number)
-            self._tell_all()
+            self._resend_all()
 
-    def _tell_all(self) -> None:
+    def _resend_all(self) -> None:
         for watched in self._watched.values():
             watched.is_dirty = True
         self._wake()
 
     async def run(self) -> None:
-        """Asks for what may have changed, for ever."""
+        """Send changed watches to the server and load changed configurations, forever."""
         while True:
             with anyio.move_on_after(limits.CLIENT_REFRESH_SECONDS) as waited:
                 await self._has_work.wait()
             self._has_work = anyio.Event()
             if waited.cancelled_caught:
-                self._tell_all()
+                self._resend_all()
             dirty = {key: watched for key, watched in self._watched.items() if watched.is_dirty}
             if not dirty:
                 continue
             try:
-                await self._compare(dirty)
+                await self._listen(dirty)
             except NacosCoreError as error:
-                _logger.info("listening to %s configurations: %s", len(dirty), error)
+                _logger.info("cannot watch %s configurations, will retry: %s", len(dirty), error)
                 await anyio.sleep(limits.CLIENT_RETRY_SECONDS)
                 self._wake()
 
-    async def _compare(self, dirty: dict[tuple[str, str], _Watched]) -> None:
-        """Tells the server what is known of each; it answers with those that are different, and listens to all."""
+    async def _listen(self, dirty: dict[tuple[str, str], _Watched]) -> None:
+        """Send the known MD5s to the server. It responds with the keys that differ, and then watches all of them."""
         contexts = []
         for (group, data_id), watched in dirty.items():
             watched.is_dirty = False
@@ -233,12 +244,12 @@ class ConfigClient:
             contexts.append({"dataId": data_id, "group": group, "tenant": self._tenant, "md5": md5})
         fields = {"listen": True, "configListenContexts": contexts}
         try:
-            answer = await self._session.ask("ConfigBatchListenRequest", fields, _Changed)
-            changed = {(one.group, one.data_id) for one in answer.changed_configs}
+            response = await self._session.request("ConfigBatchListenRequest", fields, _ListenResponse)
+            changed = {(one.group, one.data_id) for one in response.changed_configs}
             for key, watched in dirty.items():
                 if key in changed:
                     self._update(watched, await self._query(key[1], key[0]))
-                    # The server has not been told of the new md5; and it may have changed again meanwhile.
+                    # The server does not know the new MD5 yet, and the configuration may have changed again.
                     watched.is_dirty = True
                     self._wake()
                 elif watched.config is not None and watched.config.is_stale:
@@ -251,13 +262,13 @@ class ConfigClient:
     def _update(self, watched: _Watched, config: Config | None) -> None:
         if config != watched.config:
             watched.config = config
-            for states in watched.states:
-                states.note()
+            for value in watched.values:
+                value.notify()
 
     async def _query(self, data_id: str, group: str) -> Config | None:
         key = (self._namespace, group, data_id)
         try:
-            said = await self._session.ask("ConfigQueryRequest", self._names(data_id, group), _Queried)
+            found = await self._session.request("ConfigQueryRequest", self._names(data_id, group), _ConfigResponse)
         except ClientError as error:
             if getattr(error, "code", 0) != _ABSENT:
                 raise
@@ -267,11 +278,11 @@ class ConfigClient:
             namespace=self._namespace,
             group=group,
             data_id=data_id,
-            content=said.content,
-            type=said.content_type or "text",
-            md5=said.md5,
-            last_modified_ms=said.last_modified,
-            encrypted_data_key=said.encrypted_data_key or "",
+            content=found.content,
+            type=found.content_type or "text",
+            md5=found.md5,
+            last_modified_ms=found.last_modified,
+            encrypted_data_key=found.encrypted_data_key or "",
         )
         await self._cache.save(_CACHE, key, config)
         return config

@@ -1,20 +1,24 @@
-"""What can go wrong for a client, beside ``CasMismatch`` and ``OutcomeUnknown``, which it shares with the node."""
+"""Errors of the client. It shares ``CasMismatch`` and ``OutcomeUnknown`` with the node."""
 
 from nacos_core.errors import NacosCoreError
 
 
 class ClientError(NacosCoreError):
-    """Base of what only clients meet."""
+    """Base class of the errors that only clients raise."""
 
 
 class Unreachable(ClientError):
-    """No server answers: nothing was done. The message says what each of them did instead."""
+    """No server responds, and nothing was changed. The message lists the error of each server."""
+
+
+class ClientClosed(ClientError):
+    """The client was closed before the response. A write that was already sent may have been applied."""
 
 
 class ServerRefused(ClientError):
-    """A server understood what was asked for, and does not do it; in its words.
+    """The server refused a request. The message is the server's own.
 
-    ``code`` is its error code (protocol/grpc.md section 1.2, protocol/http.md section 8).
+    ``code`` is the error code of the server (protocol/grpc.md section 1.2, protocol/http.md section 8).
     """
 
     def __init__(self, message: str, code: int = 0) -> None:
@@ -23,15 +27,15 @@ class ServerRefused(ClientError):
 
 
 class AccessDenied(ServerRefused):
-    """User name or password are wrong, or this user may not do that."""
+    """The user name or password is wrong, or the user does not have the permission."""
 
 
 class NotFound(ServerRefused):
-    """What is to be changed or shown is not there."""
+    """The requested object does not exist."""
 
 
 def reason_of(error: BaseException) -> str:
-    """Return the text of an error, or of its first cause that has one: errors of failed TLS handshakes have none."""
+    """Return the text of an error, or of its first cause with a text: errors of failed TLS handshakes have none."""
     cause: BaseException | None = error
     while cause is not None:
         if text := str(cause):

@@ -1,9 +1,9 @@
-"""Naming over gRPC: instances registered, looked up and subscribed to."""
+"""Service discovery over gRPC: register, list and subscribe."""
 
 import logging
 import random
 from collections.abc import AsyncIterator, Awaitable, Callable, Mapping, Sequence
-from contextlib import AbstractAsyncContextManager, asynccontextmanager
+from contextlib import AbstractAsyncContextManager, asynccontextmanager, suppress
 from typing import Final
 
 import anyio
@@ -13,30 +13,22 @@ from nacos_core import limits
 from nacos_core.client.cache import Cache
 from nacos_core.client.errors import Unreachable
 from nacos_core.client.services import ServiceName, ServiceWatches
-from nacos_core.client.session import GrpcAnswer, Session
-from nacos_core.client.states import States
+from nacos_core.client.session import Connected, GrpcResponse, Session
 from nacos_core.errors import NacosCoreError, SettingsError
-from nacos_core.naming import model
+from nacos_core.latest_value import LatestValue
 from nacos_core.naming.local import LocalPublications, ServiceKey
-from nacos_core.naming.model import DEFAULT_CLUSTER, DEFAULT_GROUP, Instance, ServicePage
+from nacos_core.naming.model import DEFAULT_CLUSTER, DEFAULT_GROUP, Instance, Service, ServicePage
 
 _logger = logging.getLogger(__name__)
 
 _CACHE: Final = "naming"
 
 
-class Service(model.Service, frozen=True, kw_only=True, rename="camel"):
-    """A service as it was read."""
-
-    is_stale: bool = False
-    """No server answered: this is what the cache on disk held."""
-
-
-class _Answered(GrpcAnswer, rename="camel"):
+class _ServiceResponse(GrpcResponse, rename="camel"):
     service_info: Service
 
 
-class _Listed(GrpcAnswer, rename="camel"):
+class _ServiceListResponse(GrpcResponse, rename="camel"):
     count: int = 0
     service_names: tuple[str, ...] = ()
 
@@ -48,24 +40,29 @@ class _Pushed(msgspec.Struct, rename="camel"):
 class _Subscribed:
     def __init__(self) -> None:
         self.service: Service | None = None
-        """None: nothing has been heard yet."""
-        self.states: list[States[Service]] = []
+        """None: no response has arrived yet."""
+        self.values: list[LatestValue[Service]] = []
 
 
 class NamingClient:
-    """The services of one namespace. ``run`` has each new connection know what was registered and subscribed to."""
+    """The services of a namespace. ``run`` restores registrations and subscriptions after each new connection."""
 
-    def __init__(self, session: Session, cache: Cache, namespace: str, chance: random.Random) -> None:
+    def __init__(self, session: Session, cache: Cache, namespace: str, rng: random.Random) -> None:
         self._session = session
         self._cache = cache
         self._namespace = namespace
-        self._chance = chance
+        self._rng = rng
         self._registered = LocalPublications()
         self._subscribed: dict[ServiceKey, _Subscribed] = {}
         self._lock = anyio.Lock()
+        self._moved_to = 0
+        """Number of the connection over which all instances were registered before the session changed to it."""
         self._to_save: dict[ServiceKey, Service] = {}
         self._has_pushes = anyio.Event()
         self.watches = ServiceWatches(session, namespace, self._all_names)
+
+    def __repr__(self) -> str:
+        return f"<nacos_core.client.NamingClient namespace={self._namespace!r}>"
 
     async def register(
         self,
@@ -81,14 +78,14 @@ class NamingClient:
         ephemeral: bool = True,
         metadata: Mapping[str, str] | None = None,
     ) -> None:
-        """Registers an instance, in place of an earlier one of the same address and cluster.
+        """Register an instance. It replaces an instance with the same address and cluster.
 
-        An ephemeral one stays as long as this client is open, whichever servers come and go.
+        An ephemeral instance stays registered while this client is open, even if servers fail.
 
         Raises:
-            SettingsError: an argument is of a wrong type.
-            Unreachable: no server answers; it is not registered.
-            ServerRefused: a server says no.
+            SettingsError: an argument has the wrong type.
+            Unreachable: no server responds; the instance is not registered.
+            ServerRefused: the server refused the request.
         """
         instance = Instance(
             ip=ip,
@@ -107,10 +104,10 @@ class NamingClient:
             await self._persist("registerInstance", service, group, instance)
 
     async def register_batch(self, service: str, instances: Sequence[Instance], *, group: str = DEFAULT_GROUP) -> None:
-        """Registers ephemeral instances of one service at once, beside those that this client has there already.
+        """Register several ephemeral instances of a service in one request. Instances registered earlier remain.
 
         Raises:
-            SettingsError, Unreachable, ServerRefused: as ``register``; none of them is registered.
+            SettingsError, Unreachable, ServerRefused: as ``register``; no instance is registered.
         """
         for instance in instances:
             _check_types(instance)
@@ -130,11 +127,11 @@ class NamingClient:
         cluster: str = DEFAULT_CLUSTER,
         ephemeral: bool = True,
     ) -> None:
-        """Removes an instance that this client has registered, or a persistent one of whomever.
+        """Remove an instance that this client registered, or any persistent instance.
 
         Raises:
-            Unreachable: no server answers. An ephemeral one is not registered again, and goes with the connection.
-            ServerRefused: a server says no.
+            Unreachable: no server responds. An ephemeral instance then disappears when the lost connection expires.
+            ServerRefused: the server refused the request.
         """
         instance = Instance(ip=ip, port=port, cluster=cluster, ephemeral=ephemeral)
         if not ephemeral:
@@ -147,103 +144,104 @@ class NamingClient:
             if rest:
                 await self._publish(key, rest)
             else:
-                fields = self._names(key) | {"type": "deregisterInstance", "instance": instance}
-                await self._session.ask("InstanceRequest", fields, GrpcAnswer)
+                await self._change("InstanceRequest", key, {"type": "deregisterInstance", "instance": instance})
 
     async def list(
         self, service: str, *, group: str = DEFAULT_GROUP, clusters: str = "", healthy_only: bool = False
     ) -> Service:
-        """The enabled instances of a service; an unknown service has none. If no server answers, those in the cache.
+        """Return the enabled instances of a service. If no server responds, return the cached ones.
+
+        An unknown service has no instances.
 
         Args:
-            clusters: names with commas between; empty: all.
+            clusters: names separated by commas; empty: all.
 
         Raises:
-            Unreachable: no server answers, and the cache has nothing of it.
-            ServerRefused: a server does not tell.
+            Unreachable: no server responds, and the service is not in the cache.
+            ServerRefused: the server refused the request.
         """
         key = (self._namespace, group, service)
         fields = self._names(key) | {"cluster": clusters, "healthyOnly": healthy_only, "udpPort": 0}
         try:
-            found = (await self._session.ask("ServiceQueryRequest", fields, _Answered)).service_info
+            found = (await self._session.request("ServiceQueryRequest", fields, _ServiceResponse)).service_info
         except Unreachable:
             cached = await self._cache.load(_CACHE, key, Service)
             if cached is None:
                 raise
-            return msgspec.structs.replace(_narrowed(cached, clusters, healthy_only), is_stale=True)
+            return msgspec.structs.replace(_filter_instances(cached, clusters, healthy_only), is_stale=True)
         if not clusters and not healthy_only:
             await self._cache.save(_CACHE, key, found)
         return found
 
     async def services(self, *, group: str = DEFAULT_GROUP, page: int = 1, page_size: int = 1000) -> ServicePage:
-        """The names of the services of one group.
+        """Return the names of the services of a group.
 
         Raises:
-            Unreachable, ServerRefused: as ``list``; the cache knows no names.
+            Unreachable, ServerRefused: as ``list``; service names are not cached.
         """
         fields = self._names((self._namespace, group, "")) | {"pageNo": page, "pageSize": page_size, "selector": ""}
-        listed = await self._session.ask("ServiceListRequest", fields, _Listed)
+        listed = await self._session.request("ServiceListRequest", fields, _ServiceListResponse)
         return ServicePage(listed.count, list(listed.service_names))
 
     async def select_one(self, service: str, *, group: str = DEFAULT_GROUP, clusters: str = "") -> Instance | None:
-        """One that is healthy and enabled, by chance in proportion to the weights; None: there is none.
+        """Return a random healthy and enabled instance, weighted by ``weight``; None if there is none.
 
-        A service that is subscribed to is not asked for again.
+        No request is sent if the service is subscribed to.
 
         Raises:
             Unreachable, ServerRefused: as ``list``.
         """
         subscribed = self._subscribed.get((self._namespace, group, service))
         if subscribed is not None and subscribed.service is not None:
-            found = _narrowed(subscribed.service, clusters, True)
+            found = _filter_instances(subscribed.service, clusters, True)
         else:
             found = await self.list(service, group=group, clusters=clusters, healthy_only=True)
         usable = [each for each in found.hosts if each.healthy and each.enabled and each.weight > 0]
-        return self._chance.choices(usable, [each.weight for each in usable])[0] if usable else None
+        return self._rng.choices(usable, [each.weight for each in usable])[0] if usable else None
 
     @asynccontextmanager
-    async def subscribe(self, service: str, *, group: str = DEFAULT_GROUP) -> AsyncIterator[States[Service]]:
-        """Inside the block, iterate over the service: as it is now, then after each change.
+    async def subscribe(self, service: str, *, group: str = DEFAULT_GROUP) -> AsyncIterator[LatestValue[Service]]:
+        """Iterate inside the block over the service: its current state, then the latest after each change.
 
-        Whoever iterates slowly misses states in between, never the last one. While no server answers there are no
-        changes; what happened meanwhile is seen when one does.
+        A slow consumer skips intermediate states. Changes made while no server is reachable are reported after the next
+        connection.
 
         Raises:
-            Unreachable, ServerRefused: as ``list``, when it begins.
+            Unreachable, ServerRefused: as ``list``, on entering the block.
         """
         key = (self._namespace, group, service)
-        # Before it is asked for: the first push may come together with the answer.
+        # Register the subscription before the request: the first push may arrive together with the response.
         subscribed = self._subscribed.setdefault(key, _Subscribed())
-        states = States(lambda: _heard(subscribed))
-        subscribed.states.append(states)
+        value = LatestValue(anyio.Event, lambda: _current_service(subscribed))
+        subscribed.values.append(value)
         try:
             try:
                 self._update(await self._subscribe(key))
             except Unreachable:
                 if subscribed.service is None:
                     subscribed.service = await self.list(service, group=group)
-            yield states
+            yield value
         finally:
-            subscribed.states.remove(states)
-            if not subscribed.states and self._subscribed.get(key) is subscribed:
+            subscribed.values.remove(value)
+            if not subscribed.values and self._subscribed.get(key) is subscribed:
                 del self._subscribed[key]
                 await self._unsubscribe(key)
 
     def watch(
         self, pattern: str = "*", *, group: str = DEFAULT_GROUP
-    ) -> AbstractAsyncContextManager[States[frozenset[ServiceName]]]:
-        """Inside the block, iterate over which services there are: those of now, then after each that comes or goes.
+    ) -> AbstractAsyncContextManager[LatestValue[frozenset[ServiceName]]]:
+        """Iterate inside the block over the existing services: the current set, then the latest after each change.
 
-        Whoever iterates slowly misses states in between, never the last one. Servers without fuzzy watch, or with more
-        services than they tell, are asked for their list again and again.
+        A slow consumer skips intermediate sets. If a server does not support fuzzy watch, or reaches its limit for it,
+        the client polls the list of services instead.
 
         Args:
-            pattern, group: names, or parts of them with ``*`` before, behind, or both. A list can be asked for of one
-                group alone.
+            pattern, group: names, or parts of names with ``*`` before, after, or on both sides. Polling requires an
+                exact group.
 
         Raises:
-            SettingsError: no name is like such a pattern.
-            Unreachable, ServerRefused: as ``services``, when it begins.
+            SettingsError: a pattern is invalid.
+            Unreachable, ServerRefused: as ``services``, on entering the block.
         """
         return self.watches.watch(pattern, group)
 
@@ -258,28 +256,28 @@ class NamingClient:
         return names
 
     def pushed(self, body: bytes) -> None:
-        """Takes in a push."""
+        """Handle a push with the new state of a service."""
         self._update(msgspec.json.decode(body, type=_Pushed).service_info)
 
     async def run(self) -> None:
-        """Tells each new connection everything, and every connection now and then what is subscribed to."""
+        """Restore registrations and subscriptions after each new connection, and refresh subscriptions regularly."""
         number = 0
         while True:
             is_new = False
             with anyio.move_on_after(limits.CLIENT_REFRESH_SECONDS):
                 number, is_new = await self._session.connected_after(number), True
             refused_count = 0
-            if is_new:
+            if is_new and number != self._moved_to:
                 for key in self._registered.services():
-                    refused_count += not await self._retold(self._register_again, key)
+                    refused_count += not await self._try_restore(self._register_again, key)
             for key in list(self._subscribed):
-                refused_count += not await self._retold(self._subscribe_again, key)
+                refused_count += not await self._try_restore(self._subscribe_again, key)
             if refused_count:
                 await anyio.sleep(limits.CLIENT_RETRY_SECONDS)
                 number = 0
 
     async def run_saving(self) -> None:
-        """Writes what is pushed to the cache, for ever."""
+        """Save pushed services to the cache, forever."""
         while True:
             await self._has_pushes.wait()
             self._has_pushes = anyio.Event()
@@ -287,11 +285,11 @@ class NamingClient:
                 key, service = self._to_save.popitem()
                 await self._cache.save(_CACHE, key, service)
 
-    async def _retold(self, tell: Callable[[ServiceKey], Awaitable[None]], key: ServiceKey) -> bool:
+    async def _try_restore(self, restore: Callable[[ServiceKey], Awaitable[None]], key: ServiceKey) -> bool:
         try:
-            await tell(key)
+            await restore(key)
         except NacosCoreError as error:
-            _logger.warning("%s of group %s: told again in vain: %s", key[2], key[1], error)
+            _logger.warning("cannot restore service %s of group %s after a new connection: %s", key[2], key[1], error)
             return False
         return True
 
@@ -303,22 +301,43 @@ class NamingClient:
     async def _subscribe_again(self, key: ServiceKey) -> None:
         self._update(await self._subscribe(key))
 
-    async def _publish(self, key: ServiceKey, instances: Sequence[Instance]) -> None:
-        """A connection has one publication a service: one instance, or a batch that replaces all."""
+    @asynccontextmanager
+    async def register_before_move(self, target: Connected) -> AsyncIterator[None]:
+        """Register all instances over another connection. They do not change until the block ends.
+
+        Raises:
+            ClientError: an instance was not registered.
+        """
+        async with self._lock:
+            for key in self._registered.services():
+                await self._publish(key, self._registered.of(key), at=target)
+            self._moved_to = target.number
+            yield
+
+    async def _publish(self, key: ServiceKey, instances: Sequence[Instance], at: Connected | None = None) -> None:
+        """Send all instances of a service. A connection has one publication per service: an instance or a batch."""
+        fields: dict[str, object]
         if len(instances) == 1:
-            fields = self._names(key) | {"type": "registerInstance", "instance": instances[0]}
-            await self._session.ask("InstanceRequest", fields, GrpcAnswer)
+            type, fields = "InstanceRequest", {"type": "registerInstance", "instance": instances[0]}
         else:
-            fields = self._names(key) | {"type": "batchRegisterInstance", "instances": instances}
-            await self._session.ask("BatchInstanceRequest", fields, GrpcAnswer)
+            type, fields = "BatchInstanceRequest", {"type": "batchRegisterInstance", "instances": instances}
+        await self._change(type, key, fields, at)
+
+    async def _change(self, type: str, key: ServiceKey, fields: dict[str, object], at: Connected | None = None) -> None:
+        """Change the instances of this client, also at the servers that it has just left."""
+        fields = self._names(key) | fields
+        for previous in () if at else tuple(self._session.previous):
+            with suppress(NacosCoreError):  # that server removes the instances when the connection ends
+                await self._session.request(type, fields, GrpcResponse, at=previous)
+        await self._session.request(type, fields, GrpcResponse, at=at)
 
     async def _persist(self, type: str, service: str, group: str, instance: Instance) -> None:
         fields = self._names((self._namespace, group, service)) | {"type": type, "instance": instance}
-        await self._session.ask("PersistentInstanceRequest", fields, GrpcAnswer)
+        await self._session.request("PersistentInstanceRequest", fields, GrpcResponse)
 
     async def _subscribe(self, key: ServiceKey) -> Service:
         fields = self._names(key) | {"subscribe": True, "clusters": ""}
-        found = (await self._session.ask("SubscribeServiceRequest", fields, _Answered)).service_info
+        found = (await self._session.request("SubscribeServiceRequest", fields, _ServiceResponse)).service_info
         await self._cache.save(_CACHE, key, found)
         return found
 
@@ -327,9 +346,9 @@ class NamingClient:
             return
         fields = self._names(key) | {"subscribe": False, "clusters": ""}
         try:
-            await self._session.ask("SubscribeServiceRequest", fields, _Answered)
-        except NacosCoreError as error:  # it ends with the connection anyway
-            _logger.info("%s: the subscription could not be ended: %s", key[2], error)
+            await self._session.request("SubscribeServiceRequest", fields, _ServiceResponse)
+        except NacosCoreError as error:  # the subscription ends with the connection anyway
+            _logger.info("cannot unsubscribe from service %s: %s", key[2], error)
 
     def _update(self, found: Service) -> None:
         key = (self._namespace, found.group, found.name.rpartition("@@")[2])
@@ -341,13 +360,13 @@ class NamingClient:
             subscribed.service = found
             return
         if not known.is_stale and found.last_ref_time < known.last_ref_time:
-            return  # it was overtaken (protocol/grpc.md section 5)
+            return  # a newer push arrived earlier (protocol/grpc.md section 5)
         subscribed.service = found
         if (found.hosts, found.is_stale) != (known.hosts, known.is_stale):
             self._to_save[key] = found
             self._has_pushes.set()
-            for states in subscribed.states:
-                states.note()
+            for value in subscribed.values:
+                value.notify()
 
     def _names(self, key: ServiceKey) -> dict[str, object]:
         namespace, group, service = key
@@ -355,20 +374,20 @@ class NamingClient:
 
 
 def _check_types(instance: Instance) -> None:
-    """A port from the environment is a text, for example; of that a server says only that it cannot read it."""
+    """Check the types of the fields, for example of a port read from the environment. Servers report this unclearly."""
     try:
         msgspec.convert(msgspec.to_builtins(instance), Instance)
     except msgspec.ValidationError as error:
-        raise SettingsError(f"an instance cannot be like this: {error}") from None
+        raise SettingsError(f"invalid instance: {error}") from None
 
 
-def _heard(subscribed: _Subscribed) -> Service:
-    assert subscribed.service is not None, "nobody iterates before the first state is there"
+def _current_service(subscribed: _Subscribed) -> Service:
+    assert subscribed.service is not None, "subscribe() sets the first state before it yields"
     return subscribed.service
 
 
-def _narrowed(service: Service, clusters: str, healthy_only: bool) -> Service:
-    """As a server would answer, from a list that was kept."""
+def _filter_instances(service: Service, clusters: str, healthy_only: bool) -> Service:
+    """Filter a cached service like a server would."""
     wanted = {name for part in clusters.split(",") if (name := part.strip())}
     hosts = tuple(
         each for each in service.hosts if (not wanted or each.cluster in wanted) and (each.healthy or not healthy_only)

@@ -1,4 +1,4 @@
-"""A client: one session with the servers, and what is asked over it."""
+"""Open a client: a session with the servers, and the clients for configurations and services that use it."""
 
 import os
 import random
@@ -21,7 +21,13 @@ from nacos_core.errors import SettingsError
 
 
 class Client:
-    """A client of the servers of one cluster. Made by ``open_client``."""
+    """Client for the servers of one cluster. Create it with ``open_client``."""
+
+    namespace: str
+    config: ConfigClient
+    """The configurations of the namespace."""
+    naming: NamingClient
+    """The services of the namespace."""
 
     def __init__(self, config: ConfigClient, naming: NamingClient, session: Session, namespace: str) -> None:
         self.config = config
@@ -34,7 +40,7 @@ class Client:
 
     @property
     def server(self) -> str | None:
-        """The URL of the server that is connected now; None: nobody is."""
+        """Return the URL of the connected server; None if there is no connection."""
         server = self._session.server
         return None if server is None else server.url
 
@@ -48,36 +54,39 @@ async def open_client(
     password: str | None = None,
     cache: str | os.PathLike[str] | None = None,
     ca_file: str | os.PathLike[str] | None = None,
+    cert_file: str | os.PathLike[str] | None = None,
+    key_file: str | os.PathLike[str] | None = None,
     request_timeout_seconds: float = limits.CLIENT_REQUEST_SECONDS,
     grpc_port_offset: int = limits.GRPC_PORT_OFFSET,
     chance: random.Random | None = None,
 ) -> AsyncIterator[Client]:
-    """Talks to a server as long as the block lasts; at its end the instances registered here are gone.
+    """Connect to a cluster while the block runs. At its end, the ephemeral instances of this client are removed.
 
-    It opens at once, whether or not a server answers, and from then on finds one by itself whenever it has none. It
-    runs under trio and under asyncio.
+    The function returns immediately, even if no server responds. The client connects in the background and reconnects
+    after each failure. It runs under trio and under asyncio.
 
     Args:
-        servers: members of one cluster, ``http://host:port`` each, in a list or with commas between; ``https://``: both
-            of its ports speak TLS.
-        username, password: both or neither.
-        cache: a folder for what was last heard, which is told while no server answers; None: nothing is kept.
-        ca_file: PEM, the certificates that are trusted; None: those of the system.
-        request_timeout_seconds: longest time for one request, looking for a server included.
-        grpc_port_offset: where gRPC is, counted from the HTTP port.
-        chance: chooses the first server and ``select_one``; None: nobody can foretell.
+        servers: members of one cluster as ``http://host:port``, in a list or separated by commas. With ``https://``,
+            the HTTP and the gRPC port use TLS.
+        username, password: set both or neither.
+        cache: folder for the latest known data, which is returned while no server responds. None: no cache.
+        ca_file: PEM file with trusted certificates. None: those of the system.
+        cert_file, key_file: PEM files with the certificate of this client and its key, for servers that ask for one.
+        request_timeout_seconds: maximum time for a request, including the search for a server.
+        grpc_port_offset: distance of the gRPC port from the HTTP port.
+        chance: random numbers for the choice of the first server and for ``select_one``. None: a new generator.
 
     Raises:
-        SettingsError: an argument makes no sense.
+        SettingsError: an argument is invalid.
     """
     if (username is None) != (password is None):
-        raise SettingsError("user name and password are given both or not at all")
+        raise SettingsError("user name and password must be given together")
     if request_timeout_seconds <= 0:
         raise SettingsError(f"request_timeout_seconds must be positive, got {request_timeout_seconds:g}")
     chance = chance or random.Random()
     namespace = namespace_of(namespace)
     addresses = parse_servers(servers, grpc_port_offset)
-    tls = tls_for(addresses, ca_file)
+    tls = tls_for(addresses, ca_file, cert_file, key_file)
     login = None
     if username is not None and password is not None:
         login = Login(
@@ -89,12 +98,13 @@ async def open_client(
         login=login,
         tls=tls,
         request_timeout_seconds=request_timeout_seconds,
-        chance=chance,
+        rng=chance,
         on_push=lambda type, body: _push(config, naming, type, body),
+        on_move=lambda target: naming.register_before_move(target),
     )
-    kept = Cache(None if cache is None else Path(cache))
-    config = ConfigClient(session, kept, namespace)
-    naming = NamingClient(session, kept, namespace, chance)
+    disk_cache = Cache(None if cache is None else Path(cache))
+    config = ConfigClient(session, disk_cache, namespace)
+    naming = NamingClient(session, disk_cache, namespace, chance)
     failure: Exception | None = None
     async with anyio.create_task_group() as tasks:
         for run in (session.run, config.run, config.run_reconnects, naming.run, naming.run_saving, naming.watches.run):
@@ -102,7 +112,7 @@ async def open_client(
         try:
             yield Client(config, naming, session, namespace)
         except Exception as error:
-            failure = error  # raised below as it is, not within a group
+            failure = error  # raised below, because the task group would wrap it in an exception group
         tasks.cancel_scope.cancel()
     if failure is not None:
         raise failure

@@ -1,4 +1,4 @@
-"""Which services there are, and which of them come and go: a fuzzy watch, or where a server has none, looking again.
+"""Watch which services exist: with a fuzzy watch, or by polling if the server has none.
 
 Protocol: protocol/grpc.md section 5.1.
 """
@@ -13,14 +13,14 @@ import msgspec
 
 from nacos_core import limits
 from nacos_core.client.errors import ClientError, ServerRefused, Unreachable
-from nacos_core.client.session import GrpcAnswer, Session
-from nacos_core.client.states import States
+from nacos_core.client.session import GrpcResponse, Session
 from nacos_core.errors import NacosCoreError, SettingsError
+from nacos_core.latest_value import LatestValue
 
 _logger = logging.getLogger(__name__)
 
 _CANNOT_WATCH: Final = (302, 50310, 50311)
-"""The server knows no such request, has too many patterns of this client, or more services like it than it tells."""
+"""The server does not support fuzzy watch, or the limit of patterns or of matching services is reached."""
 _FINISHED: Final = "FINISH_FUZZY_WATCH_INIT_NOTIFY"
 _GONE: Final = "DELETE_SERVICE"
 
@@ -34,7 +34,7 @@ class ServiceName(NamedTuple):
 
 Names = frozenset[ServiceName]
 ListNames = Callable[[str], Awaitable[Sequence[str]]]
-"""All services of a group."""
+"""Function that returns all services of a group."""
 
 
 class _Change(msgspec.Struct, rename="camel"):
@@ -53,24 +53,24 @@ class _Watched:
         self.group = group
         self.pattern = pattern
         self.known: set[ServiceName] = set()
-        self.is_whole = anyio.Event()
-        """All that there was when the watch began is known."""
+        self.is_complete = anyio.Event()
+        """Set when the initial set of services is complete."""
         self.is_pushed = True
-        """False: this server does not tell, so that it is asked now and then."""
-        self.states: list[States[Names]] = []
+        """False: this server does not push changes, so the client polls it."""
+        self.values: list[LatestValue[Names]] = []
 
-    def is_like(self, found: ServiceName) -> bool:
-        return is_like(self.group, found.group) and is_like(self.pattern, found.name)
+    def matches_pattern(self, found: ServiceName) -> bool:
+        return matches_pattern(self.group, found.group) and matches_pattern(self.pattern, found.name)
 
     def replace(self, known: set[ServiceName]) -> None:
         if known != self.known:
             self.known = known
-            for states in self.states:
-                states.note()
+            for value in self.values:
+                value.notify()
 
 
-def is_like(pattern: str, name: str) -> bool:
-    """Whether a name is like a pattern: a name, or a part of one with ``*`` before it, behind it, or both."""
+def matches_pattern(pattern: str, name: str) -> bool:
+    """Return whether a name matches a pattern: a name, or a part of one with ``*`` before, after, or on both sides."""
     part = pattern.removeprefix("*").removesuffix("*")
     starts, ends = not pattern.startswith("*"), not pattern.endswith("*")
     if starts and ends:
@@ -79,13 +79,13 @@ def is_like(pattern: str, name: str) -> bool:
 
 
 def check_pattern(pattern: str) -> None:
-    """Raises ``SettingsError`` for one that no name is like."""
+    """Raise ``SettingsError`` if the pattern is invalid."""
     if not pattern or pattern == "**" or "*" in pattern.removeprefix("*").removesuffix("*"):
-        raise SettingsError(f"{pattern!r} is no pattern: * may stand before a part of a name, behind it, or both")
+        raise SettingsError(f"invalid pattern {pattern!r}: * is allowed only at the beginning and at the end")
 
 
 class ServiceWatches:
-    """All watches of one client. ``run`` keeps them up to date."""
+    """All watches of a client. ``run`` keeps them up to date."""
 
     def __init__(self, session: Session, namespace: str, list_names: ListNames) -> None:
         self._session = session
@@ -94,30 +94,31 @@ class ServiceWatches:
         self._watched: dict[str, _Watched] = {}
 
     @asynccontextmanager
-    async def watch(self, pattern: str, group: str) -> AsyncIterator[States[Names]]:
-        """As ``NamingClient.watch``."""
+    async def watch(self, pattern: str, group: str) -> AsyncIterator[LatestValue[Names]]:
+        """Watch services as described in ``NamingClient.watch``."""
         for each in (pattern, group):
             check_pattern(each)
         text = f"{self._namespace}>>{group}>>{pattern}"
         watched = self._watched.setdefault(text, _Watched(group, pattern))
-        states = States(lambda: frozenset(watched.known))
-        watched.states.append(states)
+        value = LatestValue(anyio.Event, lambda: frozenset(watched.known))
+        watched.values.append(value)
         try:
-            if not watched.is_whole.is_set():
-                await self._tell(text, watched)
+            if not watched.is_complete.is_set():
+                await self._send_watch(text, watched)
                 with anyio.move_on_after(limits.CLIENT_REQUEST_SECONDS) as waited:
-                    await watched.is_whole.wait()
+                    await watched.is_complete.wait()
                 if waited.cancelled_caught:
-                    raise Unreachable(f"the services like {pattern} were not told in time")
-            yield states
+                    seconds = f"{limits.CLIENT_REQUEST_SECONDS:g} s"
+                    raise Unreachable(f"the server did not send the services that match {pattern} within {seconds}")
+            yield value
         finally:
-            watched.states.remove(states)
-            if not watched.states and self._watched.get(text) is watched:
+            watched.values.remove(value)
+            if not watched.values and self._watched.get(text) is watched:
                 del self._watched[text]
                 await self._cancel(text)
 
     def synced(self, body: bytes) -> None:
-        """Takes in a push of what there is."""
+        """Handle a push with existing services."""
         sync = msgspec.json.decode(body, type=_Sync)
         if watched := self._watched.get(sync.group_key_pattern):
             known = set(watched.known)
@@ -125,19 +126,19 @@ class ServiceWatches:
                 _apply(known, change)
             watched.replace(known)
             if sync.sync_type == _FINISHED:
-                watched.is_whole.set()
+                watched.is_complete.set()
 
     def changed(self, body: bytes) -> None:
-        """Takes in a push of one that came or went."""
+        """Handle a push with an added or removed service."""
         change = msgspec.json.decode(body, type=_Change)
         for watched in self._watched.values():
-            if watched.is_like(_name(change)):
+            if watched.matches_pattern(_name(change)):
                 known = set(watched.known)
                 _apply(known, change)
                 watched.replace(known)
 
     async def run(self) -> None:
-        """Tells each new connection what is watched, and asks servers that do not tell, for ever."""
+        """Restore the watches after each new connection, and poll servers that do not push changes, forever."""
         number = 0
         while True:
             is_new = False
@@ -147,21 +148,21 @@ class ServiceWatches:
                 if not (is_new or not watched.is_pushed):
                     continue
                 try:
-                    await self._tell(text, watched, may_be_pushed=is_new)
+                    await self._send_watch(text, watched, try_push=is_new)
                 except NacosCoreError as error:
-                    _logger.info("services like %s: %s", text, error)
+                    _logger.info("cannot watch services that match %s, will retry: %s", text, error)
                     number = 0 if is_new else number
                     await anyio.sleep(limits.CLIENT_RETRY_SECONDS)
 
-    async def _tell(self, text: str, watched: _Watched, *, may_be_pushed: bool = True) -> None:
-        if may_be_pushed:
+    async def _send_watch(self, text: str, watched: _Watched, *, try_push: bool = True) -> None:
+        if try_push:
             keys = ["@@".join((self._namespace, *each)) for each in sorted(watched.known)]
             fields = self._fields(text, "WATCH") | {
                 "receivedGroupKeys": keys,
-                "initializing": not watched.is_whole.is_set(),
+                "initializing": not watched.is_complete.is_set(),
             }
             try:
-                await self._session.ask("NamingFuzzyWatchRequest", fields, GrpcAnswer)
+                await self._session.request("NamingFuzzyWatchRequest", fields, GrpcResponse)
                 watched.is_pushed = True
                 return
             except ServerRefused as error:
@@ -170,16 +171,16 @@ class ServiceWatches:
                 watched.is_pushed = False
         names = await self._list_names(watched.group)
         found = (ServiceName(watched.group, name) for name in names)
-        watched.replace({each for each in found if watched.is_like(each)})
-        watched.is_whole.set()
+        watched.replace({each for each in found if watched.matches_pattern(each)})
+        watched.is_complete.set()
 
     async def _cancel(self, text: str) -> None:
         if self._session.server is None:
             return
         try:
-            await self._session.ask("NamingFuzzyWatchRequest", self._fields(text, "CANCEL_WATCH"), GrpcAnswer)
-        except ClientError as error:  # it ends with the connection anyway
-            _logger.info("services like %s: the watch could not be ended: %s", text, error)
+            await self._session.request("NamingFuzzyWatchRequest", self._fields(text, "CANCEL_WATCH"), GrpcResponse)
+        except ClientError as error:  # the watch ends with the connection anyway
+            _logger.info("cannot cancel the watch of services that match %s: %s", text, error)
 
     def _fields(self, text: str, type: str) -> dict[str, object]:
         return {"module": "naming", "namespace": self._namespace, "groupKeyPattern": text, "watchType": type}

@@ -1,15 +1,16 @@
-"""Always one connection to one of the servers: found, kept alive, and found anew when it ends."""
+"""Keep one connection to one of the servers, and connect again when it ends."""
 
 import logging
 import random
 import ssl
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
+from contextlib import AbstractAsyncContextManager
 from dataclasses import dataclass
 from typing import Final, TypeVar
 
 import anyio
 import msgspec
-from anyio.abc import ByteStream
+from anyio.abc import ByteStream, TaskGroup, TaskStatus
 
 from nacos_core import _core, limits
 from nacos_core.client.connection import Connection, ConnectionLost, PushHandler
@@ -25,15 +26,17 @@ _UNREGISTERED: Final = 301
 _FORBIDDEN: Final = 403
 _OK: Final = 200
 _OUTCOME_UNKNOWN: Final = "outcome unknown"
-"""How our own server begins a message about a write that it could not confirm in time."""
+"""Beginning of the message with which nacos-core reports a write that was not confirmed in time."""
 _SETUP_TRIES: Final = 20
 _SETUP_PAUSE_SECONDS: Final = 0.05
+_PREVIOUS_COUNT_MAX: Final = 8
+"""Limit for the connections of a client whose servers redirect it again and again."""
 
-Answer = TypeVar("Answer", bound="GrpcAnswer")
+Response = TypeVar("Response", bound="GrpcResponse")
 
 
-class GrpcAnswer(msgspec.Struct, rename="camel", kw_only=True):
-    """What every answer begins with."""
+class GrpcResponse(msgspec.Struct, rename="camel", kw_only=True):
+    """Fields that all responses have."""
 
     result_code: int = _OK
     error_code: int = 0
@@ -42,16 +45,24 @@ class GrpcAnswer(msgspec.Struct, rename="camel", kw_only=True):
 
 @dataclass(frozen=True, slots=True)
 class Connected:
-    """The connection that there is now, and whose it is."""
+    """A connection and its server."""
 
     connection: Connection
     server: ServerAddress
     number: int
-    """Grows with each connection."""
+    """Sequence number of the connection."""
+
+
+MoveGuard = Callable[[Connected], AbstractAsyncContextManager[None]]
+"""Registers the client's instances over another connection. The session changes to it inside the block."""
 
 
 class Session:
-    """Asks whichever server answers. ``run`` does the work; nothing is answered before it runs."""
+    """A session with a cluster. ``run`` maintains the connection; requests wait until it is started.
+
+    When the server asks the client to use another one, the session first connects there, and ``on_move`` registers the
+    instances. The old connection stays open until all servers know these registrations, so no list is ever incomplete.
+    """
 
     def __init__(
         self,
@@ -61,8 +72,9 @@ class Session:
         login: Login | None,
         tls: Tls | None = None,
         request_timeout_seconds: float,
-        chance: random.Random,
+        rng: random.Random,
         on_push: PushHandler,
+        on_move: MoveGuard,
     ) -> None:
         self.servers = tuple(servers)
         self._namespace = namespace
@@ -70,192 +82,278 @@ class Session:
         self._tls = tls
         self._timeout_seconds = request_timeout_seconds
         self._setup_seconds = max(limits.CLIENT_CONNECT_SECONDS, request_timeout_seconds / 2)
-        self._chance = chance
+        self._rng = rng
         self._on_push = on_push
-        self._next = chance.randrange(len(self.servers))
+        self._on_move = on_move
+        self._next = rng.randrange(len(self.servers))
         self._current: Connected | None = None
-        self._numbers = 0
-        self._rounds_failed = 0
+        self._moving = anyio.CancelScope()
+        """Cancelled when the old connection ends during a move."""
+        self.previous: list[Connected] = []
+        """Connections that this client has just replaced. Their servers still list its instances."""
+        self._connection_count = 0
+        self._failed_rounds = 0
         self._failures: dict[ServerAddress, ClientError] = {}
         self._changed = anyio.Event()
-        self._is_wanted = anyio.Event()
+        self._has_requests = anyio.Event()
 
     @property
     def server(self) -> ServerAddress | None:
-        """Who is connected; None: nobody."""
+        """Return the connected server; None if there is no connection."""
         return None if self._current is None else self._current.server
 
     async def run(self) -> None:
-        """Connects for ever."""
+        """Connect and reconnect, forever."""
         pause_seconds = limits.CLIENT_BACK_OFF_SECONDS
-        while True:
-            server = self.servers[self._next]
-            try:
-                sent_to = await self._use(server)
+        async with anyio.create_task_group() as tasks:
+            while True:
+                server = self.servers[self._next]
+                redirect = None
+                try:
+                    connected = await self._connect(server, tasks)
+                    await self._change_to(connected, tasks)
+                    await connected.connection.must_leave.wait()
+                    redirect = self._index_of(connected.connection.redirect)
+                    self._failures.clear()
+                    pause_seconds = limits.CLIENT_BACK_OFF_SECONDS
+                except ClientError as error:
+                    _logger.info("%s: %s", server, error)
+                    self._failures[server] = error
+                self._next = (self._next + 1) % len(self.servers) if redirect is None else redirect
+                while self._current is not None and len(self.previous) >= _PREVIOUS_COUNT_MAX:
+                    await self._changed.wait()
+                if len(self._failures) < len(self.servers):
+                    continue
+                self._failed_rounds += 1
+                self._notify_change()
+                await self._pause(pause_seconds)
+                pause_seconds = min(2 * pause_seconds, limits.CLIENT_BACK_OFF_SECONDS_MAX)
                 self._failures.clear()
-                pause_seconds = limits.CLIENT_BACK_OFF_SECONDS
-            except ClientError as error:
-                _logger.info("%s: %s", server, error)
-                self._failures[server] = error
-                sent_to = None
-            self._next = (self._next + 1) % len(self.servers) if sent_to is None else sent_to
-            if len(self._failures) < len(self.servers):
-                continue
-            self._rounds_failed += 1
-            self._note_change()
-            await self._pause(pause_seconds)
-            pause_seconds = min(2 * pause_seconds, limits.CLIENT_BACK_OFF_SECONDS_MAX)
-            self._failures.clear()
 
     async def connected_after(self, number: int) -> int:
-        """Waits for a connection later than that; its number."""
+        """Wait for a connection with a number greater than ``number``, and return its number."""
         while self._current is None or self._current.number <= number:
             await self._changed.wait()
         return self._current.number
 
-    async def ask(self, type: str, fields: object, answer: type[Answer], *, is_repeatable: bool = True) -> Answer:
-        """Asks, on one connection after another if one is lost, for as long as a request may take.
+    async def request(
+        self,
+        type: str,
+        fields: object,
+        response_type: type[Response],
+        *,
+        is_repeatable: bool = True,
+        at: Connected | None = None,
+    ) -> Response:
+        """Send a request and return the response. If the connection is lost, try again until the request times out.
 
         Args:
-            is_repeatable: doing it twice is the same as doing it once.
+            is_repeatable: the server may process the request twice without harm.
+            at: use only this connection. If it is lost, raise ``ConnectionLost``.
 
         Raises:
-            Unreachable: nobody answers; nothing was done, or it does no harm.
-            OutcomeUnknown: it was sent, and nobody said what became of it.
-            ServerRefused: a server says no.
+            Unreachable: no server responds. The request was not processed, or it is repeatable.
+            OutcomeUnknown: the request was sent but not confirmed.
+            ServerRefused: the server refused the request.
         """
         was_sent = False
         with anyio.move_on_after(self._timeout_seconds):
             while True:
-                current = await self._connected()
+                current = at or await self._usable_connection()
                 try:
                     headers = await self._headers(current.server)
                     was_sent = not is_repeatable
                     body = await current.connection.call(type, fields, headers)
-                    return self._read(current, body, answer)
+                    return self._read(current, body, response_type)
                 except ConnectionLost as error:
+                    if at is not None:
+                        raise
                     if was_sent and error.was_sent:
-                        raise OutcomeUnknown(f"{current.server}: {error}; it may have been done or not") from None
-                    await self._lost(current)
-                except _LogInAgain:
+                        raise OutcomeUnknown(f"{current.server}: {error}; the outcome is unknown") from None
+                    await self._wait_until_disconnected(current)
+                except _TokenRefused:
                     continue
         seconds = f"{self._timeout_seconds:g} s"
         if was_sent:
-            raise OutcomeUnknown(f"the server has not answered within {seconds}; it may have been done or not")
-        raise Unreachable(f"{type} was not answered within {seconds}{self._reasons()}")
+            raise OutcomeUnknown(f"the server did not respond within {seconds}; the outcome is unknown")
+        raise Unreachable(f"no response to {type} within {seconds}{self._reasons()}")
 
-    def _read(self, current: Connected, body: bytes, answer: type[Answer]) -> Answer:
+    def _read(self, current: Connected, body: bytes, response_type: type[Response]) -> Response:
         try:
-            said = msgspec.json.decode(body, type=GrpcAnswer)
-            if said.result_code == _OK:
-                return msgspec.json.decode(body, type=answer)
+            status = msgspec.json.decode(body, type=GrpcResponse)
+            if status.result_code == _OK:
+                return msgspec.json.decode(body, type=response_type)
         except msgspec.MsgspecError as error:
-            raise ServerRefused(f"{current.server} gives an answer that cannot be read: {error}") from None
-        message = said.message or f"refused with code {said.error_code or said.result_code}"
-        if said.error_code == _UNREGISTERED:
-            current.connection.leave("the server does not know this connection any more")
+            raise ServerRefused(f"invalid response of {current.server}: {error}") from None
+        message = status.message or f"request refused with code {status.error_code or status.result_code}"
+        if status.error_code == _UNREGISTERED:
+            current.connection.drain("the server has dropped the registration of this connection")
             raise ConnectionLost(message, was_sent=False)
         if message.startswith(_OUTCOME_UNKNOWN):
             raise OutcomeUnknown(message)
-        if said.error_code == _FORBIDDEN:
+        if status.error_code == _FORBIDDEN:
             if self._login is not None and self._login.is_old(current.server):
                 self._login.forget(current.server)
-                raise _LogInAgain
-            raise AccessDenied(message, said.error_code)
-        raise ServerRefused(message, said.error_code or said.result_code)
+                raise _TokenRefused
+            raise AccessDenied(message, status.error_code)
+        raise ServerRefused(message, status.error_code or status.result_code)
 
-    async def _connected(self) -> Connected:
-        """Waits for a connection that can be used, until each server was tried in vain."""
-        rounds_failed = self._rounds_failed
+    async def _usable_connection(self) -> Connected:
+        """Wait for a usable connection. Raise an error after a failed attempt at each server."""
+        failed_rounds = self._failed_rounds
         while self._current is None or not self._current.connection.is_usable:
-            if self._rounds_failed > rounds_failed:
+            if self._failed_rounds > failed_rounds:
                 denied = [error for error in self._failures.values() if isinstance(error, AccessDenied)]
                 if denied:
                     raise denied[0]
                 raise Unreachable(f"no server answers{self._reasons()}")
-            self._is_wanted.set()
+            self._has_requests.set()
             await self._changed.wait()
         return self._current
 
-    async def _lost(self, lost: Connected) -> None:
-        """Until the end of a connection has been noticed here."""
+    async def _wait_until_disconnected(self, lost: Connected) -> None:
+        """Wait until ``run`` has noticed the end of a connection."""
         while self._current is lost:
             await self._changed.wait()
 
     def _reasons(self) -> str:
-        told = [f"; {server}: {error}" for server, error in self._failures.items()]
-        return "".join(told)
+        reasons = [f"; {server}: {str(error).removeprefix(f'{server}: ')}" for server, error in self._failures.items()]
+        return "".join(reasons)
 
     async def _headers(self, server: ServerAddress) -> dict[str, str]:
         return {} if self._login is None else {"accessToken": await self._login.token(server)}
 
     async def _pause(self, seconds: float) -> None:
-        """A little longer or shorter, so that clients that lost the same server do not come back at once together."""
-        self._is_wanted = anyio.Event()
+        """Wait for a random time, so that the clients of a failed server do not reconnect all at once."""
+        self._has_requests = anyio.Event()
         await anyio.sleep(limits.CLIENT_BACK_OFF_SECONDS / 2)
-        with anyio.move_on_after(seconds * self._chance.uniform(0.5, 1.0)):
-            await self._is_wanted.wait()
+        with anyio.move_on_after(seconds * self._rng.uniform(0.5, 1.0)):
+            await self._has_requests.wait()
 
-    def _note_change(self) -> None:
+    def _notify_change(self) -> None:
         self._changed.set()
         self._changed = anyio.Event()
 
-    def _place_of(self, named: tuple[str, str] | None) -> int | None:
-        """Of a server that another one names, by host and HTTP port; None: it is none of those that are known."""
-        places = (place for place, server in enumerate(self.servers) if (server.host, str(server.http_port)) == named)
-        return next(places, None)
+    def _index_of(self, named: tuple[str, str] | None) -> int | None:
+        """Return the index of the server with this host and HTTP port; None if it is not in the list."""
+        indexes = (index for index, server in enumerate(self.servers) if (server.host, str(server.http_port)) == named)
+        return next(indexes, None)
 
-    async def _use(self, server: ServerAddress) -> int | None:
-        """Connects to a server and keeps that connection until it ends; the place of the one that it sends to.
+    async def _connect(self, server: ServerAddress, tasks: TaskGroup) -> Connected:
+        """Connect to a server. A task keeps the connection until it ends.
 
         Raises:
-            ClientError: it never came to be used.
+            ClientError: the connection was not established.
+        """
+        result: Connected | ClientError = await tasks.start(self._run_connection, server)
+        if isinstance(result, ClientError):
+            raise result
+        return result
+
+    async def _change_to(self, new: Connected, tasks: TaskGroup) -> None:
+        """Use a new connection from now on. If there is a current one, register the instances over the new one first.
+
+        Raises:
+            ClientError: an instance was not registered, or the new connection was lost. The current one remains.
+        """
+        old = self._current
+        if old is not None:
+            try:
+                with anyio.CancelScope() as self._moving:
+                    async with self._on_move(new):
+                        self._use(new)
+            except ClientError as error:
+                new.connection.drain(f"cannot move to this server: {error}")
+                raise
+        if self._current is not new:  # there is no old connection any more
+            self._use(new)
+        elif old is not None:
+            tasks.start_soon(self._leave, old)
+
+    def _use(self, new: Connected) -> None:
+        if not new.connection.is_usable:
+            raise ConnectionLost(new.connection.reason, was_sent=False)
+        if self._current is not None:
+            self._current.connection.ignore_pushes()
+            self.previous.append(self._current)
+        self._current = new
+        self._notify_change()
+
+    async def _leave(self, old: Connected) -> None:
+        """End a connection when all servers know the registrations of the new one."""
+        with anyio.move_on_after(limits.CLIENT_LEAVE_SECONDS):
+            while old in self.previous and (self._current is None or self._current.server != old.server):
+                await self._changed.wait()
+        old.connection.drain("the server redirected this client to another server")
+
+    async def _run_connection(
+        self, server: ServerAddress, *, task_status: TaskStatus[Connected | ClientError] = anyio.TASK_STATUS_IGNORED
+    ) -> None:
+        """Connect to a server, report the connection or the error, and keep the connection until it ends."""
+        try:
+            stream = await self._open(server)
+        except ClientError as error:
+            task_status.started(error)
+            return
+        connected: Connected | None = None
+        try:
+            async with stream, anyio.create_task_group() as tasks:
+                connection = Connection(stream, f"{server.host}:{server.grpc_port}", self._on_push)
+                tasks.start_soon(connection.run)
+                try:
+                    await self._register_connection(server, connection)
+                except ClientError as error:
+                    task_status.started(error)
+                else:
+                    self._connection_count += 1
+                    connected = Connected(connection, server, self._connection_count)
+                    task_status.started(connected)
+                    await self._keep_alive(connection)
+                    _logger.info("%s: %s", server, connection.reason)
+                tasks.cancel_scope.cancel()
+        finally:
+            if connected is not None:
+                self._forget(connected)
+
+    def _forget(self, ended: Connected) -> None:
+        if self._current is ended:
+            self._current = None
+            self._moving.cancel()
+        elif ended in self.previous:
+            self.previous.remove(ended)
+        self._notify_change()
+
+    async def _open(self, server: ServerAddress) -> ByteStream:
+        """Open a connection for gRPC.
+
+        Raises:
+            Unreachable: there is no connection.
         """
         try:
             with anyio.fail_after(limits.CLIENT_CONNECT_SECONDS):
-                stream = await self._open(server)
+                return await self._open_stream(server)
         except TimeoutError:
             raise Unreachable(f"no connection within {limits.CLIENT_CONNECT_SECONDS:g} s") from None
         except ssl.SSLError as error:
             raise Unreachable(f"no TLS with port {server.grpc_port} ({error.strerror or error})") from None
         except (anyio.BrokenResourceError, anyio.EndOfStream):
-            raise Unreachable(f"port {server.grpc_port} closed the connection before TLS was agreed on") from None
+            raise Unreachable(f"port {server.grpc_port} closed the connection during the TLS handshake") from None
         except OSError as error:
             raise Unreachable(f"no connection to port {server.grpc_port} ({error.strerror or error})") from None
-        failure: ClientError | None = None
-        async with stream, anyio.create_task_group() as tasks:
-            connection = Connection(stream, f"{server.host}:{server.grpc_port}", self._on_push)
-            tasks.start_soon(connection.run)
-            try:
-                await self._introduce(server, connection)
-                self._numbers += 1
-                self._current = Connected(connection, server, self._numbers)
-                self._note_change()
-                await self._keep_alive(connection)
-                _logger.info("%s: %s", server, connection.reason)
-            except ClientError as error:
-                failure = error  # raised below as it is, not within a group
-            finally:
-                self._current = None
-                self._note_change()
-            tasks.cancel_scope.cancel()
-        if failure is not None:
-            raise failure
-        return self._place_of(connection.sent_to)
 
-    async def _open(self, server: ServerAddress) -> ByteStream:
+    async def _open_stream(self, server: ServerAddress) -> ByteStream:
         if not server.is_secure:
             return await anyio.connect_tcp(server.host, server.grpc_port)
-        assert self._tls is not None, "it is made where servers are read"
-        # HTTP/2 says by itself where a message ends: nobody can cut one off unseen.
+        assert self._tls is not None, "open_client creates it for https:// servers"
+        # HTTP/2 marks the end of each message, so a truncated one is noticed without the closing message of TLS.
         return await anyio.connect_tcp(
             server.host, server.grpc_port, ssl_context=self._tls.grpc, tls_standard_compatible=False
         )
 
-    async def _introduce(self, server: ServerAddress, connection: Connection) -> None:
-        """ServerCheck, the stream with its set-up, then a question that only a known connection is answered."""
+    async def _register_connection(self, server: ServerAddress, connection: Connection) -> None:
+        """Send ServerCheck, open the push stream, and wait until the server has registered the connection."""
         try:
-            await self._headers(server)  # logs in if necessary, within a time limit of its own
+            await self._headers(server)  # logs in if necessary, with its own timeout
             with anyio.fail_after(self._setup_seconds):
                 await self._check(connection, "ServerCheckRequest")
                 setup = {
@@ -275,20 +373,20 @@ class Session:
                             raise
                     await anyio.sleep(_SETUP_PAUSE_SECONDS)
         except TimeoutError:
-            raise Unreachable(f"connected, but got no answer within {self._setup_seconds:g} s") from None
-        raise Unreachable("it does not take in the connection")
+            raise Unreachable(f"connected, but got no response within {self._setup_seconds:g} s") from None
+        raise Unreachable("the server did not register the connection")
 
     async def _check(self, connection: Connection, type: str) -> None:
         body = await connection.call(type, {"module": "internal"}, {})
         try:
-            said = msgspec.json.decode(body, type=GrpcAnswer)
+            status = msgspec.json.decode(body, type=GrpcResponse)
         except msgspec.MsgspecError:
-            raise Unreachable("it does not answer as a server of this kind") from None
-        if said.result_code != _OK:
-            raise ServerRefused(said.message or "it is not ready", said.error_code)
+            raise Unreachable("the response is not one of a Nacos server") from None
+        if status.result_code != _OK:
+            raise ServerRefused(status.message or "the server is not ready", status.error_code)
 
     async def _keep_alive(self, connection: Connection) -> None:
-        """Asks now and then whether the server is there, until the connection ends or it is not."""
+        """Check the server regularly. Return when the connection has ended or the server does not respond."""
         while True:
             with anyio.move_on_after(limits.CLIENT_HEALTH_SECONDS):
                 await connection.ended.wait()
@@ -297,9 +395,9 @@ class Session:
                 with anyio.fail_after(limits.CLIENT_HEALTH_ANSWER_SECONDS):
                     await self._check(connection, "HealthCheckRequest")
             except (TimeoutError, ClientError) as error:
-                connection.leave(f"no sign of life: {error}")
+                connection.drain(f"health check failed: {error}")
                 return
 
 
-class _LogInAgain(Exception):
-    """The token is not accepted any more: another one may be."""
+class _TokenRefused(Exception):
+    """The server refused an old token, so a new one may be accepted."""

@@ -1,29 +1,21 @@
-"""What is watched: as it is now, then after each change."""
+"""The former name of ``LatestValue``."""
 
 from collections.abc import Callable
-from typing import Generic, Self, TypeVar
+from typing import TypeVar
 
 import anyio
+
+from nacos_core.latest_value import LatestValue
 
 State = TypeVar("State")
 
 
-class States(Generic[State]):
-    """An endless asynchronous iterator; whoever iterates slowly gets the last of several changes."""
+class States(LatestValue[State]):
+    """Watch a value that changes, on the event loop of the caller."""
 
     def __init__(self, read: Callable[[], State]) -> None:
-        self._read = read
-        self._changed = anyio.Event()
-        self._changed.set()
+        super().__init__(anyio.Event, read)
 
     def note(self) -> None:
-        """There was a change."""
-        self._changed.set()
-
-    def __aiter__(self) -> Self:
-        return self
-
-    async def __anext__(self) -> State:
-        await self._changed.wait()
-        self._changed = anyio.Event()
-        return self._read()
+        """Report a change; ``notify`` does the same."""
+        self.notify()

@@ -1,40 +1,84 @@
-"""Which certificates are trusted where a server's URL begins with https."""
+"""TLS settings for servers with https:// URLs."""
 
 import os
 import ssl
 from collections.abc import Iterable
 from dataclasses import dataclass
+from pathlib import Path
 
 from nacos_core.client.servers import ServerAddress
 from nacos_core.errors import SettingsError
+from nacos_core.text_files import NotText, decode_pem
 
 
 @dataclass(frozen=True, slots=True)
 class Tls:
-    """One for each protocol, as only gRPC is HTTP/2 (RFC 9113 section 3.2 has it chosen by ALPN)."""
+    """One TLS context per protocol, because only gRPC uses HTTP/2, which ALPN selects (RFC 9113 section 3.2)."""
 
     http: ssl.SSLContext
     grpc: ssl.SSLContext
 
 
-def tls_for(servers: Iterable[ServerAddress], ca_file: str | os.PathLike[str] | None) -> Tls | None:
-    """None: none of the servers wants it.
+def http_context(tls: Tls | None) -> ssl.SSLContext:
+    """Return the TLS context for HTTP clients.
+
+    If no server uses ``https://``, the context has no trusted certificates: loading them takes a tenth of a second.
+    """
+    return ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT) if tls is None else tls.http
+
+
+def tls_for(
+    servers: Iterable[ServerAddress],
+    ca_file: str | os.PathLike[str] | None,
+    cert_file: str | os.PathLike[str] | None = None,
+    key_file: str | os.PathLike[str] | None = None,
+) -> Tls | None:
+    """Return the TLS settings; None if no server uses TLS.
 
     Args:
-        ca_file: PEM, the certificates that are trusted; None: those of the system.
+        ca_file: PEM file with trusted certificates. None: those of the system.
+        cert_file, key_file: PEM files with the certificate of this client and its key, for servers that ask for one.
+            The key may be in the same file.
 
     Raises:
-        SettingsError: there are no certificates in that file, or nothing for them to be used for.
+        SettingsError: a file cannot be used, or no server uses TLS.
     """
     if not any(server.is_secure for server in servers):
-        if ca_file is not None:
-            raise SettingsError(f"certificates ({os.fspath(ca_file)}) are for https://, and no server is named so")
+        given = next((file for file in (ca_file, cert_file, key_file) if file is not None), None)
+        if given is not None:
+            raise SettingsError(f"the certificates in {os.fspath(given)} are not used: no server has an https:// URL")
         return None
+    if cert_file is None and key_file is not None:
+        raise SettingsError(f"the key {os.fspath(key_file)} needs its certificate")
     try:
-        http, grpc = (ssl.create_default_context(cafile=ca_file) for _ in range(2))
-    except ssl.SSLError as error:
-        raise SettingsError(f"{os.fspath(ca_file or '')} has no certificates in it: {error}") from None
+        http, grpc = (_trust(ca_file) for _ in range(2))
+    except (ssl.SSLError, NotText) as error:
+        raise SettingsError(f"{os.fspath(ca_file or '')} contains no certificates: {error}") from None
     except OSError as error:
         raise SettingsError(f"cannot read {os.fspath(ca_file or '')}: {error.strerror}") from None
+    if cert_file is not None:
+        for context in (http, grpc):
+            _load_own(context, os.fspath(cert_file), None if key_file is None else os.fspath(key_file))
     grpc.set_alpn_protocols(["h2"])
     return Tls(http, grpc)
+
+
+def _trust(ca_file: str | os.PathLike[str] | None) -> ssl.SSLContext:
+    try:
+        return ssl.create_default_context(cafile=ca_file)
+    except ssl.SSLError:
+        repaired = "" if ca_file is None else decode_pem(Path(ca_file).read_bytes())
+        if not repaired:  # an empty text would select the authorities of the system
+            raise
+        return ssl.create_default_context(cadata=repaired)
+
+
+def _load_own(context: ssl.SSLContext, cert_file: str, key_file: str | None) -> None:
+    try:
+        # Without a password, an encrypted key would make OpenSSL ask for it in the terminal.
+        context.load_cert_chain(cert_file, key_file, password="")
+    except ssl.SSLError as error:
+        need = "both must be PEM files in UTF-8 that belong together, and the key must have no password"
+        raise SettingsError(f"cannot use the certificate {cert_file} with its key: {error}; {need}") from None
+    except OSError as error:
+        raise SettingsError(f"cannot read {cert_file} or its key: {error.strerror}") from None

@@ -1,0 +1,5 @@
+spring:
+  application:
+    name: orders
+  config:
+    import: nacos:orders.yaml

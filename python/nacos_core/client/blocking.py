@@ -1,0 +1,419 @@
+"""The client for programs without an event loop. Its methods are those of the asynchronous client, but they block.
+
+The asynchronous client runs in a thread of its own. The methods here pass their calls to it and wait for the result.
+"""
+
+import asyncio
+import atexit
+import logging
+import os
+import random
+import threading
+from collections.abc import Callable, Coroutine, Iterable, Iterator
+from concurrent.futures import CancelledError, Future, ThreadPoolExecutor
+from contextlib import AbstractAsyncContextManager, AbstractContextManager, contextmanager, suppress
+from contextvars import Context
+from functools import partial, wraps
+from inspect import signature
+from types import TracebackType
+from typing import Any, Concatenate, Final, Generic, ParamSpec, Self, TypeVar, get_args
+
+import anyio
+
+from nacos_core import limits
+from nacos_core.client.config import ConfigClient
+from nacos_core.client.errors import ClientClosed
+from nacos_core.client.naming import NamingClient
+from nacos_core.client.opening import Client, open_client
+from nacos_core.errors import NacosCoreError
+from nacos_core.latest_value import LatestValue
+
+_logger = logging.getLogger(__name__)
+
+Parameters = ParamSpec("Parameters")
+Result = TypeVar("Result")
+State = TypeVar("State")
+Target = TypeVar("Target")
+
+_EXIT_SECONDS: Final = 5.0
+"""Maximum time that open clients delay the end of the program."""
+_CLOSED: Final = "this client is closed"
+
+
+class _LookupThreads(ThreadPoolExecutor):
+    """Runs each lookup of a host name in a daemon thread.
+
+    The standard executor refuses work after the end of the main thread, and delays the end of the program.
+    """
+
+    def submit(self, call: Callable[..., Result], /, *arguments: Any, **named: Any) -> Future[Result]:
+        future: Future[Result] = Future()
+
+        def run() -> None:
+            if not future.set_running_or_notify_cancel():
+                return
+            try:
+                result = call(*arguments, **named)
+            except BaseException as error:
+                future.set_exception(error)
+            else:
+                future.set_result(result)
+
+        threading.Thread(target=run, name="nacos-core lookup", daemon=True).start()
+        return future
+
+
+class _Background:
+    """An asynchronous client in a thread of its own."""
+
+    def __init__(self, open: Callable[[], AbstractAsyncContextManager[Client]]) -> None:
+        self._open = open
+        self._loop = asyncio.SelectorEventLoop()
+        self._loop.set_default_executor(_LookupThreads())
+        self._stop = asyncio.Event()
+        self._lock = threading.RLock()  # signal handlers may use the client, too
+        self._end: ClientClosed | None = None
+        """Error for new calls; None: the client is open."""
+        self.was_closed = False
+        """The program has closed the client."""
+        started: Future[Client] = Future()
+        self._thread = threading.Thread(target=self._run, args=(started,), name="nacos-core client", daemon=True)
+        self._thread.start()
+        self.client = started.result()
+
+    def wait_for(self, work: Coroutine[Any, Any, Result]) -> Result:
+        """Run a coroutine of the client and return its result. An exception in this thread, as by Ctrl-C, cancels it.
+
+        Raises:
+            ClientClosed: the client was closed before the result.
+        """
+        with self._lock:
+            if self._end is not None:
+                work.close()
+                raise self._end
+            # In an empty context, because anyio takes the event loop of the caller from it.
+            future = Context().run(asyncio.run_coroutine_threadsafe, work, self._loop)
+        try:
+            return future.result()
+        except CancelledError:
+            raise self._end or ClientClosed(_CLOSED) from None
+        finally:
+            future.cancel()
+
+    def stop(self, timeout_seconds: float | None = None) -> None:
+        """Close the client and wait for the end of its thread."""
+        self.was_closed = True
+        with suppress(RuntimeError):  # the loop is closed
+            self._loop.call_soon_threadsafe(self._stop.set)
+        self._thread.join(timeout_seconds)
+
+    def abandon_after_fork(self) -> None:
+        """Refuse calls in a forked process, because the thread does not exist there."""
+        self._lock = threading.RLock()  # another thread may have held it
+        self._end = ClientClosed("this watch belongs to the parent process: open a new one after the fork")
+
+    def _run(self, started: Future[Client]) -> None:
+        try:
+            self._loop.run_until_complete(self._serve(started))
+        except BaseException as error:
+            if not started.done():
+                started.set_exception(error)
+            else:
+                _logger.exception("the client has stopped after an unexpected error")
+        finally:
+            self._loop.close()
+
+    async def _serve(self, started: Future[Client]) -> None:
+        try:
+            async with self._open() as client:
+                started.set_result(client)
+                await self._stop.wait()
+        finally:
+            with self._lock:
+                self._end = ClientClosed(_CLOSED if self.was_closed else "this client has stopped after an error")
+            await asyncio.sleep(0)  # starts the last calls
+            calls = asyncio.all_tasks() - {asyncio.current_task()}
+            for call in calls:
+                call.cancel()
+            await asyncio.gather(*calls, return_exceptions=True)
+            await self._loop.shutdown_asyncgens()
+
+
+class Changes(Generic[State]):
+    """An iterator over a value that changes: the current one, then the latest after each change.
+
+    A slow consumer skips intermediate values. The iteration ends when the ``with`` block or the client is closed.
+    """
+
+    def __init__(self, background: _Background, values: LatestValue[State]) -> None:
+        self._background = background
+        self._values = values
+        self._has_ended = False
+
+    def __repr__(self) -> str:
+        return f"<nacos_core.client.blocking.Changes of {self._values!r}>"
+
+    def __iter__(self) -> Self:
+        return self
+
+    def __next__(self) -> State:
+        return self.next()
+
+    def next(self, timeout_seconds: float | None = None) -> State:
+        """Wait for the next change and return the new value, like ``next(changes)`` but with a time limit.
+
+        Raises:
+            TimeoutError: there was no change within ``timeout_seconds``.
+            StopIteration: the block or the client is closed.
+            ClientClosed: this process was forked while the block was open.
+        """
+        try:
+            state = self._background.wait_for(self._wait(timeout_seconds))
+        except ClientClosed as error:
+            if self._background.was_closed:
+                raise StopIteration from None
+            raise error.with_traceback(None) from None
+        except TimeoutError:
+            raise TimeoutError(f"no change within {timeout_seconds:g} s") from None
+        if self._has_ended:
+            raise StopIteration
+        return state
+
+    async def _wait(self, timeout_seconds: float | None) -> State:
+        with anyio.fail_after(timeout_seconds):  # here, so that no value is lost when the time is over
+            return await self._values.__anext__()
+
+    async def _end(self) -> None:
+        """Wake other threads that wait for a change."""
+        self._has_ended = True
+        self._values.notify()
+
+
+class _Part(Generic[Target]):
+    """Blocking methods of one part of the client."""
+
+    def __init__(
+        self, background: Callable[[], _Background], select: Callable[[Client], Target], namespace: str
+    ) -> None:
+        self._background = background
+        self._select = select
+        self._namespace = namespace
+
+    def __repr__(self) -> str:
+        return f"<nacos_core.client.blocking.{type(self).__name__} namespace={self._namespace!r}>"
+
+
+def _blocking(
+    method: Callable[Concatenate[Target, Parameters], Coroutine[Any, Any, Result]],
+) -> Callable[Concatenate[_Part[Target], Parameters], Result]:
+    """Return a blocking method with the signature and the documentation of an asynchronous one."""
+
+    @wraps(method)
+    def call(part: _Part[Target], /, *arguments: Parameters.args, **named: Parameters.kwargs) -> Result:
+        background = part._background()
+        work = method(part._select(background.client), *arguments, **named)
+        try:
+            return background.wait_for(work)
+        except NacosCoreError as error:
+            raise error.with_traceback(None) from None  # without the frames of the other thread
+
+    return call
+
+
+def _blocking_iterator(
+    method: Callable[Concatenate[Target, Parameters], AbstractAsyncContextManager[LatestValue[State]]],
+) -> Callable[Concatenate[_Part[Target], Parameters], AbstractContextManager[Changes[State]]]:
+    """Do the same for a method that returns an asynchronous context manager with an iterator."""
+
+    @wraps(method)
+    @contextmanager
+    def iterate(
+        part: _Part[Target], /, *arguments: Parameters.args, **named: Parameters.kwargs
+    ) -> Iterator[Changes[State]]:
+        background = part._background()
+        manager = method(part._select(background.client), *arguments, **named)
+        try:
+            changes = Changes(background, background.wait_for(_enter(manager)))
+        except NacosCoreError as error:
+            raise error.with_traceback(None) from None
+        try:
+            yield changes
+        finally:
+            with suppress(ClientClosed):
+                background.wait_for(changes._end())
+                background.wait_for(_leave(manager))
+
+    original = signature(method)
+    ((state,),) = map(get_args, get_args(original.return_annotation))
+    iterate.__signature__ = original.replace(  # type: ignore[attr-defined]
+        return_annotation=AbstractContextManager[Changes[state]]  # type: ignore[valid-type]
+    )
+    return iterate
+
+
+async def _enter(manager: AbstractAsyncContextManager[Result]) -> Result:
+    return await manager.__aenter__()
+
+
+async def _leave(manager: AbstractAsyncContextManager[object]) -> None:
+    await manager.__aexit__(None, None, None)
+
+
+class BlockingConfigClient(_Part[ConfigClient]):
+    """The configurations of a namespace."""
+
+    get = _blocking(ConfigClient.get)
+    publish = _blocking(ConfigClient.publish)
+    remove = _blocking(ConfigClient.remove)
+    watch = _blocking_iterator(ConfigClient.watch)
+
+
+class BlockingNamingClient(_Part[NamingClient]):
+    """The services of a namespace."""
+
+    register = _blocking(NamingClient.register)
+    register_batch = _blocking(NamingClient.register_batch)
+    deregister = _blocking(NamingClient.deregister)
+    list = _blocking(NamingClient.list)
+    services = _blocking(NamingClient.services)
+    select_one = _blocking(NamingClient.select_one)
+    subscribe = _blocking_iterator(NamingClient.subscribe)
+    watch = _blocking_iterator(NamingClient.watch)
+
+
+class BlockingClient:
+    """Client for the servers of one cluster, for any thread. Create it with ``connect``.
+
+    A forked process gets a connection of its own at its first call. Registrations and watches stay with the process
+    that made them.
+    """
+
+    namespace: str
+    config: BlockingConfigClient
+    """The configurations of the namespace."""
+    naming: BlockingNamingClient
+    """The services of the namespace."""
+
+    def __init__(self, open: Callable[[], AbstractAsyncContextManager[Client]]) -> None:
+        self._open = open
+        self._lock = threading.RLock()
+        self._is_closed = False
+        self._background: _Background | None = _Background(open)
+        self.namespace = self._background.client.namespace
+        self.config = BlockingConfigClient(self._running, lambda client: client.config, self.namespace)
+        self.naming = BlockingNamingClient(self._running, lambda client: client.naming, self.namespace)
+        _open_clients.add(self)
+
+    def __repr__(self) -> str:
+        state = " closed" if self._is_closed else ""
+        return f"<nacos_core.BlockingClient namespace={self.namespace!r} server={self.server!r}{state}>"
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(
+        self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
+    ) -> None:
+        self.close()
+
+    @property
+    def server(self) -> str | None:
+        """Return the URL of the connected server; None if there is no connection."""
+        return None if self._background is None else self._background.client.server
+
+    def close(self) -> None:
+        """Close the connection. The server removes the ephemeral instances of this client. Pending calls fail."""
+        self._close(None)
+
+    def _close(self, timeout_seconds: float | None) -> None:
+        with self._lock:
+            self._is_closed = True
+            _open_clients.discard(self)
+        if self._background is not None:
+            self._background.stop(timeout_seconds)
+
+    def _running(self) -> _Background:
+        if self._background is not None:
+            return self._background
+        with self._lock:
+            if self._is_closed:
+                raise ClientClosed(_CLOSED)
+            if self._background is None:
+                self._background = _Background(self._open)
+            return self._background
+
+    def _abandon_after_fork(self) -> None:
+        self._lock = threading.RLock()
+        if self._background is not None:
+            self._background.abandon_after_fork()
+            self._background = None
+
+
+_open_clients: Final[set[BlockingClient]] = set()
+
+
+def _close_all() -> None:
+    for client in list(_open_clients):
+        client._close(_EXIT_SECONDS)
+
+
+def _abandon_all_after_fork() -> None:
+    for client in list(_open_clients):
+        client._abandon_after_fork()
+
+
+atexit.register(_close_all)
+os.register_at_fork(after_in_child=_abandon_all_after_fork)
+
+
+def connect(
+    servers: str | Iterable[str] = "http://127.0.0.1:8848",
+    *,
+    namespace: str = "public",
+    username: str | None = None,
+    password: str | None = None,
+    cache: str | os.PathLike[str] | None = None,
+    ca_file: str | os.PathLike[str] | None = None,
+    cert_file: str | os.PathLike[str] | None = None,
+    key_file: str | os.PathLike[str] | None = None,
+    request_timeout_seconds: float = limits.CLIENT_REQUEST_SECONDS,
+    grpc_port_offset: int = limits.GRPC_PORT_OFFSET,
+    chance: random.Random | None = None,
+) -> BlockingClient:
+    """Connect to a cluster until the end of the ``with`` block, ``close()``, or the end of the program.
+
+    The function returns immediately, even if no server responds. The client connects in the background and reconnects
+    after each failure. All threads may use it at the same time.
+
+    Args:
+        servers: members of one cluster as ``http://host:port``, in a list or separated by commas. With ``https://``,
+            the HTTP and the gRPC port use TLS.
+        username, password: set both or neither.
+        cache: folder for the latest known data, which is returned while no server responds. None: no cache.
+        ca_file: PEM file with trusted certificates. None: those of the system.
+        cert_file, key_file: PEM files with the certificate of this client and its key, for servers that ask for one.
+        request_timeout_seconds: maximum time for a request, including the search for a server.
+        grpc_port_offset: distance of the gRPC port from the HTTP port.
+        chance: random numbers for the choice of the first server and for ``select_one``. None: a new generator.
+
+    Raises:
+        SettingsError: an argument is invalid.
+    """
+    open = partial(
+        open_client,
+        servers if isinstance(servers, str) else list(servers),
+        namespace=namespace,
+        username=username,
+        password=password,
+        cache=cache,
+        ca_file=ca_file,
+        cert_file=cert_file,
+        key_file=key_file,
+        request_timeout_seconds=request_timeout_seconds,
+        grpc_port_offset=grpc_port_offset,
+        chance=chance,
+    )
+    try:
+        return BlockingClient(open)
+    except NacosCoreError as error:
+        raise error.with_traceback(None) from None

@@ -1,0 +1,339 @@
+"""Checks from the client's side why Nacos clients cannot use a server. They contact only this server."""
+
+import os
+import ssl
+from collections.abc import Mapping
+from datetime import UTC, datetime
+from email.utils import parsedate_to_datetime
+from typing import TYPE_CHECKING, Final, Literal, TypeAlias
+
+import anyio
+import httpx
+import msgspec
+
+from nacos_core import limits
+from nacos_core.client.connection import Connection
+from nacos_core.client.errors import AccessDenied, ClientError, Unreachable, reason_of
+from nacos_core.client.login import Login
+from nacos_core.client.session import GrpcResponse
+from nacos_core.client.tls import http_context
+
+if TYPE_CHECKING:
+    from anyio.abc import ByteStream
+
+    from nacos_core.client.servers import ServerAddress
+    from nacos_core.client.tls import Tls
+
+Outcome: TypeAlias = Literal["ok", "note", "problem"]
+
+CLOCK_SECONDS_MAX: Final = 30.0
+_STATE_PATHS: Final = ("/nacos/v3/admin/core/state", "/nacos/v1/console/server/state")
+"""Nacos 1.x and 2.x have only the second path."""
+_READINESS_PATH: Final = "/nacos/v1/console/health/readiness"
+_OK: Final = 200
+_UNREGISTERED: Final = "is unregistered"
+"""Part of the message if no client is known at the connection of a request."""
+_REGISTRATION_TRIES: Final = 20
+_REGISTRATION_PAUSE_SECONDS: Final = 0.05
+_PREFACE: Final = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\x00\x00\x00\x04\x00\x00\x00\x00\x00"
+"""Beginning of an HTTP/2 connection, with empty settings (RFC 9113 section 3.4)."""
+_SETTINGS_TYPE: Final = 4
+_UNKNOWN_NAME: Final = "is unknown on this machine"
+_USES_TLS: Final = "uses TLS: use https://"
+_TLS_ALERT: Final = b"\x15\x03"
+
+
+class Finding(msgspec.Struct, frozen=True, kw_only=True):
+    """Result of a check. ``text`` of a problem contains the remedy."""
+
+    check: str
+    outcome: Outcome
+    text: str
+
+
+async def diagnose(
+    server: "ServerAddress",
+    *,
+    environment: Mapping[str, str],
+    credentials: tuple[str, str] | None = None,
+    tls: "Tls | None" = None,
+    timeout_seconds: float = limits.CLIENT_CONNECT_SECONDS,
+) -> list[Finding]:
+    """Run all checks whose requirements are met.
+
+    Args:
+        environment: variables of this process, which may name a proxy.
+        credentials: name and password of a user.
+        tls: needed for an https:// address.
+    """
+    findings = _check_proxy_variables(server, environment)
+    state = await _check_http(server, tls, timeout_seconds, findings)
+    if any(cause in findings[-1].text for cause in (_UNKNOWN_NAME, _USES_TLS)):  # of the other port, too
+        return findings
+    if state is not None:
+        is_required = state.get("auth_enabled") == "true"
+        await _check_login(server, tls, credentials, is_required, timeout_seconds, findings)
+    version = "" if state is None else str(state.get("version") or "")
+    if version.startswith("1.") and "startup_mode" not in (state or {}):  # which nacos-core sends, too
+        findings.append(_problem("gRPC", f"Nacos {version} has no gRPC: use clients of 1.x, or a newer server"))
+    else:
+        findings.append(await _check_grpc(server, tls, timeout_seconds))
+    return findings
+
+
+def _ok(check: str, text: str) -> Finding:
+    return Finding(check=check, outcome="ok", text=text)
+
+
+def _note(check: str, text: str) -> Finding:
+    return Finding(check=check, outcome="note", text=text)
+
+
+def _problem(check: str, text: str) -> Finding:
+    return Finding(check=check, outcome="problem", text=text)
+
+
+def _check_proxy_variables(server: "ServerAddress", environment: Mapping[str, str]) -> list[Finding]:
+    known = {name.lower(): value for name, value in environment.items()}
+    proxy = known.get("https_proxy" if server.is_secure else "http_proxy") or known.get("all_proxy")
+    exceptions = [each.strip().lstrip(".") for each in known.get("no_proxy", "").split(",") if each.strip()]
+    if not proxy or any(each == "*" or f".{server.host}".endswith(f".{each}") for each in exceptions):
+        return []
+    text = f"a proxy is set in the environment, and some clients send their HTTP requests to it: add {server.host} to"
+    return [_note("proxy", f"{text} NO_PROXY")]
+
+
+# --- HTTP ------------------------------------------------------------------------------------------------------------
+
+
+async def _check_http(
+    server: "ServerAddress", tls: "Tls | None", timeout_seconds: float, findings: list[Finding]
+) -> dict[str, object] | None:
+    """Check the HTTP port, readiness and clock. Return the state of the server, or None if it is no Nacos server."""
+    port = server.http_port
+    async with httpx.AsyncClient(
+        base_url=server.url, timeout=timeout_seconds, trust_env=False, verify=http_context(tls)
+    ) as http:
+        try:
+            for path in _STATE_PATHS:
+                sent_at = datetime.now(UTC)
+                response = await http.get(path)
+                received_at = datetime.now(UTC)
+                if response.status_code not in (404, 410, 501):
+                    break
+            state = _parse_state(response)
+            if state is None:
+                findings.append(_problem("HTTP", _explain_foreign(server, response)))
+                return None
+            version = state.get("version") or "unknown"
+            via = response.headers.get("via")
+            findings.append(_ok("HTTP", f"port {port} answers, version {version}{f', through {via}' if via else ''}"))
+            findings.append(_check_clock(response.headers.get("date"), sent_at, received_at))
+            ready = await http.get(_READINESS_PATH)
+        except (httpx.HTTPError, ssl.SSLError) as error:  # TLS 1.3 refuses a client after the handshake
+            findings.append(_problem("HTTP", _explain_http_error(server, error)))
+            return None
+    if ready.status_code == 500:
+        reason = ready.text.strip()[:200]
+        findings.append(_problem("ready", f"the server does not serve clients yet: {reason}. Wait, or read its log"))
+    return state
+
+
+def _parse_state(response: httpx.Response) -> dict[str, object] | None:
+    try:
+        found = msgspec.json.decode(response.content, type=dict[str, object])
+    except msgspec.MsgspecError:
+        return None
+    data = found.get("data", found)
+    return data if response.status_code == 200 and isinstance(data, dict) and "version" in data else None
+
+
+def _explain_foreign(server: "ServerAddress", response: httpx.Response) -> str:
+    port, status = server.http_port, response.status_code
+    if response.is_redirect:
+        return f"port {port} redirects to {response.headers.get('location', 'nowhere')}: clients need the final address"
+    if status == 400 and not server.is_secure and b"https" in response.content:
+        return f"port {port} {_USES_TLS}"
+    if status in (502, 503, 504):
+        return f"a proxy at port {port} does not reach the server (status {status}): check the proxy's target"
+    sender = response.headers.get("server")
+    by = f" of {sender}" if sender else ""
+    return f"port {port} answers with status {status}{by}, but is no Nacos server: correct address and port"
+
+
+def _explain_http_error(server: "ServerAddress", error: httpx.HTTPError | ssl.SSLError) -> str:
+    place, reason = f"port {server.http_port} of {server.host}", _first_reason(error)
+    if problem := _explain_tls_error(reason):
+        return f"{place}: {problem}"
+    if server.is_secure and ("WRONG_VERSION_NUMBER" in reason or "record layer" in reason):
+        return f"{place} does not use TLS: use http:// instead of https://"
+    if isinstance(error, httpx.ConnectTimeout):
+        return f"{place} does not answer: a firewall may drop the connection, so open the port there"
+    if isinstance(error, httpx.ConnectError):
+        return _explain_no_connection(server, server.http_port, reason)
+    if isinstance(error, httpx.RemoteProtocolError | httpx.ReadError) and not server.is_secure:
+        return f"{place} does not answer in HTTP ({reason}): if it uses TLS, use https://"
+    return f"{place}: {reason}: read the log of the server"
+
+
+def _explain_tls_error(reason: str) -> str:
+    """Return the cause of a failed handshake and its remedy, or "" if it is unknown."""
+    if "certificate has expired" in reason:
+        return "the certificate of the server has expired: renew it, or correct the clock of this machine"
+    if "Hostname mismatch" in reason or "IP address mismatch" in reason:
+        return "the certificate of the server is for other names: use one of them, or issue another certificate"
+    if "certificate verify failed" in reason:
+        return "the authority of the server's certificate is not trusted: name its file with --ca-file"
+    if "CERTIFICATE_REQUIRED" in reason or "certificate required" in reason:
+        return "the server asks for a client certificate: name one with --cert-file"
+    if "ALERT_CERTIFICATE_EXPIRED" in reason:
+        return "the client certificate has expired: issue a new one"
+    if any(f"ALERT_{name}" in reason for name in ("UNKNOWN_CA", "DECRYPT_ERROR", "BAD_CERTIFICATE")):
+        return "the server does not trust the client certificate: use one of an authority in its --tls-client-ca"
+    return ""
+
+
+def _first_reason(error: BaseException) -> str:
+    """Return the reason of the operating system. Libraries try every address of a name and hide the errors."""
+    cause: BaseException | None = error
+    while cause is not None:
+        if isinstance(cause, BaseExceptionGroup):
+            cause = cause.exceptions[0]
+        if isinstance(cause, ssl.SSLError):
+            return str(cause)
+        if isinstance(cause, OSError) and cause.errno:
+            return os.strerror(cause.errno) if cause.errno > 0 else str(cause.strerror)  # negative: unknown name
+        cause = cause.__cause__ or cause.__context__
+    return reason_of(error)
+
+
+def _explain_no_connection(server: "ServerAddress", port: int, reason: str) -> str:
+    if "Name or service not known" in reason or "nodename nor servname" in reason or "resolution" in reason:
+        return f"the name {server.host} {_UNKNOWN_NAME}: correct it, or add it to DNS"
+    return f"no connection to port {port} of {server.host} ({reason}): start the server, or open the port"
+
+
+def _check_clock(date: str | None, sent_at: datetime, received_at: datetime) -> Finding:
+    """Compare the clocks. The header has a resolution of a second, and was written while the request was under way."""
+    try:
+        server_time = parsedate_to_datetime(date or "")
+    except ValueError:
+        return _note("clock", "the server sends no time, so the clocks were not compared")
+    ahead = (sent_at - server_time).total_seconds() - 1
+    behind = (server_time - received_at).total_seconds()
+    difference = max(ahead, behind, 0.0)
+    if difference <= CLOCK_SECONDS_MAX:
+        return _ok("clock", "the same time as at the server")
+    direction = "ahead of" if ahead > behind else "behind"
+    text = f"the clock of this machine is {difference:.0f} s {direction} the server's: synchronize both with NTP"
+    return _problem("clock", f"{text}, otherwise certificates and signed requests are refused")
+
+
+async def _check_login(
+    server: "ServerAddress",
+    tls: "Tls | None",
+    credentials: tuple[str, str] | None,
+    is_required: bool,
+    timeout_seconds: float,
+    findings: list[Finding],
+) -> None:
+    if credentials is None:
+        if is_required:
+            text = "clients must log in: give them a user, and this command --username to check its password"
+            findings.append(_note("login", text))
+        return
+    try:
+        await Login(*credentials, tls, timeout_seconds=timeout_seconds).token(server)
+    except AccessDenied:
+        text = f"user name or password of {credentials[0]} is wrong: `nacos-core user password` sets a new password"
+        findings.append(_problem("login", text))
+    except Unreachable as error:
+        if is_required:
+            findings.append(_problem("login", f"{error}: read the log of the server"))
+        else:
+            findings.append(_note("login", "the server has authentication off and ignores users"))
+    else:
+        findings.append(_ok("login", f"{credentials[0]} can log in"))
+
+
+# --- gRPC ------------------------------------------------------------------------------------------------------------
+
+
+async def _check_grpc(server: "ServerAddress", tls: "Tls | None", timeout_seconds: float) -> Finding:
+    port = server.grpc_port
+    try:
+        refusal = await _explain_first_bytes(server, tls, timeout_seconds)
+        if refusal:
+            return _problem("gRPC", f"port {port} {refusal}")
+        async with await _open(server, tls, timeout_seconds) as stream:
+            return await _check_registration(server, stream, timeout_seconds)
+    except TimeoutError:
+        text = f"port {port} does not answer: open it in firewalls; clients need it beside port {server.http_port}"
+        return _problem("gRPC", text)
+    except ssl.SSLError as error:
+        problem = _explain_tls_error(str(error)) or f"no TLS ({error.reason}): both ports must use it, or none"
+        return _problem("gRPC", f"port {port}: {problem}")
+    except OSError as error:
+        text = f"no connection to port {port} ({_first_reason(error)}): clients expect gRPC at the HTTP port + 1000"
+        return _problem("gRPC", f"{text}, so open it in firewalls and container settings")
+    except (anyio.BrokenResourceError, anyio.EndOfStream):
+        return _problem("gRPC", f"port {port} closes connections: forward it to port 9848 of the server as TCP")
+
+
+async def _open(server: "ServerAddress", tls: "Tls | None", timeout_seconds: float) -> "ByteStream":
+    with anyio.fail_after(timeout_seconds):
+        if tls is not None and server.is_secure:
+            return await anyio.connect_tcp(
+                server.host, server.grpc_port, ssl_context=tls.grpc, tls_standard_compatible=False
+            )
+        return await anyio.connect_tcp(server.host, server.grpc_port)
+
+
+async def _explain_first_bytes(server: "ServerAddress", tls: "Tls | None", timeout_seconds: float) -> str:
+    """Return why the port does not speak HTTP/2; empty if it does."""
+    async with await _open(server, tls, timeout_seconds) as stream:
+        await stream.send(_PREFACE)
+        with anyio.fail_after(timeout_seconds):
+            first = await stream.receive(9)
+            while len(first) < 9 and not first.startswith(_TLS_ALERT):
+                first += await stream.receive(9 - len(first))
+    if first.startswith((b"HTTP/1", b"<")):
+        return "is reached through a proxy that speaks only HTTP/1: forward TCP instead"
+    if first.startswith(_TLS_ALERT):
+        return "expects TLS: use https://"
+    return "" if first[3] == _SETTINGS_TYPE else "does not speak gRPC: correct the port, or forward TCP"
+
+
+async def _check_registration(server: "ServerAddress", stream: "ByteStream", timeout_seconds: float) -> Finding:
+    connection = Connection(stream, f"{server.host}:{server.grpc_port}", lambda type, body: None)
+    async with anyio.create_task_group() as tasks:
+        tasks.start_soon(connection.run)
+        try:
+            problem = await _explain_refusal(connection, server.grpc_port, timeout_seconds)
+        except (ClientError, msgspec.MsgspecError) as error:
+            problem = f"port {server.grpc_port} does not answer like Nacos ({error}): forward TCP to the server"
+        tasks.cancel_scope.cancel()
+    return _problem("gRPC", problem) if problem else _ok("gRPC", f"port {server.grpc_port} accepts clients")
+
+
+async def _explain_refusal(connection: Connection, port: int, timeout_seconds: float) -> str:
+    """Register a connection as clients do, and check that the next requests belong to it. Return "" if they do."""
+    with anyio.fail_after(timeout_seconds):
+        status = await _ask(connection, "ServerCheckRequest")
+    if status.result_code != _OK:
+        return f"the server accepts no clients yet: {status.message}. Wait, or read its log"
+    labels = {"source": "sdk", "module": "naming"}
+    connection.open_push_stream({"clientVersion": "nacos-core doctor", "tenant": "", "labels": labels})
+    for _ in range(_REGISTRATION_TRIES):
+        with anyio.fail_after(timeout_seconds):
+            status = await _ask(connection, "HealthCheckRequest")
+        if status.result_code == _OK:
+            return ""
+        if _UNREGISTERED not in (status.message or ""):
+            return f"the server refuses clients: {status.message}. Read its log"
+        await anyio.sleep(_REGISTRATION_PAUSE_SECONDS)
+    return f"port {port} is reached through an HTTP/2 proxy: forward TCP instead"
+
+
+async def _ask(connection: Connection, type: str) -> GrpcResponse:
+    return msgspec.json.decode(await connection.call(type, {"module": "internal"}, {}), type=GrpcResponse)

@@ -1,0 +1,195 @@
+"""A trio event loop in a thread of its own, which any other thread can use."""
+
+import atexit
+import logging
+import os
+import socket
+import threading
+from collections.abc import Callable, Coroutine
+from concurrent.futures import CancelledError, Future
+from contextlib import AbstractAsyncContextManager, suppress
+from pathlib import Path
+from typing import Any, Final, Generic, TypeVar
+
+import trio
+
+from nacos_core.errors import NacosCoreError
+
+_logger = logging.getLogger(__name__)
+
+Resource = TypeVar("Resource")
+Result = TypeVar("Result")
+
+_EXIT_SECONDS: Final = 5.0
+"""Maximum wait for the end of a server at the end of the program or after an error."""
+_DESCRIPTORS: Final = Path("/dev/fd")
+
+
+class Background(Generic[Resource]):
+    """An event loop in a daemon thread. It opens a resource with ports and keeps it open until ``stop``.
+
+    Args:
+        open: opens the resource. The context manager notes its ports in the list that it gets, so that forked processes
+            can release them.
+
+    Raises:
+        Exception: the resource could not be opened.
+    """
+
+    def __init__(
+        self, open: Callable[[list[int]], AbstractAsyncContextManager[Resource]], *, clock: trio.abc.Clock
+    ) -> None:
+        self._open = open
+        self._clock = clock
+        self._ports: list[int] = []
+        self._process_id = os.getpid()
+        self._failure: BaseException | None = None
+        started: Future[Resource] = Future()
+        self._thread = threading.Thread(target=self._run, args=(started,), name="nacos-core server", daemon=True)
+        self._thread.start()
+        self.resource = _result(started)
+        _running.add(self)
+
+    def call(self, function: Callable[[], Result]) -> Result:
+        """Call a function in the event loop.
+
+        Raises:
+            RuntimeError: the event loop has stopped, or this is a fork of its process.
+        """
+        future: Future[Result] = Future()
+
+        def run() -> None:
+            try:
+                future.set_result(function())
+            except Exception as error:
+                future.set_exception(error)
+
+        self._run_soon(run)
+        return _result(future)
+
+    def wait_for(self, work: Coroutine[Any, Any, Result]) -> Result:
+        """Run a coroutine in the event loop. An exception in this thread, as by Ctrl-C, cancels it.
+
+        Raises:
+            RuntimeError: as in ``call``.
+        """
+        future: Future[Result] = Future()
+        scope = trio.CancelScope()
+
+        async def run() -> None:
+            with scope:
+                try:
+                    future.set_result(await work)
+                except Exception as error:
+                    future.set_exception(error)
+                except BaseException:
+                    future.cancel()
+                    raise
+
+        def start() -> None:
+            try:
+                self._calls.start_soon(run)
+            except RuntimeError:  # the nursery is closed
+                work.close()
+                future.cancel()
+
+        try:
+            self._run_soon(start)
+        except RuntimeError:
+            work.close()
+            raise
+        try:
+            return _result(future)
+        except CancelledError:
+            raise self._stopped() from None
+        finally:
+            if not future.done():
+                self._run_soon(scope.cancel)
+
+    def stop(self, timeout_seconds: float | None = None) -> None:
+        """Close the resource and wait for the end of the thread. The second call has no effect."""
+        _running.discard(self)
+        if os.getpid() == self._process_id:
+            with suppress(trio.RunFinishedError):
+                self._token.run_sync_soon(self._stop.set)
+            self._thread.join(timeout_seconds)
+
+    def release_after_fork(self) -> None:
+        """Close the sockets in a forked process. Otherwise they would stay open after the end of the original one."""
+        null = os.open(os.devnull, os.O_RDWR)
+        for name in os.listdir(_DESCRIPTORS):
+            with suppress(OSError):  # not a socket
+                if _local_port(int(name)) in self._ports:
+                    os.dup2(null, int(name), inheritable=False)  # the objects of the event loop keep their descriptors
+        os.close(null)
+
+    def _run_soon(self, function: Callable[[], object]) -> None:
+        if os.getpid() != self._process_id:
+            raise RuntimeError(
+                f"this server runs in process {self._process_id}, and this is a fork of it: use its address"
+            )
+        try:
+            self._token.run_sync_soon(function)
+        except trio.RunFinishedError:
+            raise self._stopped() from None
+
+    def _stopped(self) -> RuntimeError:
+        self._thread.join(_EXIT_SECONDS)  # it may not have recorded its error yet
+        if self._failure is None:
+            return RuntimeError("this server has stopped")
+        error = RuntimeError(f"this server has stopped after an error: {self._failure}")
+        error.__cause__ = self._failure
+        return error
+
+    def _run(self, started: Future[Resource]) -> None:
+        try:
+            trio.run(self._serve, started, clock=self._clock)
+        except BaseException as error:
+            if not started.done():
+                started.set_exception(error)
+                return
+            self._failure = error
+            _logger.exception("a server for tests has stopped after an error")
+
+    async def _serve(self, started: Future[Resource]) -> None:
+        self._token, self._stop = trio.lowlevel.current_trio_token(), trio.Event()
+        async with self._open(self._ports) as resource, trio.open_nursery() as self._calls:
+            started.set_result(resource)
+            await self._stop.wait()
+            self._calls.cancel_scope.cancel()
+
+
+def _local_port(descriptor: int) -> int | None:
+    """Return the local port of a socket. Raise OSError if the descriptor belongs to something else."""
+    found = socket.socket(fileno=descriptor)
+    try:
+        address = found.getsockname()
+    finally:
+        found.detach()
+    return address[1] if isinstance(address, tuple) and len(address) > 1 else None
+
+
+def _result(future: Future[Result]) -> Result:
+    """Wait for a result. Raise errors of this package without the frames of the other thread."""
+    try:
+        return future.result()
+    except NacosCoreError as error:
+        raise error.with_traceback(None) from None
+
+
+_running: Final[set[Background[Any]]] = set()
+
+
+def _stop_all() -> None:
+    for each in list(_running):
+        each.stop(_EXIT_SECONDS)
+
+
+def _release_all_after_fork() -> None:
+    for each in list(_running):
+        each.release_after_fork()
+    _running.clear()
+
+
+atexit.register(_stop_all)
+os.register_at_fork(after_in_child=_release_all_after_fork)

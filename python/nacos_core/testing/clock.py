@@ -1,0 +1,105 @@
+"""Time that a test can skip."""
+
+import time
+from collections.abc import Callable
+from math import ceil
+from typing import Final
+
+import trio
+
+from nacos_core.system.clock import system_wall_clock
+
+_IDLE_SECONDS: Final = 1.0
+"""Maximum wait for the effects of skipped time, if clients keep the server busy."""
+
+
+class MovableClock(trio.abc.Clock):
+    """The clocks of a node: they follow those of the system, plus the time that the test has skipped."""
+
+    def __init__(self) -> None:
+        self._skipped_ms = 0
+        self.on_skip: Callable[[int], None] = lambda milliseconds: None
+        """Called after each skip, before any task continues."""
+
+    def skip(self, milliseconds: int) -> None:
+        """Move both clocks forward. Call this only in the thread of the event loop, which then checks its timers."""
+        self._skipped_ms += milliseconds
+        self.on_skip(milliseconds)
+
+    def wall_ms(self) -> int:
+        """Return milliseconds since 1970."""
+        return system_wall_clock() + self._skipped_ms
+
+    def start_clock(self) -> None:
+        """Implement ``trio.abc.Clock``."""
+
+    def current_time(self) -> float:
+        """Implement ``trio.abc.Clock``."""
+        return time.monotonic() + self._skipped_ms / 1000
+
+    def deadline_to_sleep_time(self, deadline: float) -> float:
+        """Implement ``trio.abc.Clock``."""
+        return deadline - self.current_time()
+
+    async def pass_time(self, seconds: float, steps: int) -> None:
+        """Skip time in steps. After each step, wait until all tasks have handled their timeouts.
+
+        Raises:
+            ValueError: the time is negative.
+        """
+        if seconds < 0:
+            raise ValueError(f"time only moves forward, got {seconds:g} s")
+        milliseconds = round(seconds * 1000)
+        await wait_until_idle()  # requests that have arrived belong to the time before
+        for number in range(steps):
+            self.skip(milliseconds * (number + 1) // steps - milliseconds * number // steps)
+            await wait_until_idle()
+
+    async def skip_pauses(self, is_done: Callable[[], bool], *, skipped_seconds: float, real_seconds: float) -> bool:
+        """Run until ``is_done`` returns True, and skip the time in which all tasks wait. Return False after a timeout.
+
+        Args:
+            skipped_seconds: maximum time to skip.
+            real_seconds: maximum duration of this call.
+        """
+        left_ms, end_at = round(skipped_seconds * 1000), time.monotonic() + real_seconds
+        while not is_done():
+            if time.monotonic() >= end_at:
+                return False
+            await wait_until_idle()
+            pause_ms = ceil(min(trio.lowlevel.current_statistics().seconds_to_next_deadline * 1000, left_ms))
+            if pause_ms > 0 and not is_done():
+                left_ms -= pause_ms
+                self.skip(pause_ms)
+            elif not left_ms:
+                await trio.sleep(0.001)
+        return True
+
+
+class _Steps(trio.abc.Instrument):
+    """Counts how often the event loop has continued a task."""
+
+    def __init__(self) -> None:
+        self.count = 0
+
+    def before_task_step(self, task: trio.lowlevel.Task) -> None:
+        self.count += 1
+
+
+async def wait_until_idle() -> None:
+    """Wait until all other tasks wait for input or for time.
+
+    ``trio.testing.wait_all_tasks_blocked`` does the same, but ``trio.testing`` loads pytest.
+    """
+    steps = _Steps()
+    trio.lowlevel.add_instrument(steps)
+    try:
+        with trio.move_on_after(_IDLE_SECONDS):
+            while True:
+                before = steps.count
+                for _ in range(2):
+                    await trio.lowlevel.checkpoint()
+                if steps.count == before + 2:  # one complete turn in which only this task ran
+                    return
+    finally:
+        trio.lowlevel.remove_instrument(steps)

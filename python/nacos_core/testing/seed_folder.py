@@ -1,0 +1,342 @@
+"""Start data from a folder, read again after its files have changed.
+
+The folder contains ``configs/DATA_ID`` and ``configs/GROUP/DATA_ID``, ``services.yaml``, and ``namespaces/ID/`` with
+the same inside. An unpacked export of configurations can be used as ``configs``.
+"""
+
+import logging
+import os
+import re
+from collections.abc import Iterator
+from functools import cache
+from pathlib import Path
+from typing import TYPE_CHECKING, Any, Final, NamedTuple
+
+import msgspec
+
+from nacos_core import limits
+from nacos_core.config import archive
+from nacos_core.config.archive import ArchivedConfig
+from nacos_core.config.metadata_yaml import MetadataIllegal
+from nacos_core.errors import SettingsError
+from nacos_core.naming.model import DEFAULT_GROUP, DEFAULT_NAMESPACE, Instance
+from nacos_core.testing.seeds import Key, Seeds, check_config, check_namespace, describe, located, read_services
+from nacos_core.text_files import NotText, decode
+
+if TYPE_CHECKING:
+    import yaml
+
+_logger = logging.getLogger(__name__)
+
+_CONFIGS: Final = "configs"
+_NAMESPACES: Final = "namespaces"
+_SERVICES: Final = ("services.yaml", "services.yml")
+_METADATA: Final = (archive.METADATA_V1, archive.METADATA_V2)
+_BYTES_MAX: Final = limits.CONTENT_CHARACTERS_MAX * 4
+"""Maximum size of a file: a character takes up to 4 bytes in UTF-8."""
+_ZIP_START: Final = b"PK\x03\x04"
+_is_ignored = re.compile(
+    r"\.DS_Store|Thumbs\.db|desktop\.ini|\._.*"  # macOS and Windows
+    r"|\.git.*|\.\..*"  # git; links of mounted Kubernetes volumes
+    r"|\..*\.sw[a-z]|.*\.kate-swp|.*~|~\$.*|#.*#|\.#.*|\.~lock.*|.*___jb_(tmp|old)___|\.goutputstream-.*"  # editors
+).fullmatch
+_is_readme = re.compile(r"(readme|license).*", re.IGNORECASE).fullmatch
+
+
+class _File(NamedTuple):
+    """A file with start data."""
+
+    namespace: str
+    group: str
+    """Empty for ``services.yaml`` and the metadata of an export."""
+    stamp: tuple[int, ...]
+    """Changes with the content."""
+
+
+class _Scan(NamedTuple):
+    """Files of a folder, and mistakes in its layout."""
+
+    files: dict[Path, _File]
+    namespaces: list[str]
+    mistakes: list[str]
+
+
+class Update(NamedTuple):
+    """Start data after a change of the folder."""
+
+    seeds: Seeds
+    mistakes: list[str]
+    """Mistakes that are new. Data of wrong files stays as it was."""
+
+
+class SeedFolder:
+    """A folder with start data."""
+
+    def __init__(self, path: str | os.PathLike[str]) -> None:
+        self.path = Path(path)
+        self.seeds = Seeds()
+        """The current start data."""
+        self._latest = self._loaded = _Scan({}, [], [])
+        self._texts: dict[Path, str] = {}
+        """Contents of configurations, and metadata."""
+        self._services: dict[Path, dict[Key, tuple[Instance, ...]]] = {}
+        self._unreadable: dict[Path, str] = {}
+        """Mistakes in single files."""
+        self._mistakes: list[str] = []
+        """All current mistakes."""
+
+    def read(self) -> Seeds:
+        """Read all files.
+
+        Raises:
+            SettingsError: something is wrong. The message lists all mistakes with their files.
+        """
+        self._latest = _scan(self.path)
+        self._load(self._latest)
+        if len(self._mistakes) > 1:
+            raise SettingsError("\n  ".join([f"{len(self._mistakes)} mistakes in {self.path}:", *self._mistakes]))
+        if self._mistakes:
+            raise SettingsError(self._mistakes[0])
+        return self.seeds
+
+    def refresh(self) -> Update | None:
+        """Read the changed files. Return None if there are none.
+
+        Editors write, rename and delete files in several steps, so nothing is read until two calls find the same files.
+        """
+        try:
+            found = _scan(self.path)
+        except SettingsError as error:  # the folder is missing, perhaps only for a moment
+            found = self._loaded._replace(mistakes=[str(error)])
+        is_settled, self._latest = found == self._latest, found
+        if not is_settled or found == self._loaded:
+            return None
+        known = self._mistakes
+        self._load(found)
+        return Update(self.seeds, [text for text in self._mistakes if text not in known])
+
+    def _load(self, found: _Scan) -> None:
+        for path in self._loaded.files.keys() - found.files.keys():
+            for read in (self._texts, self._services, self._unreadable):
+                read.pop(path, None)
+        for path, file in found.files.items():
+            if file != self._loaded.files.get(path):
+                self._unreadable.pop(path, None)
+                try:
+                    self._read(path, file)
+                except SettingsError as error:
+                    self._unreadable[path] = str(error)
+        self._loaded = found
+        self._mistakes = [*found.mistakes, *self._unreadable.values()]
+        services = {key: instances for file in self._services.values() for key, instances in file.items()}
+        self.seeds = Seeds(self._join_configs(), services, tuple(found.namespaces))
+
+    def _read(self, path: Path, file: _File) -> None:
+        text = _read_text(path)
+        if path.name in _SERVICES and not file.group:
+            with located(str(path)):
+                if not text.strip():
+                    raise ValueError("it is empty. Delete it if there are no services")
+                self._services[path] = read_services(file.namespace, _parse_yaml(text))
+        else:
+            self._texts[path] = text
+
+    def _join_configs(self) -> dict[Key, ArchivedConfig]:
+        paths: dict[Key, Path] = {}
+        contents: dict[str, dict[tuple[str, str], str]] = {}
+        metadata: dict[str, dict[Path, str]] = {}
+        for path, text in self._texts.items():
+            namespace, group, _ = self._loaded.files[path]
+            if not group:
+                metadata.setdefault(namespace, {})[path] = text
+                continue
+            key = (namespace, group, path.name)
+            if key in paths:
+                self._mistakes.append(f"{path}: configuration {describe(key)} is in {paths[key]} as well")
+                continue
+            paths[key] = path
+            contents.setdefault(namespace, {})[group, path.name] = text
+        joined = {}
+        for namespace, texts in contents.items():
+            described = self._join_metadata(namespace, texts, metadata.get(namespace, {}))
+            for (group, data_id), text in texts.items():
+                key = (namespace, group, data_id)
+                config = described.get((group, data_id)) or ArchivedConfig(group, data_id, text)
+                try:
+                    if config != self.seeds.configs.get(key):
+                        with located(str(paths[key])):
+                            check_config(key, config)
+                except SettingsError as error:
+                    self._mistakes.append(str(error))
+                    if key not in self.seeds.configs:
+                        continue
+                    config = self.seeds.configs[key]
+                joined[key] = config
+        return joined
+
+    def _join_metadata(
+        self, namespace: str, texts: dict[tuple[str, str], str], metadata: dict[Path, str]
+    ) -> dict[tuple[str, str], ArchivedConfig]:
+        """Return the configurations that the metadata of an unpacked export describes."""
+        if not metadata:
+            return {}
+        try:
+            found = archive.read_unpacked(texts, {path.name: text for path, text in metadata.items()})
+        except MetadataIllegal as error:
+            self._mistakes.append(f"{next(reversed(metadata))}: {error}")
+            known = self.seeds.configs
+            return {
+                key: msgspec.structs.replace(known[namespace, *key], content=text)
+                for key, text in texts.items()
+                if (namespace, *key) in known
+            }
+        return {(each.group, each.data_id): each for each in found.configs}
+
+
+def _scan(root: Path) -> _Scan:
+    """Find the files of a seed folder.
+
+    Raises:
+        SettingsError: it is not a seed folder.
+    """
+    found = _Scan({}, [], [])
+    try:
+        names = os.listdir(root)
+        if not {_CONFIGS, _NAMESPACES, *_SERVICES}.intersection(names):
+            advice = f"create {_CONFIGS}/, {_SERVICES[0]} or {_NAMESPACES}/ in it"
+            if any(name in names for name in _METADATA):
+                advice = f"it looks like an unpacked export, so move its content to {root / _CONFIGS}"
+            raise SettingsError(f"the seed folder {root} has no start data: {advice}")
+        _scan_namespace(root, DEFAULT_NAMESPACE, found, is_root=True)
+    except OSError as error:
+        raise SettingsError(f"cannot read the seed folder {error.filename}: {error.strerror}") from None
+    return found
+
+
+def _scan_namespace(folder: Path, namespace: str, found: _Scan, *, is_root: bool = False) -> None:
+    known = f"{_CONFIGS}/ and {_SERVICES[0]}" + (f" and {_NAMESPACES}/" if is_root else "")
+    services: Path | None = None
+    for path, is_folder in _entries(folder, found):
+        if path.name == _CONFIGS and is_folder:
+            _scan_configs(path, namespace, found)
+        elif path.name in _SERVICES and not is_folder:
+            if services is not None:
+                found.mistakes.append(f"{path} is not used, because there is {services} as well: keep one of them")
+                continue
+            services = path
+            _add(path, namespace, "", found)
+        elif path.name == _NAMESPACES and is_folder and is_root:
+            for inner, is_inner_folder in _entries(path, found):
+                if is_inner_folder:
+                    _scan_created(inner, found)
+                elif not _is_readme(inner.name):
+                    found.mistakes.append(f"{inner} is not a folder, but {path} contains one folder for each namespace")
+        elif not _is_readme(path.name):
+            found.mistakes.append(f"{path} is not used: a seed folder contains {known}")
+
+
+def _scan_created(folder: Path, found: _Scan) -> None:
+    """Scan the folder of a namespace that is named after its id."""
+    try:
+        with located(str(folder)):
+            check_namespace(folder.name)
+    except SettingsError as error:
+        found.mistakes.append(str(error))
+        return
+    found.namespaces.append(folder.name)
+    _scan_namespace(folder, folder.name, found)
+
+
+def _scan_configs(folder: Path, namespace: str, found: _Scan) -> None:
+    for path, is_folder in _entries(folder, found):
+        if not is_folder:
+            _add(path, namespace, "" if path.name in _METADATA else DEFAULT_GROUP, found)
+            continue
+        for inner, is_inner_folder in _entries(path, found):
+            if is_inner_folder:
+                found.mistakes.append(f"{inner} is nested too deeply: configurations are {folder}/GROUP/DATA_ID")
+            else:
+                _add(inner, namespace, path.name, found)
+
+
+def _entries(folder: Path, found: _Scan) -> Iterator[tuple[Path, bool]]:
+    """Yield the path of each entry, and whether it is a folder. Skip files of operating systems and editors."""
+    with os.scandir(folder) as entries:
+        for entry in sorted(entries, key=lambda entry: entry.name):
+            if _is_ignored(entry.name):
+                continue
+            is_folder = entry.is_dir()
+            if is_folder or entry.is_file():
+                yield Path(entry.path), is_folder
+            elif entry.is_symlink():
+                found.mistakes.append(f"{entry.path} is a link to a file that does not exist")
+            else:
+                found.mistakes.append(f"{entry.path} is not a regular file")
+
+
+def _add(path: Path, namespace: str, group: str, found: _Scan) -> None:
+    try:
+        status = path.stat()
+    except FileNotFoundError:  # deleted since the folder was listed
+        return
+    found.files[path] = _File(namespace, group, (status.st_mtime_ns, status.st_size, status.st_ino))
+
+
+def _read_text(path: Path) -> str:
+    try:
+        with path.open("rb") as file:
+            data = file.read(_BYTES_MAX + 1)
+    except OSError as error:
+        raise SettingsError(f"cannot read {path}: {error.strerror}") from None
+    if len(data) > _BYTES_MAX:
+        raise SettingsError(f"{path} is larger than {_BYTES_MAX} bytes")
+    if data.startswith(_ZIP_START):
+        raise SettingsError(f"{path} is a zip archive: unpack it")
+    try:
+        text, note = decode(data)
+    except NotText as error:
+        raise SettingsError(f"{path} is {error}") from None
+    if note:
+        _logger.info("%s: %s", path, note)
+    return text
+
+
+def _parse_yaml(text: str) -> Any:
+    """Parse YAML. All values stay texts, so that a version ``1.10`` does not become the number 1.1.
+
+    Raises:
+        ValueError: the text is not YAML.
+    """
+    import yaml
+
+    try:
+        return yaml.load(text, _loader())
+    except yaml.MarkedYAMLError as error:
+        number = error.problem_mark.line + 1 if error.problem_mark else 1
+        before = "\n".join(text.splitlines()[:number])
+        hint = ". The text contains a no-break space: replace it with a space" if "\N{NO-BREAK SPACE}" in before else ""
+        raise ValueError(f"line {number}: {error.problem}{hint}") from None
+    except yaml.YAMLError as error:
+        raise ValueError(" ".join(str(error).split())) from None
+
+
+@cache
+def _loader() -> "type[yaml.SafeLoader]":
+    import yaml
+
+    class TextLoader(yaml.SafeLoader):
+        """Loader that creates only maps, lists, texts and None, and refuses repeated keys."""
+
+        def construct_mapping(self, node: yaml.MappingNode, deep: bool = False) -> dict[Any, Any]:
+            names: set[object] = set()
+            for key in (key for key, _ in node.value if isinstance(key, yaml.ScalarNode)):
+                if key.value in names:
+                    raise yaml.MarkedYAMLError(problem=f"{key.value} is there twice", problem_mark=key.start_mark)
+                names.add(key.value)
+            return super().construct_mapping(node, deep)
+
+    TextLoader.yaml_implicit_resolvers = {
+        start: [(tag, pattern) for tag, pattern in resolvers if tag.endswith((":null", ":merge"))]
+        for start, resolvers in yaml.SafeLoader.yaml_implicit_resolvers.items()
+    }
+    return TextLoader

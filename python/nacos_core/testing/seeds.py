@@ -1,0 +1,337 @@
+"""Start data of a server for tests: configurations, services and namespaces, from a dict or a folder.
+
+A dict has this form. Each key is ``NAME`` or ``GROUP/NAME``::
+
+    {
+        "configs": {"app.yaml": "greeting: hello", "payments/app.yaml": {"content": "a=1", "type": "properties"}},
+        "services": {"orders": ["10.0.0.7:8080", {"ip": "10.0.0.8", "port": 8080, "metadata": {"zone": "a"}}]},
+        "namespaces": {"dev": {"configs": {...}, "services": {...}}},
+    }
+
+``seed_folder`` describes the layout of a folder.
+
+Seeded instances exist until the test removes them through the server object, or the server ends. They need no beats, so
+they also stay when the test moves the time forward. As in Nacos, clients can only deregister their own instances.
+"""
+
+from collections.abc import Awaitable, Callable, Iterable, Iterator, Mapping
+from contextlib import contextmanager
+from dataclasses import dataclass, field
+from functools import partial
+from typing import TYPE_CHECKING, Any, Final, NamedTuple, TypeAlias
+
+import msgspec
+
+from nacos_core import _core
+from nacos_core.config import rules
+from nacos_core.config.archive import ArchivedConfig
+from nacos_core.config.contents import read_content
+from nacos_core.config.service import ConfigCommands
+from nacos_core.embedded import check_address
+from nacos_core.errors import InvalidParameter, NacosCoreError, SettingsError
+from nacos_core.namespaces.rules import check_id
+from nacos_core.naming.model import DEFAULT_GROUP, DEFAULT_NAMESPACE, Instance, write_instances
+from nacos_core.replication.commands import CreateNamespace, RemoveNamespace
+
+if TYPE_CHECKING:
+    import os
+
+    from nacos_core.node import Node
+
+Key: TypeAlias = tuple[str, str, str]
+"""Namespace, group and name."""
+Source: TypeAlias = "Mapping[str, Any] | str | os.PathLike[str]"
+"""A dict or the path of a folder."""
+
+PARTS: Final = ("configs", "services")
+"""Parts of each namespace."""
+_ATTRIBUTES: Final = ("content", "type", "application", "description", "tags", "schema", "encrypted_data_key")
+_NO_TYPE: Final = "unset"
+"""Type in exports of Nacos for configurations without a type."""
+_INSTANCE_FIELDS: Final[dict[str, tuple[Any, str]]] = {
+    "ip": (str, "an IP address"),
+    "port": (int, "a number from 0 to 65535"),
+    "weight": (float, "a number from 0 to 10000"),
+    "healthy": (bool, "true or false"),
+    "enabled": (bool, "true or false"),
+    "ephemeral": (bool, "true or false"),
+    "cluster": (str, "a text"),
+    "metadata": (dict[str, str], "a map of texts"),
+}
+
+
+@dataclass(frozen=True, slots=True)
+class Seeds:
+    """Checked start data."""
+
+    configs: Mapping[Key, ArchivedConfig] = field(default_factory=dict)
+    services: Mapping[Key, tuple[Instance, ...]] = field(default_factory=dict)
+    namespaces: tuple[str, ...] = ()
+    """Ids of the namespaces to create."""
+
+
+class Change(NamedTuple):
+    """A step that makes the data of a node match its seeds."""
+
+    done: str
+    """Description of the step, in the past tense."""
+    apply: Callable[["Node"], Awaitable[object]]
+
+
+async def plant(node: "Node", seeds: Seeds) -> None:
+    """Create all start data in a new node.
+
+    Raises:
+        SettingsError: the node refuses something. The message names it.
+    """
+    for change in plan_changes(Seeds(), seeds):
+        try:
+            await change.apply(node)
+        except NacosCoreError as error:
+            raise SettingsError(f"seeds: not {change.done}: {error}") from None
+
+
+def plan_changes(old: Seeds, new: Seeds) -> Iterator[Change]:
+    """Yield the steps from the old seeds to the new ones. Data of other origin stays."""
+    for namespace in new.namespaces:
+        if namespace not in old.namespaces:
+            yield Change(f"created namespace {namespace}", partial(_propose, CreateNamespace(namespace, namespace)))
+    for key, config in new.configs.items():
+        if config != old.configs.get(key):
+            yield Change(f"published {describe(key)}", partial(_publish, key, config))
+    for key in old.configs.keys() - new.configs.keys():
+        yield Change(f"removed {describe(key)}", partial(_remove, key))
+    for key in sorted(old.services.keys() | new.services.keys()):
+        before = {(*_place(each), each.ephemeral): each for each in old.services.get(key, ())}
+        after = {(*_place(each), each.ephemeral): each for each in new.services.get(key, ())}
+        for place, instance in before.items():
+            if place not in after:
+                done = f"deregistered {_address(instance)} from {describe(key)}"
+                yield Change(done, partial(_deregister, key, instance))
+        for place, instance in after.items():
+            if instance != before.get(place):
+                done = f"registered {_address(instance)} as {describe(key)}"
+                yield Change(done, partial(_register, key, instance))
+    for namespace in old.namespaces:
+        if namespace not in new.namespaces:
+            yield Change(f"removed namespace {namespace}", partial(_propose, RemoveNamespace(namespace)))
+
+
+def describe(key: Key) -> str:
+    """Return the name of a configuration or service, with its group and namespace unless they are the default ones."""
+    namespace, group, name = key
+    short = name if group == DEFAULT_GROUP else f"{group}/{name}"
+    return short if namespace == DEFAULT_NAMESPACE else f"{short} in namespace {namespace}"
+
+
+async def _propose(command: CreateNamespace | RemoveNamespace, node: "Node") -> None:
+    await node._proposer.apply(command)
+
+
+async def _publish(key: Key, config: ArchivedConfig, node: "Node") -> None:
+    namespace, group, data_id = key
+    await node.config.publish(
+        data_id,
+        config.content,
+        group=group,
+        namespace=namespace,
+        # An omitted attribute would keep the value that it had in earlier seeds.
+        type=config.type or rules.type_of_name(data_id),
+        encrypted_data_key=config.encrypted_data_key or "",
+        description=config.description or "",
+        application=config.application or "",
+        tags=config.tags or "",
+        schema=config.schema or "",
+    )
+
+
+async def _remove(key: Key, node: "Node") -> None:
+    namespace, group, data_id = key
+    await node.config.remove(data_id, group=group, namespace=namespace)
+
+
+async def _register(key: Key, instance: Instance, node: "Node") -> None:
+    namespace, group, service = key
+    fields = msgspec.structs.asdict(instance)
+    del fields["instance_id"]
+    await node.naming.register(service, namespace=namespace, group=group, **fields)
+
+
+async def _deregister(key: Key, instance: Instance, node: "Node") -> None:
+    namespace, group, service = key
+    ip, port, cluster = _place(instance)
+    await node.naming.deregister(
+        service, ip, port, namespace=namespace, group=group, cluster=cluster, ephemeral=instance.ephemeral
+    )
+
+
+def _place(instance: Instance) -> tuple[str, int, str]:
+    return instance.ip, instance.port, instance.cluster
+
+
+def _address(instance: Instance) -> str:
+    return f"[{instance.ip}]:{instance.port}" if ":" in instance.ip else f"{instance.ip}:{instance.port}"
+
+
+def read_dict(source: Mapping[str, Any]) -> Seeds:
+    """Read and check start data from a dict. Raise ``SettingsError`` if something is wrong."""
+    with located("seeds"):
+        check_names(source, (*PARTS, "namespaces"))
+        namespaces = _mapping("namespaces", source.get("namespaces"))
+    parts = [("seeds", DEFAULT_NAMESPACE, source)]
+    for name, content in namespaces.items():
+        with located(f"seeds: namespace {name!r}"):
+            check_namespace(name)
+            parts.append((f"seeds: namespace {name!r}", name, _mapping("the namespace", content)))
+            check_names(parts[-1][2], PARTS)
+    configs: dict[Key, ArchivedConfig] = {}
+    services: dict[Key, tuple[Instance, ...]] = {}
+    for where, namespace, content in parts:
+        with located(where):
+            for name, value in _mapping("configs", content.get("configs")).items():
+                with located(f"configuration {name!r}"):
+                    key = read_key(namespace, name)
+                    if key in configs:
+                        raise InvalidParameter("it is there twice, with and without its default group")
+                    configs[key] = _read_config(key, value)
+            services |= read_services(namespace, content.get("services"))
+    return Seeds(configs, services, tuple(namespaces))
+
+
+@contextmanager
+def located(where: str) -> Iterator[None]:
+    """Add the place to errors about invalid values."""
+    try:
+        yield
+    except SettingsError as error:
+        raise SettingsError(f"{where}: {error}") from None
+    except ValueError as error:  # of our rules and of the core
+        raise SettingsError(f"{where}: {getattr(error, 'detail', '') or error}") from None
+
+
+def check_names(names: Iterable[object], known: tuple[str, ...]) -> None:
+    """Raise ``InvalidParameter`` for an unknown name."""
+    for name in names:
+        if name not in known:
+            from nacos_core.tools.parser import guess_of
+
+            raise InvalidParameter(f"unknown name {name!r}{guess_of(str(name), known)} (known: {', '.join(known)})")
+
+
+def check_namespace(namespace: object) -> None:
+    """Raise ``InvalidParameter`` unless this is the id of a namespace that can be created."""
+    if not isinstance(namespace, str) or not namespace.strip():
+        raise InvalidParameter("the id must be a text that is not blank")
+    if namespace == DEFAULT_NAMESPACE:
+        raise InvalidParameter("this is the default namespace: move its data up, beside 'namespaces'")
+    check_id(namespace)
+
+
+def read_key(namespace: str, name: object) -> Key:
+    """Split ``NAME`` or ``GROUP/NAME``.
+
+    Raises:
+        InvalidParameter: the name has another form.
+    """
+    if not isinstance(name, str):
+        raise InvalidParameter(f"the name must be a text, got {name!r}")
+    group, slash, rest = name.partition("/")
+    if not slash:
+        return namespace, DEFAULT_GROUP, name
+    if not group or not rest:
+        raise InvalidParameter("the name must be NAME or GROUP/NAME")
+    return namespace, group, rest
+
+
+def _mapping(name: str, value: object) -> Mapping[Any, Any]:
+    if value is None:
+        return {}
+    if not isinstance(value, Mapping):
+        raise InvalidParameter(f"{name} must be a map, got {value!r}")
+    return value
+
+
+def _read_config(key: Key, value: object) -> ArchivedConfig:
+    given: dict[str, Any] = {"content": value}
+    if isinstance(value, Mapping):
+        check_names(value, _ATTRIBUTES)
+        given = dict(value)
+        if "content" not in given:
+            raise InvalidParameter("its content is missing")
+    given["content"] = read_content(given["content"])
+    for name, text in given.items():
+        if text is not None and not isinstance(text, str):
+            raise InvalidParameter(f"{name} must be a text, got {text!r}")
+    config = ArchivedConfig(key[1], key[2], **given)
+    check_config(key, config)
+    return config
+
+
+def check_config(key: Key, config: ArchivedConfig) -> None:
+    """Raise ``InvalidParameter`` if a node would refuse the configuration."""
+    if not config.content or config.content.isspace():
+        raise InvalidParameter("it is blank, and servers refuse blank configurations")
+    if config.type and config.type.lower() not in {*rules.TYPES, *rules.TYPE_ALIASES, _NO_TYPE}:
+        raise InvalidParameter(f"unknown type {config.type!r} (known: {', '.join(sorted(rules.TYPES))})")
+    attributes = {name: getattr(config, name) for name in ("description", "application", "tags", "schema")}
+    encrypted_data_key = config.encrypted_data_key or ""
+    ConfigCommands().build_publish(*key, config.content, config.type, attributes, encrypted_data_key=encrypted_data_key)
+
+
+def read_services(namespace: str, value: object) -> dict[Key, tuple[Instance, ...]]:
+    """Read a map of service names to lists of instances.
+
+    Raises:
+        SettingsError: a name or an instance is wrong. The message names the service.
+    """
+    services: dict[Key, tuple[Instance, ...]] = {}
+    for name, items in _mapping("services", value).items():
+        with located(f"service {name!r}"):
+            _, group, service = read_key(namespace, name)
+            key = _core.service_key(namespace, group, service)
+            if key in services:
+                raise InvalidParameter("it is there twice, with and without its default group")
+            if not isinstance(items, list | tuple | None):
+                raise InvalidParameter(f"a list of instances such as 10.0.0.7:8080 expected, got {items!r}")
+            services[key] = _read_instances(key, items or ())
+    return services
+
+
+def _read_instances(key: Key, items: Iterable[object]) -> tuple[Instance, ...]:
+    found: dict[tuple[str, int, str], Instance] = {}
+    for item in items:
+        instance = _read_instance(item)
+        if _place(instance) in found:
+            raise InvalidParameter(f"the instance {_address(instance)} is there twice")
+        _core.Naming.check_persistent(*key, write_instances(instance))  # checks the other kind alike
+        found[_place(instance)] = instance
+    if len({each.ephemeral for each in found.values()}) > 1:
+        raise InvalidParameter("its instances must be either all ephemeral or all persistent")
+    return tuple(found.values())
+
+
+def _read_instance(item: object) -> Instance:
+    if isinstance(item, str):
+        ip, _, port = item.strip().rpartition(":")
+        if not ip or not port.isdecimal():
+            raise InvalidParameter(f"{item!r} is not IP:PORT")
+        item = {"ip": ip.removeprefix("[").removesuffix("]"), "port": port}
+    if not isinstance(item, Mapping):
+        raise InvalidParameter(f"an instance must be IP:PORT or a map with ip and port, got {item!r}")
+    check_names(item, tuple(_INSTANCE_FIELDS))
+    fields: dict[str, Any] = {}
+    for name, value in item.items():
+        if value is None:
+            continue
+        type, expected = _INSTANCE_FIELDS[name]
+        if type is bool and isinstance(value, str):
+            value = _core.read_flag(value)
+        try:
+            fields[name] = msgspec.convert(value, type, strict=False)
+        except msgspec.ValidationError:
+            raise InvalidParameter(f"{name} must be {expected}, got {item[name]!r}") from None
+    for name in ("ip", "port"):
+        if name not in fields:
+            raise InvalidParameter(f"an instance needs ip and port, and {name} is missing in {item!r}")
+    check_address(fields["ip"], fields["port"])
+    return Instance(**fields)

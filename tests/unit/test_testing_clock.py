@@ -1,0 +1,127 @@
+"""Time on demand: what expires, and what must not."""
+
+from __future__ import annotations
+
+import json
+import urllib.error
+import urllib.parse
+import urllib.request
+from typing import TYPE_CHECKING
+
+import pytest
+import trio
+
+import nacos_core
+import nacos_core.testing
+from nacos_core import limits
+from nacos_core.testing.clock import MovableClock
+from support.patience import PATIENCE_S
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+
+@pytest.fixture(scope="module")
+def shared() -> Iterator[nacos_core.testing.Server]:
+    with nacos_core.testing.server(auth=True) as server:
+        yield server
+
+
+@pytest.fixture
+def server(shared: nacos_core.testing.Server) -> Iterator[nacos_core.testing.Server]:
+    yield shared
+    shared.reset()
+
+
+def call(server: nacos_core.testing.Server, method: str, path: str, **parameters: object) -> bytes:
+    url = f"{server.url}{path}?{urllib.parse.urlencode(parameters)}"
+    with urllib.request.urlopen(urllib.request.Request(url, method=method), timeout=PATIENCE_S) as response:
+        return response.read()
+
+
+def log_in(server: nacos_core.testing.Server) -> str:
+    answer = json.loads(call(server, "POST", "/nacos/v1/auth/login", username="nacos", password="nacos"))
+    return answer["accessToken"]
+
+
+def connections(server: nacos_core.testing.Server) -> list[tuple[int, str]]:
+    return server._running.node.hub.connections.clients()
+
+
+def test_instance_without_beats_becomes_unhealthy_and_is_removed(server) -> None:
+    register = {"serviceName": "orders", "ip": "10.0.0.1", "port": 80, "accessToken": log_in(server)}
+    call(server, "POST", "/nacos/v1/ns/instance", **register)
+    server.naming.register("orders", "10.0.0.2", 80)
+    healthy = []
+    for seconds in (14, 2, 13, 2):
+        server.advance(seconds=seconds)
+        healthy.append({host.ip: host.healthy for host in server.naming.list("orders").hosts})
+    both, late, gone = ({"10.0.0.1": flag, "10.0.0.2": True} for flag in (True, False, None))
+    gone.pop("10.0.0.1")
+    assert healthy == [both, late, late, gone]
+
+
+def test_locks_expire(server) -> None:
+    token = server.locks.acquire("report", expires_after_ms=60_000)
+    server.advance(seconds=59)
+    assert server.locks.acquire("report") is None
+    server.advance(seconds=2)
+    assert server.locks.holder("report") is None
+    assert server.locks.acquire("report") > token
+
+
+def test_tokens_expire(server) -> None:
+    server.config.publish("a", "1")
+    query = {"dataId": "a", "group": "DEFAULT_GROUP", "accessToken": log_in(server)}
+    server.advance(seconds=limits.TOKEN_TTL_SECONDS - 60)
+    assert call(server, "GET", "/nacos/v1/cs/configs", **query) == b"1"
+    server.advance(seconds=61)
+    with pytest.raises(urllib.error.HTTPError, match="403"):
+        call(server, "GET", "/nacos/v1/cs/configs", **query)
+    assert call(server, "GET", "/nacos/v1/cs/configs", **query | {"accessToken": log_in(server)}) == b"1"
+
+
+def test_empty_services_are_removed(server) -> None:
+    server.naming.register("orders", "10.0.0.1", 80)
+    server.naming.deregister("orders", "10.0.0.1", 80)
+    assert server.naming.services().names == ["orders"]
+    server.advance(seconds=limits.EMPTY_SERVICE_UNCHANGED_MS / 1000 + limits.EMPTY_SERVICE_SCAN_SECONDS + 1)
+    assert server.naming.services().names == []
+
+
+def test_connected_client_keeps_its_instances_and_notifications(server) -> None:
+    with nacos_core.connect(server.url, username="nacos", password="nacos") as client:
+        client.naming.register("orders", "10.0.0.1", 80)
+        with client.config.watch("a") as changes:
+            assert next(changes) is None
+            before = connections(server)
+            for seconds in (31, 3600, 86_400):
+                server.advance(seconds=seconds)
+                assert [host.ip for host in server.naming.list("orders").hosts] == ["10.0.0.1"]
+            assert connections(server) == before
+            server.config.publish("a", "1")
+            assert changes.next(timeout_seconds=PATIENCE_S).text == "1"
+
+
+def test_time_only_moves_forward(server) -> None:
+    with pytest.raises(ValueError, match="time only moves forward, got -1 s"):
+        server.advance(seconds=-1)
+
+
+def test_skipped_time_wakes_sleeping_tasks_in_order() -> None:
+    clock, woken = MovableClock(), []
+
+    async def sleep(seconds: float) -> None:
+        await trio.sleep(seconds)
+        woken.append(seconds)
+
+    async def main() -> None:
+        async with trio.open_nursery() as nursery:
+            for seconds in (7200, 60, 3600):
+                nursery.start_soon(sleep, seconds)
+            await clock.pass_time(3700, 4)
+            assert woken == [60, 3600]
+            assert await clock.skip_pauses(lambda: len(woken) == 3, skipped_seconds=3600, real_seconds=PATIENCE_S)
+            assert not await clock.skip_pauses(lambda: False, skipped_seconds=1, real_seconds=0.01)
+
+    trio.run(main, clock=clock)

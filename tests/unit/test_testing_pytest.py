@@ -1,0 +1,198 @@
+"""The pytest fixtures, in projects without any configuration."""
+
+from __future__ import annotations
+
+import inspect
+import os
+import re
+import subprocess
+import sys
+from pathlib import Path
+
+from nacos_core import pytest_plugin
+from support.patience import PATIENCE_S
+
+_UNUSED = ("cacheprovider", "schemathesis", "benchmark", "hypothesispytest")
+
+
+def run_pytest(folder: Path, *options: str, **files: str) -> str:
+    """Run pytest in a new project that consists of these test files, and return its output."""
+    for name, text in files.items():
+        (folder / f"{name}.py").write_text(text)
+    # Without a temporary folder of its own, pytest cleans up after other runs, and their files can cause warnings.
+    done = subprocess.run(
+        [sys.executable, "-m", "pytest", "-W", "error", f"--basetemp={folder / '.temporary'}", *options],
+        cwd=folder,
+        env=os.environ | {"PYTEST_ADDOPTS": " ".join(f"-pno:{name}" for name in _UNUSED)},  # also for the workers
+        capture_output=True,
+        text=True,
+        timeout=5 * PATIENCE_S,
+        check=False,
+    )
+    assert done.returncode == 0, done.stdout + done.stderr
+    return done.stdout
+
+
+PLAIN = """
+import urllib.request, pytest
+
+def test_greeting(nacos_server, nacos_client):
+    nacos_client.config.publish("app.yaml", "greeting: hello")
+    assert nacos_server.config.get("app.yaml").text == "greeting: hello"
+    assert nacos_client.namespace == nacos_server.namespace_id
+
+@pytest.mark.parametrize("number", range(3))
+def test_tests_do_not_see_each_other(nacos_server, number):
+    assert nacos_server.config.get("a") is None
+    assert nacos_server.naming.services().names == []
+    assert nacos_server.faults.active == []
+    assert nacos_server.locks.acquire("report")
+    nacos_server.faults.refuse("config.get")
+    nacos_server.naming.register("orders", "10.0.0.1", 80)
+    nacos_server.config.publish("a", "1")
+    nacos_server.config.publish("a", "1", namespace="public")
+
+def test_cluster(nacos_cluster):
+    nacos_cluster.lose_leader()
+    assert len(nacos_cluster.running) == 2
+"""
+
+UNITTEST = """
+import unittest
+import nacos_core.testing
+
+class GreetingTest(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        cls.server = cls.enterClassContext(nacos_core.testing.server(seeds={"configs": {"app.yaml": "a: 1"}}))
+
+    def setUp(self):
+        self.server.reset()
+
+    def test_one(self):
+        self.assertEqual(self.server.config.get("app.yaml").text, "a: 1")
+        self.server.config.publish("app.yaml", "a: 2")
+
+    test_two = test_one
+
+if __name__ == "__main__":
+    unittest.main()
+"""
+
+ASYNCHRONOUS = """
+import pytest
+import nacos_core
+
+@pytest.fixture(params=["asyncio", "trio"])
+def anyio_backend(request):
+    return request.param
+
+@pytest.mark.anyio
+async def test_greeting(nacos_server, nacos_client):
+    async with nacos_core.open_client(nacos_server.url, namespace=nacos_server.namespace_id) as client:
+        await client.config.publish("app.yaml", "greeting: hello")
+        assert nacos_server.config.get("app.yaml").text == "greeting: hello"
+        assert nacos_client.config.get("app.yaml").text == "greeting: hello"
+        await client.naming.register("orders", "10.0.0.1", 80)
+        nacos_server.advance(seconds=31)
+        assert len(nacos_server.naming.list("orders").hosts) == 1
+"""
+
+WITH_TRIO = """
+import nacos_core
+
+async def test_greeting(nacos_server):
+    async with nacos_core.open_client(nacos_server.url, namespace=nacos_server.namespace_id) as client:
+        await client.config.publish("app.yaml", "greeting: hello")
+        assert nacos_server.config.get("app.yaml").text == "greeting: hello"
+"""
+
+MANY = """
+import os, pytest
+
+@pytest.mark.parametrize("number", range(200))
+def test_one(nacos_server, number):
+    assert nacos_server.config.get("a") is None
+    nacos_server.config.publish("a", "1")
+    with open("servers", "a") as file:
+        file.write(f"{os.getpid()} {nacos_server.address} {nacos_server.namespace_id}\\n")
+"""
+
+
+REPLACED = """
+import pytest
+
+@pytest.fixture
+def nacos_server():
+    return 1
+
+def test_own(nacos_server):
+    assert nacos_server == 1
+"""
+
+
+def test_fixtures_work_in_plain_unittest_and_asynchronous_tests(tmp_path: Path) -> None:
+    """Run all kinds in one project, because each start of pytest takes long."""
+    output = run_pytest(tmp_path, test_plain=PLAIN, test_cases=UNITTEST, test_anyio=ASYNCHRONOUS, test_own=REPLACED)
+    assert "10 passed" in output
+    assert "1 passed" in run_pytest(tmp_path, "-o", "trio_mode=true", "test_trio.py", test_trio=WITH_TRIO)
+
+
+def test_unittest_runs_without_pytest(tmp_path: Path) -> None:
+    (tmp_path / "cases.py").write_text(UNITTEST)
+    command = [sys.executable, "-W", "error", "cases.py"]
+    done = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, timeout=PATIENCE_S, check=False)
+    assert done.stderr.endswith("OK\n"), done.stderr
+
+
+def test_each_worker_has_a_server_and_each_test_a_namespace(tmp_path: Path) -> None:
+    assert "200 passed" in run_pytest(tmp_path, "-n", "4", test_many=MANY)
+    used = [line.split() for line in (tmp_path / "servers").read_text().splitlines()]
+    servers = {(process, address) for process, address, _ in used}
+    assert len(servers) == len({process for process, _ in servers}) == len({address for _, address in servers}) > 1
+    assert len({(address, namespace) for _, address, namespace in used}) == 200
+
+
+def test_plugin_imports_nothing_until_a_fixture_is_used() -> None:
+    program = (
+        "import sys, pytest; before = set(sys.modules); import nacos_core.pytest_plugin; "
+        "print(*sorted(set(sys.modules) - before))"
+    )
+    done = subprocess.run([sys.executable, "-c", program], capture_output=True, text=True, check=True)
+    assert done.stdout.split() == ["nacos_core", "nacos_core.pytest_plugin"]
+
+
+def test_documented_examples_pass(tmp_path: Path) -> None:
+    text = (Path(__file__).parents[2] / "docs" / "testing.md").read_text()
+    examples = re.findall(r"^```python\n(.*?)^```", text, re.MULTILINE | re.DOTALL)
+    files = {f"test_{number}": example for number, example in enumerate(examples)}
+    assert f"{len(files)} passed" in run_pytest(tmp_path, **files)
+
+
+REWRITTEN = """
+import nacos_core.limits, other.part
+
+def test_loaders():
+    names = [type(module.__loader__).__name__ for module in (other.part, nacos_core.limits)]
+    assert names == ["AssertionRewritingHook", "SourceFileLoader"]
+"""
+
+
+def test_pytest_does_not_compile_the_package_again(tmp_path: Path) -> None:
+    """Pytest rewrites the assertions of all packages in a distribution with a plugin, here of `other`."""
+    for folder in ("other", "other-1.dist-info"):
+        (tmp_path / folder).mkdir()
+    for name in ("__init__", "part", "plugin"):
+        (tmp_path / "other" / f"{name}.py").touch()
+    for name, text in {
+        "METADATA": "Metadata-Version: 2.1\nName: other\nVersion: 1\n",
+        "RECORD": "other/__init__.py,,\nnacos_core/__init__.py,,\n",
+        "entry_points.txt": "[pytest11]\nother = other.plugin\n",
+    }.items():
+        (tmp_path / "other-1.dist-info" / name).write_text(text)
+    assert "1 passed" in run_pytest(tmp_path, test_loaders=REWRITTEN)
+
+
+def test_fixtures_are_documented() -> None:
+    for name in ("nacos_server", "nacos_client", "nacos_cluster"):
+        assert (inspect.getdoc(getattr(pytest_plugin, name)) or "").startswith("A "), name
