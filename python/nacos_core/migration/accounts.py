@@ -1,0 +1,59 @@
+"""Users, roles and permissions of a running server."""
+
+from typing import Final
+
+from nacos_core.auth.bcrypt_hashes import is_bcrypt
+from nacos_core.migration.model import Accounts
+from nacos_core.migration.server import Server
+
+_AUTH: Final = {3: "/nacos/v3/auth", 1: "/nacos/v1/auth"}
+_PAGE_COUNT: Final = 100
+
+
+def _path(server: Server, kind: str) -> str:
+    return f"{_AUTH[3]}/{kind}" if server.version == 3 else f"{_AUTH[1]}/{kind}s"
+
+
+def normalize_resource(resource: str) -> str:
+    """Return the resource of a permission with the id of the default namespace, which old versions leave empty."""
+    return f"public{resource}" if resource.startswith(":") else resource
+
+
+async def load_accounts(server: Server) -> Accounts:
+    """Return users, roles and permissions. Nacos lists password hashes to its administrator; nacos-core does not."""
+    accounts = Accounts({}, [], [])
+    end = "/list" if server.version == 3 else ""
+    query = {"search": "accurate"}
+    async for items in server.pages(f"{_path(server, 'user')}{end}", query, _PAGE_COUNT):
+        accounts.users |= {str(each["username"]): _read_hash(each) for each in items}
+    async for items in server.pages(f"{_path(server, 'role')}{end}", query, _PAGE_COUNT):
+        accounts.bindings += [(str(each["role"]), str(each["username"])) for each in items]
+    async for items in server.pages(f"{_path(server, 'permission')}{end}", query, _PAGE_COUNT):
+        accounts.permissions += [
+            (str(each["role"]), normalize_resource(str(each["resource"])), str(each["action"])) for each in items
+        ]
+    return accounts
+
+
+def _read_hash(user: dict[str, object]) -> str:
+    stored = str(user.get("password") or "")
+    return stored if is_bcrypt(stored) else ""
+
+
+async def create_user(server: Server, user: str, password: str, password_hash: str) -> None:
+    """Create a user with a password, or with the hash of one, which only nacos-core accepts."""
+    form = {"username": user} | ({"passwordHash": password_hash} if password_hash else {"password": password})
+    await server.admin.request("POST", _path(server, "user"), form)
+
+
+async def bind_role(server: Server, role: str, user: str) -> None:
+    """Give a user a role."""
+    await server.admin.request("POST", _path(server, "role"), {"role": role, "username": user})
+
+
+async def grant(server: Server, role: str, resource: str, action: str) -> None:
+    """Grant a permission to a role."""
+    if server.version == 1 and resource.startswith("public:"):  # Nacos 2 accepts this id, but it never matches
+        resource = resource.removeprefix("public")
+    form = {"role": role, "resource": resource, "action": action}
+    await server.admin.request("POST", _path(server, "permission"), form)

@@ -1,0 +1,400 @@
+"""Configurations of a running server: lists, contents with all attributes, publications, gray releases and quotas."""
+
+import io
+import json
+import zipfile
+from collections.abc import AsyncIterator, Iterable, Sequence
+from contextlib import aclosing, suppress
+from typing import Any, Final
+
+from nacos_core.client.errors import AccessDenied, NotFound, ServerRefused
+from nacos_core.config import archive, metadata_yaml
+from nacos_core.config.rules import DEFAULT_TYPE, type_of_name
+from nacos_core.migration.model import Config, DecryptedConfig, Event, Gray, Key, Listed, Quota
+from nacos_core.migration.server import PAGE_COUNT, Server, run_all
+
+_CONFIG: Final = {3: "/nacos/v3/admin/cs/config", 1: "/nacos/v1/cs/configs"}
+_HISTORY: Final = {3: "/nacos/v3/admin/cs/history", 1: "/nacos/v1/cs/history"}
+_CAPACITY: Final = {3: "/nacos/v3/admin/cs/capacity", 1: "/nacos/v1/cs/capacity"}
+_EXISTS: Final = 410
+_DEFAULT_QUOTA: Final = (200, 100 * 1024)
+"""Limits that Nacos shows for namespaces without limits of their own."""
+_BETAS_COUNT: Final = 100
+"""Beta releases that are read over one connection."""
+BULK_BYTES_MAX: Final = 1024 * 1024
+"""Contents in one archive. Proxies and old servers refuse large uploads."""
+
+
+class Changed(Exception):
+    """The configuration on the target is not the expected one."""
+
+
+async def list_configs(server: Server, namespace: str) -> AsyncIterator[dict[Key, Listed]]:
+    """Yield the configurations of a namespace, page by page."""
+    path = f"{_CONFIG[3]}/list" if server.version == 3 else _CONFIG[1]
+    # In a search with "blur", Nacos reads the namespace as a pattern of SQL: dev_1 also finds dev-1.
+    query = {"search": "blur" if server.is_rnacos else "accurate", "dataId": ""} | server.place(namespace, "")
+    async for items in server.pages(path, query, PAGE_COUNT * 2 if server.is_own else PAGE_COUNT):
+        yield {_key(each): _read_listed(each) for each in items}
+
+
+def _key(item: dict[str, Any]) -> Key:
+    return str(item.get("groupName") or item.get("group") or ""), str(item.get("dataId"))
+
+
+def _read_listed(item: dict[str, Any]) -> Listed:
+    content = item.get("content")
+    md5 = item.get("md5") or ("" if content is None else _md5(str(content)))
+    modified = item.get("modifyTime") or 0
+    return Listed(str(item.get("id")), str(md5), f"{md5} {modified}" if modified else "")
+
+
+def _md5(content: str) -> str:
+    import hashlib
+
+    return hashlib.md5(content.encode("utf-8", "replace"), usedforsecurity=False).hexdigest()
+
+
+async def load_configs(server: Server, namespace: str, listed: dict[Key, Listed]) -> list[Config]:
+    """Return configurations with all attributes. Those that were removed in the meantime are missing.
+
+    An export of nacos-core has all attributes. One of Nacos has no tags, so each configuration is a request.
+    """
+    if server.is_own:
+        file = io.BytesIO()
+        await server.admin_of(namespace).export(file, ids=[each.id for each in listed.values()])
+        with suppress(archive.ArchiveRefused, metadata_yaml.MetadataIllegal):  # some were removed in the meantime
+            unpacked = archive.unpack(file.getvalue())
+            if len(unpacked.configs) == len(listed) and not unpacked.converted:
+                return [_from_archive(each) for each in unpacked.configs]
+    if server.is_rnacos:
+        found = await run_all(lambda key: get_config(server, namespace, key), listed)
+        return [each for each in found if each is not None]
+    keys = list(listed)
+    items = await server.admin.read_many(
+        _CONFIG[server.version], [_detail_query(server, namespace, key) for key in keys]
+    )
+    return [_read_config(key, item) for key, item in zip(keys, items, strict=True) if _is_config(item)]
+
+
+def _detail_query(server: Server, namespace: str, key: Key) -> dict[str, str]:
+    query = server.place(namespace, key[0]) | {"dataId": key[1]}
+    return query | {"show": "all"} if server.version == 1 else query
+
+
+def _is_config(item: object) -> bool:
+    return isinstance(item, dict) and item.get("content") is not None
+
+
+def _from_archive(each: archive.ArchivedConfig) -> Config:
+    return Config(
+        each.group,
+        each.data_id,
+        each.content,
+        each.type or DEFAULT_TYPE,
+        each.application or "",
+        each.description or "",
+        each.tags or "",
+        each.use or "",
+        each.effect or "",
+        each.schema or "",
+        each.encrypted_data_key or "",
+    )
+
+
+async def get_config(server: Server, namespace: str, key: Key) -> Config | None:
+    """Return a configuration with all attributes, or None if it does not exist."""
+    query = _detail_query(server, namespace, key)
+    if server.is_rnacos:  # its lists tell contents, and nothing tells attributes
+        query |= {"search": "accurate", "pageNo": "1", "pageSize": "1"}
+        items = (await server.admin.request("GET", _CONFIG[1], query)).get("pageItems") or []
+        return next((_read_config(key, {"type": type_of_name(key[1])} | _known(each)) for each in items), None)
+    try:
+        found = await server.admin.request("GET", _CONFIG[server.version], query)
+    except NotFound:
+        return None
+    return _read_config(key, found) if _is_config(found) else None
+
+
+def _known(item: dict[str, Any]) -> dict[str, Any]:
+    return {name: value for name, value in item.items() if value is not None}
+
+
+def _is_decrypted(item: dict[str, Any]) -> bool:
+    """Return whether Nacos returned the plain text. The MD5 is then still that of the encrypted content."""
+    return bool(item.get("encryptedDataKey") and item.get("md5") and item["md5"] != _md5(str(item["content"])))
+
+
+def _read_config(key: Key, item: dict[str, Any]) -> Config:
+    def text(name: str) -> str:
+        return str(item.get(name) or "")
+
+    kind = DecryptedConfig if _is_decrypted(item) else Config
+    return kind(
+        *key,
+        text("content"),
+        text("type") or DEFAULT_TYPE,
+        text("appName"),
+        text("desc"),
+        text("configTags"),
+        text("use"),
+        text("effect"),
+        text("schema"),
+        text("encryptedDataKey"),
+    )
+
+
+# --- changes
+
+
+async def create_configs(server: Server, namespace: str, configs: Sequence[Config]) -> dict[Key, str]:
+    """Publish configurations that do not exist yet. Return the reasons for those that were not published."""
+    refused: dict[Key, str] = {}
+    single = [each for each in configs if not _is_for_archive(server, each)]
+    for batch in _batches(each for each in configs if _is_for_archive(server, each)):
+        try:
+            result = await server.admin_of(namespace).import_(pack(batch), policy="SKIP")
+        except AccessDenied:
+            raise
+        except ServerRefused:  # one invalid configuration can be enough: find out which
+            single += batch
+            continue
+        failed = {_key(each): str(each.get("message") or "") for each in result.get("failData") or []}
+        skipped = {_key(each): "it was created in the meantime" for each in result.get("skipData") or []}
+        refused |= {key: why or "the server refuses it" for key, why in failed.items()} | skipped
+
+    async def create(config: Config) -> None:
+        try:
+            await publish(server, namespace, config, is_new=True)
+        except AccessDenied:
+            raise
+        except (ServerRefused, Changed) as error:
+            refused[config.key] = str(error)
+
+    await run_all(create, single)
+    return refused
+
+
+def _is_for_archive(server: Server, config: Config) -> bool:
+    if "/" in config.group + config.data_id or config.content.startswith("\ufeff"):
+        return False
+    has_more = any((config.tags, config.use, config.effect, config.schema, config.encrypted_data_key))
+    return server.is_own or not has_more
+
+
+def _batches(configs: Iterable[Config]) -> Iterable[list[Config]]:
+    batch: list[Config] = []
+    characters_count = 0
+    for each in configs:
+        if batch and characters_count + len(each.content) > BULK_BYTES_MAX:
+            yield batch
+            batch, characters_count = [], 0
+        batch.append(each)
+        characters_count += len(each.content)
+    if batch:
+        yield batch
+
+
+def pack(configs: Sequence[Config]) -> bytes:
+    """Return an archive that Nacos and nacos-core can import."""
+    file = io.BytesIO()
+    with zipfile.ZipFile(file, "w", zipfile.ZIP_STORED) as packed:
+        for each in configs:
+            packed.writestr(zipfile.ZipInfo(f"{each.group}/{each.data_id}"), each.content)
+        metadata = metadata_yaml.write(_metadata(each) for each in configs)
+        packed.writestr(zipfile.ZipInfo(archive.METADATA_V2), "".join(metadata))
+    return file.getvalue()
+
+
+def _metadata(config: Config) -> dict[str, str | None]:
+    return {
+        "appName": config.application or None,
+        "configTags": config.tags or None,
+        "dataId": config.data_id,
+        "desc": config.description or None,
+        "effect": config.effect or None,
+        "encryptedDataKey": config.encrypted_data_key or None,
+        "group": config.group,
+        "schema": config.schema or None,
+        "type": config.type or DEFAULT_TYPE,
+        "use": config.use or None,
+    }
+
+
+async def publish(
+    server: Server, namespace: str, config: Config, *, is_new: bool = False, expected: str | None = None
+) -> None:
+    """Publish a configuration with all attributes.
+
+    Args:
+        is_new: only if it does not exist. Nacos does not know this condition.
+        expected: only if this is the MD5 of the current content.
+
+    Raises:
+        Changed: the condition is not met.
+        ServerRefused: the configuration is not valid there.
+    """
+    form = server.place(namespace, config.group) | {
+        "dataId": config.data_id,
+        "content": config.content,
+        "type": config.type or DEFAULT_TYPE,
+        "appName": config.application,
+        "desc": config.description,
+        "configTags" if server.version == 3 else "config_tags": config.tags,
+        "use": config.use,
+        "effect": config.effect,
+        "schema": config.schema,
+        "encryptedDataKey": config.encrypted_data_key,
+    }
+    if is_new and server.is_own:
+        form["createOnly"] = "true"
+    headers = {} if expected is None else {"casMd5": expected}
+    try:
+        await server.admin.request("POST", _CONFIG[server.version], form, headers)
+    except ServerRefused as error:
+        if error.code == _EXISTS or (expected is not None and "cas" in str(error).lower()):
+            raise Changed("it was changed on the target in the meantime") from None
+        raise
+
+
+async def remove_config(server: Server, namespace: str, key: Key) -> None:
+    """Remove a configuration."""
+    query = server.place(namespace, key[0]) | {"dataId": key[1]}
+    await server.admin.request("DELETE", _CONFIG[server.version], query)
+
+
+# --- history
+
+
+async def load_history(server: Server, namespace: str, key: Key, count: int) -> list[Event]:
+    """Return the versions before the current one, oldest first."""
+    query = server.place(namespace, key[0]) | {"dataId": key[1]}
+    path = f"{_HISTORY[3]}/list" if server.version == 3 else _HISTORY[1]
+    ids: list[str] = []
+    async with aclosing(server.pages(path, query | {"search": "accurate"})) as pages:
+        async for items in pages:
+            ids += [str(each["id"]) for each in items if _is_update(each)]
+            if len(ids) >= count:
+                break
+    queries = [query | {"nid": id} for id in reversed(ids[:count])]
+    events = await server.admin.read_many(_HISTORY[server.version], queries)
+    return [Event(str(each["content"])) for each in events if each and each.get("content")]
+
+
+def _is_update(event: dict[str, Any]) -> bool:
+    """Return whether an event replaced the regular content. The history also has the changes of gray releases."""
+    return str(event.get("opType")).strip() == "U" and event.get("publishType") != "gray"
+
+
+# --- gray releases
+
+
+async def load_grays(server: Server, namespace: str, keys: Iterable[Key]) -> list[Gray]:
+    """Return the gray releases of configurations. Nacos tells only beta releases, one request for each."""
+    if server.is_own:
+        query = {"namespaceId": namespace}
+        listed = await server.admin.request("GET", "/nacos/v3/console/cs/config/gray/all", query)
+        keys = sorted({_key(each) for each in listed or []}.intersection(keys))
+        found = await run_all(lambda key: _load_own_grays(server, namespace, key), keys)
+    elif server.is_rnacos:
+        return []
+    else:
+        every = list(keys)
+        parts = [every[at : at + _BETAS_COUNT] for at in range(0, len(every), _BETAS_COUNT)]
+        found = await run_all(lambda part: _load_betas(server, namespace, part), parts)
+    return [each for releases in found for each in releases]
+
+
+async def _load_own_grays(server: Server, namespace: str, key: Key) -> list[Gray]:
+    query = server.place(namespace, key[0]) | {"dataId": key[1]}
+    listed = await server.admin.request("GET", "/nacos/v3/admin/cs/config/gray/list", query)
+    found = []
+    for each in listed or []:
+        named = query | {"grayName": str(each["grayName"])}
+        release = await server.admin.request("GET", "/nacos/v3/admin/cs/config/gray", named)
+        found.append(read_gray(key, release))
+    return found
+
+
+async def _load_betas(server: Server, namespace: str, keys: Sequence[Key]) -> list[Gray]:
+    queries = [server.place(namespace, key[0]) | {"dataId": key[1]} for key in keys]
+    if server.version == 3:
+        items = await server.admin.read_many(f"{_CONFIG[3]}/beta", queries)
+    else:
+        items = await server.admin.read_many(_CONFIG[1], [query | {"beta": "true"} for query in queries])
+    found = zip(keys, items, strict=True)
+    return [read_gray(key, item) for key, item in found if _is_config(item) and not _is_decrypted(item)]
+
+
+def read_gray(key: Key, item: dict[str, Any]) -> Gray:
+    """Return a gray release. Its rule is JSON, or for beta releases of old versions a list of addresses."""
+    try:
+        rule = json.loads(item.get("grayRule") or "{}")
+    except ValueError:
+        rule = {}
+    return Gray(
+        *key,
+        str(item.get("grayName") or "beta"),
+        str(rule.get("type") or "beta"),
+        str(rule.get("expr") or item.get("betaIps") or ""),
+        int(rule.get("priority") or 0),
+        str(item.get("content") or ""),
+        str(item.get("encryptedDataKey") or ""),
+    )
+
+
+async def publish_gray(server: Server, namespace: str, gray: Gray) -> None:
+    """Publish a gray release.
+
+    Raises:
+        ServerRefused: the target does not know this kind of rule.
+    """
+    form = server.place(namespace, gray.group) | {
+        "dataId": gray.data_id,
+        "content": gray.content,
+        "encryptedDataKey": gray.encrypted_data_key,
+    }
+    headers = {}
+    match gray.kind:
+        case "beta":
+            headers["betaIps"] = gray.rule
+        case "tag":
+            form["tag"] = gray.rule
+        case "label" | "percent" if server.is_own:
+            form["grayLabels" if gray.kind == "label" else "grayPercent"] = gray.rule
+            form |= {"grayName": gray.name, "grayPriority": str(gray.priority)}
+        case _:
+            raise ServerRefused(f"{server.kind} has no gray releases of the kind {gray.kind}", 400)
+    await server.admin.request("POST", _CONFIG[server.version], form, headers)
+
+
+# --- quotas
+
+
+async def load_quotas(server: Server, namespaces: Iterable[str]) -> list[Quota]:
+    """Return the quotas that differ from the default ones."""
+    if server.is_own:
+        found = await server.admin.request("GET", "/nacos/v3/console/cs/quotas", {})
+        quotas = (
+            Quota(each["namespace"], each["group"], each["ownCountMax"], each["ownBytesMax"])
+            for each in found["quotas"]
+        )
+        return [each for each in quotas if each.count_max or each.bytes_max]
+
+    async def load(namespace: str) -> Quota | None:
+        try:
+            found = await server.admin.request("GET", _CAPACITY[server.version], server.place(namespace))
+        except ServerRefused:  # r-nacos has none, and Nacos 1.x none for the default namespace
+            return None
+        limits = (int((found or {}).get("quota") or 0), int((found or {}).get("maxSize") or 0))
+        own = [0 if limit == default else limit for limit, default in zip(limits, _DEFAULT_QUOTA, strict=True)]
+        return Quota(namespace, "", *own) if any(own) else None
+
+    return [each for each in await run_all(load, namespaces) if each is not None]
+
+
+async def set_quota(server: Server, quota: Quota) -> None:
+    """Set the limits of a namespace or a group."""
+    form = server.place(quota.namespace, quota.group or None)
+    form |= {"quota": str(quota.count_max), "maxSize": str(quota.bytes_max)}
+    await server.admin.request("POST", _CAPACITY[server.version], form)

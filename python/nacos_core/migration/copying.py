@@ -1,0 +1,237 @@
+"""Copies configurations: compares both sides with the last run, and writes only what changed on the source."""
+
+from collections.abc import Iterable, Sequence
+from typing import TYPE_CHECKING, Final, NamedTuple
+
+import msgspec
+
+from nacos_core.client.errors import AccessDenied, ServerRefused
+from nacos_core.config.attributes import ATTRIBUTES
+from nacos_core.migration.configs import (
+    Changed,
+    create_configs,
+    list_configs,
+    load_configs,
+    publish,
+    remove_config,
+)
+from nacos_core.migration.model import Config, DecryptedConfig, Key, Listed
+from nacos_core.migration.report import Report
+from nacos_core.migration.server import Server, run_all
+from nacos_core.migration.source import Source, hidden_attributes
+from nacos_core.migration.state import Base, State
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+BATCH_COUNT: Final = 200
+"""Configurations whose contents are in memory at a time. Their ids fit into one URL."""
+_BATCHES_AT_ONCE_COUNT: Final = 3
+"""One is read from the source while another is written."""
+_CHANGED_HERE: Final = "it was changed on the target since the last run (--overwrite replaces it)"
+_REMOVED_HERE: Final = "it was removed on the target since the last run (--overwrite creates it again)"
+_DECRYPTED: Final = "Nacos returns it and its beta release only decrypted: copy them from the database or a dump"
+_DIFFERS: Final = "the target has another version, and no earlier run is known (--overwrite replaces it)"
+
+
+class Options(NamedTuple):
+    """How a migration treats the target."""
+
+    is_dry_run: bool = False
+    overwrites: bool = False
+    history_count: int = 0
+    is_following: bool = False
+    """Compare MD5s if a server does not list the time of changes, and remove what was removed on the source."""
+
+
+class _Plan(NamedTuple):
+    new: list[Config]
+    changed: list[Config]
+    agreed: dict[Key, Base]
+    """Configurations that are equal on both sides."""
+
+
+class ConfigCopier:
+    """Copies the configurations of one namespace after the other."""
+
+    def __init__(
+        self,
+        source: Source,
+        target: Server,
+        state: State,
+        report: Report,
+        options: Options,
+        progress: "Callable[[int], None]" = lambda count: None,
+    ) -> None:
+        self._source, self._target, self._state = source, target, state
+        self._report, self._options, self._progress = report, options, progress
+        self._hidden = source.hidden | hidden_attributes(target)
+
+    async def list_target(self, namespace: str) -> dict[Key, Listed]:
+        """Return all configurations that the target has in a namespace, without contents."""
+        found: dict[Key, Listed] = {}
+        async for page in list_configs(self._target, namespace):
+            found |= page
+        return found
+
+    async def copy(self, namespace: str) -> None:
+        """Copy the configurations of a namespace."""
+        there = await self.list_target(namespace)
+        async for page in self._source.list_configs(namespace):
+            await self.copy_listed(namespace, page, there)
+
+    async def copy_listed(self, namespace: str, listed: dict[Key, Listed], there: dict[Key, Listed]) -> None:
+        """Copy listed configurations of the source. ``there``: those of the target."""
+        keys = list(listed)
+
+        async def copy(at: int) -> None:
+            batch = {key: listed[key] for key in keys[at : at + BATCH_COUNT]}
+            count = len(batch)
+            await self._copy_batch(namespace, batch, there)
+            self._progress(count)
+
+        await run_all(copy, range(0, len(keys), BATCH_COUNT), _BATCHES_AT_ONCE_COUNT)
+
+    async def _copy_batch(self, namespace: str, batch: dict[Key, Listed], there: dict[Key, Listed]) -> None:
+        known = self._state.get(namespace, batch)
+        equal = [key for key, listed in batch.items() if self._is_unchanged(known.get(key), listed, there.get(key))]
+        for key in equal:
+            del batch[key]
+            self._report.add("configurations", "equal", _name(namespace, key))
+        if not batch:
+            return
+        plan = await self._compare(namespace, batch, there, known)
+        if self._options.is_dry_run:
+            for kind, configs in (("new", plan.new), ("changed", plan.changed)):
+                for each in configs:
+                    self._report.add("configurations", kind, _name(namespace, each.key))
+            return
+        agreed = plan.agreed | await self._write(namespace, plan, batch, there)
+        self._state.set(namespace, agreed)
+
+    def _is_unchanged(self, base: Base | None, listed: Listed, there: Listed | None) -> bool:
+        """Return whether neither side has changed since the last run, as far as lists show it."""
+        if base is None or there is None:
+            return False
+        stamps = self._stamp(listed), self._stamp(there)
+        return all(stamps) and stamps == (base.source_stamp, base.target_stamp)
+
+    def _stamp(self, listed: Listed | None) -> str:
+        if listed is None:
+            return ""
+        return listed.stamp or (listed.md5 if self._options.is_following else "")
+
+    async def _compare(
+        self, namespace: str, batch: dict[Key, Listed], there: dict[Key, Listed], known: dict[Key, Base]
+    ) -> _Plan:
+        plan = _Plan([], [], {})
+        common = {key: there[key] for key in batch if key in there}
+        current = {each.key: each for each in await load_configs(self._target, namespace, common)} if common else {}
+        for config in await self._source.load_configs(namespace, batch):
+            if isinstance(config, DecryptedConfig):
+                self._refuse(namespace, config.key, _DECRYPTED)
+                continue
+            key, base, present = config.key, known.get(config.key), current.get(config.key)
+            digest = self._digest(config)
+            if present is None:
+                if base is None or self._options.overwrites:
+                    plan.new.append(config)
+                elif not self._options.is_following:
+                    self._refuse(namespace, key, _REMOVED_HERE)
+                continue
+            target_digest = self._digest(present)
+            if target_digest == digest or (base and (digest, target_digest) == base[:2]):
+                stamps = self._stamp(batch[key]), self._stamp(there.get(key))
+                plan.agreed[key] = Base(digest, target_digest, *stamps)
+                self._report.add("configurations", "equal", _name(namespace, key))
+            elif self._options.overwrites or (base and target_digest == base.target_digest):
+                plan.changed.append(config)
+            elif not (self._options.is_following and base and digest == base.source_digest):
+                self._refuse(namespace, key, _CHANGED_HERE if base else _DIFFERS)
+        return plan
+
+    def _digest(self, config: Config) -> str:
+        return msgspec.structs.replace(config, **dict.fromkeys(self._hidden, "")).digest()
+
+    def _refuse(self, namespace: str, key: Key, reason: str) -> None:
+        self._report.add("configurations", "refused", _name(namespace, key), reason)
+
+    async def _write(
+        self, namespace: str, plan: _Plan, batch: dict[Key, Listed], there: dict[Key, Listed]
+    ) -> dict[Key, Base]:
+        written: dict[Key, Base] = {}
+        new = [self._fit(namespace, each) for each in plan.new]
+        if self._options.history_count:
+            await run_all(lambda config: self._write_history(namespace, config), plan.new)
+            refused = await self._replace(namespace, new, {})
+        else:
+            refused = await create_configs(self._target, namespace, new)
+        changed = [self._fit(namespace, each) for each in plan.changed]
+        refused |= await self._replace(namespace, changed, {} if self._options.overwrites else there)
+        for kind, originals, fitted in (("new", plan.new, new), ("changed", plan.changed, changed)):
+            for original, config in zip(originals, fitted, strict=True):
+                if reason := refused.get(config.key):
+                    self._refuse(namespace, config.key, reason)
+                    continue
+                self._report.add("configurations", kind, _name(namespace, config.key))
+                written[config.key] = Base(
+                    self._digest(original), self._digest(config), self._stamp(batch[config.key]), ""
+                )
+        return written
+
+    async def _replace(self, namespace: str, configs: Sequence[Config], there: dict[Key, Listed]) -> dict[Key, str]:
+        """Publish configurations, if ``there`` names them only over this version. Return the reasons of refusals."""
+        refused: dict[Key, str] = {}
+
+        async def replace(config: Config) -> None:
+            expected = there.get(config.key)
+            try:
+                await publish(self._target, namespace, config, expected=expected and expected.md5)
+            except AccessDenied:
+                raise
+            except (ServerRefused, Changed) as error:
+                refused[config.key] = str(error)
+
+        await run_all(replace, configs)
+        return refused
+
+    async def _write_history(self, namespace: str, config: Config) -> None:
+        """Publish earlier versions of a new configuration one after the other."""
+        for event in await self._source.load_history(namespace, config.key, self._options.history_count):
+            earlier = msgspec.structs.replace(config, content=event.content)
+            await self._replace(namespace, [self._fit(namespace, earlier)], {})
+
+    def _fit(self, namespace: str, config: Config) -> Config:
+        """Return the configuration with texts that the target accepts: databases allow longer ones than servers."""
+        cut = {}
+        for field in ("description", "use", "effect"):
+            text, characters_max = getattr(config, field), ATTRIBUTES[field].characters_max
+            if len(text) > characters_max:
+                cut[field] = text[:characters_max]
+                name = _name(namespace, config.key)
+                self._report.note(f"{name}: its {field} is cut to {characters_max} characters, which servers accept")
+        return msgspec.structs.replace(config, **cut) if cut else config
+
+    async def remove_missing(self, namespace: str, keys: Iterable[Key], there: dict[Key, Listed]) -> list[Key]:
+        """Remove configurations from the target that no longer exist on the source. Return the removed ones.
+
+        Those that were changed on the target stay.
+        """
+        removed = []
+        for key, base in self._state.get(namespace, keys).items():
+            if (current := there.get(key)) is None:
+                self._state.forget(namespace, key)
+                continue
+            # A list that changes while its pages are read can lack an existing configuration.
+            if await self._source.has_config(namespace, key):
+                continue
+            found = await load_configs(self._target, namespace, {key: current})
+            if found and self._digest(found[0]) == base.target_digest:
+                await remove_config(self._target, namespace, key)
+                self._state.forget(namespace, key)
+                removed.append(key)
+        return removed
+
+
+def _name(namespace: str, key: Key) -> str:
+    return f"{namespace}/{key[0]}/{key[1]}"

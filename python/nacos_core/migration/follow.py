@@ -1,0 +1,185 @@
+"""Keeps two running servers in step while applications move from one to the other."""
+
+from collections.abc import Awaitable, Callable, Collection
+from contextlib import suppress
+from typing import TYPE_CHECKING, Any, Final, NamedTuple
+
+import anyio
+
+from nacos_core.client.errors import AccessDenied, ServerRefused
+from nacos_core.config.rules import DEFAULT_NAMESPACE
+from nacos_core.errors import NacosCoreError
+from nacos_core.migration.copying import ConfigCopier, Options
+from nacos_core.migration.registry_bridge import BEAT_SECONDS, Change, RegistryBridge
+from nacos_core.migration.report import Report
+from nacos_core.migration.server import Server, run_all
+from nacos_core.migration.source import RunningServer
+from nacos_core.migration.state import State
+
+if TYPE_CHECKING:
+    from nacos_core.migration.model import Key, Listed, Namespace
+
+INTERVAL_SECONDS: Final = 0.5
+_REGISTRY_INTERVAL_SECONDS: Final = 0.25
+"""Shorter, because Nacos itself lists and pushes a registration only after 0.5 s."""
+_LOSS_COUNT_MIN: Final = 10
+
+
+class Event(NamedTuple):
+    """Something that the bridge did, for the output."""
+
+    change: str
+    """copied, removed, refused, failed or recovered."""
+    kind: str
+    name: str
+    target: str
+    reason: str = ""
+
+
+class Follower:
+    """The bridge between two servers."""
+
+    def __init__(
+        self, first: Server, second: Server, state: State, wanted: Collection[str], notify: Callable[[Event], None]
+    ) -> None:
+        self._servers = (first, second)
+        self._wanted = wanted
+        self._notify = notify
+        self._reports = (Report(), Report())
+        options = Options(is_following=True)
+        self._copiers = (
+            ConfigCopier(RunningServer(first), second, state, self._reports[0], options),
+            ConfigCopier(RunningServer(second), first, state.reversed(), self._reports[1], options),
+        )
+        self._state = state
+        self._listed: dict[str, tuple[dict[Key, Listed], dict[Key, Listed]]] = {}
+        """Configurations of both servers at the last comparison, by namespace."""
+        self._bridges: dict[str, RegistryBridge] = {}
+        self._refused: set[str] = set()
+        """Namespaces that a server has refused."""
+        self._failures: dict[object, str] = {}
+        """The current error of each failing comparison."""
+
+    async def run(self) -> None:
+        """Compare both servers until cancelled. While one of them fails, nothing is removed.
+
+        Raises:
+            AccessDenied: a server does not accept the login any more.
+        """
+        # Separate loops, so that long lists of configurations do not delay instances.
+        loops: list[Callable[[], Awaitable[None]]] = [
+            lambda: self._repeat(self._sync_namespaces, INTERVAL_SECONDS),
+            lambda: self._repeat(self._sync_registries, _REGISTRY_INTERVAL_SECONDS),
+            lambda: self._repeat(self._sync_all_configs, INTERVAL_SECONDS),
+            self._beat,
+        ]
+        await run_all(lambda loop: loop(), loops, len(loops))
+
+    async def _repeat(self, compare: Callable[[], Awaitable[None]], pause_seconds: float) -> None:
+        while True:
+            try:
+                await compare()
+            except AccessDenied:
+                raise
+            except NacosCoreError as error:
+                if str(error) not in self._failures.values():
+                    self._notify(Event("failed", "connection", "", "", str(error)))
+                self._failures[compare] = str(error)
+            else:
+                if self._failures.pop(compare, None) is not None and not self._failures:
+                    self._notify(Event("recovered", "connection", "", ""))
+            await anyio.sleep(pause_seconds)
+
+    async def _beat(self) -> None:
+        while True:
+            await anyio.sleep(BEAT_SECONDS)
+            for bridge in list(self._bridges.values()):
+                with suppress(NacosCoreError):
+                    await bridge.beat()
+
+    async def sync(self) -> None:
+        """Compare both servers once."""
+        await self._sync_namespaces()
+        await self._sync_registries()
+        await self._sync_all_configs()
+
+    async def _sync_namespaces(self) -> None:
+        """Start to follow new namespaces. A followed one is not created again after an operator has removed it."""
+        found = [{each.id: each for each in await server.namespaces()} for server in self._servers]
+        for id, namespace in (found[0] | found[1]).items():
+            if id in self._bridges or (self._wanted and id not in self._wanted):
+                continue
+            lacking = [server for server, own in zip(self._servers, found, strict=True) if id not in own]
+            if not lacking or id == DEFAULT_NAMESPACE or await self._create_namespace(lacking[0], namespace):
+                self._bridges[id] = RegistryBridge(self._servers, id, self._report_instance(id))
+
+    async def _create_namespace(self, server: Server, namespace: "Namespace") -> bool:
+        try:
+            await server.create_namespace(namespace)
+        except AccessDenied:
+            raise
+        except ServerRefused as error:
+            if namespace.id not in self._refused:
+                self._refused.add(namespace.id)
+                self._notify(Event("refused", "namespace", namespace.id, _address(server), str(error)))
+            return False
+        self._notify(Event("copied", "namespace", namespace.id, _address(server)))
+        return True
+
+    async def _sync_registries(self) -> None:
+        await run_all(RegistryBridge.sync, self._bridges.values())
+
+    async def _sync_all_configs(self) -> None:
+        for namespace in list(self._bridges):
+            await self._sync_configs(namespace)
+
+    def _report_instance(self, namespace: str) -> Callable[[Server, Change], None]:
+        def report(server: Server, change: Change) -> None:
+            name = f"{namespace}/{change.service[0]}/{change.service[1]} {change.instance.ip}:{change.instance.port}"
+            result = "refused" if change.refusal else "copied" if change.is_added else "removed"
+            self._notify(Event(result, "instance", name, _address(server), change.refusal))
+
+        return report
+
+    async def _sync_configs(self, namespace: str) -> None:
+        copiers = self._copiers
+        # Each copier lists its target, which is the source of the other one.
+        second, first = await run_all(lambda copier: copier.list_target(namespace), copiers)
+        before = self._listed.get(namespace)
+        known = self._state.keys(namespace) if before is None else []
+        for number, (own, other) in enumerate(((first, second), (second, first))):
+            last_own, last_other = ({}, {}) if before is None else (before[number], before[1 - number])
+            changed = {
+                key: each
+                for key, each in own.items()
+                if (each, other.get(key)) != (last_own.get(key), last_other.get(key))
+            }
+            await copiers[number].copy_listed(namespace, changed, other)
+            missing = [key for key in known or last_own if key not in own]
+            target = _address(self._servers[1 - number])
+            if len(missing) >= _LOSS_COUNT_MIN and len(missing) * 2 > len(known or last_own):
+                reason = f"{len(missing)} configurations disappeared at once: they stay on the other server"
+                self._notify(Event("refused", "configuration", namespace, target, reason))
+            elif missing:
+                for key in await copiers[number].remove_missing(namespace, missing, other):
+                    self._notify(Event("removed", "configuration", "/".join((namespace, *key)), target))
+            self._print(self._reports[number], target)
+        self._listed[namespace] = first, second
+
+    def _print(self, report: Report, target: str) -> None:
+        """Notify about the changes in a report, and empty it."""
+        for (kind, result), items in report.names.items():
+            change = "refused" if result == "refused" else "copied"
+            for each in items:
+                self._notify(Event(change, kind.removesuffix("s"), each["name"], target, each.get("reason", "")))
+        report.names.clear()
+        report.counts.clear()
+
+
+def _address(server: Server) -> str:
+    return server.admin.servers[0].url
+
+
+def to_builtins(event: Event) -> dict[str, Any]:
+    """Return an event for JSON."""
+    return {name: value for name, value in event._asdict().items() if value}

@@ -1,0 +1,154 @@
+"""Data that a migration copies, independent of the version and the kind of its source."""
+
+import hashlib
+from typing import Final, NamedTuple, TypeAlias
+
+import msgspec
+
+from nacos_core.config.rules import DEFAULT_TYPE
+
+Key: TypeAlias = tuple[str, str]
+"""Group and data id, or group and name of a service."""
+
+
+class Namespace(msgspec.Struct, frozen=True):
+    """A namespace. Clients name it by its id."""
+
+    id: str
+    name: str
+    description: str = ""
+    config_count: int = 0
+
+
+class Config(msgspec.Struct, frozen=True, gc=False):
+    """A configuration with all attributes. Missing ones are empty."""
+
+    group: str
+    data_id: str
+    content: str
+    type: str = ""
+    application: str = ""
+    description: str = ""
+    tags: str = ""
+    use: str = ""
+    effect: str = ""
+    schema: str = ""
+    encrypted_data_key: str = ""
+
+    @property
+    def key(self) -> Key:
+        """Return group and data id."""
+        return self.group, self.data_id
+
+    def digest(self) -> str:
+        """Return a digest of content and attributes. Equal configurations of different servers have the same one."""
+        tags = ",".join(sorted(split_tags(self.tags)))
+        same = msgspec.structs.replace(self, tags=tags, type=self.type or DEFAULT_TYPE)
+        return hashlib.blake2b(msgspec.msgpack.encode(same), digest_size=12).hexdigest()
+
+
+class DecryptedConfig(Config, frozen=True):
+    """A configuration that the encryption plugin of Nacos has decrypted. Clients could not read a copy of it."""
+
+
+class Listed(NamedTuple):
+    """A configuration in a list, without its content."""
+
+    id: str
+    md5: str
+    stamp: str
+    """Changes with each change of the configuration. Empty if the server does not list the time of the last change."""
+
+
+class Gray(msgspec.Struct, frozen=True):
+    """A gray release."""
+
+    group: str
+    data_id: str
+    name: str
+    kind: str
+    """beta, tag, label or percent."""
+    rule: str
+    priority: int
+    content: str
+    encrypted_data_key: str = ""
+
+
+class Quota(msgspec.Struct, frozen=True):
+    """Limits of a namespace, or of a group if ``group`` is not empty. 0: the default."""
+
+    namespace: str
+    group: str
+    count_max: int
+    bytes_max: int
+
+
+class Cluster(msgspec.Struct, frozen=True):
+    """Settings of a cluster of a service."""
+
+    health_checker: dict[str, object]
+    check_port: int = 80
+    uses_instance_port: bool = True
+    metadata: dict[str, str] = {}
+
+
+class Instance(msgspec.Struct, frozen=True):
+    """An instance of a service."""
+
+    ip: str
+    port: int
+    cluster: str = "DEFAULT"
+    weight: float = 1.0
+    enabled: bool = True
+    healthy: bool = True
+    ephemeral: bool = True
+    metadata: dict[str, str] = {}
+
+    @property
+    def place(self) -> tuple[str, int, str]:
+        """Return address and cluster."""
+        return self.ip, self.port, self.cluster
+
+
+class Service(msgspec.Struct, frozen=True):
+    """A service with its settings."""
+
+    group: str
+    name: str
+    threshold: float = 0.0
+    metadata: dict[str, str] = {}
+    selector: tuple[str, str] = ("none", "")
+    """Type and expression."""
+    ephemeral: bool = True
+    clusters: dict[str, Cluster] = {}
+
+    @property
+    def key(self) -> Key:
+        """Return group and name."""
+        return self.group, self.name
+
+
+class Accounts(msgspec.Struct):
+    """Users, their roles and the permissions of roles."""
+
+    users: dict[str, str] = {}
+    """Password hash by name. It is empty if the source does not tell it."""
+    bindings: list[tuple[str, str]] = []
+    """Pairs of role and user."""
+    permissions: list[tuple[str, str, str]] = []
+    """Role, resource and action."""
+
+
+class Event(msgspec.Struct, frozen=True):
+    """An earlier version of a configuration."""
+
+    content: str
+    type: str = ""
+
+
+NO_CHECKER: Final = {"type": "NONE"}
+
+
+def split_tags(tags: str) -> set[str]:
+    """Return the tags of a text with commas."""
+    return {tag for part in tags.split(",") if (tag := part.strip())}

@@ -1,0 +1,156 @@
+"""A running server of any version: Nacos 1.x, 2.x and 3.x, r-nacos, or nacos-core. Requests that all subjects share.
+
+Nacos 3.2 has only version 3 of the API, Nacos 1.x and 2.x have version 1, and from 2.2 a part of version 2.
+"""
+
+from collections.abc import AsyncGenerator, Awaitable, Callable, Iterable
+from typing import Any, Final, TypeVar
+
+import anyio
+
+from nacos_core.client.admin import V1, V3, Admin
+from nacos_core.client.errors import NotFound, ServerRefused
+from nacos_core.config.rules import DEFAULT_NAMESPACE, namespace_of
+from nacos_core.migration.model import Namespace
+
+Item = TypeVar("Item")
+Result = TypeVar("Result")
+
+CONCURRENT_COUNT: Final = 8
+"""Requests to one server at a time."""
+PAGE_COUNT: Final = 500
+"""Items of a page. Nacos 1.x and 2.x return up to 500."""
+
+_NAMESPACE: Final = {3: "/nacos/v3/admin/core/namespace", 1: "/nacos/v1/console/namespaces"}
+
+
+class Server:
+    """A source or a target of a migration."""
+
+    def __init__(
+        self, admin: Admin, version: int, *, is_own: bool = False, is_rnacos: bool = False, release: str = ""
+    ) -> None:
+        self.admin = admin
+        self.version = version
+        """Version of the API that this server understands: 3 or 1."""
+        self.release = release
+        """Release of a Nacos 1 or 2, such as 2.5.1."""
+        self.is_own = is_own
+        """This is a nacos-core, which has more endpoints than Nacos."""
+        self.is_rnacos = is_rnacos
+        """This is an r-nacos, which has only a part of version 1: no attributes, service settings and accounts."""
+
+    @property
+    def kind(self) -> str:
+        """Return a short description for reports."""
+        if self.is_own or self.is_rnacos:
+            return "nacos-core" if self.is_own else "r-nacos"
+        return "Nacos 3" if self.version == 3 else "Nacos 1 or 2"
+
+    def admin_of(self, namespace: str) -> Admin:
+        """Return a client for the operations on configurations of a namespace."""
+        return self.admin.in_namespace(namespace, V3 if self.version == 3 else V1)
+
+    async def namespaces(self) -> list[Namespace]:
+        """Return all namespaces. The default one has the id ``public`` in all versions."""
+        path = f"{_NAMESPACE[3]}/list" if self.version == 3 else _NAMESPACE[1]
+        found = await self.admin.request("GET", path, {}) or []
+        return [
+            Namespace(
+                namespace_of(each.get("namespace")),
+                str(each.get("namespaceShowName") or ""),
+                str(each.get("namespaceDesc") or ""),
+                int(each.get("configCount") or 0),
+            )
+            for each in found
+        ]
+
+    async def create_namespace(self, namespace: Namespace) -> None:
+        """Create a namespace with the same id.
+
+        Raises:
+            ServerRefused: the server does not accept the id or the name.
+        """
+        id_name = "namespaceId" if self.version == 3 else "customNamespaceId"
+        form = {id_name: namespace.id, "namespaceName": namespace.name or namespace.id}
+        form["namespaceDesc"] = namespace.description
+        if await self.admin.request("POST", _NAMESPACE[self.version], form) is False:
+            raise ServerRefused(f"the server refuses the namespace {namespace.id}", 400)
+
+    def place(self, namespace: str, group: str | None = None) -> dict[str, str]:
+        """Return the parameters for a namespace and a group of configurations, as this version names them."""
+        if self.version == 3:
+            found = {"namespaceId": namespace}
+            return found if group is None else found | {"groupName": group}
+        found = {"tenant": "" if namespace == DEFAULT_NAMESPACE else namespace}
+        return found if group is None else found | {"group": group}
+
+    async def pages(
+        self, path: str, parameters: dict[str, str], count: int = PAGE_COUNT
+    ) -> AsyncGenerator[list[Any], None]:
+        """Yield the items of all pages of a list."""
+        number = 1
+        while True:
+            page = {"pageNo": str(number), "pageSize": str(count)}
+            found = await self.admin.request("GET", path, parameters | page) or {}
+            items = found.get("pageItems") or []
+            if items:
+                yield items
+            if not items or number >= int(found.get("pagesAvailable") or 0):
+                return
+            number += 1
+
+
+async def open_server(admin: Admin) -> Server:
+    """Find out which version a server has.
+
+    Raises:
+        Unreachable, AccessDenied, ServerRefused: it does not answer like a Nacos server.
+    """
+    try:
+        front = await admin.request("GET", "/nacos", {}, {"Accept": "application/json"})
+    except (NotFound, ServerRefused):
+        front = None
+    if isinstance(front, dict) and front.get("name") == "nacos-core":
+        return Server(admin, 3, is_own=True)
+    try:
+        await admin.request("GET", f"{_NAMESPACE[3]}/list", {})
+    except NotFound:
+        await admin.request("GET", _NAMESPACE[1], {})
+        try:
+            state = await admin.request("GET", "/nacos/v1/console/server/state", {})
+        except NotFound:
+            return Server(admin, 1, is_rnacos=True)
+        return Server(admin, 1, release=str(state.get("version") or ""))
+    return Server(admin, 3)
+
+
+async def run_all(
+    do: Callable[[Item], Awaitable[Result]], items: Iterable[Item], at_once_count: int = CONCURRENT_COUNT
+) -> list[Result]:
+    """Call ``do`` for all items, a few at a time, and return the results in the order of the items."""
+    waiting = list(enumerate(items))
+    waiting.reverse()
+    results: dict[int, Result] = {}
+
+    async def work() -> None:
+        while waiting:
+            number, item = waiting.pop()
+            results[number] = await do(item)
+
+    failure: Exception | None = None
+    async with anyio.create_task_group() as tasks:
+
+        async def work_until_failure() -> None:
+            nonlocal failure
+            try:
+                await work()
+            except Exception as error:
+                failure = failure or error  # raised below, because the task group would wrap it
+                tasks.cancel_scope.cancel()
+
+        for _ in range(min(at_once_count, len(waiting))):
+            tasks.start_soon(work_until_failure)
+    if failure is not None:
+        raise failure
+    return [results[number] for number in sorted(results)]

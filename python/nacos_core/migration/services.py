@@ -1,0 +1,324 @@
+"""Services and instances of a running server."""
+
+import json
+from collections.abc import AsyncIterator
+from contextlib import suppress
+from typing import Any, Final
+
+import msgspec
+
+from nacos_core.client.errors import AccessDenied, NotFound, ServerRefused
+from nacos_core.migration.model import NO_CHECKER, Cluster, Instance, Key, Service
+from nacos_core.migration.server import Server, run_all
+
+_SERVICE: Final = {3: "/nacos/v3/admin/ns/service", 1: "/nacos/v1/ns/service"}
+_SERVICE_V2: Final = "/nacos/v2/ns/service"
+"""From Nacos 2.2. Version 1 does not return the kind of a service, and creates only persistent ones."""
+_CLUSTER: Final = {3: "/nacos/v3/admin/ns/cluster", 1: "/nacos/v1/ns/cluster"}
+_INSTANCE: Final = {3: "/nacos/v3/admin/ns/instance", 1: "/nacos/v1/ns/instance"}
+_CATALOG: Final = "/nacos/v1/ns/catalog"
+_ONE_PAGE: Final = {"pageNo": "1", "pageSize": "100000"}
+_DEFAULT_CLUSTER: Final = Cluster({"type": "TCP"})
+
+
+async def list_services(server: Server, namespace: str) -> AsyncIterator[list[Key]]:
+    """Yield the services of a namespace, page by page."""
+    query = {"namespaceId": namespace, "groupNameParam": "", "serviceNameParam": ""}
+    if server.version == 3:
+        async for items in server.pages(f"{_SERVICE[3]}/list", query):
+            yield [(str(each["groupName"]), str(each["name"])) for each in items]
+        return
+    number, seen_count = 1, 0
+    while True:
+        page = {"withInstances": "false", "hasIpCount": "false", "pageNo": str(number), "pageSize": "500"}
+        found = await server.admin.request("GET", f"{_CATALOG}/services", query | page)
+        items = found.get("serviceList") or []
+        seen_count += len(items)
+        if items:
+            yield [(str(each["groupName"]), str(each["name"])) for each in items]
+        if not items or seen_count >= int(found.get("count") or 0):
+            return
+        number += 1
+
+
+async def get_service(server: Server, namespace: str, key: Key) -> Service | None:
+    """Return a service with its settings, or None if it does not exist."""
+    if server.is_rnacos:  # it tells no settings
+        return Service(*key)
+    try:
+        found = await _load_service(server, namespace, key)
+    except ServerRefused as error:
+        if _is_missing(error):
+            return None
+        raise
+    listed = found.get("clusterMap") or {}
+    selector = found.get("selector") or {}
+    return Service(
+        *key,
+        float(found.get("protectThreshold") or 0),
+        _texts(found.get("metadata")),
+        (str(selector.get("type") or "none"), str(selector.get("expression") or "")),
+        found.get("ephemeral") is not False,
+        {name: _read_cluster(each) for name, each in listed.items()},
+    )
+
+
+async def _load_service(server: Server, namespace: str, key: Key) -> Any:
+    """Return a service in the format of version 3."""
+    query = _place(server, namespace, key)
+    if server.version == 3:
+        return await server.admin.request("GET", _SERVICE[3], query)
+    found = await server.admin.request("GET", f"{_CATALOG}/service", query)  # the only route with ports of checks
+    service = found["service"] | {"clusterMap": {}}
+    for each in found.get("clusters") or []:
+        ports = {
+            "healthyCheckPort": each.get("defaultCheckPort"),
+            "useInstancePortForCheck": each.get("useIPPort4Check"),
+        }
+        service["clusterMap"][each["name"]] = each | ports
+    with suppress(NotFound):
+        details = await server.admin.request("GET", _SERVICE_V2, query | {"groupName": key[0], "serviceName": key[1]})
+        service["ephemeral"] = details.get("ephemeral")
+    return service
+
+
+def _is_missing(error: ServerRefused) -> bool:
+    """Return whether a service or a cluster does not exist. Nacos has no common error code for that."""
+    if isinstance(error, AccessDenied):  # "user not found"
+        return False
+    return isinstance(error, NotFound) or "not found" in str(error) or "not exist" in str(error)
+
+
+def _read_cluster(item: dict[str, Any]) -> Cluster:
+    checker = {name: value for name, value in (item.get("healthChecker") or NO_CHECKER).items() if value is not None}
+    return Cluster(
+        checker,
+        int(item.get("healthyCheckPort") or 80),
+        item.get("useInstancePortForCheck") is not False,
+        _texts(item.get("metadata")),
+    )
+
+
+def _texts(values: dict[str, Any] | None) -> dict[str, str]:
+    return {name: str(value) for name, value in (values or {}).items() if value is not None}
+
+
+async def list_instances(server: Server, namespace: str, key: Key) -> list[Instance]:
+    """Return all instances of a service, also the disabled ones."""
+    query = _place(server, namespace, key)
+    try:
+        if server.is_own:
+            return [read_instance(each) for each in await server.admin.request("GET", f"{_INSTANCE[3]}/list", query)]
+        if server.is_rnacos:
+            found = await server.admin.request("GET", f"{_INSTANCE[1]}/list", query | {"healthyOnly": "false"})
+            return [read_instance(each) for each in found.get("hosts") or []]
+        service = await get_service(server, namespace, key)
+        instances: list[Instance] = []
+        for cluster in () if service is None else service.clusters:  # Nacos lists one cluster at a time
+            instances += await _list_cluster(server, query | {"clusterName": cluster})
+        return instances
+    except NotFound:
+        return []
+
+
+async def _list_cluster(server: Server, query: dict[str, str]) -> list[Instance]:
+    try:
+        if server.version == 3:
+            listed = await server.admin.request("GET", f"{_INSTANCE[3]}/list", query)
+        else:
+            listed = (await server.admin.request("GET", f"{_CATALOG}/instances", query | _ONE_PAGE)).get("list")
+    except ServerRefused as error:
+        if _is_missing(error):  # its last instance has just left
+            return []
+        raise
+    return [read_instance(each) for each in listed or []]
+
+
+def read_instance(item: dict[str, Any]) -> Instance:
+    """Return an instance of a list of any version."""
+    return Instance(
+        str(item["ip"]),
+        int(item["port"]),
+        str(item.get("clusterName") or "DEFAULT"),
+        float(item.get("weight", 1.0)),
+        item.get("enabled") is not False,
+        item.get("healthy", item.get("valid")) is not False,
+        item.get("ephemeral") is not False,
+        _texts(item.get("metadata")),
+    )
+
+
+async def list_all_instances(
+    server: Server, namespace: str, before: dict[Key, list[Instance]]
+) -> dict[Key, list[Instance]]:
+    """Return the instances of all services of a namespace. ``before`` is the last result, which saves requests."""
+    if server.version == 1 and not server.is_rnacos:
+        return await _list_catalog(server, namespace, before)
+    found: dict[Key, list[Instance]] = {}
+    if server.version == 3:
+        query = {"namespaceId": namespace, "groupNameParam": "", "serviceNameParam": "", "withInstances": "true"}
+        async for items in server.pages(f"{_SERVICE[3]}/list", query):
+            for each in items:
+                hosts = [host for cluster in (each.get("clusterMap") or {}).values() for host in cluster["hosts"] or []]
+                found[str(each["groupName"]), str(each["serviceName"])] = [read_instance(host) for host in hosts]
+        return found
+    async for keys in list_services(server, namespace):
+        instances = await run_all(lambda key: list_instances(server, namespace, key), keys)
+        found |= dict(zip(keys, instances, strict=True))
+    return found
+
+
+async def _list_catalog(server: Server, namespace: str, before: dict[Key, list[Instance]]) -> dict[Key, list[Instance]]:
+    """List all instances in one request. It lacks their kind, so clusters with new instances need another one."""
+
+    async def read(item: dict[str, Any]) -> tuple[Key, list[Instance]]:
+        key = str(item["groupName"]), str(item["serviceName"])
+        kinds = {each.place: each.ephemeral for each in before.get(key, ())}
+        instances: list[Instance] = []
+        for name, cluster in (item.get("clusterMap") or {}).items():
+            hosts = [read_instance(host | {"clusterName": name}) for host in cluster["hosts"] or []]
+            if all(each.place in kinds for each in hosts):
+                instances += [msgspec.structs.replace(each, ephemeral=kinds[each.place]) for each in hosts]
+            else:
+                instances += await _list_cluster(server, _place(server, namespace, key) | {"clusterName": name})
+        return key, instances
+
+    # Nacos 1 counts these pages from 0, and Nacos 2 from 1. Both ignore the number if one page is enough.
+    query = {"namespaceId": namespace, "withInstances": "true"} | _ONE_PAGE
+    return dict(await run_all(read, await server.admin.request("GET", f"{_CATALOG}/services", query)))
+
+
+# --- changes
+
+
+async def write_service(server: Server, namespace: str, service: Service, before: Service | None) -> None:
+    """Create a service, or change the settings that differ from those that it has now."""
+    form = _place(server, namespace, service.key) | {
+        "protectThreshold": str(service.threshold),
+        "metadata": json.dumps(service.metadata),
+        "ephemeral": str(service.ephemeral).lower(),
+    }
+    if service.selector[0] != "none":
+        form["selector"] = json.dumps({"type": service.selector[0], "expression": service.selector[1]})
+    if before is None:
+        await _create_service(server, service, form)
+    elif settings_of(before) != settings_of(service):
+        await server.admin.request("PUT", _SERVICE[server.version], form)
+    for name, cluster in service.clusters.items():
+        current = None if before is None else before.clusters.get(name)
+        if _is_same_cluster(cluster, current or _DEFAULT_CLUSTER):
+            continue
+        form = _place(server, namespace, service.key) | {
+            "clusterName": name,
+            "checkPort": str(cluster.check_port),
+            "useInstancePort4Check": str(cluster.uses_instance_port).lower(),
+            "healthChecker": json.dumps(cluster.health_checker),
+            "metadata": json.dumps(cluster.metadata),
+        }
+        await server.admin.request("PUT", _CLUSTER[server.version], form)
+
+
+async def _create_service(server: Server, service: Service, form: dict[str, str]) -> None:
+    if server.version == 1 and service.ephemeral:
+        if server.release.startswith(("2.0.", "2.1.")):
+            text = (
+                f"Nacos {server.release} cannot create ephemeral services: run again after an instance has registered"
+            )
+            raise ServerRefused(text, 400)
+        with suppress(NotFound):  # services of Nacos 1 have no kind
+            await server.admin.request(
+                "POST", _SERVICE_V2, form | {"groupName": service.group, "serviceName": service.name}
+            )
+            return
+    await server.admin.request("POST", _SERVICE[server.version], form)
+
+
+def settings_of(service: Service) -> tuple[object, ...]:
+    """Return the settings of a service without those of its clusters."""
+    return round(service.threshold, 6), service.metadata, service.selector
+
+
+def is_same(first: Service, second: Service) -> bool:
+    """Return whether two services have the same settings. A cluster on one side alone must have the default ones."""
+    common = first.clusters.keys() & second.clusters.keys()
+    others = [each.clusters[name] for each in (first, second) for name in each.clusters.keys() - common]
+    return (
+        settings_of(first) == settings_of(second)
+        and all(_is_same_cluster(first.clusters[name], second.clusters[name]) for name in common)
+        and all(_is_same_cluster(each, _DEFAULT_CLUSTER) for each in others)
+    )
+
+
+def has_settings(service: Service) -> bool:
+    """Return whether an operator has changed the settings of a service."""
+    return not is_same(service, Service(*service.key))
+
+
+def _is_same_cluster(first: Cluster, second: Cluster) -> bool:
+    def known(cluster: Cluster) -> tuple[object, ...]:
+        checker = {name: value for name, value in cluster.health_checker.items() if value not in ("", None)}
+        return checker, cluster.check_port, cluster.uses_instance_port, cluster.metadata
+
+    return known(first) == known(second)
+
+
+def attributes_of(instance: Instance) -> tuple[object, ...]:
+    """Return the attributes that a registration sets."""
+    return instance.weight, instance.enabled, instance.ephemeral, instance.metadata
+
+
+async def register(server: Server, namespace: str, key: Key, instance: Instance) -> None:
+    """Register an instance, or replace its attributes."""
+    form = _place(server, namespace, key) | {
+        "ip": instance.ip,
+        "port": str(instance.port),
+        "clusterName": instance.cluster,
+        "weight": str(instance.weight),
+        "enabled": str(instance.enabled).lower(),
+        "healthy": str(instance.healthy).lower(),
+        "ephemeral": str(instance.ephemeral).lower(),
+        "metadata": json.dumps(instance.metadata),
+    }
+    await server.admin.request("POST", _INSTANCE[server.version], form)
+
+
+async def deregister(server: Server, namespace: str, key: Key, instance: Instance) -> None:
+    """Remove an instance."""
+    query = _place(server, namespace, key) | {
+        "ip": instance.ip,
+        "port": str(instance.port),
+        "clusterName": instance.cluster,
+        "ephemeral": str(instance.ephemeral).lower(),
+    }
+    await server.admin.request("DELETE", _INSTANCE[server.version], query)
+
+
+async def send_beat(server: Server, namespace: str, key: Key, instance: Instance) -> bool:
+    """Keep an ephemeral instance alive. Return False if the server does not know it any more."""
+    form = _place(server, namespace, key) | {
+        "ip": instance.ip,
+        "port": str(instance.port),
+        "clusterName": instance.cluster,
+        "ephemeral": "true",
+    }
+    try:
+        if server.version == 3:
+            await server.admin.request("POST", "/nacos/v3/client/ns/instance", form | {"heartBeat": "true"})
+        else:
+            await server.admin.request("PUT", f"{_INSTANCE[1]}/beat", form)
+    except ServerRefused as error:
+        if error.code in _UNKNOWN_INSTANCE:
+            return False
+        if error.code != _BEAT_DONE:
+            raise
+    return True
+
+
+_BEAT_DONE: Final = 10200
+_UNKNOWN_INSTANCE: Final = (20404, 21003)
+
+
+def _place(server: Server, namespace: str, key: Key) -> dict[str, str]:
+    if server.version == 3:
+        return {"namespaceId": namespace, "groupName": key[0], "serviceName": key[1]}
+    return {"namespaceId": namespace, "serviceName": f"{key[0]}@@{key[1]}"}

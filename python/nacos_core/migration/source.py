@@ -1,0 +1,122 @@
+"""What a migration reads from: a running server here, a database or a dump in ``database.py``."""
+
+from collections.abc import AsyncIterator, Iterable
+from typing import Protocol
+
+import msgspec
+
+from nacos_core.migration import accounts, configs, services
+from nacos_core.migration.model import Accounts, Config, Event, Gray, Instance, Key, Listed, Namespace, Quota, Service
+from nacos_core.migration.registry_bridge import is_copy
+from nacos_core.migration.server import Server, run_all
+
+
+class Source(Protocol):
+    """A source of a migration."""
+
+    @property
+    def kind(self) -> str:
+        """Return a short description for reports."""
+
+    @property
+    def hidden(self) -> frozenset[str]:
+        """Return the attributes of configurations that this source does not tell."""
+
+    @property
+    def has_services(self) -> bool:
+        """Return whether the source knows services."""
+
+    async def namespaces(self) -> list[Namespace]:
+        """Return all namespaces."""
+
+    def list_configs(self, namespace: str) -> AsyncIterator[dict[Key, Listed]]:
+        """Yield the configurations of a namespace in parts."""
+
+    async def load_configs(self, namespace: str, listed: dict[Key, Listed]) -> list[Config]:
+        """Return these configurations with all attributes."""
+
+    async def has_config(self, namespace: str, key: Key) -> bool:
+        """Return whether a configuration exists now."""
+
+    async def load_grays(self, namespace: str, keys: Iterable[Key]) -> list[Gray]:
+        """Return the gray releases of these configurations."""
+
+    async def load_history(self, namespace: str, key: Key, count: int) -> list[Event]:
+        """Return up to ``count`` earlier versions of a configuration, oldest first."""
+
+    async def load_quotas(self, namespaces: Iterable[str]) -> list[Quota]:
+        """Return the quotas that differ from the default."""
+
+    def services(self, namespace: str) -> AsyncIterator[list[tuple[Service, list[Instance]]]]:
+        """Yield the services with their persistent instances in parts."""
+
+    async def accounts(self) -> Accounts:
+        """Return users, roles and permissions."""
+
+
+class RunningServer:
+    """A running server as a source."""
+
+    has_services = True
+
+    def __init__(self, server: Server) -> None:
+        self.server = server
+        self.kind = server.kind
+        self.hidden = hidden_attributes(server)
+
+    async def namespaces(self) -> list[Namespace]:
+        """Return all namespaces."""
+        return await self.server.namespaces()
+
+    def list_configs(self, namespace: str) -> AsyncIterator[dict[Key, Listed]]:
+        """Yield the configurations of a namespace in parts."""
+        return configs.list_configs(self.server, namespace)
+
+    async def load_configs(self, namespace: str, listed: dict[Key, Listed]) -> list[Config]:
+        """Return these configurations with all attributes."""
+        return await configs.load_configs(self.server, namespace, listed)
+
+    async def has_config(self, namespace: str, key: Key) -> bool:
+        """Return whether a configuration exists now."""
+        return await configs.get_config(self.server, namespace, key) is not None
+
+    async def load_grays(self, namespace: str, keys: Iterable[Key]) -> list[Gray]:
+        """Return the gray releases of these configurations."""
+        return await configs.load_grays(self.server, namespace, keys)
+
+    async def load_history(self, namespace: str, key: Key, count: int) -> list[Event]:
+        """Return up to ``count`` earlier versions of a configuration, oldest first."""
+        return await configs.load_history(self.server, namespace, key, count)
+
+    async def load_quotas(self, namespaces: Iterable[str]) -> list[Quota]:
+        """Return the quotas that differ from the default."""
+        return await configs.load_quotas(self.server, namespaces)
+
+    async def services(self, namespace: str) -> AsyncIterator[list[tuple[Service, list[Instance]]]]:
+        """Yield the services with their persistent instances in parts."""
+
+        async def load(key: Key) -> tuple[Service, list[Instance]] | None:
+            service = await services.get_service(self.server, namespace, key)
+            if service is None:
+                return None
+            has_instances = service.clusters or self.server.is_rnacos
+            instances = await services.list_instances(self.server, namespace, key) if has_instances else []
+            persistent = [each for each in instances if not each.ephemeral and not is_copy(each)]
+            if persistent:  # version 1 does not tell the kind of a service
+                service = msgspec.structs.replace(service, ephemeral=False)
+            return service, persistent
+
+        async for keys in services.list_services(self.server, namespace):
+            yield [each for each in await run_all(load, keys) if each is not None]
+
+    async def accounts(self) -> Accounts:
+        """Return users, roles and permissions."""
+        return await accounts.load_accounts(self.server)
+
+
+def hidden_attributes(server: Server) -> frozenset[str]:
+    """Return the attributes that a server accepts but does not tell."""
+    if server.is_rnacos:
+        attributes = ("type", "application", "description", "tags", "use", "effect", "schema", "encrypted_data_key")
+        return frozenset(attributes)
+    return frozenset(("use", "effect", "schema")) if server.version == 3 and not server.is_own else frozenset()
