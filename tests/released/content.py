@@ -1,7 +1,7 @@
-"""Everything of a node that lasts: `write` puts some of each kind into a running node, `read` returns all of it.
+"""Sample of all persistent data of a node: `write` creates it in a running node, `read` returns it.
 
-`python -m released.content --command PROGRAM FOLDER` (from `tests`) starts that program, of any version, with
-an empty data folder, and saves the folder and the answers to `read` in FOLDER.
+`python -m released.content --command PROGRAM FOLDER` (in `tests`) starts that program, of any version, with an empty
+data folder, and saves the folder and the result of `read` in FOLDER.
 """
 
 from __future__ import annotations
@@ -38,7 +38,7 @@ SCHEMA = json.dumps({"type": "object", "properties": {"port": {"type": "integer"
 
 
 class Server:
-    """A running node, as its administrator uses it."""
+    """HTTP and gRPC client with the account of the administrator."""
 
     def __init__(self, port: int, password: str = ADMINISTRATOR_PASSWORD) -> None:
         self.port = port
@@ -63,7 +63,7 @@ class Server:
 
 
 def write(port: int, password: str = ADMINISTRATOR_PASSWORD) -> None:
-    """Writes every kind of data, half of it before a snapshot."""
+    """Write every kind of data, half of it before a snapshot."""
     server = Server(port, password)
     do = server.do
     do("POST", NAMESPACE, namespaceId="dev", namespaceName="Development", namespaceDesc="for all teams")
@@ -158,7 +158,7 @@ def _mcp_server(name: str) -> dict[str, Any]:
 
 
 def read(port: int, password: str = ADMINISTRATOR_PASSWORD) -> dict[str, Any]:
-    """Returns everything that `write` has written, by name, as the node answers it."""
+    """Return everything that `write` has written, by name, as the node returns it."""
     server = Server(port, password)
     get = partial(server.do, "GET")
     shop: dict[str, Any] = {"namespaceId": "dev", "groupName": "shop"}
@@ -197,13 +197,13 @@ def read(port: int, password: str = ADMINISTRATOR_PASSWORD) -> dict[str, Any]:
 
 
 def record(command: str, folder: Path) -> None:
-    """Has a program write a data folder, and keeps it with the answers of that program."""
+    """Write a data folder with another version of the program, and save it with the responses of that version."""
     with tempfile.TemporaryDirectory() as place:
         environment = {"NACOS_CORE_ADMIN_PASSWORD": ADMINISTRATOR_PASSWORD}
         node = NodeProcess(Path(place), "--auth", "on", environment=environment, command=(command,))
         with node:
             write(node.port)
-        with node:  # once more, so that the answers are those of a node that has read its data folder
+        with node:  # restart, so that the node reads its data folder
             recorded = {"now_ms": int(time.time() * 1000)} | read(node.port)
         lines = [f"{json.dumps(name)}: {json.dumps(each, ensure_ascii=False)}" for name, each in recorded.items()]
         (folder / "found.json").write_text("{\n" + ",\n".join(lines) + "\n}\n")
@@ -218,14 +218,14 @@ def _anonymous(entry: tarfile.TarInfo) -> tarfile.TarInfo:
 
 
 def unpack(archive: Path, folder: Path) -> Path:
-    """Unpacks what `record` has kept, and returns the data folder."""
+    """Unpack an archive of `record` and return the data folder."""
     with tarfile.open(fileobj=io.BytesIO(archive.read_bytes())) as opened:
         opened.extractall(folder, filter="data")
     return folder / "data"
 
 
 def differences(recorded: Any, found: Any, where: str = "") -> list[str]:
-    """Lists where `found` lacks something of `recorded`, or has another value; more fields are no difference."""
+    """Return missing and changed values of `recorded`; additional fields in `found` are allowed."""
     compare: Callable[[Any, Any, str], list[str]] = differences
     if isinstance(recorded, dict) and isinstance(found, dict):
         return [

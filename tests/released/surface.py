@@ -1,6 +1,6 @@
 """The public interface: names with their parameters, options of the command line, and routes with their parameters.
 
-`python -m released.surface` (from `tests`) prints it as JSON, for the version of nacos_core that its interpreter has.
+`python -m released.surface` (in `tests`) prints it as JSON, for the version of nacos_core in its interpreter.
 """
 
 from __future__ import annotations
@@ -23,7 +23,7 @@ COMMANDS = ("serve", "cluster", "config", "naming", "simulate")
 
 
 def describe() -> dict[str, dict[str, Any]]:
-    """Returns names, options and routes with their parameters."""
+    """Return names, options and routes with their parameters."""
     names: dict[str, Any] = {}
     for module_name in MODULES:
         module = importlib.import_module(module_name)
@@ -73,7 +73,7 @@ async def _ask_node() -> tuple[dict[str, Any], dict[str, list[str]]]:
 
 
 def _api_document(port: int) -> dict[str, Any]:
-    with urllib.request.urlopen(f"http://127.0.0.1:{port}/nacos/v3/api-docs", timeout=20) as answer:
+    with urllib.request.urlopen(f"http://127.0.0.1:{port}/nacos/v3/api-docs", timeout=60) as answer:
         document: dict[str, Any] = json.load(answer)
         return document
 
@@ -88,7 +88,7 @@ def _route_parameters(operation: dict[str, Any]) -> set[str]:
 
 
 def _options() -> dict[str, list[str]]:
-    """Options and arguments of each command, as its parser knows them when the command is started."""
+    """Return the options and arguments of each command, taken from its parser."""
     from nacos_core import cli
 
     found: dict[str, list[str]] = {}
@@ -120,7 +120,7 @@ def _note(parser: argparse.ArgumentParser, found: dict[str, list[str]]) -> None:
 
 
 def breaks(released: list[list[Any]] | None, now: list[list[Any]] | None) -> list[str]:
-    """Says which calls that worked with the released parameters fail with those of now."""
+    """Return the reasons why calls with the released parameters would fail with the current ones."""
     if released is None or now is None:
         return [] if released is None else ["it cannot be called any more"]
     present = {name: (kind, is_optional) for name, kind, is_optional in now}
@@ -141,7 +141,7 @@ def breaks(released: list[list[Any]] | None, now: list[list[Any]] | None) -> lis
 
 
 def missing_options(released: list[str], now: list[str]) -> list[str]:
-    """Lists options, and values of options, that a command no longer takes."""
+    """Return the options, and values of options, that a command no longer accepts."""
     values = {option: set(choices.split("|")) for option, has_value, choices in map(_split, now) if has_value}
     flags = {option for option, has_value, _ in map(_split, now) if not has_value}
     return [

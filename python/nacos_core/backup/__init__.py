@@ -1,0 +1,1 @@
+"""Backups of the replicated state: file format, content, restoration and regular files (docs/backup.md)."""

@@ -1,0 +1,70 @@
+"""Folder of scheduled backups: names, writing, and removal of old files. The functions block."""
+
+import os
+import re
+from collections.abc import Sequence
+from datetime import UTC, datetime
+from pathlib import Path
+from typing import Final
+
+from nacos_core import limits
+from nacos_core.system.atomic_file import replace_atomically, temporary_prefix
+
+_TIME: Final = "%Y%m%dT%H%M%SZ"
+_NAME: Final = re.compile(r"nacos-core-(?P<cluster>[0-9a-f]+)-(?P<time>\d{8}T\d{6}Z)\.backup")
+
+
+def name_of(cluster_id: str, created: datetime) -> str:
+    """Return the file name of a backup. Names of one cluster sort by time."""
+    return f"nacos-core-{cluster_id}-{created.astimezone(UTC).strftime(_TIME)}.backup"
+
+
+def find_newest(folder: Path, cluster_id: str) -> datetime | None:
+    """Return the time of the newest backup of a cluster, or None if there is none.
+
+    Raises:
+        OSError: the folder cannot be read.
+    """
+    names = _names(folder, cluster_id)
+    if not names:
+        return None
+    found = _NAME.fullmatch(names[-1])
+    assert found is not None, "only such names are returned"
+    return datetime.strptime(found["time"], _TIME).replace(tzinfo=UTC)
+
+
+def save(folder: Path, cluster_id: str, created: datetime, parts: Sequence[bytes], keep_count: int) -> Path:
+    """Write a backup durably, then remove the oldest ones of the same cluster until ``keep_count`` are left.
+
+    Raises:
+        OSError: the backup was not written; all older ones remain.
+    """
+    folder.mkdir(mode=0o700, parents=True, exist_ok=True)
+    for unfinished in folder.glob(f"{temporary_prefix(f'nacos-core-{cluster_id}-*')}*"):
+        unfinished.unlink(missing_ok=True)  # of a process that was killed
+    _check_space(folder, sum(map(len, parts)))
+    path = folder / name_of(cluster_id, created)
+    with replace_atomically(path) as file:
+        file.writelines(parts)
+    # After the clock was set back, older backups have later names. The new one must stay.
+    others = [name for name in _names(folder, cluster_id) if name != path.name]
+    for name in others[: max(0, len(others) + 1 - keep_count)]:
+        (folder / name).unlink(missing_ok=True)
+    return path
+
+
+def _names(folder: Path, cluster_id: str) -> list[str]:
+    try:
+        names = os.listdir(folder)
+    except FileNotFoundError:
+        return []
+    return sorted(name for name in names if (found := _NAME.fullmatch(name)) and found["cluster"] == cluster_id)
+
+
+def _check_space(folder: Path, needed_bytes: int) -> None:
+    """Leave free space, because the log of the node may be on the same disk."""
+    found = os.statvfs(folder)
+    free_bytes = found.f_bavail * found.f_frsize
+    if free_bytes < needed_bytes + limits.BACKUP_FREE_BYTES_MIN:
+        needed, free, left = (size / 1e6 for size in (needed_bytes, free_bytes, limits.BACKUP_FREE_BYTES_MIN))
+        raise OSError(f"the backup has {needed:.1f} MB, {free:.1f} MB are free, and {left:.0f} MB must stay free")

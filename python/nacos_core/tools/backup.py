@@ -1,0 +1,68 @@
+"""``nacos-core backup``: save a backup of all data of a running server in a file."""
+
+import argparse
+from pathlib import Path
+from typing import TYPE_CHECKING, Final
+
+import msgspec
+
+from nacos_core.backup import file_format
+from nacos_core.backup.file_format import BackupRefused
+from nacos_core.errors import SettingsError
+from nacos_core.system.atomic_file import replace_atomically
+from nacos_core.tools import accounts, remote
+from nacos_core.tools.parser import Parser
+from nacos_core.tools.remote import DONE, ProgressBar, print_json, print_line
+
+if TYPE_CHECKING:
+    from nacos_core.client.admin import Admin
+
+_TIMEOUT_SECONDS: Final = 10.0
+"""The server hashes the password of the login. It may take longer to create the backup."""
+
+
+def build_parser() -> Parser:
+    """Build the parser."""
+    parser = Parser(
+        prog="nacos-core backup",
+        parents=[remote.server_options(_TIMEOUT_SECONDS)],
+        description="Save a backup of all data of a running server or cluster: configurations with their history, "
+        "services, users and everything else that is stored. Needs the administrator. The file contains password "
+        "hashes. `nacos-core restore` reads it.",
+        epilog=accounts.EPILOG,
+    )
+    parser.add_argument(
+        "file", metavar="FILE", type=Path, help="an existing file is replaced once the backup is complete"
+    )
+    return parser
+
+
+def main(arguments: list[str]) -> int:
+    """Run the command. Return one of the exit codes that ``remote`` defines."""
+    return accounts.run("backup", _save, build_parser().parse_args(arguments))
+
+
+async def _save(admin: "Admin", args: argparse.Namespace) -> int:
+    remote.check_target(args.file)
+    if args.file.exists() and not args.file.is_file():
+        raise SettingsError(f"{args.file} is not a regular file")
+    with replace_atomically(args.file) as file:
+        bar = ProgressBar("backup")
+        bar.wait()
+        try:
+            size_bytes = await admin.backup(file, progress=bar)
+        finally:
+            bar.end()
+        file.seek(0)
+        try:
+            description = file_format.verify(file)
+        except BackupRefused as error:
+            raise BackupRefused(f"the server has not sent a usable backup: {error}") from None
+    if not description.is_current:
+        text = "this server knows no leader: the backup may lack the latest changes of other members"
+        remote.print_message("backup", text)
+    if args.json:
+        print_json({"file": str(args.file), "bytes": size_bytes, **msgspec.to_builtins(description)})
+    else:
+        print_line(f"{args.file}: {size_bytes} bytes, cluster {description.cluster_id} up to entry {description.index}")
+    return DONE

@@ -1,0 +1,204 @@
+"""``nacos-core backup`` with servers that fail during the transfer, and failures while a backup is restored."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Callable
+from contextlib import AsyncExitStack
+from datetime import UTC, datetime
+from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from threading import Event, Thread
+from typing import TYPE_CHECKING
+
+import pytest
+import trio
+
+import nacos_core
+from nacos_core import cli, limits
+from nacos_core.backup import file_format, folder, restoration
+from nacos_core.backup.content import BackupContent
+from nacos_core.backup.file_format import BackupRefused, Description
+from nacos_core.backup.restoration import RestorationFailed, restore
+from nacos_core.errors import NotReady
+from nacos_core.raft import snapshots
+from nacos_core.raft.snapshots import SNAPSHOT_VERSION, Snapshot
+from support.patience import PATIENCE_S
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+    from pathlib import Path
+
+    from nacos_core.system.storage import Folder
+
+CREATED = datetime(2026, 1, 2, 3, 4, 5, tzinfo=UTC)
+STATE = bytes(1000)
+BACKUP = b"".join(
+    file_format.pack(
+        Description(
+            version="1.2.3",
+            created=CREATED,
+            cluster_id="00ff",
+            index=7,
+            term=2,
+            is_current=True,
+            state_bytes=len(STATE),
+        ),
+        STATE,
+    )
+)
+SNAPSHOT = Snapshot(SNAPSHOT_VERSION, 7, 1, None, 0, {}, b"")
+
+Serve = Callable[[int, list[bytes], bool], str]
+
+
+@pytest.fixture
+def serve() -> Iterator[Serve]:
+    """Return a function that starts a server and returns its URL.
+
+    The server answers with this status and these chunks, and ends the response unless it ``breaks`` off.
+    """
+    servers = []
+
+    def start(status: int, chunks: list[bytes], breaks: bool = False) -> str:
+        class Handler(BaseHTTPRequestHandler):
+            protocol_version = "HTTP/1.1"
+
+            def do_GET(self) -> None:
+                self.send_response(status)
+                self.send_header("Transfer-Encoding", "chunked")
+                self.end_headers()
+                for chunk in [*chunks, *([] if breaks else [b""])]:
+                    self.wfile.write(b"%x\r\n%b\r\n" % (len(chunk), chunk))
+                self.close_connection = True
+
+            def log_message(self, *_arguments: object) -> None:
+                pass
+
+        server = ThreadingHTTPServer(("127.0.0.1", 0), Handler)
+        servers.append(server)
+        Thread(target=server.serve_forever, daemon=True).start()
+        return f"http://127.0.0.1:{server.server_port}"
+
+    yield start
+    for server in servers:
+        server.shutdown()
+        server.server_close()
+
+
+def back_up(path: Path, url: str) -> int:
+    code = cli.main(["backup", str(path), "--server", url])
+    assert [each.name for each in path.parent.iterdir()] == ([path.name] if path.exists() else [])
+    return code
+
+
+def test_incomplete_response_is_no_backup(tmp_path: Path, serve: Serve, capsys: pytest.CaptureFixture[str]) -> None:
+    path = tmp_path / "x.backup"
+    assert back_up(path, serve(200, [BACKUP[:50]], True)) == 3
+    assert back_up(path, serve(200, [BACKUP[:50]])) == 1
+    assert "the server has not sent a usable backup: it is damaged or incomplete" in capsys.readouterr().err
+    assert not path.exists()
+
+
+def test_next_server_replaces_incomplete_response(tmp_path: Path, serve: Serve) -> None:
+    path = tmp_path / "x.backup"
+    urls = [serve(200, [BACKUP[:50]], True), serve(200, [BACKUP[:50], BACKUP[50:]])]
+    assert back_up(path, ",".join(urls)) == 0
+    assert path.read_bytes() == BACKUP
+
+
+def test_server_without_backups_is_explained(tmp_path: Path, serve: Serve, capsys: pytest.CaptureFixture[str]) -> None:
+    assert back_up(tmp_path / "x.backup", serve(404, [b"<html>not found</html>"])) == 1
+    assert "this server makes no backups" in capsys.readouterr().err
+
+
+def test_unknown_state_names_version(tmp_path: Path) -> None:
+    path = tmp_path / "x.backup"
+    path.write_bytes(BACKUP)
+    with path.open("rb") as file, pytest.raises(BackupRefused, match=r"version 1\.2\.3 has written it"):
+        BackupContent(file)
+
+
+@pytest.mark.parametrize("exists", [False, True])
+def test_failed_restoration_leaves_folder_as_before(
+    tmp_path: Path, exists: bool, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    def fail(storage: Folder) -> None:
+        (storage.place / "log").mkdir()
+        raise OSError(28, "No space left on device")
+
+    place = tmp_path / "data"
+    if exists:
+        (place / "lost+found").mkdir(parents=True)
+    monkeypatch.setattr(restoration.Folder, "open_log", fail)
+    with pytest.raises(RestorationFailed, match="No space left on device"):
+        restore(SNAPSHOT, place, os.urandom)
+    assert [each.name for each in tmp_path.rglob("*")] == (["data", "lost+found"] if exists else [])
+
+
+def test_interrupted_restoration_is_no_data_folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """After a kill, nothing is cleaned up. A node must not start there as an empty one."""
+    monkeypatch.setattr(restoration, "_clear", lambda folder, existed: None)
+    monkeypatch.setattr(restoration.snapshots, "encode", lambda snapshot: 1 / 0)
+    with pytest.raises(ZeroDivisionError):
+        restore(SNAPSHOT, tmp_path / "data", os.urandom)
+    monkeypatch.undo()
+    assert (tmp_path / "data" / "log").exists()
+    assert cli.main(["--port", "0", "--data", str(tmp_path / "data")]) == 1
+
+
+def test_scheduled_backup_leaves_disk_space(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    first = folder.save(tmp_path, "00ff", CREATED, [BACKUP], 1)
+    monkeypatch.setattr(limits, "BACKUP_FREE_BYTES_MIN", 2**62)
+    with pytest.raises(OSError, match="must stay free"):
+        folder.save(tmp_path, "00ff", CREATED.replace(year=2027), [BACKUP], 1)
+    assert list(tmp_path.iterdir()) == [first]
+    assert folder.find_newest(tmp_path, "00ff") == CREATED
+    assert folder.find_newest(tmp_path, "00fe") is None
+
+
+def test_unfinished_scheduled_backup_is_removed(tmp_path: Path) -> None:
+    """A killed process leaves its temporary file."""
+    unfinished = tmp_path / f".{folder.name_of('00ff', CREATED)}.abc"
+    unfinished.write_bytes(BACKUP[:50])
+    later = folder.save(tmp_path, "00ff", CREATED.replace(year=2027), [BACKUP], 1)
+    assert list(tmp_path.iterdir()) == [later]
+
+
+def test_new_backup_stays_after_the_clock_was_set_back(tmp_path: Path) -> None:
+    saved = [
+        folder.save(tmp_path, "00ff", CREATED.replace(year=year), [BACKUP], 2) for year in (2030, 2031, 2026, 2027)
+    ]
+    assert sorted(tmp_path.iterdir()) == [saved[3], saved[1]]
+
+
+async def test_too_many_backups_at_once_are_refused() -> None:
+    """Each is in memory until its client has received it."""
+    async with nacos_core.open_node(port=None) as node, AsyncExitStack() as opened:
+        backups = node._backups
+        for _ in range(limits.BACKUPS_OPEN_COUNT_MAX):
+            assert (await opened.enter_async_context(backups.open()))[0].startswith(file_format.MAGIC)
+        with pytest.raises(NotReady, match="try again later"):
+            await opened.enter_async_context(backups.open())
+        await opened.aclose()
+        async with backups.open() as parts:
+            assert parts
+
+
+async def test_node_accepts_writes_while_it_encodes_a_backup(monkeypatch: pytest.MonkeyPatch) -> None:
+    began, published, encode = Event(), Event(), snapshots.encode
+
+    def encode_after_a_publication(snapshot: Snapshot) -> bytes:
+        began.set()
+        assert published.wait(PATIENCE_S)
+        return encode(snapshot)
+
+    async def publish() -> None:
+        await trio.to_thread.run_sync(began.wait, PATIENCE_S)
+        await node.config.publish("later", "content")
+        published.set()
+
+    monkeypatch.setattr(snapshots, "encode", encode_after_a_publication)
+    async with nacos_core.open_node(port=None) as node, trio.open_nursery() as nursery:
+        nursery.start_soon(publish)
+        async with node._backups.open():
+            assert published.is_set()
