@@ -1,0 +1,28 @@
+# docker build -t nacos-core -f deploy/container/Dockerfile .
+FROM rust:1-slim-trixie AS build
+RUN apt-get update && apt-get install -y --no-install-recommends python3-venv python3-dev libldap-dev libsasl2-dev
+WORKDIR /source
+COPY . .
+# PROFILE=quick compiles faster, for trials
+ARG PROFILE=release
+RUN python3 -m venv /opt/nacos-core \
+    && /opt/nacos-core/bin/pip install --no-cache-dir --config-settings "build-args=--locked --features tls --profile $PROFILE" \
+        '.[dns,schema,mysql,otel,tls,oidc,ldap]' \
+    && /opt/nacos-core/bin/pip uninstall --yes pip
+
+FROM debian:trixie-slim
+RUN apt-get update \
+    && apt-get install -y --no-install-recommends python3 ca-certificates libldap2 libldap-common \
+    && rm -rf /var/lib/apt/lists/* \
+    && install -d -o 10001 -g 10001 -m 700 /home/nacos/data
+COPY --from=build /opt/nacos-core /opt/nacos-core
+ENV PATH=/opt/nacos-core/bin:/usr/local/bin:/usr/bin:/bin \
+    NACOS_CORE_HOST=0.0.0.0 \
+    NACOS_CORE_DATA=/home/nacos/data
+USER 10001:10001
+WORKDIR /home/nacos
+VOLUME /home/nacos/data
+EXPOSE 8848 9848 9849
+HEALTHCHECK --interval=10s --timeout=5s --start-period=60s --retries=3 \
+    CMD ["python3", "-m", "nacos_core.container.health"]
+ENTRYPOINT ["python3", "-m", "nacos_core.container"]

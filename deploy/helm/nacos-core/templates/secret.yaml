@@ -1,0 +1,13 @@
+{{- if not .Values.auth.existingSecret }}
+{{- $name := include "nacos-core.secret" . }}
+{{- $existing := (lookup "v1" "Secret" .Release.Namespace $name).data | default dict }}
+apiVersion: v1
+kind: Secret
+metadata:
+  name: {{ $name }}
+  labels: {{- include "nacos-core.labels" . | nindent 4 }}
+type: Opaque
+data:
+  admin-password: {{ get $existing "admin-password" | default (randAlphaNum 24 | b64enc) }}
+  cluster-secret: {{ get $existing "cluster-secret" | default (randAlphaNum 32 | b64enc) }}
+{{- end }}

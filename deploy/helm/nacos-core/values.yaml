@@ -1,0 +1,70 @@
+# Members of the cluster: 1, 3 or 5. `kubectl scale` works, too: new pods join, surplus pods leave the cluster first.
+replicaCount: 3
+
+image:
+  repository: nacos-core
+  tag: ""  # default: appVersion of the chart
+  pullPolicy: IfNotPresent
+imagePullSecrets: []
+
+auth:
+  # Off: anyone who can reach the service can read and change everything.
+  enabled: true
+  # Secret with the keys admin-password (of the user nacos) and cluster-secret (16 characters or more). Without it, the
+  # chart creates a secret with random values and keeps it at upgrades. `helm template` and Argo CD need this secret.
+  existingSecret: ""
+
+tls:
+  # Secret of type kubernetes.io/tls with the certificate for clients; it needs the name of the service. Without it,
+  # connections of clients are not encrypted.
+  secret: ""
+
+# Options of `nacos-core --help`, for example: {log-level: debug, config-quota: "on"}
+settings: {}
+extraEnv: []
+# For settings that name files or folders, such as ldap-ca-file and backup-folder
+extraVolumes: []
+extraVolumeMounts: []
+
+persistence:
+  # Off: a pod loses its data when it stops, and the cluster loses all data when all pods stop.
+  enabled: true
+  size: 5Gi
+  storageClass: ""  # default: the default class of the cluster
+  accessModes: [ReadWriteOnce]
+  annotations: {}
+
+resources:
+  requests: {cpu: 250m, memory: 256Mi}
+  limits: {memory: 1Gi}
+
+service:
+  type: ClusterIP
+  annotations: {}
+
+podDisruptionBudget:
+  enabled: true  # at most one pod at a time is evicted
+
+networkPolicy:
+  enabled: true  # only members can reach port 9849
+  # Clients that may reach ports 8848 and 9848, as in `from` of a NetworkPolicy; empty: all
+  clients: []
+
+serviceMonitor:
+  enabled: false  # needs the Prometheus operator
+  interval: 15s
+  labels: {}
+  # Secret with an access token for the metrics, needed with authentication (docs/users.md)
+  tokenSecret: {name: "", key: token}
+
+serviceAccount:
+  annotations: {}
+podAnnotations: {}
+podLabels: {}
+priorityClassName: ""
+nodeSelector: {}
+tolerations: []
+# Default: spread the pods over the nodes if possible
+affinity: {}
+topologySpreadConstraints: []
+terminationGracePeriodSeconds: 60

@@ -1,0 +1,151 @@
+# Tests of the alert rules: promtool test rules alerts-test.yaml
+rule_files: [alerts.yaml]
+evaluation_interval: 30s
+tests:
+  - name: one of two nodes fails
+    interval: 30s
+    input_series:
+      - { series: 'up{job="nacos-core", instance="a"}', values: "1x20" }
+      - { series: 'up{job="nacos-core", instance="b"}', values: "1x4 0x16" }
+      - { series: 'nacos_core_up{job="nacos-core", instance="a"}', values: "1x20" }
+      - { series: 'nacos_core_raft_has_leader{job="nacos-core", instance="a"}', values: "1x4 0x16" }
+      - { series: 'nacos_core_distro_sees_majority{job="nacos-core", instance="a"}', values: "1x4 0x16" }
+    alert_rule_test:
+      - { eval_time: 2m, alertname: NacosCoreDown }
+      - { eval_time: 2m, alertname: NacosCoreNoLeader }
+      - { eval_time: 5m, alertname: NacosCoreNotReady }
+      - eval_time: 5m
+        alertname: NacosCoreDown
+        exp_alerts:
+          - exp_labels: { severity: critical, job: nacos-core, instance: b }
+            exp_annotations: { summary: "b does not answer Prometheus" }
+      - eval_time: 5m
+        alertname: NacosCoreNoLeader
+        exp_alerts:
+          - exp_labels: { severity: critical, job: nacos-core, instance: a }
+            exp_annotations: { summary: "a knows no leader and refuses changes of configurations" }
+      - eval_time: 5m
+        alertname: NacosCoreIsolated
+        exp_alerts:
+          - exp_labels: { severity: critical, job: nacos-core, instance: a }
+            exp_annotations:
+              summary: "a is cut off from most members, its instance lists may be out of date"
+
+  - name: requests fail and publications are slow
+    interval: 30s
+    input_series:
+      - series: 'http_server_requests_seconds_count{job="nacos-core", instance="a", uri="/x", status="200"}'
+        values: "0+90x40"
+      - series: 'http_server_requests_seconds_count{job="nacos-core", instance="a", uri="/x", status="500"}'
+        values: "0+10x40"
+      - series: 'grpc_server_requests_seconds_count{job="nacos-core", instance="a", errorCode="0"}'
+        values: "0+99x40"
+      - series: 'grpc_server_requests_seconds_count{job="nacos-core", instance="a", errorCode="500"}'
+        values: "0+1x40"
+      - series: 'http_server_requests_seconds_bucket{job="nacos-core", instance="a", method="POST", uri="/nacos/v1/cs/configs", le="1.0"}'
+        values: "0+80x40"
+      - series: 'http_server_requests_seconds_bucket{job="nacos-core", instance="a", method="POST", uri="/nacos/v1/cs/configs", le="5.0"}'
+        values: "0+100x40"
+      - series: 'http_server_requests_seconds_bucket{job="nacos-core", instance="a", method="POST", uri="/nacos/v1/cs/configs", le="+Inf"}'
+        values: "0+100x40"
+    alert_rule_test:
+      - { eval_time: 3m, alertname: NacosCoreRequestsFail }
+      - eval_time: 15m
+        alertname: NacosCoreRequestsFail
+        exp_alerts:
+          - exp_labels: { severity: warning, job: nacos-core, instance: a }
+            exp_annotations: { summary: "10% of the requests to a fail" }
+      - eval_time: 15m
+        alertname: NacosCoreWritesSlow
+        exp_alerts:
+          - exp_labels: { severity: warning, job: nacos-core, instance: a }
+            exp_annotations: { summary: "One of 20 publications at a takes 4s or longer" }
+
+  - name: resources run out
+    interval: 1m
+    input_series:
+      - { series: 'nacos_core_disk_full{instance="a"}', values: "0x10 1x10" }
+      - { series: 'nacos_core_disk_free_bytes{instance="a"}', values: "5x20" }
+      - { series: 'nacos_core_disk_size_bytes{instance="a"}', values: "100x20" }
+      - { series: 'nacos_core_memory_share{instance="a"}', values: "0.9x20" }
+      - { series: 'nacos_core_tls_days_left{instance="a"}', values: "13x20" }
+      - { series: 'process_open_fds{job="nacos-core", instance="a"}', values: "900x20" }
+      - { series: 'process_max_fds{job="nacos-core", instance="a"}', values: "1000x20" }
+      - { series: 'process_open_fds{job="other", instance="b"}', values: "900x20" }
+      - { series: 'process_max_fds{job="other", instance="b"}', values: "1000x20" }
+      - { series: 'nacos_core_backup_age_seconds{instance="a"}', values: "7000+60x20" }
+      - { series: 'nacos_core_backup_interval_seconds{instance="a"}', values: "3600x20" }
+    alert_rule_test:
+      - { eval_time: 3m, alertname: NacosCoreBackupOverdue }
+      - { eval_time: 9m, alertname: NacosCoreDiskFull }
+      - eval_time: 11m
+        alertname: NacosCoreDiskFull
+        exp_alerts:
+          - exp_labels: { severity: critical, instance: a }
+            exp_annotations: { summary: "The disk of a is full, the node refuses changes" }
+      - eval_time: 11m
+        alertname: NacosCoreDiskSpaceLow
+        exp_alerts:
+          - exp_labels: { severity: warning, instance: a }
+            exp_annotations: { summary: "The disk of a has 5% free space" }
+      - eval_time: 11m
+        alertname: NacosCoreCertificateExpires
+        exp_alerts:
+          - exp_labels: { severity: warning, instance: a }
+            exp_annotations: { summary: "The certificate of a expires in 13 days" }
+      - eval_time: 11m
+        alertname: NacosCoreMemoryHigh
+        exp_alerts:
+          - exp_labels: { severity: warning, instance: a }
+            exp_annotations: { summary: "a has used 90% of the memory of its machine" }
+      - eval_time: 11m
+        alertname: NacosCoreFilesRunOut
+        exp_alerts:
+          - exp_labels: { severity: warning, job: nacos-core, instance: a }
+            exp_annotations: { summary: "a has opened 90% of the files that it may open" }
+      - eval_time: 11m
+        alertname: NacosCoreBackupOverdue
+        exp_alerts:
+          - exp_labels: { severity: warning, instance: a }
+            exp_annotations: { summary: "The newest backup is 2h 7m 40s old" }
+
+  - name: replication, pushes, heartbeats and tasks
+    interval: 1m
+    input_series:
+      - { series: 'nacos_core_raft_follower_lag{instance="a", member="b"}', values: "5000x20" }
+      - { series: 'nacos_core_raft_apply_lag{instance="a"}', values: "20000x20" }
+      - { series: 'nacos_core_pushes_total{job="j", instance="a", kind="service", result="failed"}', values: "0+50x20" }
+      - { series: 'nacos_core_pushes_total{job="j", instance="a", kind="service", result="acknowledged"}', values: "0+50x20" }
+      - { series: 'nacos_core_beats_missing{instance="a", next="removed"}', values: "30x20" }
+      - { series: 'nacos_core_beats_missing{instance="a", next="unhealthy"}', values: "30x20" }
+      - { series: 'nacos_core_beats_watched{instance="a"}', values: "100x20" }
+      - { series: 'nacos_core_beats_missing{instance="b", next="removed"}', values: "30x20" }
+      - { series: 'nacos_core_beats_watched{instance="b"}', values: "1000x20" }
+      - { series: 'nacos_core_task_failures_total{instance="a", task="dns"}', values: "0x5 1x15" }
+    alert_rule_test:
+      - eval_time: 12m
+        alertname: NacosCoreFollowerLagging
+        exp_alerts:
+          - exp_labels: { severity: warning, instance: a, member: b }
+            exp_annotations: { summary: "b misses 5000 entries of the log" }
+      - eval_time: 12m
+        alertname: NacosCoreApplyLagging
+        exp_alerts:
+          - exp_labels: { severity: warning, instance: a }
+            exp_annotations: { summary: "a has not applied 20000 committed entries" }
+      - eval_time: 18m
+        alertname: NacosCorePushesFail
+        exp_alerts:
+          - exp_labels: { severity: warning, job: j, instance: a }
+            exp_annotations: { summary: "Clients of a do not acknowledge 50% of the pushes" }
+      - eval_time: 12m
+        alertname: NacosCoreHeartbeatsMissing
+        exp_alerts:
+          - exp_labels: { severity: warning, instance: a }
+            exp_annotations:
+              summary: "30 addresses at a are about to be removed: their heartbeats stopped"
+      - eval_time: 12m
+        alertname: NacosCoreTaskFailed
+        exp_alerts:
+          - exp_labels: { severity: warning, instance: a, task: dns }
+            exp_annotations: { summary: "The part dns of a failed and was started again" }

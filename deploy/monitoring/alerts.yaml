@@ -1,0 +1,133 @@
+# Alert rules for Prometheus. docs/monitoring.md explains the response to each alert. The scrape job must be called
+# nacos-core, or its name must begin with it.
+groups:
+  - name: nacos-core
+    rules:
+      - alert: NacosCoreDown
+        expr: up{job=~"nacos-core.*"} == 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} does not answer Prometheus"
+
+      - alert: NacosCoreNotReady
+        expr: nacos_core_up == 0
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} runs but does not serve clients"
+
+      - alert: NacosCoreNoLeader
+        expr: nacos_core_raft_has_leader == 0
+        for: 30s
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} knows no leader and refuses changes of configurations"
+
+      - alert: NacosCoreIsolated
+        expr: nacos_core_distro_sees_majority == 0
+        for: 30s
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} is cut off from most members, its instance lists may be out of date"
+
+      - alert: NacosCoreDiskFull
+        expr: nacos_core_disk_full == 1
+        labels: { severity: critical }
+        annotations:
+          summary: "The disk of {{ $labels.instance }} is full, the node refuses changes"
+
+      - alert: NacosCoreDiskSpaceLow
+        expr: nacos_core_disk_free_bytes / nacos_core_disk_size_bytes < 0.1
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "The disk of {{ $labels.instance }} has {{ $value | humanizePercentage }} free space"
+
+      - alert: NacosCoreFollowerLagging
+        expr: min_over_time(nacos_core_raft_follower_lag[5m]) > 1000
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.member }} misses {{ $value }} entries of the log"
+
+      - alert: NacosCoreApplyLagging
+        expr: nacos_core_raft_apply_lag > 10000
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} has not applied {{ $value }} committed entries"
+
+      - alert: NacosCoreRequestsFail
+        expr: |
+          (
+            sum by (job, instance) (rate(http_server_requests_seconds_count{status=~"5..", job=~"nacos-core.*"}[5m]))
+            / sum by (job, instance) (rate(http_server_requests_seconds_count{job=~"nacos-core.*"}[5m]))
+          ) > 0.05
+          or
+          (
+            sum by (job, instance) (rate(grpc_server_requests_seconds_count{errorCode=~"5..", job=~"nacos-core.*"}[5m]))
+            / sum by (job, instance) (rate(grpc_server_requests_seconds_count{job=~"nacos-core.*"}[5m]))
+          ) > 0.05
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $value | humanizePercentage }} of the requests to {{ $labels.instance }} fail"
+
+      - alert: NacosCoreWritesSlow
+        expr: |
+          histogram_quantile(0.95, sum by (job, instance, le) (
+            rate(http_server_requests_seconds_bucket{method="POST", uri=~".*/cs/configs?", job=~"nacos-core.*"}[5m])
+            or rate(grpc_server_requests_seconds_bucket{requestClass="ConfigPublishRequest", job=~"nacos-core.*"}[5m])
+          )) > 1
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "One of 20 publications at {{ $labels.instance }} takes {{ $value | humanizeDuration }} or longer"
+
+      - alert: NacosCorePushesFail
+        expr: |
+          sum by (job, instance) (rate(nacos_core_pushes_total{result="failed"}[5m]))
+          / sum by (job, instance) (rate(nacos_core_pushes_total[5m])) > 0.1
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "Clients of {{ $labels.instance }} do not acknowledge {{ $value | humanizePercentage }} of the pushes"
+
+      - alert: NacosCoreHeartbeatsMissing
+        expr: |
+          sum without (next) (nacos_core_beats_missing{next="removed"}) > 10
+          and sum without (next) (nacos_core_beats_missing{next="removed"}) > 0.1 * nacos_core_beats_watched
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $value }} addresses at {{ $labels.instance }} are about to be removed: their heartbeats stopped"
+
+      - alert: NacosCoreTaskFailed
+        expr: increase(nacos_core_task_failures_total[10m]) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "The part {{ $labels.task }} of {{ $labels.instance }} failed and was started again"
+
+      - alert: NacosCoreBackupOverdue
+        expr: nacos_core_backup_age_seconds > 2 * nacos_core_backup_interval_seconds
+        labels: { severity: warning }
+        annotations:
+          summary: "The newest backup is {{ $value | humanizeDuration }} old"
+
+      - alert: NacosCoreCertificateExpires
+        expr: nacos_core_tls_days_left < 14
+        labels: { severity: warning }
+        annotations:
+          summary: "The certificate of {{ $labels.instance }} expires in {{ $value }} days"
+
+      - alert: NacosCoreMemoryHigh
+        expr: nacos_core_memory_share > 0.8
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} has used {{ $value | humanizePercentage }} of the memory of its machine"
+
+      - alert: NacosCoreFilesRunOut
+        expr: process_open_fds{job=~"nacos-core.*"} / process_max_fds > 0.8
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} has opened {{ $value | humanizePercentage }} of the files that it may open"

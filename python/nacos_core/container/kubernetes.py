@@ -1,0 +1,218 @@
+"""A node as a pod of a StatefulSet.
+
+The pod's DNS name identifies the member, because its address changes. When a pod starts for the first time, the size of
+the StatefulSet determines the members. When the StatefulSet is scaled down, a pod leaves the cluster before it stops.
+"""
+
+import http.client
+import json
+import logging
+import os
+import shutil
+import signal
+import ssl
+from collections.abc import Callable, MutableMapping
+from dataclasses import dataclass
+from pathlib import Path
+from typing import TYPE_CHECKING, Final
+
+import msgspec
+import trio
+
+from nacos_core.errors import DECODING_ERRORS, NacosCoreError, SettingsError
+from nacos_core.raft.configuration import EnrolMember, RemoveMember
+from nacos_core.system.identity import IDENTITY_FILE, Identity
+from nacos_core.system.storage import LOG_FOLDER
+
+if TYPE_CHECKING:
+    from nacos_core.node import Node
+
+_logger = logging.getLogger(__name__)
+
+ACCOUNT = Path("/var/run/secrets/kubernetes.io/serviceaccount")
+"""Folder with the certificate of the API server and the token of the pod."""
+LEFT_FILE: Final = "left-cluster"
+"""Marks the data folder of a member that has left its cluster. It must not return with this folder."""
+API_TIMEOUT_SECONDS: Final = 5.0
+LEAVE_SECONDS: Final = 30.0
+RETRY_SECONDS: Final = 0.2
+_RESPONSE_BYTES_MAX: Final = 1_000_000
+
+
+@dataclass(frozen=True, slots=True)
+class StatefulSet:
+    """The size of a StatefulSet: its pods have the numbers from ``first`` to ``first + count - 1``."""
+
+    count: int
+    first: int = 0
+    is_deleted: bool = False
+
+    def numbers(self) -> range:
+        """Return the numbers of the pods that should exist."""
+        return range(self.first, self.first + self.count)
+
+    def gives_up(self, number: int) -> bool:
+        """Return whether this pod was scaled away. A size of 0 only pauses all members, which keep their data."""
+        return not self.is_deleted and self.count > 0 and number not in self.numbers()
+
+
+def load_stateful_set(namespace: str, name: str) -> StatefulSet:
+    """Ask the API server of this pod's cluster for the size of a StatefulSet.
+
+    Raises:
+        OSError: there is no usable response.
+    """
+    host, port = os.environ.get("KUBERNETES_SERVICE_HOST", ""), os.environ.get("KUBERNETES_SERVICE_PORT", "443")
+    trust = ssl.create_default_context(cafile=str(ACCOUNT / "ca.crt"))
+    token = (ACCOUNT / "token").read_text().strip()
+    connection = http.client.HTTPSConnection(host, int(port), timeout=API_TIMEOUT_SECONDS, context=trust)
+    try:
+        path = f"/apis/apps/v1/namespaces/{namespace}/statefulsets/{name}"
+        connection.request("GET", path, headers={"Authorization": f"Bearer {token}", "Accept": "application/json"})
+        response = connection.getresponse()
+        body = response.read(_RESPONSE_BYTES_MAX)
+        if response.status == 404:
+            return StatefulSet(0, is_deleted=True)
+        if response.status != 200:
+            raise OSError(f"the API server answers {response.status}; the pod's service account needs the verb get")
+        found = json.loads(body)
+        spec = found["spec"]
+        first = int((spec.get("ordinals") or {}).get("start") or 0)
+        return StatefulSet(int(spec["replicas"]), first, "deletionTimestamp" in found["metadata"])
+    except (http.client.HTTPException, KeyError, TypeError, ValueError) as error:
+        raise OSError(f"the API server sent an invalid response: {error!r}") from None
+    finally:
+        connection.close()
+
+
+def prepare(environment: MutableMapping[str, str], data: Path, say: Callable[[str], None]) -> "Pod":
+    """Set the variables that make this pod a member of its cluster.
+
+    Raises:
+        SettingsError: a variable of the chart is missing.
+        OSError: the API server is needed and does not answer. The pod should start again later.
+    """
+    try:
+        pod, namespace = environment["POD_NAME"], environment["POD_NAMESPACE"]
+        name, service = environment["STATEFULSET_NAME"], environment["STATEFULSET_SERVICE"]
+        number = int(pod.removeprefix(f"{name}-"))
+    except KeyError as error:
+        raise SettingsError(f"{error.args[0]} is missing in the environment; the Helm chart sets it") from None
+    except ValueError:
+        raise SettingsError(f"POD_NAME={pod} is no pod of the StatefulSet {name}") from None
+    port = environment.get("NACOS_CORE_PORT", "8848")
+
+    def address(number: int) -> str:
+        return f"{name}-{number}.{service}.{namespace}.svc:{port}"
+
+    environment["NACOS_CORE_ADVERTISE"] = address(number)
+    if (data / LEFT_FILE).exists():
+        say("this member left the cluster when the StatefulSet was scaled down: it joins again as a new member")
+        _clear(data)
+    if not _is_member(data):
+        try:
+            found = load_stateful_set(namespace, name)
+        except OSError as error:
+            raise OSError(f"cannot read the size of StatefulSet {name}: {error}") from None
+        numbers = sorted({*found.numbers(), number})
+        environment["NACOS_CORE_CLUSTER"] = ",".join(map(address, numbers))
+    return Pod(namespace, name, number, data)
+
+
+def _is_member(data: Path) -> bool:
+    """Return whether the data folder belongs to a member of a cluster. The node reports a damaged folder."""
+    try:
+        return bool(msgspec.json.decode((data / IDENTITY_FILE).read_bytes(), type=Identity).cluster_id)
+    except FileNotFoundError:
+        return False
+    except (OSError, *DECODING_ERRORS):
+        return True
+
+
+def _clear(data: Path) -> None:
+    """Remove the log and the identity of a former member, and nothing else: the volume may contain backups.
+
+    The mark goes last, so that an interruption does not matter.
+    """
+    if (data / LOG_FOLDER).exists():
+        shutil.rmtree(data / LOG_FOLDER)
+    (data / IDENTITY_FILE).unlink(missing_ok=True)
+    (data / LEFT_FILE).unlink()
+
+
+class Pod:
+    """Companion of a node in a pod. See ``cli.Companion``."""
+
+    def __init__(self, namespace: str, stateful_set: str, number: int, data: Path) -> None:
+        self._namespace = namespace
+        self._stateful_set = stateful_set
+        self._number = number
+        self._data = data
+
+    async def accompany(self, node: "Node") -> None:
+        """Get a vote for a pod that was added later, and hand over the leadership at SIGUSR1, which preStop sends."""
+        with trio.open_signal_receiver(signal.SIGUSR1) as signals:
+            async with trio.open_nursery() as nursery:
+                nursery.start_soon(self._get_vote, node)
+                async for _ in signals:
+                    await self._hand_over(node)
+
+    async def before_stop(self, node: "Node") -> None:
+        """Leave the cluster if the StatefulSet was scaled down."""
+        try:
+            found = await trio.to_thread.run_sync(load_stateful_set, self._namespace, self._stateful_set)
+        except OSError as error:
+            _logger.warning("this node stays a member, because the size of its StatefulSet is unknown: %s", error)
+            return
+        if not found.gives_up(self._number):
+            return
+        with trio.move_on_after(LEAVE_SECONDS) as limit:
+            await self._hand_over(node)
+            await self._leave(node)
+        if limit.cancelled_caught:
+            _logger.error(
+                "this node could not leave its cluster within %d s: run `nacos-core cluster remove %s`",
+                LEAVE_SECONDS,
+                node.identity.node_id,
+            )
+
+    async def _get_vote(self, node: "Node") -> None:
+        own_id = node.identity.node_id
+        while node.cluster is not None:
+            configuration = node.raft.machine.state.configuration
+            member = None if configuration is None else configuration.find(own_id)
+            if member is not None and member.part != "learner":
+                return
+            try:
+                await node.cluster.change_members(EnrolMember(own_id))
+            except NacosCoreError as error:
+                _logger.debug("no vote yet: %s", error)
+            await trio.sleep(RETRY_SECONDS)
+
+    async def _hand_over(self, node: "Node") -> None:
+        if node.cluster is None or not node.raft.is_leader or node.raft.machine.is_alone:
+            return
+        try:
+            await node.cluster.hand_over("")
+        except NacosCoreError as error:
+            _logger.warning("cannot hand over the leadership: %s", error)
+
+    async def _leave(self, node: "Node") -> None:
+        own_id = node.identity.node_id
+        while node.cluster is not None:
+            state = node.raft.machine.state
+            if state.is_removed:
+                break
+            if state.configuration is not None and state.configuration.voters == (own_id,):
+                _logger.warning("this node is the last voter and stays a member")
+                return
+            try:
+                # The result precedes the commit, so ask until the removal is certain.
+                await node.cluster.change_members(RemoveMember(own_id))
+            except NacosCoreError as error:
+                if f"there is no node {own_id}" in str(error):
+                    break
+                _logger.debug("cannot leave yet: %s", error)
+            await trio.sleep(RETRY_SECONDS)
+        (self._data / LEFT_FILE).touch(mode=0o600)
+        _logger.info("left the cluster, because StatefulSet %s was scaled down", self._stateful_set)

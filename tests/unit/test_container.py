@@ -1,0 +1,183 @@
+"""The entry point of the container image: variables of the Nacos image, and the data folders of pods."""
+
+from __future__ import annotations
+
+import json
+import os
+import socket
+from typing import TYPE_CHECKING
+
+import pytest
+
+from nacos_core import settings
+from nacos_core.cluster.settings import cluster_settings
+from nacos_core.container import __main__ as container
+from nacos_core.container import kubernetes
+from nacos_core.container.kubernetes import LEFT_FILE, StatefulSet
+from nacos_core.container.variables import translate
+from nacos_core.errors import SettingsError
+
+if TYPE_CHECKING:
+    from pathlib import Path
+
+PUBLISHED_TOKEN = "SecretKey012345678901234567890123456789012345678901234567890123456789"
+CLUSTER_FILE = {
+    "PREFER_HOST_MODE": "hostname",
+    "NACOS_SERVERS": "nacos1:8848 nacos2:8848 nacos3:8848",
+    "MYSQL_SERVICE_HOST": "mysql",
+    "MYSQL_SERVICE_PASSWORD": "nacos",
+    "NACOS_AUTH_IDENTITY_KEY": "2222",
+    "NACOS_AUTH_IDENTITY_VALUE": "2xxx",
+    "NACOS_AUTH_TOKEN": PUBLISHED_TOKEN,
+}
+"""The variables in the example of a Nacos cluster with MySQL."""
+
+
+def load(environment: dict[str, str], own_host: str = "nacos2") -> tuple[settings.Settings, str]:
+    """Return the settings of a node in a container with these variables, and the messages."""
+    translation = translate(environment, lambda host: host == own_host)
+    merged = {"NACOS_CORE_HOST": "0.0.0.0"} | environment | translation.settings
+    return settings.load({}, merged), "\n".join(translation.notes)
+
+
+def test_container_without_variables_requires_authentication() -> None:
+    chosen, notes = load({})
+    assert (chosen.auth, chosen.insecure, notes) == (True, False, "")
+
+
+def test_standalone_file_of_nacos_starts_single_node_without_authentication() -> None:
+    chosen, notes = load({"MODE": "standalone", "NACOS_AUTH_TOKEN": PUBLISHED_TOKEN, "JVM_XMS": "512m"})
+    assert (chosen.auth, chosen.insecure, chosen.cluster) == (False, True, None)
+    assert "authentication is off" in notes
+    assert "JVM_XMS: not needed" in notes
+
+
+def test_cluster_file_of_nacos_starts_members_with_common_secret() -> None:
+    chosen, notes = load(CLUSTER_FILE)
+    found = cluster_settings(chosen)
+    assert found is not None
+    assert (found.own.name, [each.name for each in found.listed]) == (
+        "nacos2:8848",
+        ["nacos1:8848", "nacos2:8848", "nacos3:8848"],
+    )
+    assert chosen.cluster_secret == load(CLUSTER_FILE, "nacos3")[0].cluster_secret
+    assert "MYSQL_SERVICE_HOST, MYSQL_SERVICE_PASSWORD: not used" in notes
+    assert "mysql" not in notes, "values may be secret"
+
+
+def test_member_list_with_raft_ports_is_accepted() -> None:
+    environment = {"MEMBER_LIST": "10.0.0.1:8847?raft_port=8807,10.0.0.2", "NACOS_SERVER_IP": "10.0.0.2"}
+    chosen, _ = load(environment)
+    assert (chosen.cluster, chosen.advertise) == ("10.0.0.1:8847,10.0.0.2:8848", "10.0.0.2:8848")
+
+
+def test_authentication_needs_secret_that_is_not_published() -> None:
+    with_login = CLUSTER_FILE | {"NACOS_AUTH_ENABLE": "true"}
+    with pytest.raises(SettingsError, match="NACOS_AUTH_TOKEN is published"):
+        load(with_login)
+    chosen, _ = load(with_login | {"NACOS_AUTH_TOKEN": "c2VjcmV0IG9mIHRoaXMgY2x1c3Rlcg=="})
+    assert chosen.auth
+    assert not chosen.insecure
+    own = with_login | {"NACOS_CORE_CLUSTER_SECRET": "a secret of this server"}
+    assert load(own)[0].cluster_secret == b"a secret of this server"
+
+
+def test_container_outside_member_list_is_refused() -> None:
+    with pytest.raises(SettingsError, match=r"0 of the members .* are this container"):
+        load(CLUSTER_FILE, "other")
+
+
+@pytest.mark.parametrize(
+    ("name", "value", "message"),
+    [
+        ("NACOS_NEW_FEATURE", "1", "NACOS_NEW_FEATURE: unknown variable"),
+        ("SERVER_SERVLET_CONTEXTPATH", "/config", "SERVER_SERVLET_CONTEXTPATH=/config: not supported, the API is"),
+        ("SERVER_SERVLET_CONTEXTPATH", "/nacos", ""),
+        ("NACOS_PORT", "tcp://10.0.0.1:8848", ""),  # set by Kubernetes for a service named nacos
+        ("NACOS_CORE_PORT", "8848", ""),
+    ],
+)
+def test_variable_gets_one_clear_line_unless_it_changes_nothing(name: str, value: str, message: str) -> None:
+    notes = [note for note in translate({name: value}, bool).notes if "authentication" not in note]
+    assert len(notes) == (1 if message else 0)
+    assert message in "".join(notes)
+
+
+def test_settings_of_this_server_override_variables_of_nacos() -> None:
+    chosen, _ = load({"NACOS_APPLICATION_PORT": "8850", "NACOS_CORE_PORT": "8860", "NACOS_CORE_AUTH": "on"})
+    assert (chosen.port, chosen.auth, chosen.insecure) == (8860, True, False)
+    assert load({"NACOS_APPLICATION_PORT": "8850"})[0].port == 8850
+
+
+def test_own_host_is_recognized_without_sending() -> None:
+    assert container.is_own_host("127.0.0.1")
+    assert container.is_own_host(socket.gethostname())
+    assert not container.is_own_host("192.0.2.1")
+    assert not container.is_own_host("unknown.invalid")
+
+
+def test_foreign_data_folder_is_refused_with_remedy(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    container.check_data_folder(tmp_path)
+    monkeypatch.setattr(os, "access", lambda path, mode: False)  # these tests may run as root
+    with pytest.raises(SettingsError, match=r"chown -R \d+:\d+"):
+        container.check_data_folder(tmp_path)
+
+
+@pytest.mark.parametrize(
+    ("stateful_set", "leaving"),
+    [
+        (StatefulSet(3), [3, 4]),
+        (StatefulSet(0), []),  # paused: all members keep their data
+        (StatefulSet(3, is_deleted=True), []),
+        (StatefulSet(2, first=1), [0, 3, 4]),
+    ],
+)
+def test_pod_leaves_only_when_it_was_scaled_away(stateful_set: StatefulSet, leaving: list[int]) -> None:
+    assert [number for number in range(5) if stateful_set.gives_up(number)] == leaving
+
+
+def test_pod_asks_api_server_only_until_it_is_a_member(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    sizes = [StatefulSet(3)]
+    monkeypatch.setattr(kubernetes, "load_stateful_set", lambda namespace, name: sizes.pop())
+
+    def start() -> dict[str, str]:
+        pod = {"POD_NAME": "nacos-3", "POD_NAMESPACE": "prod"}
+        environment = pod | {"STATEFULSET_NAME": "nacos", "STATEFULSET_SERVICE": "members"}
+        kubernetes.prepare(environment, tmp_path, print)
+        return environment
+
+    first = start()
+    assert first["NACOS_CORE_ADVERTISE"] == "nacos-3.members.prod.svc:8848"
+    assert first["NACOS_CORE_CLUSTER"].count(",") == 3
+    (tmp_path / "node.json").write_text('{"node_id": "ab", "boot": 1, "cluster_id": "cd"}')
+    assert "NACOS_CORE_CLUSTER" not in start()
+    (tmp_path / LEFT_FILE).touch()
+    (tmp_path / "log").mkdir()
+    (tmp_path / "backups").mkdir()
+    sizes.append(StatefulSet(4))
+    assert "NACOS_CORE_CLUSTER" in start()
+    assert [path.name for path in tmp_path.iterdir()] == ["backups"]
+
+
+def test_pod_without_variables_of_chart_is_refused(tmp_path: Path) -> None:
+    with pytest.raises(SettingsError, match="POD_NAMESPACE is missing"):
+        kubernetes.prepare({"POD_NAME": "nacos-0"}, tmp_path, print)
+
+
+@pytest.mark.parametrize("name", ["NACOS_AUTH_ADMIN_ENABLE", "NACOS_AUTH_CONSOLE_ENABLE"])
+def test_switches_for_people_protect_the_console(name: str) -> None:
+    chosen, notes = load({"MODE": "standalone", name: "true"})
+    assert (chosen.auth, chosen.insecure) == ("console", True)
+    assert "only people log in" in notes
+    assert load({name: "true", "NACOS_AUTH_ENABLE": "true"})[0].auth is True
+
+
+def test_added_member_derives_the_same_secret() -> None:
+    grown = CLUSTER_FILE | {"NACOS_SERVERS": "nacos4 nacos3 nacos2 nacos1"}
+    assert load(grown, "nacos4")[0].cluster_secret == load(CLUSTER_FILE)[0].cluster_secret
+
+
+def test_messages_follow_the_log_format(monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]) -> None:
+    monkeypatch.setenv("NACOS_CORE_LOG_FORMAT", "json")
+    container.say("100%")
+    assert json.loads(capsys.readouterr().err)["message"] == "100%"

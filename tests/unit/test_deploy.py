@@ -1,0 +1,116 @@
+"""The files in deploy/ fit together and to this version. Rendering the chart needs helm."""
+
+from __future__ import annotations
+
+import json
+import re
+import subprocess
+import tomllib
+from pathlib import Path
+from typing import Any
+
+import pytest
+import yaml
+
+import nacos_core
+from nacos_core.container.variables import translate
+from nacos_core.settings import OPTIONS, OTHER_VARIABLES
+from support.examples import require
+
+DEPLOY = Path(__file__).parents[2] / "deploy"
+CHART = DEPLOY / "helm" / "nacos-core"
+VARIABLES = {f"NACOS_CORE_{option.name.upper()}" for option in OPTIONS} | {
+    f"NACOS_CORE_{name}" for name in OTHER_VARIABLES
+}
+
+
+def test_every_variable_in_deploy_exists() -> None:
+    files = [path for path in DEPLOY.rglob("*") if path.is_file()]
+    named = {name for path in files for name in re.findall(r"NACOS_CORE_[A-Z_]*[A-Z](?![A-Z_{<])", path.read_text())}
+    assert len(named) > 5
+    assert named - VARIABLES == set()
+
+
+def test_chart_has_version_of_package_and_schema_of_its_values() -> None:
+    chart = yaml.safe_load((CHART / "Chart.yaml").read_text())
+    assert chart["appVersion"] == nacos_core.__version__
+    schema = json.loads((CHART / "values.schema.json").read_text())["properties"]
+    values = yaml.safe_load((CHART / "values.yaml").read_text())
+    assert values.keys() - schema.keys() == set()
+    for name, value in values.items():
+        if isinstance(value, dict) and "properties" in schema[name]:
+            assert value.keys() == schema[name]["properties"].keys(), name
+
+
+def test_compose_file_starts_three_members() -> None:
+    services = yaml.safe_load((DEPLOY / "container" / "compose.yaml").read_text())["services"]
+    found = [
+        translate(service["environment"], lambda host, own=service["hostname"]: host == own)  # type: ignore[misc]
+        for service in services.values()
+    ]
+    assert len({each.settings["NACOS_CORE_ADVERTISE"] for each in found}) == 3
+    assert [each.notes for each in found] == [[]] * 3
+
+
+def render(*options: str) -> list[dict[str, Any]]:
+    require("helm")
+    command = ["helm", "template", "nacos-core", str(CHART), "--namespace", "prod", *options]
+    done = subprocess.run(command, capture_output=True, text=True, check=False)
+    assert done.returncode == 0, done.stderr
+    return [each for each in yaml.safe_load_all(done.stdout) if each]
+
+
+@pytest.mark.parametrize(
+    "options",
+    [
+        (),
+        ("--set-json", 'extraVolumes=[{"name":"a","emptyDir":{}}],extraVolumeMounts=[{"name":"a","mountPath":"/a"}]'),
+        ("--set", "replicaCount=1,persistence.enabled=false,auth.enabled=false,networkPolicy.enabled=false"),
+        ("--set", "replicaCount=5,auth.existingSecret=own,tls.secret=own,settings.log-level=debug"),
+        ("--set", "serviceMonitor.enabled=true,serviceMonitor.tokenSecret.name=own,service.type=LoadBalancer"),
+    ],
+)
+def test_chart_renders_valid_objects(options: tuple[str, ...]) -> None:
+    import kubernetes_validate  # slow to import
+
+    objects = render(*options)
+    for each in objects:
+        if each["kind"] != "ServiceMonitor":  # defined by the Prometheus operator
+            kubernetes_validate.validate(each, "1.31", strict=True)
+    (container,) = next(
+        each["spec"]["template"]["spec"]["containers"] for each in objects if each["kind"] == "StatefulSet"
+    )
+    named = {each["name"] for each in container["env"] if each["name"].startswith("NACOS_CORE_")}
+    assert named - VARIABLES == set()
+
+
+def test_chart_refuses_unknown_values() -> None:
+    with pytest.raises(AssertionError, match=r"replicas.* not allowed"):
+        render("--set", "replicas=3")
+
+
+def test_settings_of_a_values_file_reach_the_node(tmp_path: Path) -> None:
+    values = tmp_path / "values.yaml"
+    values.write_text("settings: {config-quota-bytes: 1048576, slow-request-ms: 0, auth: console}")
+    (pods,) = (each for each in render("--values", str(values)) if each["kind"] == "StatefulSet")
+    listed = pods["spec"]["template"]["spec"]["containers"][0]["env"]
+    found = {each["name"].removeprefix("NACOS_CORE_"): each.get("value") for each in listed}
+    expected = {"CONFIG_QUOTA_BYTES": "1048576", "SLOW_REQUEST_MS": "0", "AUTH": "console", "CLUSTER_TLS": "required"}
+    assert {name: found.get(name) for name in expected} == expected
+    assert len(found) == len(listed), "no variable is set twice"
+
+
+def test_alerts_select_the_job_of_a_release_with_any_name() -> None:
+    objects = render("--set", "fullnameOverride=registry,serviceMonitor.enabled=true,auth.enabled=false")
+    (monitor,) = (each for each in objects if each["kind"] == "ServiceMonitor")
+    (rule,) = monitor["spec"]["endpoints"][0]["relabelings"]
+    (selector,) = set(re.findall(r'job=~"([^"]+)"', (DEPLOY / "monitoring" / "alerts.yaml").read_text()))
+    assert rule["targetLabel"] == "job"
+    assert re.fullmatch(selector, rule["replacement"])
+
+
+def test_image_contains_every_extra_of_a_server() -> None:
+    """Nobody can add one later: the image has no pip."""
+    extras = tomllib.loads((DEPLOY.parent / "pyproject.toml").read_text())["project"]["optional-dependencies"]
+    (installed,) = re.findall(r"'\.\[(.*)]'", (DEPLOY / "container" / "Dockerfile").read_text())
+    assert extras.keys() - set(installed.split(",")) == {"yaml", "testing", "migrate"}

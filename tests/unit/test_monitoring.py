@@ -1,0 +1,148 @@
+"""Dashboard, alert rules and manual name only metrics that a server exports, and the manual explains all of them."""
+
+from __future__ import annotations
+
+import json
+import re
+import subprocess
+from dataclasses import replace
+from datetime import timedelta
+from pathlib import Path
+from typing import Any
+
+import pytest
+import trio
+import yaml
+
+from nacos_core.embedded_cluster import cluster_settings, run_cluster
+from support.examples import require
+from support.patience import PATIENCE_S
+from wire.client import GrpcConnection, call_http
+
+ROOT = Path(__file__).parents[2]
+CERTIFICATE = ROOT / "tests" / "support" / "localhost.pem"
+MONITORING = ROOT / "deploy" / "monitoring"
+MANUAL = (ROOT / "docs" / "monitoring.md").read_text()
+PARTS_OF_HISTOGRAMS = re.compile(r"(_seconds)_(bucket|sum|count)\b")
+
+SELECTOR = re.compile(r"([a-z]\w*)\{([^}]*)\}")
+QUERIES_OF_NACOS = """
+    nacos_monitor{name="configCount"} nacos_monitor{name="serviceCount"} nacos_monitor{name="ipCount"}
+    nacos_monitor{name="longPolling"} nacos_monitor{name="longConnection"} nacos_monitor{name="subscriberCount"}
+    nacos_monitor{module="naming",name="pushPendingTaskCount"} nacos_monitor{module="config",name="notifyClientTask"}
+    nacos_monitor{module="core",name="longConnection"} nacos_config_subscriber{} system_cpu_usage{}
+    http_server_requests_seconds_count{uri=~".*/cs/configs|.*/ns/instance.*"}
+    http_server_requests_seconds_sum{uri=~".*/cs/configs|.*/ns/instance.*"}
+    grpc_server_requests_seconds_count{requestClass=~".+"} grpc_server_requests_seconds_sum{requestClass=~".+"}
+"""
+"""Selectors of the queries in the published dashboard for Nacos 2.4 and newer, except those about the JVM."""
+
+
+@pytest.fixture(scope="module")
+def exported(tmp_path_factory: pytest.TempPathFactory) -> str:
+    """Return the metrics of the leader of a cluster with all features that have metrics."""
+    folder = tmp_path_factory.mktemp("monitoring")
+
+    def use_and_scrape(port: int) -> str:
+        form = {"dataId": "a", "group": "g", "content": "x"}
+        assert call_http(port, "POST", "/nacos/v1/cs/configs", form=form).text == "true"
+        assert call_http(port, "GET", "/nacos/v1/cs/configs", {"dataId": "a", "group": "g"}).text == "x"
+        with GrpcConnection(port + 1000) as connection:
+            connection.set_up()
+            connection.call("HealthCheckRequest", {})
+        while True:
+            text = call_http(port, "GET", "/nacos/actuator/prometheus").text
+            if "nacos_core_backup_age_seconds" in text:  # the leader has seen that there is no backup yet
+                return text
+
+    async def run() -> str:
+        settings = [
+            replace(
+                each,
+                data=folder / str(number),
+                health_check_networks="10.0.0.0/8",
+                backup_every=timedelta(hours=1),
+                backup_folder=folder,
+                tls_cert=CERTIFICATE,
+                tls_key=CERTIFICATE,
+                tls="optional",
+            )
+            for number, each in enumerate(cluster_settings(2, election_timeout_ms=500))
+        ]
+        with trio.fail_after(PATIENCE_S):
+            async with run_cluster(settings) as cluster:
+                await cluster.start_all()
+                port = (await cluster.leader()).http_port
+                assert port is not None
+                return await trio.to_thread.run_sync(use_and_scrape, port)
+
+    return trio.run(run)
+
+
+@pytest.fixture(scope="module")
+def names(exported: str) -> set[str]:
+    return set(re.findall(r"^# TYPE (\w+)", exported, re.MULTILINE))
+
+
+def expressions(node: Any) -> list[str]:
+    """Return all values of ``expr`` in a parsed file."""
+    children = node.values() if isinstance(node, dict) else node if isinstance(node, list) else ()
+    own = [node["expr"]] if isinstance(node, dict) and "expr" in node else []
+    return own + [found for child in children for found in expressions(child)]
+
+
+def metrics_in(expression: str) -> set[str]:
+    text = re.sub(r'"[^"]*"', "", expression)
+    found = set(re.findall(r"\b(?:nacos|http|grpc|process|system)_\w+", text))
+    return {PARTS_OF_HISTOGRAMS.sub(r"\1", name) for name in found}
+
+
+@pytest.mark.parametrize("file", ["dashboard.json", "alerts.yaml"])
+def test_dashboard_and_rules_query_exported_metrics(file: str, names: set[str]) -> None:
+    queried = expressions(yaml.safe_load((MONITORING / file).read_text()))
+    assert len(queried) > 10
+    assert set().union(*map(metrics_in, queried)) - names == set()
+
+
+def test_manual_explains_every_exported_metric(names: set[str]) -> None:
+    own = MANUAL.partition("## Metrics of a node")[2].partition("## Metrics of the process")[0]
+    rows = re.findall(r"^\| (`.*?`) \|", own, re.MULTILINE)
+    explained = {f"nacos_core_{name}" for row in rows for name in re.findall(r"`(\w+)`", row)}
+    rest = MANUAL.replace(own, "").replace("http_sd_configs", "")
+    others = set(re.findall(r"`((?:nacos|http|grpc|process|system)_\w+)`", rest))
+    assert explained | others == names
+
+
+def test_manual_explains_every_alert() -> None:
+    groups = yaml.safe_load((MONITORING / "alerts.yaml").read_text())["groups"]
+    alerts = [rule["alert"] for group in groups for rule in group["rules"]]
+    assert re.findall(r"^\| `(NacosCore\w+)` \|", MANUAL, re.MULTILINE) == alerts
+
+
+def test_queries_of_dashboards_for_nacos_find_samples(exported: str) -> None:
+    samples = [(name, dict(re.findall(r'(\w+)="([^"]*)"', labels))) for name, labels in SELECTOR.findall(exported)]
+    samples += [(name, {}) for name in re.findall(r"^(\w+) ", exported, re.MULTILINE)]
+    for name, conditions in SELECTOR.findall(QUERIES_OF_NACOS):
+        wanted = re.findall(r'(\w+)=~?"([^"]*)"', conditions)
+        assert any(
+            name == found and all(re.fullmatch(pattern, labels.get(label, "")) for label, pattern in wanted)
+            for found, labels in samples
+        ), f"{name}{{{conditions}}}"
+
+
+def test_queries_of_the_dashboard_are_unique() -> None:
+    panels = json.loads((MONITORING / "dashboard.json").read_text())["panels"]
+    assert len({panel["id"] for panel in panels}) == len(panels)
+
+
+def test_rules_fire_as_expected() -> None:
+    require("promtool")
+    done = subprocess.run(
+        ["promtool", "test", "rules", "alerts-test.yaml"],
+        cwd=MONITORING,
+        capture_output=True,
+        text=True,
+        timeout=PATIENCE_S,
+        check=False,
+    )
+    assert done.returncode == 0, done.stdout + done.stderr
