@@ -1,18 +1,58 @@
-"""A naming and configuration server that speaks the Nacos wire protocols.
+"""A service discovery and configuration server that speaks the Nacos wire protocols, and a client for it.
 
-``async with nacos_core.open_node(port=0) as node:`` runs a node inside any trio program, ``open_cluster(3)`` a whole
-cluster; ``open_client(...)`` talks to a running one, from trio and from asyncio; ``python -m nacos_core`` runs a node
-as a process.
+Clients, also for Nacos itself:
+    connect         connect to a running server from any program; returns a BlockingClient
+    open_client     the same for trio and asyncio; provides a Client
+    Config          a configuration
+    Service         a service with its instances, each an Instance
+    client          module with the other types of clients
+
+Servers; ``python -m nacos_core`` runs one as a process:
+    testing         module with servers for tests
+    open_node       run a node inside a trio program; provides a Node
+    open_cluster    run several nodes; provides an EmbeddedCluster
+    Settings        all options of a node
+
+Errors; NacosCoreError is the base class of all:
+    AccessDenied        wrong user name or password, or missing permission
+    AlreadyExists       a configuration was to be created, but exists
+    CasMismatch         a configuration has changed since it was read
+    ClientClosed        the client was closed before the response
+    CommandRefused      a node refused a write when it was applied; nothing was changed
+    InvalidParameter    a node refused a name or a value
+    MembershipRefused   the members of a cluster cannot be changed like this, or not now
+    NotFound            the object of an administrative request does not exist
+    NotReady            no leader accepts writes at the moment; nothing was written
+    OutcomeUnknown      a write was sent but not confirmed; it may have been applied
+    Overloaded          too many writes are pending; nothing was written
+    ServerRefused       the server refused the request of a client
+    SettingsError       an argument or a setting is invalid
+    StartError          a node cannot start
+    Unreachable         no server responded to a client; nothing was changed
 """
 
 from importlib import import_module
 from typing import TYPE_CHECKING, Final
 
 if TYPE_CHECKING:
+    from nacos_core import client, testing
     from nacos_core._core import __version__
-    from nacos_core.client import Client, open_client
+    from nacos_core.client import (
+        AccessDenied,
+        Client,
+        ClientClosed,
+        Config,
+        Instance,
+        NotFound,
+        ServerRefused,
+        Service,
+        Unreachable,
+        open_client,
+    )
+    from nacos_core.client.blocking import BlockingClient, connect
     from nacos_core.embedded_cluster import EmbeddedCluster, open_cluster
     from nacos_core.errors import (
+        AlreadyExists,
         CasMismatch,
         CommandRefused,
         InvalidParameter,
@@ -22,54 +62,71 @@ if TYPE_CHECKING:
         OutcomeUnknown,
         Overloaded,
         SettingsError,
+        StartError,
     )
     from nacos_core.node import Node, open_node
     from nacos_core.settings import Settings
 
 __all__ = [
+    "AccessDenied",
+    "AlreadyExists",
+    "BlockingClient",
     "CasMismatch",
     "Client",
+    "ClientClosed",
     "CommandRefused",
+    "Config",
     "EmbeddedCluster",
+    "Instance",
     "InvalidParameter",
     "MembershipRefused",
     "NacosCoreError",
     "Node",
+    "NotFound",
     "NotReady",
     "OutcomeUnknown",
     "Overloaded",
+    "ServerRefused",
+    "Service",
     "Settings",
     "SettingsError",
+    "StartError",
+    "Unreachable",
     "__version__",
+    "client",
+    "connect",
     "open_client",
     "open_cluster",
     "open_node",
+    "testing",
 ]
 
 _MODULES: Final = {
-    "Client": "client",
-    "EmbeddedCluster": "embedded_cluster",
-    "Node": "node",
+    **dict.fromkeys(("AccessDenied", "ClientClosed", "NotFound", "ServerRefused", "Unreachable"), "client.errors"),
+    **dict.fromkeys(("BlockingClient", "connect"), "client.blocking"),
+    **dict.fromkeys(("Client", "Config", "open_client"), "client"),
+    **dict.fromkeys(("EmbeddedCluster", "open_cluster"), "embedded_cluster"),
+    **dict.fromkeys(("Instance", "Service"), "naming.model"),
+    **dict.fromkeys(("Node", "open_node"), "node"),
     "Settings": "settings",
     "__version__": "_core",
-    "open_client": "client",
-    "open_cluster": "embedded_cluster",
-    "open_node": "node",
+    "client": "",
+    "testing": "",
 }
-"""Where public names are defined; all others are in ``errors``."""
+"""Modules that define the public names; empty: the name is a module. All others are defined in ``errors``."""
 
 
 def __dir__() -> list[str]:
-    return sorted({*globals(), *__all__})
+    return sorted({*(name for name in globals() if name.startswith("__")), *__all__})
 
 
 def __getattr__(name: str) -> object:
-    """Import what is asked for: a command for a running server must not load a node, nor a node the client."""
-    if name in __all__:
-        value = getattr(import_module(f"nacos_core.{_MODULES.get(name, 'errors')}"), name)
+    """Import public names on first use: commands for a running server then load no node, and a node loads no client."""
+    if name in __all__ and (module := _MODULES.get(name, "errors")):
+        value = getattr(import_module(f"nacos_core.{module}"), name)
         globals()[name] = value
         return value
-    if not name.startswith("__"):  # submodules, which programs may use without importing each of them
+    if not name.startswith("__"):  # submodules: programs may use them without an import of their own
         try:
             return import_module(f"nacos_core.{name}")
         except ModuleNotFoundError as error:

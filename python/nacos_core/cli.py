@@ -1,6 +1,6 @@
-"""The command line: it hands over to one of the commands, or reads the settings and runs one node.
+"""The command line: runs one of the commands, or reads the settings and runs a node.
 
-The parts of a node are imported where they are used: commands for a running server must not wait for them.
+Functions import the parts of a node where they use them, because commands for a running server must start fast.
 """
 
 import logging
@@ -8,10 +8,12 @@ import os
 import re
 import sys
 from io import TextIOWrapper
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Final, Protocol
 
 from nacos_core.errors import NacosCoreError, SettingsError
-from nacos_core.printable import to_line, to_lines
+from nacos_core.system.logs import OneLine as OneLine
+from nacos_core.system.logs import log_to_stderr as log_to_stderr
+from nacos_core.tools import SUMMARIES, TOOLS
 
 if TYPE_CHECKING:
     import argparse
@@ -20,43 +22,24 @@ if TYPE_CHECKING:
     from nacos_core.settings import Option, Settings
 
 
-TOOLS = {
-    "cluster": "nacos_core.tools.cluster",
-    "completion": "nacos_core.tools.completion",
-    "config": "nacos_core.tools.config",
-    "namespace": "nacos_core.tools.namespace",
-    "naming": "nacos_core.tools.naming",
-    "simulate": "nacos_core.simulation.command",
-}
-"""Commands with arguments of their own, by module."""
-SUMMARIES: Final = {
-    "serve": "run a node; this is the default",
-    "config": "read, publish, list, compare, roll back, export and import configurations",
-    "naming": "register and list instances of services, and watch them",
-    "namespace": "list, add and remove namespaces",
-    "cluster": "list, add and remove members of a cluster, and hand over its lead",
-    "completion": "print the completion script for bash or zsh",
-    "simulate": "test a simulated cluster; for developers",
-}
-"""What each command does, in the order of the help."""
+_logger = logging.getLogger("nacos_core")
+
 INTERRUPTED: Final = 130
-"""The exit code after Ctrl-C, as shells have it (128 and the number of the signal)."""
+"""Exit code after Ctrl-C, by the convention of shells: 128 plus the signal number."""
 
 
-class OneLine(logging.Formatter):
-    """A record takes one line, so that nothing that a client sends looks like another one; a traceback is indented."""
+class Companion(Protocol):
+    """Work beside a node, for example for the platform that runs it."""
 
-    def formatMessage(self, record: logging.LogRecord) -> str:
-        """The line, with control characters as Python writes them."""
-        return to_line(super().formatMessage(record))
+    async def accompany(self, node: "Node") -> None:
+        """Run while the node serves clients. Cancelled when it is to stop."""
 
-    def formatException(self, ei: "logging._SysExcInfoType") -> str:
-        """The lines of the traceback."""
-        return to_lines(super().formatException(ei)).replace("\n", "\n  ")
+    async def before_stop(self, node: "Node") -> None:
+        """Prepare the end of the node, which still serves clients."""
 
 
 def build_parser() -> "argparse.ArgumentParser":
-    """Every option is left out of the result when it is not given, so that lesser sources can say."""
+    """Build the parser of ``serve``. Its result omits options that were not given, so that other sources apply."""
     import argparse
 
     from nacos_core import settings
@@ -66,11 +49,11 @@ def build_parser() -> "argparse.ArgumentParser":
     parser = Parser(
         prog="nacos-core",
         usage="%(prog)s [COMMAND] [OPTIONS]",
-        description="A naming and configuration server that speaks the Nacos wire protocols.\n\n"
-        f"commands; each of them has a --help of its own:\n{summaries}",
-        epilog="Each option of serve is also read from NACOS_CORE_<OPTION> in the environment and from the TOML file\n"
-        "of --config. The administrator's password is that of NACOS_CORE_ADMIN_PASSWORD; without it, one is made\n"
-        "up and printed at the first start.",
+        description="Service discovery and configuration server for Nacos clients.\n\n"
+        f"commands (each has its own --help):\n{summaries}",
+        epilog="Each option of serve can also be set by NACOS_CORE_<OPTION> in the environment and in the TOML file\n"
+        "of --config. NACOS_CORE_ADMIN_PASSWORD sets the administrator's password; without it, the first start\n"
+        "generates a password and prints it.",
         formatter_class=argparse.RawDescriptionHelpFormatter,
         allow_abbrev=False,
     )
@@ -82,17 +65,21 @@ def build_parser() -> "argparse.ArgumentParser":
             action = "append" if option.is_list else "store"
             parser.add_argument(_flag(option), action=action, metavar=option.metavar, help=option.help)
     parser.add_argument("--config", metavar="FILE", help="TOML file with the same options")
-    parser.add_argument("--version", action="store_true", help="print the version and leave")
+    parser.add_argument("--version", action="store_true", help="print the version and exit")
     return parser
 
 
-def main(arguments: list[str] | None = None) -> int:
-    """Runs until SIGTERM or Ctrl-C. Gives the exit code: 0 clean, 1 the node failed, 2 wrong settings."""
+def main(arguments: list[str] | None = None, companion: Companion | None = None) -> int:
+    """Run the command line until it ends, SIGTERM or Ctrl-C. ``companion`` works beside the node of ``serve``.
+
+    Returns:
+        0: success; 1: the node failed; 2: invalid settings. Commands have their own exit codes (``tools.remote``).
+    """
     arguments = sys.argv[1:] if arguments is None else arguments
     if arguments and arguments[0] in TOOLS:
         return _use(arguments[0], arguments[1:])
     from nacos_core import limits, settings
-    from nacos_core.memory import return_large_buffers
+    from nacos_core.system.memory import return_large_buffers
 
     parser = build_parser()
     _check_command(parser, arguments)
@@ -103,20 +90,24 @@ def main(arguments: list[str] | None = None) -> int:
 
         print(f"nacos-core {__version__}")
         return 0
+    log_format = "text"
     try:
         chosen = settings.load(flags, os.environ)
-        log = logging.StreamHandler(sys.stderr)
-        log.setFormatter(OneLine("%(asctime)s %(levelname)s %(name)s: %(message)s"))
-        logging.basicConfig(level=chosen.log_level.upper(), handlers=[log])
+        log_format = chosen.log_format
+        log_to_stderr(chosen.log_level, chosen.log_format)
         return_large_buffers()
         sys.setswitchinterval(limits.SWITCH_SECONDS)
-        return _run(chosen)
-    except SettingsError as error:
-        print(f"nacos-core: {error}", file=sys.stderr)
-        return 2
+        return _run(chosen, companion)
     except (NacosCoreError, OSError) as error:
-        print(f"nacos-core: {error}", file=sys.stderr)
-        return 1
+        _report_failure(str(error), log_format)
+        return 2 if isinstance(error, SettingsError) else 1
+
+
+def _report_failure(reason: str, log_format: str) -> None:
+    if log_format == "json":
+        _logger.critical(reason)
+    else:
+        print(f"nacos-core: {reason}", file=sys.stderr)
 
 
 def _check_command(parser: "argparse.ArgumentParser", arguments: list[str]) -> None:
@@ -124,11 +115,11 @@ def _check_command(parser: "argparse.ArgumentParser", arguments: list[str]) -> N
         return
     from nacos_core.tools.parser import guess_command
 
-    parser.error(f"there is no command {arguments[0]!r}{guess_command(arguments)}")
+    parser.error(f"unknown command {arguments[0]!r}{guess_command(arguments)}")
 
 
 def _check_flags(parser: "argparse.ArgumentParser", arguments: list[str]) -> None:
-    """Before argparse does, which takes the value behind an unknown flag for the command and names that."""
+    """Report an unknown option. argparse would take its value for the command and report that instead."""
     from nacos_core import settings
 
     known = ["--config", "--help", "--version", "-h", *(_flag(option) for option in settings.OPTIONS)]
@@ -136,7 +127,7 @@ def _check_flags(parser: "argparse.ArgumentParser", arguments: list[str]) -> Non
         if re.match(r"--?[A-Za-z]", name) and name not in known:
             from nacos_core.tools.parser import guess_option
 
-            parser.error(f"there is no option {name}{guess_option(name, known)}")
+            parser.error(f"unknown option {name}{guess_option(name, known)}")
 
 
 def _flag(option: "Option") -> str:
@@ -147,91 +138,132 @@ def _use(tool: str, arguments: list[str]) -> int:
     from importlib import import_module
 
     if isinstance(sys.stdout, TextIOWrapper):
-        sys.stdout.reconfigure(encoding="utf-8")  # as contents and JSON are, whatever the locale says
+        sys.stdout.reconfigure(encoding="utf-8")  # configurations and JSON are UTF-8 in any locale
     try:
         code: int = import_module(TOOLS[tool]).main(arguments)
         sys.stdout.flush()
         return code
-    except KeyboardInterrupt:  # before the tool heeds signals itself
+    except KeyboardInterrupt:  # before the command handles signals itself
         return INTERRUPTED
-    except BrokenPipeError:  # whoever read this has seen enough
+    except BrokenPipeError:  # the reader of the pipe has closed it
         _drop_output()
         return 0
 
 
-def _run(chosen: "Settings") -> int:
-    import trio
+def _run(chosen: "Settings", companion: Companion | None) -> int:
+    from nacos_core.system.memory import pause_gc
 
-    from nacos_core._core import LogError, LogFailed
-    from nacos_core.resources import raise_descriptor_limit
+    with pause_gc():
+        import trio
+
+        import nacos_core.node  # noqa: F401 - most of the start is this import
+        from nacos_core._core import LogError, LogFailed
+        from nacos_core.system.resources import raise_descriptor_limit
 
     raise_descriptor_limit()
     try:
-        trio.run(_serve, chosen)
+        trio.run(_serve, chosen, companion)
     except LogFailed as error:
-        print(f"nacos-core: the log cannot be used any more, so the node has stopped: {error}", file=sys.stderr)
+        _report_failure(f"the node stopped, as the log cannot be used any more: {error}", chosen.log_format)
         return 1
     except LogError as error:
-        print(f"nacos-core: {error}", file=sys.stderr)
+        _report_failure(str(error), chosen.log_format)
         return 1
     return 0
 
 
-async def _serve(chosen: "Settings") -> None:
+async def _serve(chosen: "Settings", companion: Companion | None) -> None:
     import signal
 
     import trio
 
-    from nacos_core import clock
-    from nacos_core.memory import keep_what_is_there
     from nacos_core.node import run_node
+    from nacos_core.system.memory import freeze_gc
+    from nacos_core.system.service_manager import notify
 
     serving: trio.CancelScope | None = None
 
     async def stop_at_a_signal() -> None:
         async for number in signals:
-            logging.getLogger("nacos_core").debug("%s: stopping", signal.Signals(number).name)
+            _logger.debug("%s: stopping", signal.Signals(number).name)
+            notify("STOPPING=1")
             if serving is None or serving.cancel_called:
                 nursery.cancel_scope.cancel()
             else:
-                serving.cancel()  # the node goes on until its block has ended: a leader hands over first
+                serving.cancel()  # the node stops in order: a leader first transfers its leadership
 
     failure: Exception | None = None
     with trio.open_signal_receiver(signal.SIGTERM, signal.SIGINT) as signals:
-        # From before the node starts: the replay of a long log takes its time, and can be ended like all else.
+        # Receive signals before the node starts, because the replay of a long log takes time and must be interruptible.
         async with trio.open_nursery() as nursery:
             nursery.start_soon(stop_at_a_signal)
             try:
-                async with run_node(chosen, announce=_announce_addresses) as node:
+                async with run_node(chosen, announce=_announce) as node:
                     if node.generated_password is not None:
-                        _say(f"password of the administrator nacos, shown only now: {node.generated_password}")
-                    _say(f"ready in {clock.process_age_ms()} ms")
-                    keep_what_is_there()
+                        say(f"password of the administrator nacos (shown only once): {node.generated_password}")
+                    _announce_ready(chosen.log_format)
+                    notify(f"READY=1\nSTATUS=serving clients on port {node.http_port}")
+                    freeze_gc()
                     with trio.CancelScope() as serving:
+                        if companion is not None:
+                            await companion.accompany(node)
                         await trio.sleep_forever()
+                    if companion is not None:
+                        await companion.before_stop(node)
             except Exception as error:
-                failure = error  # raised below as it is, not within the group of the nursery
+                failure = error  # raised below, because the nursery would wrap it in an exception group
             nursery.cancel_scope.cancel()
     if failure is not None:
         raise failure
 
 
-def _announce_addresses(node: "Node") -> None:
+_AUTHENTICATION: Final = {True: "on", False: "off", "console": "on for people, off for applications"}
+
+
+def _announce(node: "Node") -> None:
+    """Show version, addresses and settings: one log record for machines, some lines for people."""
     from nacos_core import __version__
+    from nacos_core.settings import changed_options
 
     host = f"[{node.host}]" if ":" in node.host else node.host
-    _say(f"nacos-core {__version__}")
-    _say(f"HTTP http://{host}:{node.http_port}/nacos, gRPC {host}:{node.grpc_port}")
+    scheme = "http" if node.settings.tls_cert is None else "https"
+    http, grpc, data = f"{scheme}://{host}:{node.http_port}/nacos", f"{host}:{node.grpc_port}", str(node.data.resolve())
+    changed = changed_options(node.settings)
+    if not sys.stderr.isatty():
+        _logger.info(
+            "nacos-core %s starts: HTTP %s, gRPC %s, data folder %s, settings %s",
+            __version__,
+            http,
+            grpc,
+            data,
+            " ".join(f"{name}={value}" for name, value in changed.items()) or "as by default",
+            extra={"fields": {"version": __version__, "http": http, "grpc": grpc, "data": data, "settings": changed}},
+        )
+    if node.settings.log_format == "json":
+        return
+    say(f"nacos-core {__version__}")
+    say(f"HTTP {http}, gRPC {grpc}{' with TLS' if scheme == 'https' else ''}")
     if node.dns_port is not None:
-        _say(f"DNS {host}:{node.dns_port}, names end with .nacos")
-    _say(f"data folder {node.data.resolve()}")
-    _say(f"authentication {'on' if node.settings.auth else 'off'}")
+        say(f"DNS {host}:{node.dns_port}, names end with .nacos")
+    say(f"data folder {data}")
+    say(f"authentication {_AUTHENTICATION[node.settings.auth]}")
 
 
-def _say(line: str) -> None:
+def _announce_ready(log_format: str) -> None:
+    from nacos_core.system import clock
+
+    line = f"ready in {clock.process_age_ms()} ms"
+    if log_format == "json":
+        _logger.info(line)
+    else:
+        say(line)
+
+
+def say(line: str) -> None:
+    """Print a line. Continue if the reader of the pipe has closed it."""
     try:
         print(line, flush=True)
-    except BrokenPipeError:  # whoever started the node wanted to know no more: it goes on
+    except BrokenPipeError:
         _drop_output()
 
 

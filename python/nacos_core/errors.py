@@ -1,4 +1,4 @@
-"""What can go wrong, by what the caller can do about it."""
+"""Errors, grouped by how the caller can react."""
 
 from enum import Enum
 from typing import Final
@@ -6,105 +6,104 @@ from typing import Final
 import msgspec
 
 DECODING_ERRORS: Final = (msgspec.MsgspecError, ValueError, OverflowError, RecursionError)
-"""What decoders of msgspec raise: their own errors, UnicodeDecodeError for text that is not UTF-8, OverflowError for
-numbers, and RecursionError for values that are nested too deeply."""
+"""Errors of msgspec decoders: its own ones, invalid UTF-8, numbers that are too large, and values nested too deeply."""
 
 
 class NacosCoreError(Exception):
-    """Base of every error that this package raises on purpose."""
+    """Base class of all errors that this package raises deliberately."""
 
 
 class SettingsError(NacosCoreError):
-    """A setting is unknown, has a wrong value, or does not fit another one; the message names it."""
+    """A setting is unknown, invalid, or in conflict with another one. The message names it."""
 
 
 class StartError(NacosCoreError):
-    """The node cannot start: an address is taken, or a file of the data folder cannot be used."""
+    """The node cannot start. An address may be in use, or a file in the data folder unusable."""
 
 
 class WrongAddress(SettingsError, ValueError):
-    """The name of a member, or the list of members, cannot be used; the message names what is wrong with which."""
+    """The address of a member, or the list of members, is invalid. The message says why."""
 
 
 class FrameError(NacosCoreError):
-    """A peer sent bytes that are no frame of this protocol: its connection is closed."""
+    """A peer sent an invalid frame. Its connection is closed."""
 
 
 class PeerUnreachable(NacosCoreError):
-    """There is no connection to that peer: nothing was sent, try again later."""
+    """There is no connection to the peer. Nothing was sent. Try again later."""
 
 
 class HandshakeRefused(PeerUnreachable):
-    """One side refused the other as a peer; the message says why."""
+    """One side refused the other during the handshake. The message says why."""
 
 
 class CallRefused(NacosCoreError):
-    """The peer answered that it does not do what was asked, in its own words."""
+    """The peer refused a request. The message is the peer's."""
 
 
 class InvalidParameter(NacosCoreError, ValueError):
-    """A name or value that the protocol does not allow, in the words that clients know."""
+    """A name or value is invalid. The message is the one that clients of the protocol know."""
 
 
 class Denied(NacosCoreError):
-    """Who asks has not the right to do that; the message names the right that is missing."""
+    """The user lacks a permission. The message names it."""
 
 
 class NotReady(NacosCoreError):
-    """No leader accepts writes at the moment: nothing was written, try again later."""
+    """No leader accepts writes at the moment. Nothing was written. Try again later."""
 
 
 class Overloaded(NacosCoreError):
-    """Too much is waiting to be written: nothing was written, try again later."""
+    """Too many writes are pending. Nothing was written. Try again later."""
 
 
 class DiskFull(NotReady):
-    """The disk has no room for the write: nothing was written. Writes are accepted again once there is room."""
+    """The disk is full. Nothing was written. The node accepts writes again when there is free space."""
 
 
 class ApplyFailed(NacosCoreError):
-    """An entry of the log could not be applied: the stores are not what the log says, and the node must stop."""
+    """An entry of the log could not be applied. The state no longer matches the log, so the node must stop."""
 
 
 class OutcomeUnknown(NacosCoreError):
-    """The node stopped before it knew: the write may or may not be there after the next start."""
+    """The node stopped or the connection ended before the result was known. The write may or may not take effect."""
 
 
 class MembershipRefused(NacosCoreError):
-    """The members of the cluster cannot be changed like that, or not now; the message says why."""
+    """The membership of the cluster cannot be changed like this, or not now. The message says why."""
 
 
 class CommandRefused(NacosCoreError):
-    """A command that was committed and makes no sense where it stands in the log: it changed nothing."""
+    """A committed command was refused when it was applied. It changed nothing."""
 
 
 class CasMismatch(CommandRefused):
-    """Compare-and-set: the configuration is no longer the one that the caller has seen."""
+    """Compare-and-set failed: the configuration has changed since the caller read it."""
 
     def __init__(self) -> None:
         super().__init__("Cas publish fail, server md5 may have changed.")
 
 
 class TooManyGrays(CommandRefused):
-    """A configuration has as many gray releases as it may have; the message names the limit."""
+    """A configuration has the maximum number of gray releases. The message names the limit."""
 
 
 class GrayAbsent(CommandRefused):
-    """There is no gray release of that name; the message names it."""
+    """There is no gray release with this name. The message names it."""
 
 
 class QuotaLevel(Enum):
-    """Whose quota it is."""
+    """Scope of a quota."""
 
     CLUSTER = "cluster"
     NAMESPACE = "namespace"
     GROUP = "group"
     SIZE = "size"
-    """Of one content."""
+    """Size of one content."""
 
 
 class OverQuota(CommandRefused):
-    """There would be more configurations, or a larger one, than there may be; the message names limit and value."""
+    """A write would exceed a quota for the number or the size of configurations. The message names limit and value."""
 
     def __init__(self, level: QuotaLevel, text: str) -> None:
         super().__init__(text)
@@ -112,7 +111,7 @@ class OverQuota(CommandRefused):
 
 
 class AlreadyExists(CommandRefused):
-    """Create-only publication of a configuration that exists."""
+    """A create-only publication of a configuration that exists."""
 
     def __init__(self) -> None:
         super().__init__("config already exist")

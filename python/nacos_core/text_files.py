@@ -1,14 +1,14 @@
-"""Text as people save it: with a byte-order mark, in UTF-16, or in a legacy encoding, which is refused.
+"""Decodes text files: with a byte-order mark, in UTF-8 or UTF-16. Legacy encodings are refused.
 
-Every text that comes from a file is decoded here: contents, schemas, settings and the files of archives. Line ends stay
-as they are, so that the md5 of a content is that of its file.
+All text from files is decoded here: contents, schemas, settings, and files in archives. Line endings stay as they are,
+so that a content has the same md5 as its file.
 """
 
 import codecs
 import re
 from typing import Final, NamedTuple
 
-_MARKS: Final = (  # UTF-32 first: its mark begins with that of UTF-16
+_MARKS: Final = (  # UTF-32 first, because its mark starts with that of UTF-16
     (codecs.BOM_UTF32_LE, "utf-32-le", "UTF-32"),
     (codecs.BOM_UTF32_BE, "utf-32-be", "UTF-32"),
     (codecs.BOM_UTF8, "utf-8", "UTF-8"),
@@ -17,25 +17,26 @@ _MARKS: Final = (  # UTF-32 first: its mark begins with that of UTF-16
 )
 _UTF16_SAMPLE_BYTES: Final = 4096
 _find_declared_encoding = re.compile(rb"""\A\s*<\?xml\s[^>]*?encoding\s*=\s*["']([\w.-]+)""").search
+_PEM_BOUNDARY: Final = re.compile(r"-----(?:BEGIN|END) [A-Z0-9 ]+-----")
 
 
 class NotText(ValueError):
-    """The bytes are no text that can be read without a guess; the message says why and what to do."""
+    """The encoding cannot be determined without guessing. The message says why and what to do."""
 
 
 class Decoded(NamedTuple):
-    """A text, and how it differs from its bytes."""
+    """Decoded text, and a note about its conversion."""
 
     text: str
     note: str = ""
-    """Empty: the bytes are the UTF-8 of the text."""
+    """Empty if the bytes are the UTF-8 encoding of the text."""
 
 
 def decode(data: bytes) -> Decoded:
-    """Decode UTF-8, or the encoding that a byte-order mark names; the mark is dropped.
+    """Decode UTF-8, or the encoding of the byte-order mark, which is dropped.
 
     Raises:
-        NotText: it is neither.
+        NotText: the data has neither.
     """
     for mark, codec, name in _MARKS:
         if data.startswith(mark):
@@ -63,8 +64,19 @@ def decode(data: bytes) -> Decoded:
         ) from None
 
 
+def decode_pem(data: bytes) -> str:
+    """Return a PEM file in its strict form, also if it is indented or was joined from files without a last line end.
+
+    Raises:
+        NotText: the data is not text.
+    """
+    text = _PEM_BOUNDARY.sub(r"\n\g<0>\n", decode(data).text)
+    lines = (line.strip() for line in text.splitlines())
+    return "".join(f"{line}\n" for line in lines if line and line.isascii())
+
+
 def _looks_like_utf16(data: bytes) -> bool:
-    """Whether every second byte of the beginning is zero for the most part, as in UTF-16 of Latin letters."""
+    """Return whether almost every second byte is zero at the beginning, as in UTF-16 with Latin letters."""
     sample = data[:_UTF16_SAMPLE_BYTES]
     zeros_count, others_count = sorted((sample[0::2].count(0), sample[1::2].count(0)), reverse=True)
     return zeros_count * 4 > len(sample) and others_count * 16 <= len(sample)

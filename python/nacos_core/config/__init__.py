@@ -1,1 +1,1 @@
-"""Configuration: what may be published, and who waits for a change. Pure: no trio, no IO, no clock."""
+"""Configurations: rules, commands and listeners. Pure: no trio, no IO, no clock."""

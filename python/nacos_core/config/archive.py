@@ -1,12 +1,16 @@
-"""Configurations as a zip archive, in both of its layouts (protocol/semantics.md section 4.4).
+"""Import and export of configurations as zip archives, in both layouts of Nacos (protocol/semantics.md section 4.4).
 
-Entries are ``group/dataId``. What is known beside the content is in ``.meta.yml``, lines with names of applications, or
-in ``.metadata.yml``, which knows type, description and tags, too, and here the JSON Schema and the key that a client
-encrypted the content with, which the existing server does not look for. Archives are also unpacked, changed and packed
-again by people, with whatever their systems do to them. Nothing is ever unpacked to a disk.
+The entries of an archive are named ``group/dataId``. One more entry describes the configurations:
 
-A file that cannot be imported is reported by its name, and the others are read all the same. Older versions published
-names such as ``..``; these are escaped in an archive (``%2E%2E``), so that unpacking it writes nowhere else.
+- ``.meta.yml`` (v1) lists application names, one per line.
+- ``.metadata.yml`` (v2) also has type, description and tags. This package adds the JSON Schema, the encrypted data key,
+  purpose and effect, which Nacos ignores.
+
+Users unpack archives, edit the files and pack them again, so the import accepts changes that operating systems and
+editors make. It never unpacks files to a disk.
+
+A file that cannot be imported is reported by name, and the others are imported. Older versions accepted names such as
+``..``. An export escapes them (``%2E%2E``), so that unpacking the archive cannot write outside its folder.
 """
 
 import io
@@ -16,44 +20,44 @@ import zipfile
 import zlib
 from codecs import BOM_UTF8
 from collections.abc import Callable, Iterable, Iterator
-from dataclasses import dataclass, field
 from itertools import chain
 from typing import IO, TYPE_CHECKING, NamedTuple, TypeAlias, cast
 
 import msgspec
 
-from nacos_core import clock, limits
+from nacos_core import limits
 from nacos_core.config import metadata_yaml, rules
 from nacos_core.config.metadata_yaml import MetadataIllegal
+from nacos_core.system import clock
 from nacos_core.text_files import NotText, decode
 
 if TYPE_CHECKING:
     from nacos_core._core import ConfigView
 
 Found: TypeAlias = "tuple[str, str, str, ConfigView]"
-"""Namespace, group, data id, and the configuration."""
+"""Namespace, group, data id and configuration."""
 
 METADATA_V1 = ".meta.yml"
 METADATA_V2 = ".metadata.yml"
 _ENCRYPTED_FLAG = 1
 _FILE_SIGNATURE = b"PK\x01\x02"
-"""Before what is said of each file at the end of an archive. Counting them takes less than having them read."""
+"""Starts the directory record of each file. Counting the signatures is cheaper than parsing the records."""
 _UNREADABLE = (zipfile.BadZipFile, zlib.error, struct.error, EOFError, OSError, ValueError, RuntimeError, OverflowError)
-"""What the library raises over bytes that are no archive."""
+"""Errors that ``zipfile`` raises for damaged archives."""
 _FIRST_YEAR_OF_ZIP = 1980
-_LEFT_BY_SYSTEMS = frozenset({".DS_Store", "Thumbs.db", "desktop.ini"})
+_SYSTEM_FILES = frozenset({".DS_Store", "Thumbs.db", "desktop.ini"})
 _MACOS_PREFIX = "._"
-"""Of files that macOS adds to an archive, one for each that is in it."""
+"""Prefix of the files that macOS adds to an archive, one for each original file."""
 _UTF8_BYTES_MAX = 4
-"""What one character takes at most; how many a content may have is for the rules to say."""
+"""Maximum length of one character. The rules for contents limit the number of characters."""
 
 
 class ArchiveRefused(ValueError):
-    """It is no archive of configurations, or too large; the message says what is wrong."""
+    """The data is not an archive of configurations, or it is too large. The message says why."""
 
 
 class _Unreadable(Exception):
-    """A file of an archive cannot be imported; the message says why."""
+    """A file of an archive cannot be imported. The message says why."""
 
 
 class Refused(NamedTuple):
@@ -64,8 +68,12 @@ class Refused(NamedTuple):
     why: str
 
 
-class Packed(msgspec.Struct, frozen=True, gc=False):
-    """One configuration of an archive."""
+_TEXTS = ("appName", "desc", "configTags", "schema", "encryptedDataKey", "use", "effect")
+"""Names of the attributes in ``METADATA_V2``, in the order of ``ArchivedConfig``."""
+
+
+class ArchivedConfig(msgspec.Struct, frozen=True, gc=False):
+    """A configuration in an archive."""
 
     group: str
     data_id: str
@@ -76,22 +84,23 @@ class Packed(msgspec.Struct, frozen=True, gc=False):
     tags: str | None = None
     schema: str | None = None
     encrypted_data_key: str | None = None
+    use: str | None = None
+    effect: str | None = None
 
 
-@dataclass(slots=True)
-class Archive:
-    """What is in an archive."""
+class Archive(msgspec.Struct):
+    """Content of an archive."""
 
-    configs: list[Packed] = field(default_factory=list)
-    unrecognized: list[str] = field(default_factory=list)
-    """What is not a configuration, each with its reason if that is not its name."""
-    refused: list[Refused] = field(default_factory=list)
-    converted: dict[tuple[str, str], str] = field(default_factory=dict)
-    """What is to be said of files with a byte-order mark, by group and data id."""
+    configs: list[ArchivedConfig] = msgspec.field(default_factory=list)
+    unrecognized: list[str] = msgspec.field(default_factory=list)
+    """Entries that are not configurations. Most are just names; others include the reason."""
+    refused: list[Refused] = msgspec.field(default_factory=list)
+    converted: dict[tuple[str, str], str] = msgspec.field(default_factory=dict)
+    """Notes about files with a byte-order mark, by group and data id."""
 
 
 class _Sink:
-    """A file that can only be written to; what it was given is taken from it part by part."""
+    """Write-only file for ``zipfile``. The caller takes the written bytes part by part."""
 
     def __init__(self) -> None:
         self._parts: list[bytes] = []
@@ -103,9 +112,9 @@ class _Sink:
         return len(data)
 
     def flush(self) -> None:
-        """There is nothing behind it."""
+        """Do nothing: there is no buffer below."""
 
-    def is_worth_taking(self) -> bool:
+    def is_full(self) -> bool:
         return self._bytes_count >= limits.ARCHIVE_PART_BYTES
 
     def take(self) -> bytes:
@@ -115,27 +124,27 @@ class _Sink:
 
 
 def check_size(content_bytes: int) -> None:
-    """Raises ``ArchiveRefused`` if the contents of an archive would take too much."""
+    """Raise ``ArchiveRefused`` if the contents are too large for one archive."""
     if content_bytes > limits.ARCHIVE_BYTES_MAX:
         limit = limits.ARCHIVE_BYTES_MAX
         raise ArchiveRefused(f"the contents take {content_bytes} bytes, over {limit}: export them in parts")
 
 
 def pack(found: "Callable[[], Iterable[Found]]", *, with_v2: bool) -> Iterator[bytes]:
-    """Makes an archive, in parts that may be empty: no more than a few files are packed for one.
+    """Build an archive in parts, each after a bounded number of files. Parts may be empty.
 
     Args:
-        found: the same each time it is called: once for the contents, once for what is said about them.
+        found: returns the configurations. It is called twice, for contents and metadata, and must return the same ones.
     """
     sink, kind = _Sink(), zipfile.ZIP_DEFLATED
     with zipfile.ZipFile(cast("IO[bytes]", sink), "w", kind) as archive:
         for number, (_, group, data_id, config) in enumerate(found(), 1):
             entry = zipfile.ZipInfo("/".join(_escaped(group, data_id)), _date(config.last_modified_ms))
             archive.writestr(entry, config.content, kind)
-            if sink.is_worth_taking() or number % limits.ARCHIVE_PART_COUNT == 0:
+            if sink.is_full() or number % limits.ARCHIVE_PART_COUNT == 0:
                 yield sink.take()
         name = METADATA_V2 if with_v2 else METADATA_V1
-        lines = metadata_yaml.write(_item(*each) for each in found()) if with_v2 else _lines(found())
+        lines = metadata_yaml.write(_metadata_v2_item(*each) for each in found()) if with_v2 else _metadata_v1(found())
         first = next(lines, None)
         if first is not None:
             entry = zipfile.ZipInfo(name, _date(0))
@@ -145,7 +154,7 @@ def pack(found: "Callable[[], Iterable[Found]]", *, with_v2: bool) -> Iterator[b
                     file.write(line.encode())
                     if number % limits.ARCHIVE_PART_COUNT == 0:
                         yield sink.take()
-    rest = sink.take()  # with the list of all files, megabytes of it
+    rest = sink.take()  # the directory of all files, which may be megabytes long
     for at in range(0, len(rest), limits.ARCHIVE_PART_BYTES):
         yield rest[at : at + limits.ARCHIVE_PART_BYTES]
 
@@ -166,21 +175,23 @@ def _escaped(group: str, data_id: str) -> tuple[str, str]:
 _is_escaped = re.compile("(?:.*/)?(?:%2E|%2E%2E|[a-zA-Z]%3A)(?:/.*)?").fullmatch
 
 
-def _item(_namespace: str, group: str, data_id: str, config: "ConfigView") -> dict[str, str | None]:
+def _metadata_v2_item(_namespace: str, group: str, data_id: str, config: "ConfigView") -> dict[str, str | None]:
     group, data_id = _escaped(group, data_id)
     return {
         "appName": config.application,
         "configTags": config.tags,
         "dataId": data_id,
         "desc": config.description,
+        "effect": config.effect or None,
         "encryptedDataKey": config.encrypted_data_key or None,
         "group": group,
         "schema": config.schema,
         "type": config.type,
+        "use": config.use or None,
     }
 
 
-def _lines(found: "Iterable[Found]") -> Iterator[str]:
+def _metadata_v1(found: "Iterable[Found]") -> Iterator[str]:
     for _, group, data_id, config in found:
         if config.application:
             yield f"{_name_v1(*_escaped(group, data_id))}={' '.join(config.application.split())}\r\n"
@@ -192,22 +203,35 @@ def _name_v1(group: str, data_id: str) -> str:
 
 
 def unpack(data: bytes) -> Archive:
-    """Reads an archive of either layout.
+    """Read an archive of either layout.
 
     Raises:
-        ArchiveRefused: it is none, or holds too much.
-        MetadataIllegal: what it says about its contents cannot be understood.
+        ArchiveRefused: the data is not a readable archive, or it is too large.
+        MetadataIllegal: the metadata cannot be parsed.
     """
     refusal: ArchiveRefused | MetadataIllegal
     try:
         return _unpack(data)
     except (ArchiveRefused, MetadataIllegal) as error:
-        # Its traceback, and that of its cause, would hold everything that was unpacked for as long as somebody has it.
+        # The traceback of this error and of its cause would keep all unpacked data in memory: raise a new error.
         refusal = type(error)(str(error))
     try:
         raise refusal
     finally:
         del refusal, data
+
+
+def read_unpacked(contents: dict[tuple[str, str], str], metadata: dict[str, str]) -> Archive:
+    """Join the files of an archive that a user has unpacked.
+
+    Args:
+        contents: by group and data id.
+        metadata: the text of ``METADATA_V1`` or ``METADATA_V2``, by its name.
+
+    Raises:
+        MetadataIllegal: the metadata cannot be parsed.
+    """
+    return _join(_Texts(contents, metadata))
 
 
 def _unpack(data: bytes) -> Archive:
@@ -220,53 +244,50 @@ def _unpack(data: bytes) -> Archive:
     except ArchiveRefused:
         raise
     except _UNREADABLE as error:
-        raise ArchiveRefused(f"it is no zip archive that can be read: {error}") from None
-    if METADATA_V2 in texts.metadata:
-        return _of_v2(texts, texts.metadata[METADATA_V2])
-    return _of_v1(texts, texts.metadata.get(METADATA_V1, ""))
+        raise ArchiveRefused(f"it is no zip archive: {error}") from None
+    return _join(texts)
 
 
-@dataclass(slots=True)
-class _Texts:
-    """What was read of an archive."""
+class _Texts(msgspec.Struct):
+    """Decoded files of an archive."""
 
-    contents: dict[tuple[str, str], str] = field(default_factory=dict)
+    contents: dict[tuple[str, str], str] = msgspec.field(default_factory=dict)
     """By group and data id."""
-    metadata: dict[str, str] = field(default_factory=dict)
-    others: list[str] = field(default_factory=list)
-    """What is no configuration by its name, and was not looked into."""
-    refused: dict[tuple[str, str], str] = field(default_factory=dict)
-    """What cannot be imported, by group and data id, and why. The group is empty where there is none."""
-    converted: dict[tuple[str, str], str] = field(default_factory=dict)
-    """As in ``Archive``."""
+    metadata: dict[str, str] = msgspec.field(default_factory=dict)
+    unrecognized: list[str] = msgspec.field(default_factory=list)
+    """Names of entries that are not configurations. Their contents were not read."""
+    refused: dict[tuple[str, str], str] = msgspec.field(default_factory=dict)
+    """Why files cannot be imported, by group and data id. The group is empty if the name has none."""
+    converted: dict[tuple[str, str], str] = msgspec.field(default_factory=dict)
+    """See ``Archive.converted``."""
 
 
 def _read(archive: zipfile.ZipFile) -> _Texts:
     texts = _Texts()
-    named = {}
+    entries = {}
     for entry in archive.infolist():
-        name = entry.filename.replace("\\", "/").removeprefix("./")  # older programs of Windows write backslashes
+        name = entry.filename.replace("\\", "/").removeprefix("./")  # older Windows programs write backslashes
         if not _is_name(name):
-            texts.refused["", name if name.isprintable() else repr(name)] = "it is no name of a configuration"
+            texts.refused["", name if name.isprintable() else repr(name)] = "the name is not valid for a configuration"
             continue
         if name.endswith("/"):
             continue
-        if name in named:
-            raise ArchiveRefused(f"{name} is there twice")
-        named[name] = entry
-    folder = _folder_of_all(named)
+        if name in entries:
+            raise ArchiveRefused(f"{name} occurs twice")
+        entries[name] = entry
+    folder = _common_folder(entries)
     rest_bytes = limits.ARCHIVE_BYTES_MAX
-    for whole_name, entry in named.items():
+    for whole_name, entry in entries.items():
         name = whole_name.removeprefix(folder)
-        of_metadata, key = name in (METADATA_V1, METADATA_V2), _key_of(name)
-        if not of_metadata and key is None:
-            texts.others.append(name)
+        is_metadata, key = name in (METADATA_V1, METADATA_V2), _config_key(name)
+        if not is_metadata and key is None:
+            texts.unrecognized.append(name)
             continue
         if _is_escaped(name):
-            texts.others.append(f"No configuration can have this name any more: {name}")
+            texts.unrecognized.append(f"No configuration can have this name any more: {name}")
             continue
         try:
-            content = _read_entry(archive, entry, rest_bytes, of_metadata=of_metadata)
+            content = _read_entry(archive, entry, rest_bytes, is_metadata=is_metadata)
             text, note = decode(content)
         except (_Unreadable, NotText) as error:
             if key is None:
@@ -277,7 +298,7 @@ def _read(archive: zipfile.ZipFile) -> _Texts:
         if key is None:
             texts.metadata[name] = text
             continue
-        if content.startswith(BOM_UTF8):  # an export holds it if it was published, and an import restores that
+        if content.startswith(BOM_UTF8):  # keep the mark: an export must restore the published content exactly
             text, note = f"\ufeff{text}", "it begins with a byte-order mark, which was kept"
         texts.contents[key] = text
         if note:
@@ -285,8 +306,11 @@ def _read(archive: zipfile.ZipFile) -> _Texts:
     return texts
 
 
-def _folder_of_all(names: "Iterable[str]") -> str:
-    """Who unpacks an archive, and packs the folder again instead of what is in it, has it before all names."""
+def _common_folder(names: "Iterable[str]") -> str:
+    """Return the folder that contains all entries, with a slash, or an empty text.
+
+    Archives get such a folder if a user unpacks them and then packs the folder instead of its files.
+    """
     nested = {METADATA_V1: "", METADATA_V2: ""}
     for name in names:
         folder, _, rest = name.partition("/")
@@ -297,25 +321,25 @@ def _folder_of_all(names: "Iterable[str]") -> str:
     return nested[METADATA_V2] or nested[METADATA_V1]
 
 
-def _read_entry(archive: zipfile.ZipFile, entry: zipfile.ZipInfo, rest_bytes: int, *, of_metadata: bool) -> bytes:
+def _read_entry(archive: zipfile.ZipFile, entry: zipfile.ZipInfo, rest_bytes: int, *, is_metadata: bool) -> bytes:
     """Unpack a file.
 
     Raises:
-        ArchiveRefused: the archive holds too much.
+        ArchiveRefused: the archive is too large.
         _Unreadable: this file cannot be read.
     """
     if entry.flag_bits & _ENCRYPTED_FLAG:
         raise _Unreadable("it is encrypted")
     if entry.compress_type not in (zipfile.ZIP_STORED, zipfile.ZIP_DEFLATED):
-        raise _Unreadable("it is compressed in another way than deflated")
-    most = limits.ARCHIVE_METADATA_BYTES_MAX if of_metadata else limits.CONTENT_CHARACTERS_MAX * _UTF8_BYTES_MAX
-    # What an entry says about its size need not be true.
+        raise _Unreadable("its compression is not supported: use deflate")
+    bytes_max = limits.ARCHIVE_METADATA_BYTES_MAX if is_metadata else limits.CONTENT_CHARACTERS_MAX * _UTF8_BYTES_MAX
+    # The size that an entry declares may be wrong, so limit the bytes that are read.
     with archive.open(entry) as file:
-        content = file.read(min(most, rest_bytes) + 1)
+        content = file.read(min(bytes_max, rest_bytes) + 1)
     if len(content) > rest_bytes:
         raise ArchiveRefused(f"it holds more than {limits.ARCHIVE_BYTES_MAX} bytes")
-    if len(content) > most:
-        raise _Unreadable(f"it is larger than {most} bytes")
+    if len(content) > bytes_max:
+        raise _Unreadable(f"it is larger than {bytes_max} bytes")
     return content
 
 
@@ -326,42 +350,48 @@ def _is_name(name: str) -> bool:
     )
 
 
-def _key_of(name: str) -> tuple[str, str] | None:
+def _config_key(name: str) -> tuple[str, str] | None:
     group, _, data_id = name.partition("/")
-    is_left = data_id in _LEFT_BY_SYSTEMS or data_id.startswith(_MACOS_PREFIX)
-    return (group, data_id) if group and data_id and "/" not in data_id and not is_left else None
+    is_system_file = data_id in _SYSTEM_FILES or data_id.startswith(_MACOS_PREFIX)
+    return (group, data_id) if group and data_id and "/" not in data_id and not is_system_file else None
 
 
-def _archive_of(texts: _Texts) -> Archive:
+def _join(texts: _Texts) -> Archive:
+    if METADATA_V2 in texts.metadata:
+        return _read_v2(texts, texts.metadata[METADATA_V2])
+    return _read_v1(texts, texts.metadata.get(METADATA_V1, ""))
+
+
+def _new_archive(texts: _Texts) -> Archive:
     refused = [Refused(*key, why) for key, why in texts.refused.items()]
-    return Archive(unrecognized=texts.others, refused=refused, converted=texts.converted)
+    return Archive(unrecognized=texts.unrecognized, refused=refused, converted=texts.converted)
 
 
-def _of_v1(texts: _Texts, metadata: str) -> Archive:
+def _read_v1(texts: _Texts, metadata: str) -> Archive:
     applications = {}
     for number, line in enumerate(metadata.splitlines(), 1):
-        name, is_there, application = line.partition("=")
-        if line.strip() and not is_there:
+        name, separator, application = line.partition("=")
+        if line.strip() and not separator:
             raise MetadataIllegal(f"{METADATA_V1} line {number}: 'name=application' expected")
         applications[name.strip()] = application.strip()
-    archive = _archive_of(texts)
+    archive = _new_archive(texts)
     for key, content in texts.contents.items():
-        of_application = applications.get(_name_v1(*key)) or None
-        archive.configs.append(Packed(*key, content, application=of_application))
+        application_name = applications.get(_name_v1(*key)) or None
+        archive.configs.append(ArchivedConfig(*key, content, application=application_name))
     return archive
 
 
-def _of_v2(texts: _Texts, metadata: str) -> Archive:
+def _read_v2(texts: _Texts, metadata: str) -> Archive:
     items = {}
-    files_count = len(texts.contents) + len(texts.refused) + len(texts.others)
+    files_count = len(texts.contents) + len(texts.refused) + len(texts.unrecognized)
     for item in metadata_yaml.read(metadata, files_count + limits.ARCHIVE_ABSENT_COUNT_MAX):
         for name in ("dataId", "group"):
             if not item.get(name, "").strip():
                 raise MetadataIllegal(f"{METADATA_V2}: an item has no {name}")
         items[item["group"], item["dataId"]] = item
     if not items:
-        raise MetadataIllegal(f"{METADATA_V2} names no configuration")
-    archive = _archive_of(texts)
+        raise MetadataIllegal(f"{METADATA_V2} lists no configuration")
+    archive = _new_archive(texts)
     unknown = [key for key in texts.contents if key not in items]
     archive.unrecognized += [f"Item not found in metadata: {group}/{data_id}" for group, data_id in unknown]
     for key, item in items.items():
@@ -371,6 +401,6 @@ def _of_v2(texts: _Texts, metadata: str) -> Archive:
             archive.unrecognized.append(f"Item not found in file: {key[0]}/{key[1]}")
             continue
         type = item.get("type") or None  # Nacos omits the type of configurations that were published without one
-        of_item = [item.get(name) or None for name in ("appName", "desc", "configTags", "schema", "encryptedDataKey")]
-        archive.configs.append(Packed(*key, texts.contents[key], type, *of_item))
+        attributes = [item.get(name) or None for name in _TEXTS]
+        archive.configs.append(ArchivedConfig(*key, texts.contents[key], type, *attributes))
     return archive

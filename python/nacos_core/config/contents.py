@@ -1,4 +1,4 @@
-"""Contents as programs pass them: text, or bytes that are UTF-8."""
+"""Contents that Python programs pass: text, or bytes in UTF-8."""
 
 from nacos_core.errors import InvalidParameter
 
@@ -7,7 +7,7 @@ def read_content(content: str | bytes) -> str:
     """Return the content as text.
 
     Raises:
-        InvalidParameter: it is neither text nor UTF-8.
+        InvalidParameter: the content is neither text nor UTF-8.
     """
     if isinstance(content, str):
         return content

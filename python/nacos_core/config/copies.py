@@ -1,4 +1,4 @@
-"""Many configurations written at once, by an import or a clone: what happens where there is one of the same name."""
+"""Bulk writes of configurations by an import or a clone, and their policy for existing configurations."""
 
 from collections.abc import Iterator
 from enum import Enum
@@ -12,60 +12,62 @@ from nacos_core.errors import AlreadyExists, InvalidParameter, NacosCoreError, O
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Sequence
 
-    from nacos_core.commands import PublishConfig
-    from nacos_core.state_machine import Outcome
+    from nacos_core.replication.commands import PublishConfig
+    from nacos_core.replication.state_machine import Outcome
 
-Thing = TypeVar("Thing")
+Item = TypeVar("Item")
 
-AT_ONCE_COUNT = 64
-SLICE_COUNT = 256
-"""How many are got ready at once."""
+CONCURRENT_COUNT = 64
+BATCH_COUNT = 256
+"""Commands that are prepared together."""
 
 
 class Policy(Enum):
-    """What happens where there is a configuration of the same name (protocol/semantics.md section 4.4)."""
+    """Policy for configurations that exist already (protocol/semantics.md section 4.4)."""
 
     ABORT = "ABORT"
-    """It stops there; what was written before stays."""
+    """Stop at the first existing configuration. Those that were written before stay."""
     SKIP = "SKIP"
     OVERWRITE = "OVERWRITE"
 
     @classmethod
     def named(cls, name: str) -> "Policy":
-        """Raises ``InvalidParameter``."""
+        """Return the policy with this name. Raise ``InvalidParameter`` if there is none."""
         try:
             return cls(name)
         except ValueError:
             known = ", ".join(policy.value for policy in cls)
-            raise InvalidParameter(f"Parameter 'policy' is {name!r}, which is none of {known}") from None
+            raise InvalidParameter(f"Parameter 'policy' is {name!r}, allowed are {known}") from None
 
 
-class Pieces(Protocol):
-    """Does much without holding up everybody else (``drivers.background``)."""
+class BatchRunner(Protocol):
+    """Runs long work without delaying other requests (``drivers.background``)."""
 
     async def apply_all(
         self, commands: "Sequence[PublishConfig]", at_once_count: int, *, until_failure: bool = False
     ) -> "list[Outcome | NacosCoreError]":
-        """Hands commands to the log, so many at a time, and gives what became of each.
+        """Apply commands, up to ``at_once_count`` at a time, and return their results.
 
-        ``until_failure``: those behind the first one that fails are not handed on, and have no result.
+        With ``until_failure``, commands after the first failure are not applied and have no result.
         """
 
-    async def for_each(self, things: "Iterable[Thing]", do: "Callable[[Thing], None]") -> None:
-        """Does something with each of many things."""
+    async def for_each(self, items: "Iterable[Item]", do: "Callable[[Item], None]") -> None:
+        """Call ``do`` for each item, in slices."""
 
 
 class Name(msgspec.Struct, rename="camel", omit_defaults=True, frozen=True, gc=False):
-    """A configuration of which something is said, and what if that is not clear."""
+    """A configuration in a result, with a message if the reason is not obvious."""
 
     data_id: str
     group: str
     message: str = ""
 
 
-class Copied(msgspec.Struct, rename="camel", omit_defaults=True):
-    """What became of them, in the words of the protocol. What failed has a message beside its name, unless that is only
-    that there is one."""
+class BulkResult(msgspec.Struct, rename="camel", omit_defaults=True):
+    """Result of a bulk write, in the format of the protocol.
+
+    A failed configuration has a message, unless it failed because the configuration exists.
+    """
 
     succ_count: int
     skip_count: int
@@ -74,39 +76,38 @@ class Copied(msgspec.Struct, rename="camel", omit_defaults=True):
     unrecognized_count: int = 0
     unrecognized_data: list[dict[str, str]] = msgspec.field(default_factory=list)
     converted_data: list[Name] = msgspec.field(default_factory=list)
-    """Files of an archive that have a byte-order mark, and what became of it; no part of the protocol."""
+    """Files of an archive that had a byte-order mark. Nacos does not have this field."""
 
     def skip(self, command: "PublishConfig") -> None:
-        """Notes one that was not written."""
+        """Add a configuration that was not written."""
         self.skip_count += 1
         self.skip_data.append(Name(command.data_id, command.group))
 
 
-def taken_from(things: list[Thing]) -> Iterator[Thing]:
-    """Each in its order, and then the list is empty.
+def taken_from(items: list[Item]) -> Iterator[Item]:
+    """Yield the items in order and remove them from the list.
 
-    To let go of very many things takes long, too: who is done with each before the next one comes lets go of it there.
+    Freeing a very long list at once would block other tasks. This way each item is freed as soon as the caller is done.
     """
-    things.reverse()
-    while things:
-        yield things.pop()
+    items.reverse()
+    while items:
+        yield items.pop()
 
 
-async def write(commands: "list[PublishConfig]", policy: Policy, pieces: Pieces) -> Copied:
-    """Publishes them in order, and takes them out of the list.
+async def write(commands: "list[PublishConfig]", policy: Policy, runner: BatchRunner) -> BulkResult:
+    """Publish the configurations in order, and remove the commands from the list.
 
     Raises:
-        NacosCoreError: one was not written, for another reason than that there is one of its name, or that it would be
-            over a quota.
+        NacosCoreError: a write failed, and not because the configuration exists or a quota is exceeded.
     """
     replaces = policy is Policy.OVERWRITE
-    # Only one after the other it is known that nothing behind the one that exists was written.
+    # ABORT must write one by one: nothing after the first existing configuration may be written.
     aborts = policy is Policy.ABORT
-    copied = Copied(0, 0)
+    copied = BulkResult(0, 0)
     rest = taken_from(commands)
-    while some := [msgspec.structs.replace(each, create_only=not replaces) for each in islice(rest, SLICE_COUNT)]:
-        results = await pieces.apply_all(some, 1 if aborts else AT_ONCE_COUNT, until_failure=aborts)
-        for command, result in zip(some, results, strict=False):
+    while batch := [msgspec.structs.replace(each, create_only=not replaces) for each in islice(rest, BATCH_COUNT)]:
+        results = await runner.apply_all(batch, 1 if aborts else CONCURRENT_COUNT, until_failure=aborts)
+        for command, result in zip(batch, results, strict=False):
             match result:
                 case AlreadyExists() if aborts:
                     copied.fail_data.append(Name(command.data_id, command.group))
@@ -119,5 +120,5 @@ async def write(commands: "list[PublishConfig]", policy: Policy, pieces: Pieces)
                 case _:
                     copied.succ_count += 1
         if aborts and copied.fail_data:
-            await pieces.for_each(chain(some[len(results) :], rest), copied.skip)
+            await runner.for_each(chain(batch[len(results) :], rest), copied.skip)
     return copied

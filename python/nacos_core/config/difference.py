@@ -1,4 +1,4 @@
-"""What is different between two contents, as a unified text."""
+"""Differences between two contents in the unified format."""
 
 from collections.abc import Iterator
 from difflib import SequenceMatcher
@@ -12,22 +12,25 @@ _CONTEXT_LINES = 3
 
 
 def content_name(data_id: str, event_id: object, operation: str) -> str:
-    """What the content is that an event shows: what was before it, except of I, which shows what came."""
+    """Return a name for the content of a history event.
+
+    Events show the content before the change. Only an event that created the configuration (I) shows the new content.
+    """
     return f"{data_id} {'after' if operation.strip() == 'I' else 'before'} event {event_id}"
 
 
 def unified(old: str, new: str, old_name: str, new_name: str) -> str:
-    """As ``diff -u`` writes it; empty if they are equal.
+    """Return the differences as ``diff -u`` prints them; empty if the contents are equal.
 
-    Between the lines that both begin and end with, no more than ``limits.DIFF_LINES_MAX`` of either are compared: if
-    there are more, all of them are shown as gone and come.
+    Common lines at the beginning and the end are skipped first. If more than ``limits.DIFF_LINES_MAX`` lines remain on
+    either side, they are not compared: all old lines are shown as removed and all new ones as added.
     """
     old_lines, new_lines = _lines(old), _lines(new)
     return "".join(_write(old_lines, new_lines, old_name, new_name)) if old != new else ""
 
 
 def _lines(text: str) -> list[str]:
-    """Each with its end; only LF ends a line."""
+    """Split into lines that keep their end. Only LF ends a line."""
     lines = text.split("\n")
     ended = [f"{line}\n" for line in lines[:-1]]
     return [*ended, lines[-1]] if lines[-1] else ended
@@ -47,7 +50,7 @@ def _write(old: list[str], new: list[str], old_name: str, new_name: str) -> Iter
 
 
 class _Steps(SequenceMatcher[str]):
-    """Groups the steps of ours as the library groups its own."""
+    """Groups precomputed steps with the rules of ``difflib``."""
 
     def __init__(self, old: list[str], new: list[str]) -> None:
         super().__init__(None, "", "")

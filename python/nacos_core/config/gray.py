@@ -1,18 +1,17 @@
-"""Gray releases: what they are called, who gets them before whom, and how their commands are applied (docs/gray.md).
+"""Gray releases: names, priorities, and how the commands of the log are applied (docs/gray.md).
 
-How a rule is read, and whom it takes, is the core's (rust/core/src/configs/rule.rs).
+The core parses the rules and decides which clients match (rust/core/src/configs/rule.rs).
 """
 
 import re
-from dataclasses import dataclass
 from typing import TYPE_CHECKING, Final, TypeAlias
 
 import msgspec
 
 from nacos_core import _core, limits
-from nacos_core.commands import Omitted, PromoteGray, PublishConfig, PublishGray, RemoveGray
 from nacos_core.config.rules import DEFAULT_TYPE
 from nacos_core.errors import InvalidParameter
+from nacos_core.replication.commands import Omitted, PromoteGray, PublishConfig, PublishGray, RemoveGray
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -23,27 +22,26 @@ if TYPE_CHECKING:
 
 BETA: Final = "beta"
 RULE_VERSION: Final = "1.0.0"
-"""Of the JSON that describes a rule (protocol/semantics.md section 4.1)."""
+"""Version of the JSON that describes a rule (protocol/semantics.md section 4.1)."""
 
 _PRIORITIES: Final = {"beta": 2**31 - 1, "tag": 2**31 - 2, "label": 1000, "percent": 0}
-_OWN_PRIORITY_MAX: Final = 2**31 - 3
-"""Beta and tag come before all that operators name."""
+_CUSTOM_PRIORITY_MAX: Final = 2**31 - 3
+"""Beta and tag releases have precedence over all releases that operators name."""
 _NAME_MISSING: Final = "Parameter 'grayName' is missing."
 
 _is_name = re.compile(r"[\w\-:.]+").fullmatch
 
 
 class GrayRefused(InvalidParameter):
-    """The rule of a gray release is wrong; the message says what."""
+    """The rule of a gray release is invalid. The message says why."""
 
 
 class GrayNameRefused(InvalidParameter):
-    """The name of a gray release is wrong; the message says what."""
+    """The name of a gray release is invalid. The message says why."""
 
 
-@dataclass(frozen=True, slots=True)
-class Terms:
-    """What a gray release is called and who gets it."""
+class Terms(msgspec.Struct, frozen=True):
+    """Name, priority and rule of a gray release."""
 
     name: str
     priority: int
@@ -52,38 +50,45 @@ class Terms:
 
 
 def tag_name(tag: str) -> str:
-    """The name of the release for a tag."""
+    """Return the name of the release for a tag."""
     return f"tag_{tag}"
 
 
-def terms_asked(beta_ips: str | None, tag: str | None, get: "Get") -> Terms | None:
-    """The terms of what a request publishes; None: the formal version.
+def parse_terms(beta_ips: str | None, tag: str | None, get: "Get") -> Terms | None:
+    """Return the terms of the gray release that a request publishes, or None if it publishes to all clients.
 
-    ``get`` gives the parameters of our own: ``grayLabels`` or ``grayPercent``, with ``grayName`` and ``grayPriority``.
+    Args:
+        get: returns the parameters that only this server has: ``grayLabels`` or ``grayPercent``, with ``grayName`` and
+            ``grayPriority``.
 
     Raises:
-        GrayRefused, GrayNameRefused: says what is wrong.
+        GrayRefused: the rule is invalid.
+        GrayNameRefused: the name is invalid.
     """
-    own = [(kind, rule) for kind, name in (("label", "grayLabels"), ("percent", "grayPercent")) if (rule := get(name))]
-    if own and (len(own) > 1 or beta_ips or tag):
+    custom = [
+        (kind, rule) for kind, name in (("label", "grayLabels"), ("percent", "grayPercent")) if (rule := get(name))
+    ]
+    if custom and (len(custom) > 1 or beta_ips or tag):
         raise GrayRefused("A gray release has one rule: one of betaIps, tag, grayLabels and grayPercent.")
-    if beta_ips:  # it comes before a tag, as in the existing server
+    if beta_ips:  # has precedence over a tag, as in Nacos
         return _checked(Terms(BETA, _PRIORITIES["beta"], "beta", beta_ips))
     if tag:
         return _checked(Terms(tag_name(tag), _PRIORITIES["tag"], "tag", tag))
-    if not own:
+    if not custom:
         if get("grayName") or get("grayPriority"):
             raise GrayRefused("A gray release needs a rule: grayLabels or grayPercent.")
         return None
-    kind, rule = own[0]
-    return _checked(Terms(_own_name(get("grayName") or kind), _own_priority(kind, get("grayPriority")), kind, rule))
+    kind, rule = custom[0]
+    return _checked(
+        Terms(_custom_name(get("grayName") or kind), _custom_priority(kind, get("grayPriority")), kind, rule)
+    )
 
 
-def name_asked(get: "Get") -> str:
-    """The name of the release that a request is about.
+def parse_name(get: "Get") -> str:
+    """Return the name of the gray release that a request refers to.
 
     Raises:
-        GrayNameRefused: it is missing, or cannot be one.
+        GrayNameRefused: the name is missing or invalid.
     """
     name = get("grayName")
     if not name:
@@ -91,14 +96,14 @@ def name_asked(get: "Get") -> str:
     return _checked_name(name)
 
 
-def publication(command: PublishConfig, terms: Terms) -> PublishGray:
-    """The command that publishes to some what ``command`` would publish to all.
+def build_publish_gray(command: PublishConfig, terms: Terms) -> PublishGray:
+    """Build the command that publishes the content of ``command`` as a gray release.
 
     Raises:
-        GrayRefused: ``command`` is only for where nothing is.
+        GrayRefused: ``command`` is create-only, which gray releases do not support.
     """
     if command.create_only:
-        raise GrayRefused("createOnly is for publications to all, not for gray releases.")
+        raise GrayRefused("createOnly is not supported for gray releases.")
     return PublishGray(
         command.namespace,
         command.group,
@@ -108,7 +113,7 @@ def publication(command: PublishConfig, terms: Terms) -> PublishGray:
         terms.kind,
         terms.rule,
         command.content,
-        # The formal version decides when the command is applied, unless more is known here than the default.
+        # The default type becomes the type of the formal version when the command is applied.
         "" if command.omitted & Omitted.TYPE and command.type == DEFAULT_TYPE else command.type,
         command.cas_md5,
         command.encrypted_data_key,
@@ -119,10 +124,10 @@ def publication(command: PublishConfig, terms: Terms) -> PublishGray:
 
 
 def apply(hub: "Hub", now_ms: int, command: PublishGray | RemoveGray | PromoteGray) -> str | bool | list[str]:
-    """Applies a command of the log. Gives the md5, whether there was one to remove, or why it is refused.
+    """Apply a command of the log. Return the md5, whether a release was removed, or why the core refuses the command.
 
     Raises:
-        ValueError: the rule cannot be read.
+        ValueError: the rule is invalid.
     """
     key = (command.namespace, command.group, command.data_id)
     source_user, source_ip = command.source_user, command.source_ip
@@ -159,7 +164,7 @@ def apply(hub: "Hub", now_ms: int, command: PublishGray | RemoveGray | PromoteGr
 
 
 def rule_text(terms: tuple[str, int, str, str]) -> str:
-    """The rule as the existing server shows it: JSON within the JSON."""
+    """Return the rule as Nacos shows it: JSON inside a JSON string."""
     _, priority, kind, rule = terms
     return msgspec.json.encode({"type": kind, "version": RULE_VERSION, "expr": rule, "priority": priority}).decode()
 
@@ -172,24 +177,26 @@ def _checked(terms: Terms) -> Terms:
     return terms
 
 
-def _own_name(name: str) -> str:
+def _custom_name(name: str) -> str:
     if name == BETA or name.startswith(tag_name("")):
-        text = "is taken: 'beta' and 'tag_...' are those by betaIps and tag."
+        text = "is taken: 'beta' and 'tag_...' belong to betaIps and tag."
         raise GrayNameRefused(f"The name '{name}' of a gray release {text}")
     return _checked_name(name)
 
 
 def _checked_name(name: str) -> str:
     if len(name) > limits.GRAY_NAME_CHARACTERS_MAX or not _is_name(name):
-        text = f"is not made of 1 to {limits.GRAY_NAME_CHARACTERS_MAX} letters, digits and - _ . :"
+        text = f"is invalid: use 1 to {limits.GRAY_NAME_CHARACTERS_MAX} letters, digits and - _ . :"
         raise GrayNameRefused(f"The name '{name}' of a gray release {text}")
     return name
 
 
-def _own_priority(kind: str, text: str | None) -> int:
+def _custom_priority(kind: str, text: str | None) -> int:
     if not text:
         return _PRIORITIES[kind]
-    is_number = text.isascii() and text.isdigit() and len(text) <= len(str(_OWN_PRIORITY_MAX))
-    if not is_number or int(text) > _OWN_PRIORITY_MAX:
-        raise GrayRefused(f"The priority '{text}' of a gray release is no number from 0 to {_OWN_PRIORITY_MAX}.")
+    is_number = text.isascii() and text.isdigit() and len(text) <= len(str(_CUSTOM_PRIORITY_MAX))
+    if not is_number or int(text) > _CUSTOM_PRIORITY_MAX:
+        raise GrayRefused(
+            f"The priority of a gray release must be a number from 0 to {_CUSTOM_PRIORITY_MAX}, got '{text}'."
+        )
     return int(text)

@@ -1,12 +1,13 @@
-"""The history of configurations: how long events are kept, and how a configuration is rolled back to one of them.
+"""History of configurations: retention, and rollback to an event.
 
-The core limits the memory of all events together (rust/core/src/configs/history.rs).
+The core limits the memory of all events (rust/core/src/configs/history.rs).
 """
 
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 from nacos_core import limits
-from nacos_core.commands import PublishConfig, RollbackConfig, TrimHistory
+from nacos_core.config.attributes import ATTRIBUTES
+from nacos_core.replication.commands import PublishConfig, RollbackConfig, TrimHistory
 
 if TYPE_CHECKING:
     from nacos_core._core import HistoryEvent
@@ -17,38 +18,37 @@ _DAY_MS = 24 * 60 * 60 * 1000
 def build_rollback(
     event: "HistoryEvent", source_user: str | None, source_ip: str | None
 ) -> RollbackConfig | PublishConfig:
-    """Build the command that gives a configuration the content and attributes that an event shows.
+    """Build the command that restores the content and attributes that an event shows.
 
-    An event shows the version that it replaced or removed. An event that created the configuration shows the version
-    that it created, which is published again: a rollback never removes a configuration. ``RollbackConfig`` would, as
-    it restores the state before the event; logs of the first release hold such commands.
+    An event shows the version that it replaced or removed. Only an event that created the configuration shows the new
+    version. That version is published again, because a rollback never removes a configuration. ``RollbackConfig`` would
+    remove it, as it restores the state before the event. Logs of the first release contain such commands.
     """
     key = (event.namespace, event.group, event.data_id)
     if event.operation != "I":
         return RollbackConfig(*key, event.id, source_user, source_ip)
     config = event.config
+    attributes: dict[str, Any] = config.attributes()
+    for name, each in ATTRIBUTES.items():
+        if not each.omitted:
+            attributes[name] = attributes[name] or ""  # None would keep the current value
     return PublishConfig(
         *key,
         config.content,
         config.type,
         encrypted_data_key=config.encrypted_data_key,
-        description=config.description,
-        application=config.application,
-        tags=config.tags or "",
-        use=config.use,
-        effect=config.effect,
-        schema=config.schema or "",
         source_user=source_user,
         source_ip=source_ip,
+        **attributes,
     )
 
 
 class Retention:
-    """When history is to be trimmed, and up to what.
+    """Schedule and limits for trimming the history.
 
     Args:
-        days: what is older may go.
-        keep_count: so many last events of each configuration that exists stay, however old they are.
+        days: age from which events may be removed.
+        keep_count: minimum number of events kept per configuration, regardless of age.
     """
 
     def __init__(self, days: int = limits.HISTORY_DAYS, keep_count: int = limits.HISTORY_KEEP_COUNT) -> None:
@@ -57,12 +57,12 @@ class Retention:
         self._last_ms: int | None = None
 
     def before_ms(self, now_ms: int) -> int | None:
-        """What is older is to be trimmed; None: not now."""
+        """Return the time before which events are to be trimmed, or None if it is too early to trim again."""
         if self._last_ms is not None and 0 <= now_ms - self._last_ms < limits.HISTORY_TRIM_MS:
             return None
         self._last_ms = now_ms
         return max(0, now_ms - self._days * _DAY_MS)
 
     def trim(self, before_ms: int, after_id: int) -> TrimHistory:
-        """The command for the next portion."""
+        """Build the command that trims the next events after ``after_id``."""
         return TrimHistory(before_ms, self._keep_count, after_id, limits.HISTORY_LOOK_COUNT)

@@ -1,59 +1,59 @@
-"""Listener requests of 1.x clients that hang until one of their keys changes (protocol/semantics.md section 4.2)."""
+"""Long polls: listener requests of 1.x clients that wait for a change (protocol/semantics.md section 4.2)."""
 
 import heapq
 from collections.abc import Callable, Iterable
-from dataclasses import dataclass
 from typing import TypeAlias
+
+import msgspec
 
 from nacos_core import limits
 from nacos_core.config.rules import namespace_of
 
 ListenKey: TypeAlias = tuple[str, str, str | None]
-"""Data id, group, and the tenant as the client sent it: the answer must repeat that form."""
+"""Data id, group and tenant, as the client sent them: the response must repeat this form."""
 
-HeldKey: TypeAlias = tuple[str, str, str | None, str]
-"""The same with the md5 of what the client holds."""
+KnownKey: TypeAlias = tuple[str, str, str | None, str]
+"""A ``ListenKey``, and the md5 of the content that the client has."""
 
-IsNews: TypeAlias = Callable[["Hanging", str], bool]
-"""Whether there is something else for the client of a request than what it holds, of this md5."""
+HasChanged: TypeAlias = Callable[["WaitingRequest", str], bool]
+"""Returns whether the client of a request should get a content other than the one with this md5."""
 
 _StoreKey: TypeAlias = tuple[str, str, str]
 
 
-@dataclass(slots=True, eq=False)
-class Hanging:
-    """One request that waits for its answer."""
+class WaitingRequest(msgspec.Struct, eq=False):
+    """A request that waits for its response."""
 
     connection: int
     call: int
-    keys: list[HeldKey]
+    keys: list[KnownKey]
     ends_at: float
     client_ip: str = ""
     tag: str | None = None
-    """With the address, what decides which version of a configuration is for the client."""
+    """Address and tag decide which version of a configuration the client gets."""
     user: str | None = None
-    """On whose behalf; None: authentication is off."""
+    """User of the request. None: authentication is off."""
     answered: bool = False
 
 
 class LongPolls:
-    """All hanging requests of a node. An answered one is forgotten everywhere at once."""
+    """All waiting requests of a node."""
 
     def __init__(self) -> None:
-        self._by_key: dict[_StoreKey, dict[Hanging, HeldKey]] = {}
-        self._by_connection: dict[int, dict[Hanging, None]] = {}
-        self._deadlines: list[tuple[float, int, Hanging]] = []
+        self._by_key: dict[_StoreKey, dict[WaitingRequest, KnownKey]] = {}
+        self._by_connection: dict[int, dict[WaitingRequest, None]] = {}
+        self._deadlines: list[tuple[float, int, WaitingRequest]] = []
         self._count = 0
         self._sequence = 0
 
     def __len__(self) -> int:
         return self._count
 
-    def hang(
+    def add(
         self,
         connection: int,
         call: int,
-        keys: Iterable[HeldKey],
+        keys: Iterable[KnownKey],
         hang_ms: int,
         now: float,
         *,
@@ -61,81 +61,95 @@ class LongPolls:
         tag: str | None = None,
         user: str | None = None,
     ) -> bool:
-        """Keeps a request until something changes. False: too many hang already, answer it now."""
+        """Keep a request until something changes. Return False if too many are waiting: answer this one now."""
         if self._count >= limits.LONG_POLLS_COUNT_MAX:
             return False
         hang_seconds = min(hang_ms, limits.LONG_POLL_HANG_MS_MAX) / 1000
-        hanging = Hanging(connection, call, list(keys), now + hang_seconds, client_ip, tag, user)
-        for key in hanging.keys:
-            self._by_key.setdefault(_store_key(key), {})[hanging] = key
-        self._by_connection.setdefault(connection, {})[hanging] = None
+        request = WaitingRequest(connection, call, list(keys), now + hang_seconds, client_ip, tag, user)
+        for key in request.keys:
+            self._by_key.setdefault(_store_key(key), {})[request] = key
+        self._by_connection.setdefault(connection, {})[request] = None
         self._sequence += 1
-        heapq.heappush(self._deadlines, (hanging.ends_at, self._sequence, hanging))
+        heapq.heappush(self._deadlines, (request.ends_at, self._sequence, request))
         self._count += 1
         return True
 
-    def changed(
-        self, namespace: str, group: str, data_id: str, is_news: IsNews | None = None
-    ) -> list[tuple[Hanging, ListenKey]]:
-        """Requests to be answered with this one key, and the key as each of them wrote it; all without ``is_news``."""
+    def take_changed(
+        self, namespace: str, group: str, data_id: str, has_changed: HasChanged | None = None
+    ) -> list[tuple[WaitingRequest, ListenKey]]:
+        """Remove and return the requests to answer after a change of this key, each with the key in the client's form.
+
+        Without ``has_changed``, return all requests that listen to the key.
+        """
         waiting = self._by_key.get((namespace, group, data_id))
         if not waiting:
             return []
         answered = [
-            (hanging, key[:3]) for hanging, key in waiting.items() if is_news is None or is_news(hanging, key[3])
+            (request, key[:3])
+            for request, key in waiting.items()
+            if has_changed is None or has_changed(request, key[3])
         ]
-        for hanging, _ in answered:
-            self._forget(hanging)
+        for request, _ in answered:
+            self._forget(request)
         return answered
 
-    def ended(self, now: float) -> list[Hanging]:
-        """Requests whose time is up: nothing changed."""
+    def take_expired(self, now: float) -> list[WaitingRequest]:
+        """Remove and return the requests whose timeout has passed without a change."""
         answered = []
         while self._deadlines and self._deadlines[0][0] <= now:
-            hanging = heapq.heappop(self._deadlines)[2]
-            if not hanging.answered:
-                self._forget(hanging)
-                answered.append(hanging)
+            request = heapq.heappop(self._deadlines)[2]
+            if not request.answered:
+                self._forget(request)
+                answered.append(request)
         return answered
 
-    def gone(self, connection: int) -> None:
-        """The connection closed: nobody waits for the answers any more."""
-        for hanging in list(self._by_connection.get(connection, ())):
-            self._forget(hanging)
+    def drop_connection(self, connection: int) -> None:
+        """Drop the requests of a closed connection."""
+        for request in list(self._by_connection.get(connection, ())):
+            self._forget(request)
 
     def next_deadline(self) -> float:
-        """When ``ended`` has something to say; infinite if never."""
+        """Return when the next request times out; infinite if there is none."""
         while self._deadlines and self._deadlines[0][2].answered:
             heapq.heappop(self._deadlines)
         return self._deadlines[0][0] if self._deadlines else float("inf")
 
-    def told(self, namespace: str, group: str, data_id: str) -> list[tuple[str, str]]:
-        """Who waits for a key: ip, and the md5 of what it holds."""
+    def find_listeners(self, namespace: str, group: str, data_id: str) -> list[tuple[str, str]]:
+        """Return the clients that listen to a key: their IP address, and the md5 of their content."""
         waiting = self._by_key.get((namespace, group, data_id), {})
-        return [(hanging.client_ip, key[3]) for hanging, key in waiting.items()]
+        return [(request.client_ip, key[3]) for request, key in waiting.items()]
 
-    def listened(self, ip: str) -> list[tuple[str, str, str, str]]:
-        """What the clients at an ip wait for: namespace, group, data id, and the md5 of what they hold."""
-        of_all = [hanging for of_connection in self._by_connection.values() for hanging in of_connection]
-        return [(*_store_key(key), key[3]) for hanging in of_all if hanging.client_ip == ip for key in hanging.keys]
+    def find_requests(self, namespace: str, group: str, data_id: str) -> list[tuple[str, str | None, str]]:
+        """Return the IP address, the tag and the md5 of each client that listens to a key."""
+        waiting = self._by_key.get((namespace, group, data_id), {})
+        return [(request.client_ip, request.tag, key[3]) for request, key in waiting.items()]
 
-    def _forget(self, hanging: Hanging) -> None:
-        hanging.answered = True
+    def count_by_key(self) -> dict[_StoreKey, int]:
+        """Return the number of listeners by namespace, group and data id."""
+        return {key: len(waiting) for key, waiting in self._by_key.items()}
+
+    def find_keys(self, ip: str) -> list[tuple[str, str, str, str]]:
+        """Return the keys that the clients at an IP address listen to: namespace, group, data id, and md5."""
+        of_all = [request for of_connection in self._by_connection.values() for request in of_connection]
+        return [(*_store_key(key), key[3]) for request in of_all if request.client_ip == ip for key in request.keys]
+
+    def _forget(self, request: WaitingRequest) -> None:
+        request.answered = True
         self._count -= 1
-        for key in hanging.keys:
+        for key in request.keys:
             store_key = _store_key(key)
             waiting = self._by_key.get(store_key)
             if waiting is not None:
-                waiting.pop(hanging, None)
+                waiting.pop(request, None)
                 if not waiting:
                     del self._by_key[store_key]
-        of_connection = self._by_connection[hanging.connection]
-        del of_connection[hanging]
+        of_connection = self._by_connection[request.connection]
+        del of_connection[request]
         if not of_connection:
-            del self._by_connection[hanging.connection]
-        hanging.keys = []
+            del self._by_connection[request.connection]
+        request.keys = []
 
 
-def _store_key(key: HeldKey) -> _StoreKey:
+def _store_key(key: KnownKey) -> _StoreKey:
     data_id, group, tenant, _ = key
     return namespace_of(tenant), group, data_id

@@ -1,7 +1,7 @@
-"""The metadata of archives: a list of flat maps in YAML, one for each configuration.
+"""Metadata of archives: a list of flat maps in YAML, one for each configuration.
 
-It is written with quotes around every value, and read in every form of YAML, event by event: neither nesting nor the
-number of values can make that expensive, and other threads get their turn.
+The writer quotes every value. The reader accepts all forms of YAML. It works event by event, so neither deep nesting
+nor many values make it expensive, and other threads can run in between.
 """
 
 import base64
@@ -15,15 +15,15 @@ from nacos_core import limits
 if TYPE_CHECKING:
     import yaml
 
-FIELDS = ("appName", "configTags", "dataId", "desc", "encryptedDataKey", "group", "schema", "type")
+FIELDS = ("appName", "configTags", "dataId", "desc", "effect", "encryptedDataKey", "group", "schema", "type", "use")
 
 
 class MetadataIllegal(ValueError):
-    """It is no such list; the message says where."""
+    """The text is not a valid list of metadata. The message names the line."""
 
 
 def write(items: Iterable[dict[str, str | None]]) -> Iterator[str]:
-    """The text, an item at a time. Values that are None are left out."""
+    """Yield the text, one item at a time. Values that are None are omitted."""
     before = "metadata:\n"
     for item in items:
         given = [f"{name}: {_quote(value)}\n" for name, value in item.items() if value is not None]
@@ -38,7 +38,7 @@ _unprintable = re.compile("[\x7f-\x9f\ud800-\udfff\u2028\u2029\ufeff\ufffe\uffff
 
 
 def _quote(value: str) -> str:
-    # The escapes of JSON are escapes of YAML, too.
+    # All escapes of JSON are valid in YAML.
     return _unprintable.sub(lambda found: f"\\u{ord(found[0]):04x}", json.dumps(value, ensure_ascii=False))
 
 
@@ -47,16 +47,16 @@ _NULLS: Final = frozenset({"", "~", "null", "Null", "NULL"})
 
 
 _surrogates = re.compile(r"(?<!\\)((?:\\\\)*)\\u(d[89ab][0-9a-f]{2})\\u(d[c-f][0-9a-f]{2})", re.IGNORECASE)
-"""One character as JSON escapes it outside the basic plane: YAML knows no such halves."""
+"""A surrogate pair, as JSON escapes characters outside the basic plane. YAML does not allow surrogates."""
 
 
 def read(text: str, items_count_max: int = limits.ARCHIVE_ENTRIES_COUNT_MAX) -> list[dict[str, str]]:
-    """Return the items. Values that are null are left out.
+    """Return the items. Values that are null are omitted.
 
     Raises:
-        MetadataIllegal: it is no such list, or a longer one.
+        MetadataIllegal: the text is not a valid list, or it has more than ``items_count_max`` items.
     """
-    # Loading the library takes longer than starting a node may.
+    # Importing the library would make the start of a node noticeably slower.
     import yaml
 
     events = yaml.parse(_Chunks(text), getattr(yaml, "CSafeLoader", yaml.SafeLoader))
@@ -78,7 +78,7 @@ def _join_surrogates(found: re.Match[str]) -> str:
 
 
 class _Chunks:
-    """A text that is read in pieces by a function of Python, so that other threads can run between two of them."""
+    """File over a text. Reading goes through a Python function, so that other threads can run between two chunks."""
 
     def __init__(self, text: str) -> None:
         self._text = text
@@ -105,7 +105,7 @@ def _read_items(events: "Iterator[yaml.Event]", count_max: int) -> list[dict[str
     items: list[dict[str, str]] = []
     while isinstance(event := next(events), yaml.MappingStartEvent):
         if len(items) == count_max:
-            raise MetadataIllegal(f"it names more than {count_max} configurations, far more than there are files")
+            raise MetadataIllegal(f"more than {count_max} configurations are listed, far more than there are files")
         item: dict[str, str] = {}
         names: set[str] = set()
         while not isinstance(event := next(events), yaml.MappingEndEvent):
@@ -122,13 +122,13 @@ def _read_items(events: "Iterator[yaml.Event]", count_max: int) -> list[dict[str
 
 
 class _Scalars:
-    """The values of scalars, and what their anchors stand for."""
+    """Reads scalars and resolves aliases."""
 
     def __init__(self) -> None:
         self._anchors: dict[str, str | None] = {}
 
     def __call__(self, event: "yaml.Event") -> str | None:
-        """Return the value, None for null. Raises ``MetadataIllegal`` if it is a list, a map or an unknown alias."""
+        """Return the value, or None for null. Raise ``MetadataIllegal`` for a list, a map or an unknown alias."""
         import yaml
 
         if isinstance(event, yaml.AliasEvent) and event.anchor in self._anchors:
@@ -140,7 +140,7 @@ class _Scalars:
             value = None if value in _NULLS else value
         elif event.tag == f"{_TAG}null":
             value = None
-        elif event.tag == f"{_TAG}binary":  # SnakeYAML writes texts with control characters so
+        elif event.tag == f"{_TAG}binary":  # SnakeYAML writes texts with control characters like this
             try:
                 value = base64.b64decode(event.value).decode()
             except ValueError:

@@ -1,6 +1,6 @@
-"""How many configurations namespaces and groups may have, and how large ones, as the log tells it (docs/quotas.md).
+"""Quotas for the number and size of configurations in namespaces and groups (docs/quotas.md).
 
-What is there is counted by the core, and that is where publications are refused.
+The commands of the log change the quotas. The core counts the configurations and enforces the quotas.
 """
 
 from collections.abc import Iterable, Iterator
@@ -13,21 +13,21 @@ from nacos_core.errors import CommandRefused
 
 if TYPE_CHECKING:
     from nacos_core._core import Hub
-    from nacos_core.commands import SetConfigQuota
+    from nacos_core.replication.commands import SetConfigQuota
 
 
 class QuotaDefaults(msgspec.Struct, frozen=True, array_like=True):
-    """What holds for all that have no quota of their own."""
+    """Quotas for all namespaces and groups without one of their own."""
 
     is_enforced: bool = False
-    """Whether any quota is; they are shown in any case."""
+    """Whether quotas are enforced. If not, they are still shown."""
     cluster_count_max: int = limits.QUOTA_CLUSTER_COUNT
     namespace_count_max: int = limits.QUOTA_NAMESPACE_COUNT
     content_bytes_max: int = limits.QUOTA_CONTENT_BYTES
 
 
 class Quota(msgspec.Struct, frozen=True, array_like=True):
-    """What was set for a namespace, or for a group of one; 0: nothing, so that what is around it holds."""
+    """Quota of a namespace, or of a group in a namespace. 0 means that the next higher level applies."""
 
     namespace: str
     group: str
@@ -36,22 +36,22 @@ class Quota(msgspec.Struct, frozen=True, array_like=True):
 
 
 class Quotas:
-    """All of them, in the order in which they were first set. The core is told of each change."""
+    """All quotas, in the order in which they were created. Each change is passed to the core."""
 
     def __init__(self, hub: "Hub") -> None:
         self._hub = hub
         self._own: dict[tuple[str, str], Quota] = {}
         self.defaults = QuotaDefaults()
-        self._tell()
+        self._update_core()
 
     def __iter__(self) -> Iterator[Quota]:
         return iter(self._own.values())
 
     def set(self, command: "SetConfigQuota") -> None:
-        """Changes the quota of a namespace or a group.
+        """Change the quota of a namespace or a group.
 
         Raises:
-            CommandRefused: too many have one of their own already.
+            CommandRefused: too many namespaces and groups have their own quota.
         """
         key = (command.namespace, command.group)
         before = self._own.get(key) or Quota(*key)
@@ -60,24 +60,24 @@ class Quotas:
         if not count_max and not bytes_max:
             self._own.pop(key, None)
         elif key not in self._own and len(self._own) >= limits.QUOTAS_COUNT_MAX:
-            text = f"{len(self._own)} namespaces and groups have a quota of their own, and no more may have one"
+            text = f"too many quotas: {len(self._own)} namespaces and groups have their own; remove one first"
             raise CommandRefused(text)
         else:
             self._own[key] = Quota(*key, count_max, bytes_max)
-        self._tell()
+        self._update_core()
 
     def set_defaults(self, defaults: QuotaDefaults) -> None:
-        """What holds for all others from now on."""
+        """Set the quotas for all namespaces and groups without one of their own."""
         self.defaults = defaults
-        self._tell()
+        self._update_core()
 
     def replace(self, defaults: QuotaDefaults, quotas: Iterable[Quota]) -> None:
-        """Now there are these."""
+        """Replace all quotas by those of a snapshot."""
         self.defaults = defaults
         self._own = {(quota.namespace, quota.group): quota for quota in quotas}
-        self._tell()
+        self._update_core()
 
-    def _tell(self) -> None:
+    def _update_core(self) -> None:
         own = [(each.namespace, each.group, each.count_max, each.content_bytes_max) for each in self]
         self._hub.configs.set_quotas(
             own,

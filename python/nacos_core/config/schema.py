@@ -1,19 +1,20 @@
-"""What is checked before a configuration is published, and what becomes of a content that is wrong.
+"""Validation of contents before they are published.
 
-A content must be what its type says, and conform to the JSON Schema of its configuration if there is one. A schema
-holds for the content that it is published with and for later ones, until a publication brings another one or an empty
-one (docs/schemas.md). A gray release is checked against the schema of the formal version, also when it is promoted; a
-rollback brings back the schema that the content had.
+A content must match its type, and the JSON Schema of its configuration if there is one. A schema applies to the content
+that it is published with and to later ones. A publication with another schema replaces it, and one with an empty schema
+removes it (docs/schemas.md). Gray releases are validated against the schema of the formal version, both when they are
+published and when they are promoted. A rollback restores the schema of the old content.
 """
 
 import logging
-from dataclasses import dataclass
 from enum import StrEnum
 from typing import TYPE_CHECKING, Final
 
+import msgspec
+
 from nacos_core import limits
-from nacos_core.commands import Command, PromoteGray, PublishConfig, PublishGray, RollbackConfig
 from nacos_core.config.rules import ConfigRefused
+from nacos_core.replication.commands import Command, PromoteGray, PublishConfig, PublishGray, RollbackConfig
 
 if TYPE_CHECKING:
     from nacos_core._core import Hub
@@ -27,47 +28,46 @@ TYPES: Final = {
     "xml": limits.CONTENT_BYTES_MAX,
     "yaml": limits.VALIDATION_SLOW_BYTES_MAX,
 }
-"""Those whose contents can be checked, and up to which length they are."""
+"""Types that can be validated, with the maximum length of the content."""
 DOCUMENT_TYPES: Final = {
     "json": limits.SCHEMA_FAST_BYTES_MAX,
     "toml": limits.SCHEMA_SLOW_BYTES_MAX,
     "yaml": limits.SCHEMA_SLOW_BYTES_MAX,
 }
-"""Those whose contents are compared with JSON Schemas, and up to which length."""
+"""Types that can be validated against a JSON Schema, with the maximum length of the content."""
 
 
 class Verdict(StrEnum):
-    """How a check ended."""
+    """Result of a check."""
 
     FITS = "fits"
     TYPE = "type"
-    """The content is not what its type says."""
+    """The content does not match its type."""
     SCHEMA = "schema"
-    """The schema is none, or none that can be used here."""
+    """The schema is invalid or not supported."""
     CONTENT = "content"
-    """The content does not conform to it."""
+    """The content does not match the schema."""
     UNKNOWN = "unknown"
-    """Nobody can say, because the check takes more than it may."""
+    """The check needs more time or memory than allowed."""
 
 
-@dataclass(frozen=True, slots=True)
-class Subject:
-    """What is checked against what."""
+class Subject(msgspec.Struct, frozen=True):
+    """A content, with the type and the schema to check it against."""
 
     namespace: str
     group: str
     data_id: str
     type: str
-    """Empty: contents of this type are not checked."""
+    """Empty if contents of this type are not checked."""
     schema: str
-    """Empty: there is none."""
+    """Empty if there is no schema."""
     content: bytes
     sets_schema: bool
-    """Whether the schema comes from the one who asks, not from what is stored."""
+    """Whether the command sets the schema. Otherwise it is the stored one."""
 
     @property
     def too_long(self) -> str | None:
-        """Why the content cannot be checked against its schema, if so."""
+        """Return why the content is too long to check it against its schema, or None."""
         bytes_max = DOCUMENT_TYPES.get(self.type) if self.schema else None
         if bytes_max is None or len(self.content) <= bytes_max:
             return None
@@ -75,12 +75,12 @@ class Subject:
 
     @property
     def is_small(self) -> bool:
-        """Whether it is known to be checked within milliseconds."""
+        """Return whether the check is certain to take only milliseconds."""
         return not self.schema and len(self.content) <= limits.CHECK_SMALL_BYTES
 
 
-def subject_of(hub: "Hub", command: Command) -> Subject | None:
-    """What has to be checked before this command goes into the log; None: nothing."""
+def find_subject(hub: "Hub", command: Command) -> Subject | None:
+    """Return the check that a command needs before it goes into the log, or None."""
     schema: str | None
     sets_schema = False
     match command:
@@ -91,7 +91,7 @@ def subject_of(hub: "Hub", command: Command) -> Subject | None:
             sets_schema = True
         case PublishGray() | PromoteGray():
             formal = hub.configs.get(command.namespace, command.group, command.data_id)
-            release = _release(hub, command)
+            release = _gray_content(hub, command)
             if release is None:
                 return None
             type, content = release
@@ -101,21 +101,23 @@ def subject_of(hub: "Hub", command: Command) -> Subject | None:
         case RollbackConfig():
             event = hub.configs.history_event(command.event_id)
             if event is None or event.operation == "I":
-                return None  # it is refused, or removes the configuration
+                return None  # the command will be refused, or removes the configuration
             schema, type, content = event.config.schema, event.config.type, event.config.content
         case _:
             return None
     schema = schema if schema and not schema.isspace() else ""
     key = (command.namespace, command.group, command.data_id)
     if not schema and len(content) > TYPES.get(type, len(content)):
-        _logger.info("%s/%s/%s is not checked: %s of more than %d bytes", *key, type, TYPES[type])
+        _logger.info(
+            "content is too long to be validated: type=%s limit_bytes=%d config=%s/%s/%s", type, TYPES[type], *key
+        )
         return None
     type = type if type in TYPES else ""
     return Subject(*key, type, schema, content, sets_schema) if type or schema else None
 
 
-def _release(hub: "Hub", command: PublishGray | PromoteGray) -> tuple[str, bytes] | None:
-    """Type and content."""
+def _gray_content(hub: "Hub", command: PublishGray | PromoteGray) -> tuple[str, bytes] | None:
+    """Return type and content of a gray release."""
     if isinstance(command, PublishGray):
         return command.type, command.content
     for each in hub.configs.grays(command.namespace, command.group, command.data_id):
@@ -124,8 +126,8 @@ def _release(hub: "Hub", command: PublishGray | PromoteGray) -> tuple[str, bytes
     return None
 
 
-def refusal_of(subject: Subject, verdict: Verdict, why: str) -> ConfigRefused:
-    """Says what is wrong with which configuration."""
+def build_refusal(subject: Subject, verdict: Verdict, why: str) -> ConfigRefused:
+    """Build the error for a failed check."""
     name = f"{subject.group}/{subject.data_id}"
     match verdict:
         case Verdict.TYPE:

@@ -1,58 +1,59 @@
-"""Turns what a client asks for into a command that makes sense, or says why it does not."""
+"""Builds the commands that publish, describe and remove configurations."""
 
-from typing import TYPE_CHECKING, TypeAlias, TypedDict, Unpack
+from typing import TYPE_CHECKING, Any, Final, TypeAlias, TypedDict, Unpack
 
-from nacos_core.commands import DescribeConfig, Omitted, PublishConfig, RemoveConfig
 from nacos_core.config import rules
+from nacos_core.config.attributes import ATTRIBUTES
+from nacos_core.replication.commands import DescribeConfig, Omitted, PublishConfig, RemoveConfig
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
+    from collections.abc import Callable, Mapping
 
     from nacos_core._core import ConfigView
+
+_FLAGS: Final = tuple((name, each.omitted) for name, each in ATTRIBUTES.items() if each.omitted)
 
 FindConfig: TypeAlias = "Callable[[str, str, str], ConfigView | None]"
 """Returns the current configuration of a namespace, group and data id."""
 
 
-class Attributes(TypedDict, total=False):
-    """What a publication may have beside its key, content and type."""
+class Options(TypedDict, total=False):
+    """Options of a publication besides the attributes."""
 
     cas_md5: str
     create_only: bool
     encrypted_data_key: str
-    description: str | None
-    application: str | None
-    tags: str | None
-    use: str | None
-    effect: str | None
-    schema: str | None
     source_user: str | None
     source_ip: str | None
 
 
-class ConfigService:
-    """Builder of the commands; every API that publishes or removes configurations uses it."""
+class ConfigCommands:
+    """Builder of the commands. Every API that publishes or removes configurations uses it."""
 
     def __init__(self, find: FindConfig = lambda *key: None) -> None:
         self._find = find
 
-    def publication(
+    def build_publish(
         self,
         tenant: str | None,
         group: str,
         data_id: str,
         content: str,
         type: str | None,
-        **attributes: Unpack[Attributes],
+        attributes: "Mapping[str, str | None]",
+        **options: Unpack[Options],
     ) -> PublishConfig:
-        """Build the command that publishes.
+        """Build the command that publishes a configuration.
 
-        Omitted attributes (None, and for ``type`` also an empty text) keep their value; an empty text removes one. A
-        new configuration gets the type that the ending of its name stands for. The encrypted data key is never kept,
-        because it belongs to the content.
+        An omitted attribute keeps its value, and an empty text removes it. ``type`` is also omitted if it is empty. A
+        new configuration gets the type that matches its file extension. The encrypted data key is never kept, because
+        it belongs to the content.
+
+        Args:
+            attributes: by their names in ``ATTRIBUTES``.
 
         Raises:
-            ParameterRefused: a name breaks the rules of names.
+            ParameterRefused: a name is invalid.
             ConfigRefused: a name or the content is blank, or something is too long.
         """
         namespace = rules.namespace_of(tenant)
@@ -61,30 +62,24 @@ class ConfigService:
         rules.check_new_key(group, data_id)
         rules.check_content(content)
         current = self._find(namespace, group, data_id)
-        omitted = Omitted(0)
+        omitted = 0
         if type:
             type = rules.known_type(type)
         else:
             omitted |= Omitted.TYPE
             type = rules.type_of_name(data_id) if current is None else current.type
+        fields: dict[str, Any] = {**options, **attributes}
+        for name, flag in _FLAGS:
+            given = fields.get(name)
+            if given is None:
+                omitted |= flag
+                fields[name] = None if current is None else getattr(current, name)
+            elif not given:
+                fields[name] = None
+        rules.check_attributes(fields)
+        return PublishConfig(namespace, group, data_id, content.encode(), type, omitted=omitted, **fields)
 
-        def kept(given: str | None, flag: Omitted, stored: str | None) -> str | None:
-            nonlocal omitted
-            if given is not None:
-                return given or None
-            omitted |= flag
-            return stored
-
-        attributes["description"] = kept(
-            attributes.get("description"), Omitted.DESCRIPTION, current and current.description
-        )
-        attributes["use"] = kept(attributes.get("use"), Omitted.USE, current and current.use)
-        attributes["effect"] = kept(attributes.get("effect"), Omitted.EFFECT, current and current.effect)
-        command = PublishConfig(namespace, group, data_id, content.encode(), type, omitted=int(omitted), **attributes)
-        rules.check_attributes(command)
-        return command
-
-    def description(
+    def build_describe(
         self,
         tenant: str | None,
         group: str,
@@ -95,21 +90,21 @@ class ConfigService:
         source_user: str | None = None,
         source_ip: str | None = None,
     ) -> DescribeConfig:
-        """The command that changes what is said of a configuration. None: that stays; empty: it goes.
+        """Build the command that changes description and tags. None keeps the value, an empty text removes it.
 
         Raises:
-            ParameterRefused: a name breaks the rules of names.
-            ConfigRefused: a name is blank, something is too long, or nothing is to be changed.
+            ParameterRefused: a name is invalid.
+            ConfigRefused: a name is blank, something is too long, or both values are None.
         """
         namespace = rules.namespace_of(tenant)
         rules.check_key(namespace, group, data_id)
         rules.check_key_present(group, data_id)
-        rules.check_description(description, tags)
+        rules.check_attributes({"description": description, "tags": tags})
         if description is None and tags is None:
             raise rules.ConfigRefused("neither description nor tags are given: there is nothing to change")
         return DescribeConfig(namespace, group, data_id, description, tags, source_user, source_ip)
 
-    def removal(
+    def build_remove(
         self,
         tenant: str | None,
         group: str,
@@ -118,10 +113,10 @@ class ConfigService:
         source_user: str | None = None,
         source_ip: str | None = None,
     ) -> RemoveConfig:
-        """The command that removes.
+        """Build the command that removes a configuration.
 
         Raises:
-            ParameterRefused: a name breaks the rules of names.
+            ParameterRefused: a name is invalid.
             ConfigRefused: a name is blank.
         """
         namespace = rules.namespace_of(tenant)

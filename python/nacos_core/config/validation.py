@@ -1,14 +1,14 @@
-"""How strictly contents are checked before they are published. ``schema.py`` says what is checked against what."""
+"""Setting for the validation of contents. ``schema.py`` defines the checks."""
 
 from enum import Enum
 
 
 class Strictness(Enum):
-    """What happens to a content that is not what its type says, or does not conform to its JSON Schema."""
+    """Reaction to a content that does not match its type or its JSON Schema."""
 
     OFF = "off"
-    """Nothing is checked."""
+    """Do not validate."""
     WARN = "warn"
-    """It is published, and the log of the server says what is wrong with it."""
+    """Publish the content, and log a warning."""
     ERROR = "error"
-    """It is refused."""
+    """Refuse the content."""

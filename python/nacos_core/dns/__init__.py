@@ -1,1 +1,1 @@
-"""Services by DNS: what names mean, and what is answered. A query in, an answer out; no socket, no trio."""
+"""Service discovery over DNS: maps names to services and builds responses. No sockets and no trio."""

@@ -1,4 +1,4 @@
-"""From one query to its answer (RFC 1035, 2782, 6891 and 8482). dnspython reads and writes the messages."""
+"""Builds the response to a DNS query (RFC 1035, 2782, 6891 and 8482). dnspython parses and writes the messages."""
 
 import ipaddress
 import logging
@@ -22,7 +22,6 @@ from dns.rdtypes.IN.SRV import SRV
 from nacos_core import limits
 from nacos_core.dns.names import (
     ZONE,
-    Above,
     Address,
     Ambiguous,
     FoundInstance,
@@ -30,9 +29,10 @@ from nacos_core.dns.names import (
     FoundService,
     Key,
     Lookup,
+    ParentZone,
     Unknown,
     address_label,
-    meaning,
+    resolve,
 )
 
 _logger = logging.getLogger(__name__)
@@ -44,31 +44,32 @@ _VERSIONS: Final = {dns.rdatatype.A: 4, dns.rdatatype.AAAA: 6}
 _SRV_WEIGHT_MAX = 65_535
 _SEEDS_COUNT = 2**53
 _SRV_WEIGHT_STEPS = 100
-"""Weights of instances have fractions, those of SRV have none."""
-_OF_ADDRESSES: Final = frozenset(":%[]")
-"""No name of a host holds these."""
+"""Scale for weights: instances have fractional ones, SRV records only integers."""
+_ADDRESS_CHARACTERS: Final = frozenset(":%[]")
+"""Characters of IP addresses that no host name contains."""
 
 
 Instance: TypeAlias = tuple[str, int, float]
 """Address, port and weight."""
 Draw: TypeAlias = Callable[[str, str, str, int | None, int, int], Sequence[Instance]]
-"""For a service, 4 or 6 if only such addresses count, how many at most, and a seed: instances drawn by their weight."""
+"""Selects random instances by weight. Arguments: service, IP version (4, 6 or None for both), maximum count, seed."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class DnsAnswers:
-    """Answers queries from the lists that clients of this node are shown.
+    """Responses from the same lists of instances that other clients of this node get.
 
-    The core draws the few instances that an answer has room for, so that a query costs about the same whatever the size
-    of the service.
+    The core selects only the few instances that fit into a response. A query therefore costs about the same for
+    services of any size.
 
     Args:
         lookup: finds services by dotted names.
-        draw: draws from the instances that clients may call.
-        has_address: whether a healthy instance of a service has an address.
-        own_address: that of this name server, if it is known.
-        is_ready: until then everything is answered with SERVFAIL, never with a part of the truth.
-        chance: gives numbers from 0 to 1, for the order of the addresses.
+        draw: selects instances that clients may call.
+        has_address: returns whether a service has a healthy instance with an address.
+        own_address: address of this name server, if known.
+        is_ready: returns whether all instances are loaded. Until then the response is SERVFAIL, never an incomplete
+            list.
+        rng: returns a random number in [0, 1), used to select instances.
     """
 
     lookup: Lookup
@@ -76,18 +77,18 @@ class DnsAnswers:
     has_address: Callable[[str, str, str, Address], bool]
     own_address: Address | None = None
     is_ready: Callable[[], bool]
-    chance: Callable[[], float]
-    _told: set[tuple[Key, ...]] = field(default_factory=set)
-    """Services that cannot be told apart, as far as the log has them."""
+    rng: Callable[[], float]
+    _logged: set[tuple[Key, ...]] = field(default_factory=set)
+    """Ambiguous services that are logged already."""
 
     def answer(self, query: bytes, *, over_udp: bool) -> bytes | None:
-        """The message to send back; None for what must not be answered: other answers, and what is no message."""
+        """Return the response. None: no answer is allowed, because it is a response itself or no DNS message."""
         try:
             message = dns.message.from_wire(query, ignore_trailing=True)
         except dns.exception.DNSException:
             return _malformed(query)
         if message.flags & dns.flags.QR:
-            return None  # two servers could answer each other for ever
+            return None  # otherwise two servers could answer each other endlessly
         response = dns.message.make_response(message, our_payload=limits.DNS_UDP_BYTES_MAX)
         response.set_rcode(self._fill(message, response))
         if not over_udp:
@@ -96,7 +97,7 @@ class DnsAnswers:
         return _fit(response, min(max(asked, limits.DNS_PLAIN_UDP_BYTES_MAX), limits.DNS_UDP_BYTES_MAX))
 
     def _fill(self, query: dns.message.Message, response: dns.message.Message) -> dns.rcode.Rcode:
-        """Puts the answer into the response; gives its code."""
+        """Fill the response and return its code."""
         if query.edns > 0:
             return dns.rcode.BADVERS
         if query.opcode() != dns.opcode.QUERY:
@@ -121,9 +122,9 @@ class DnsAnswers:
         if name == _SERVER_NAME:
             _add_addresses(response.answer, name, self._own_addresses(), kind)
             return dns.rcode.NOERROR
-        # Bytes beyond ASCII in a label stand for themselves: services may have such names.
+        # Labels may contain UTF-8, because names of services may.
         labels = [label.decode("utf-8", "replace") for label in name.relativize(_ZONE_NAME).labels]
-        match meaning(labels, self.lookup):
+        match resolve(labels, self.lookup):
             case FoundService(key):
                 self._fill_service(name, key, kind, response)
             case FoundPorts(key):
@@ -133,11 +134,11 @@ class DnsAnswers:
                 if not self.has_address(*key, address):
                     return dns.rcode.NXDOMAIN
                 _add_addresses(response.answer, name, [address], kind)
-            case Above():
+            case ParentZone():
                 if name == _ZONE_NAME:
-                    self._fill_top(kind, response)
+                    self._fill_zone(kind, response)
             case Ambiguous(keys):
-                self._tell_once(keys)
+                self._log_once(keys)
                 return dns.rcode.NXDOMAIN
             case Unknown():
                 return dns.rcode.NXDOMAIN
@@ -146,7 +147,7 @@ class DnsAnswers:
     def _fill_service(
         self, name: dns.name.Name, key: Key, kind: dns.rdatatype.RdataType, response: dns.message.Message
     ) -> None:
-        # Who asks for any records gets those of one kind (RFC 8482 section 4.1).
+        # A query for ANY gets the records of one type (RFC 8482 section 4.1).
         kinds = (*_VERSIONS, dns.rdatatype.SRV) if kind == dns.rdatatype.ANY else (kind,)
         for each in kinds:
             if each == dns.rdatatype.SRV:
@@ -157,7 +158,7 @@ class DnsAnswers:
             if response.answer:
                 return
 
-    def _fill_top(self, kind: dns.rdatatype.RdataType, response: dns.message.Message) -> None:
+    def _fill_zone(self, kind: dns.rdatatype.RdataType, response: dns.message.Message) -> None:
         if kind in (dns.rdatatype.SOA, dns.rdatatype.ANY):
             response.answer.append(_start_of_authority())
         elif kind == dns.rdatatype.NS:
@@ -169,20 +170,20 @@ class DnsAnswers:
         return [] if self.own_address is None else [self.own_address]
 
     def _draw(self, key: Key, version: int | None = None) -> Sequence[Instance]:
-        return self.draw(*key, version, limits.DNS_ADDRESSES_COUNT_MAX, int(self.chance() * _SEEDS_COUNT))
+        return self.draw(*key, version, limits.DNS_ADDRESSES_COUNT_MAX, int(self.rng() * _SEEDS_COUNT))
 
-    def _tell_once(self, keys: tuple[Key, ...]) -> None:
-        # Anybody may ask as often as they like, which must not fill the log.
-        if keys not in self._told and len(self._told) < limits.DNS_TOLD_COUNT_MAX:
-            self._told.add(keys)
+    def _log_once(self, keys: tuple[Key, ...]) -> None:
+        # Log each case once: clients must not be able to fill the log.
+        if keys not in self._logged and len(self._logged) < limits.DNS_TOLD_COUNT_MAX:
+            self._logged.add(keys)
             alike = ", ".join("{2} in group {1} of namespace {0}".format(*key) for key in keys)
-            _logger.warning("DNS cannot tell services apart that differ in case only: %s", alike)
+            _logger.warning("DNS cannot distinguish services that differ only in case: services=%s", alike)
 
 
 def _add_addresses(
     section: list[dns.rrset.RRset], name: dns.name.Name, addresses: Iterable[Address], kind: dns.rdatatype.RdataType
 ) -> None:
-    """Add the addresses of a kind, of the first one's kind for ANY."""
+    """Add the addresses of one record type. For ANY, use the type of the first address."""
     if kind == dns.rdatatype.ANY:
         kind = next((_kind_of(address) for address in addresses), kind)
     record = A if kind == dns.rdatatype.A else AAAA
@@ -214,20 +215,20 @@ def _add_targets(
 
 
 def _target(ip: str, service: dns.name.Name) -> dns.name.Name | None:
-    """Where SRV points: at a name below the service's, for it cannot point at an address."""
+    """Return the target of an SRV record. It must be a name, so an address gets one below the service."""
     address = _address(ip)
     try:
         if address is not None:
             return dns.name.Name((address_label(address).encode(), *service.labels))
-        if not _OF_ADDRESSES.isdisjoint(ip):
+        if not _ADDRESS_CHARACTERS.isdisjoint(ip):
             return None
-        return dns.name.from_text(ip)  # instances may have the name of a host for their address
+        return dns.name.from_text(ip)  # instances may be registered with a host name instead of an address
     except dns.exception.DNSException:
-        return None  # too long to be a name
+        return None  # too long for a DNS name
 
 
 def _address(ip: str) -> Address | None:
-    """None for the name of a host, and for ``fe80::1%eth0``: a zone means something on one host only (RFC 4007)."""
+    """Parse an address. None for host names, and for ``fe80::1%eth0``: a zone is valid on one host only (RFC 4007)."""
     try:
         return None if "%" in ip else ipaddress.ip_address(ip.strip("[]"))
     except ValueError:
@@ -235,15 +236,15 @@ def _address(ip: str) -> Address | None:
 
 
 def _start_of_authority() -> dns.rrset.RRset:
-    """Its last number says how long it may be remembered that something is not there (RFC 2308)."""
+    """Return the SOA record. Its last number limits how long clients cache that a name does not exist (RFC 2308)."""
     negative = limits.DNS_NEGATIVE_TTL_SECONDS
     record = f"{_SERVER_NAME} hostmaster.{ZONE}. 1 60 60 60 {negative}"
     return dns.rrset.from_text(_ZONE_NAME, negative, _IN, dns.rdatatype.SOA, record)
 
 
 def _fit(response: dns.message.Message, bytes_max: int) -> bytes:
-    """Leaves out what need not be there, then all that does not fit: the client then asks again over TCP."""
-    for _ in _without_more(response):
+    """Encode the response. If it is too long, drop optional records, then all: the client retries over TCP."""
+    for _ in _shrink(response):
         try:
             return _to_wire(response, bytes_max)
         except dns.exception.TooBig:
@@ -252,11 +253,11 @@ def _fit(response: dns.message.Message, bytes_max: int) -> bytes:
 
 
 def _to_wire(response: dns.message.Message, bytes_max: int) -> bytes:
-    # The order is drawn already; dnspython would draw another one, without weights.
+    # Keep the order, which is random by weight. dnspython would shuffle it without weights.
     return response.to_wire(max_size=bytes_max, want_shuffle=False)
 
 
-def _without_more(response: dns.message.Message) -> Iterator[None]:
+def _shrink(response: dns.message.Message) -> Iterator[None]:
     yield
     response.additional.clear()
     yield
@@ -267,7 +268,7 @@ def _without_more(response: dns.message.Message) -> Iterator[None]:
 
 
 def _malformed(query: bytes) -> bytes | None:
-    """FORMERR with the query's own id, where there is one and it is no answer."""
+    """Return FORMERR with the id of the query, or None if it has no id or is a response."""
     if len(query) < limits.DNS_HEADER_BYTES or query[2] & 0x80:
         return None
     return query[:2] + bytes([0x80, dns.rcode.FORMERR]) + bytes(8)

@@ -1,1 +1,1 @@
-"""Trio tasks that carry out what the pure parts decide: timers, sockets, threads."""
+"""Trio tasks for the IO of the pure parts: timers, sockets, threads and processes."""

@@ -1,4 +1,4 @@
-"""The administrator's password: what the environment gives always holds; without it, a first start makes one up."""
+"""Sets the administrator's password: the configured one, or a random one at the first start."""
 
 import base64
 from collections.abc import Callable
@@ -10,22 +10,22 @@ import trio
 from nacos_core import limits
 from nacos_core.auth.identity import ADMINISTRATOR
 from nacos_core.auth.passwords import SALT_BYTES, hash_password, verify_password
-from nacos_core.commands import SetAdministrator
 from nacos_core.errors import NotReady, OutcomeUnknown
+from nacos_core.replication.commands import SetAdministrator
 
 if TYPE_CHECKING:
     from nacos_core.auth.accounts import Accounts
-    from nacos_core.in_process import Writes
+    from nacos_core.embedded import Proposer
     from nacos_core.raft.replica import Replica
-    from nacos_core.supervision import Starter
+    from nacos_core.system.supervision import Starter
 
 
 class AdministratorPassword:
-    """The password that a node was given, and whether it holds.
+    """Sets the password of the administrator if needed.
 
     Args:
-        given: None: whichever was set before stays.
-        entropy: gives so many random bytes.
+        given: the configured password. None: keep the current one.
+        random_bytes: returns the given number of random bytes.
     """
 
     def __init__(
@@ -33,21 +33,21 @@ class AdministratorPassword:
         given: str | None,
         *,
         accounts: "Accounts",
-        writes: "Writes",
+        proposer: "Proposer",
         replica: "Replica",
-        entropy: Callable[[int], bytes],
+        random_bytes: Callable[[int], bytes],
     ) -> None:
         self._given = given
         self._accounts = accounts
-        self._writes = writes
+        self._proposer = proposer
         self._replica = replica
-        self._entropy = entropy
+        self._random_bytes = random_bytes
 
     async def start(self, nursery: "Starter") -> str | None:
-        """A node that is alone serves nobody before there is a password; in a cluster nobody waits for that.
+        """Set the password. A single node must have it before it serves clients. A member of a cluster does not wait.
 
         Returns:
-            The password, if this node has made it up.
+            The password, if this node generated it.
         """
         if self._replica.machine.is_alone:
             return await self._ensure()
@@ -56,7 +56,7 @@ class AdministratorPassword:
         return None
 
     async def _run(self) -> None:
-        """The leader sets it, once a term."""
+        """Set the password on the leader, once per term."""
         done_in_term = 0
         while True:
             term = self._replica.machine.current_term
@@ -73,8 +73,8 @@ class AdministratorPassword:
             given is None or await trio.to_thread.run_sync(verify_password, given, administrator.password_hash)
         ):
             return None
-        password = base64.urlsafe_b64encode(self._entropy(18)).decode() if given is None else given
-        password_hash = await trio.to_thread.run_sync(hash_password, password, self._entropy(SALT_BYTES))
-        token_key = self._entropy(limits.KEY_BYTES_MIN)
-        await self._writes.apply(SetAdministrator(ADMINISTRATOR, password_hash, token_key))
+        password = base64.urlsafe_b64encode(self._random_bytes(18)).decode() if given is None else given
+        password_hash = await trio.to_thread.run_sync(hash_password, password, self._random_bytes(SALT_BYTES))
+        token_key = self._random_bytes(limits.KEY_BYTES_MIN)
+        await self._proposer.apply(SetAdministrator(ADMINISTRATOR, password_hash, token_key))
         return password if given is None else None

@@ -1,4 +1,4 @@
-"""What clients ask for that takes long: done beside everything else, in pieces between the turns of the others."""
+"""Runs long client requests in the background, in short slices between other work."""
 
 from collections.abc import Awaitable, Callable, Iterable
 from typing import TYPE_CHECKING, TypeVar, TypeVarTuple
@@ -9,35 +9,42 @@ from nacos_core import limits
 from nacos_core.errors import NacosCoreError
 
 if TYPE_CHECKING:
-    from nacos_core.commands import Command
-    from nacos_core.in_process import Writes
-    from nacos_core.proposals import Result
-    from nacos_core.supervision import Starter
-    from nacos_core.surroundings import Aside
+    from nacos_core.embedded import Proposer
+    from nacos_core.replication.commands import Command
+    from nacos_core.replication.proposals import Result
+    from nacos_core.runtime import ThreadRunner
+    from nacos_core.system.supervision import Starter
 
 Arguments = TypeVarTuple("Arguments")
-Given = TypeVar("Given")
+Returned = TypeVar("Returned")
 
 
 class Background:
-    """Long requests of one node.
+    """Long requests of a node.
 
     Args:
-        settle: to be called after each answer, or part of one, so that it is written.
+        process_events: called after each response or part of one, to send it.
     """
 
-    def __init__(self, *, nursery: "Starter", writes: "Writes", aside: "Aside", settle: Callable[[], None]) -> None:
+    def __init__(
+        self,
+        *,
+        nursery: "Starter",
+        proposer: "Proposer",
+        run_in_thread: "ThreadRunner",
+        process_events: Callable[[], None],
+    ) -> None:
         self._nursery = nursery
-        self._writes = writes
-        self._aside = aside
-        self.settle = settle
+        self.proposer = proposer
+        self._run_in_thread = run_in_thread
+        self.process_events = process_events
         self._count = 0
-        self._piece = trio.Lock()
+        self._slice_lock = trio.Lock()
         self.archive = trio.Lock()
-        """Held while a whole archive is in memory: unpacked it may be a thousand times as large as what was sent."""
+        """Held while an archive is in memory. Its unpacked size may be a thousand times the size of the request."""
 
     def start(self, work: Callable[[], Awaitable[None]]) -> bool:
-        """Has it done, or says that there is too much to do already. It must not raise."""
+        """Start ``work`` in the background. Return False if too many tasks are running. ``work`` must not raise."""
         if self._count >= limits.BACKGROUND_COUNT_MAX:
             return False
         self._count += 1
@@ -47,57 +54,67 @@ class Background:
                 await work()
             finally:
                 self._count -= 1
-            self.settle()
+            self.process_events()
 
         self._nursery.start_soon(run)
         return True
 
-    async def in_pieces(self, piece: Callable[[], bool]) -> None:
-        """Calls it until it says that it is done. The others get their turn after each ``BACKGROUND_TURN_SECONDS``."""
+    async def run_in_slices(self, piece: Callable[[], bool]) -> None:
+        """Call ``piece`` until it returns True. Let other tasks run after each ``BACKGROUND_TURN_SECONDS``."""
         is_done = False
         while not is_done:
-            async with self._piece:
+            async with self._slice_lock:
                 until = trio.current_time() + limits.BACKGROUND_TURN_SECONDS
                 is_done = piece()
                 while not is_done and trio.current_time() < until:
                     is_done = piece()
                 await trio.lowlevel.checkpoint()
 
-    async def for_each(self, things: Iterable[Given], do: Callable[[Given], None]) -> None:
-        """Does something with each of many things, in pieces."""
-        rest = iter(things)
+    async def for_each(self, items: Iterable[Returned], do: Callable[[Returned], None]) -> None:
+        """Call ``do`` for each item, in slices."""
+        rest = iter(items)
 
         def piece() -> bool:
-            for thing in rest:
-                do(thing)
+            for item in rest:
+                do(item)
                 return False
             return True
 
-        await self.in_pieces(piece)
+        await self.run_in_slices(piece)
 
-    async def aside(self, call: Callable[[*Arguments], Given], *arguments: *Arguments) -> Given:
-        """Has something called that takes long and needs nothing of the node."""
-        return await self._aside(call, *arguments)
+    async def run_in_thread(self, call: Callable[[*Arguments], Returned], *arguments: *Arguments) -> Returned:
+        """Run a slow function in a worker thread. It must not access the node."""
+        return await self._run_in_thread(call, *arguments)
 
     async def apply_all(
-        self, commands: "Iterable[Command]", at_once_count: int, *, until_failure: bool = False
+        self,
+        commands: "Iterable[Command]",
+        at_once_count: int,
+        *,
+        until_failure: bool = False,
+        watch: "Callable[[Command], Callable[[Result], None]] | None" = None,
     ) -> "list[Result]":
-        """Hands commands to the log, so many at a time, and gives what became of each.
+        """Apply commands, up to ``at_once_count`` at a time, and return their results.
 
-        ``until_failure``: those behind the first one that fails are not handed on, and have no result.
+        Args:
+            until_failure: commands after the first failure are not applied and have no result.
+            watch: called before each command; the function that it returns is called with the result.
         """
         results: dict[int, Result] = {}
         rest = iter(enumerate(commands))
 
         async def apply_some() -> None:
             for number, command in rest:
+                finish = None if watch is None else watch(command)
                 try:
-                    results[number] = await self._writes.apply(command)
+                    results[number] = await self.proposer.apply(command)
                 except NacosCoreError as error:
-                    # Its traceback would hold this frame, and so itself and all commands.
+                    # The traceback would keep this frame alive, and with it all commands.
                     results[number] = error.with_traceback(None)
-                    if until_failure:
-                        return
+                if finish is not None:
+                    finish(results[number])
+                if until_failure and isinstance(results[number], NacosCoreError):
+                    return
 
         async with trio.open_nursery() as nursery:
             for _ in range(at_once_count):

@@ -1,6 +1,6 @@
-"""Asks clients what they hold: how many configurations, and what they have of some of them, in memory and on disk.
+"""Queries clients for their configurations: how many they have, and the content of some in memory and on disk.
 
-Only those of Java answer, each over its connection for configurations (protocol/grpc.md section 4).
+Only Java clients respond, over their connection for configurations (protocol/grpc.md section 4).
 """
 
 import logging
@@ -19,10 +19,10 @@ if TYPE_CHECKING:
 
 _logger = logging.getLogger(__name__)
 
-_ANSWERS: Final = "Nacos-Java-Client"
+_SUPPORTED_CLIENT: Final = "Nacos-Java-Client"
 _KINDS: Final = ("cacheData", "snapshotData")
-_LOOK_COUNT: Final = 100
-"""Clients looked at before others get their turn."""
+_SCAN_COUNT: Final = 100
+"""Clients scanned before other tasks run."""
 
 
 class _Summary(msgspec.Struct, rename="camel"):
@@ -30,78 +30,80 @@ class _Summary(msgspec.Struct, rename="camel"):
     version: str | None = None
 
 
-class _Told(msgspec.Struct):
+class _Response(msgspec.Struct):
     metrics: dict[str, str] | None = None
 
 
 _read_summary = msgspec.json.Decoder(_Summary).decode
-_read_told = msgspec.json.Decoder(_Told).decode
+_read_response = msgspec.json.Decoder(_Response).decode
 
 
-class ClientHoldings:
-    """Questions to clients of this node, and their answers.
+class ClientConfigQueries:
+    """Queries to the clients of this node.
 
     Args:
-        settle: called once questions wait to be written.
+        process_events: called after queries were queued, to send them.
     """
 
-    def __init__(self, hub: "Hub", settle: Callable[[], None]) -> None:
+    def __init__(self, hub: "Hub", process_events: Callable[[], None]) -> None:
         self._hub = hub
-        self._settle = settle
+        self._process_events = process_events
         self._waiting: dict[tuple[int, int], trio.MemorySendChannel[bytes]] = {}
 
     async def ask(self, ip: str, keys: Sequence[str]) -> "list[Row]":
-        """What the clients at an address say in time: an id that each has given itself, and JSON.
+        """Query the clients at an IP address. Return pairs of a client's own id and its data as JSON.
+
+        Clients that do not respond in time are omitted.
 
         Args:
-            keys: configurations whose contents are wanted, as clients write them: ``dataId+group+namespace``.
+            keys: configurations whose contents to return, in the format of clients: ``dataId+group+namespace``.
         """
-        question = msgspec.json.encode({"metricsKeys": [{"type": kind, "key": key} for key in keys for kind in _KINDS]})
-        answers, told = trio.open_memory_channel[bytes](limits.CLIENT_ASKED_COUNT_MAX)
+        query = msgspec.json.encode({"metricsKeys": [{"type": kind, "key": key} for key in keys for kind in _KINDS]})
+        responses, received = trio.open_memory_channel[bytes](limits.CLIENT_ASKED_COUNT_MAX)
         waiting: list[tuple[int, int]] = []
-        for connection in await self._at(ip):
-            number = self._hub.connections.push(connection, "ClientConfigMetricRequest", "config", question)
+        for connection in await self._find_connections(ip):
+            number = self._hub.connections.push(connection, "ClientConfigMetricRequest", "config", query)
             if number is not None:
                 waiting.append((connection, number))
-        self._waiting.update(dict.fromkeys(waiting, answers))
-        self._settle()
+        self._waiting.update(dict.fromkeys(waiting, responses))
+        self._process_events()
         rows: list[Row] = []
         rest_bytes = limits.CLIENT_TELLS_BYTES_MAX
         try:
             with trio.move_on_after(limits.CLIENT_TELLS_SECONDS):
                 for _ in waiting:
-                    answer = await told.receive()
-                    rest_bytes -= len(answer)
-                    rows += _rows(answer) if rest_bytes >= 0 else []
+                    response = await received.receive()
+                    rest_bytes -= len(response)
+                    rows += _rows(response) if rest_bytes >= 0 else []
         finally:
             for each in waiting:
                 self._waiting.pop(each, None)
         return rows
 
     def acknowledged(self, event: "PushAcknowledged") -> None:
-        """A client has told something."""
-        answers = self._waiting.pop((event.connection, event.request_id), None)
-        if answers is not None:
-            answers.send_nowait(event.body)
+        """Record the response of a client."""
+        responses = self._waiting.pop((event.connection, event.request_id), None)
+        if responses is not None:
+            responses.send_nowait(event.body)
 
-    async def _at(self, ip: str) -> list[int]:
-        """Connections of clients that can answer."""
+    async def _find_connections(self, ip: str) -> list[int]:
+        """Return the connections of clients at an IP address that support this query."""
         found: list[int] = []
         for number, (connection, client_id) in enumerate(self._hub.connections.clients()):
-            if number % _LOOK_COUNT == 0:
+            if number % _SCAN_COUNT == 0:
                 await trio.lowlevel.checkpoint()
             summary = self._hub.naming.client_summary(client_id)
             if summary is not None:
                 client = _read_summary(summary)
-                if client.client_ip == ip and (client.version or "").startswith(_ANSWERS):
+                if client.client_ip == ip and (client.version or "").startswith(_SUPPORTED_CLIENT):
                     found.append(connection)
         return found[: limits.CLIENT_ASKED_COUNT_MAX]
 
 
-def _rows(answer: bytes) -> "list[Row]":
-    """Clients may say anything: what makes no sense is as if nothing was said."""
+def _rows(response: bytes) -> "list[Row]":
+    """Decode a response. Log and ignore an invalid one."""
     try:
-        return list((_read_told(answer).metrics or {}).items())
+        return list((_read_response(response).metrics or {}).items())
     except DECODING_ERRORS as error:
-        _logger.info("a client tells nothing that can be read: %s", error)
+        _logger.info("ignoring an invalid response about the configurations of a client: %s", error)
         return []

@@ -1,63 +1,92 @@
-"""Makes a node a member: connects its replica with its peers, forms or joins a cluster, answers what peers ask."""
+"""Cluster membership on trio: connects the replica with its peers, and forms or joins a cluster."""
 
 import logging
+import random
 from collections.abc import Callable
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, Protocol
 
 import trio
 
 from nacos_core import limits
 from nacos_core._core import LogError, LogFailed
 from nacos_core.cluster.formation import Adopt, AskToJoin, Decision, Follow, Wait, decide
-from nacos_core.cluster.questions import (
+from nacos_core.cluster.requests import (
     ChangeMembers,
     Done,
-    HandOver,
     Introduce,
     Introduction,
     Join,
     Members,
+    TransferLeadership,
 )
 from nacos_core.distro.messages import Load, Message
-from nacos_core.errors import HandshakeRefused, MembershipRefused, NacosCoreError, NotReady
+from nacos_core.errors import HandshakeRefused, MembershipRefused, NacosCoreError, NotReady, StartError
 from nacos_core.peers.addresses import Member as ListedMember
 from nacos_core.peers.addresses import PeerAddress, parse_member
+from nacos_core.peers.handshake import Identity as PeerIdentity
+from nacos_core.peers.network import TcpNetwork
+from nacos_core.peers.transport import Peers
 from nacos_core.raft.configuration import AddMember, Change, Configuration, Member, MoveMember, Part
 from nacos_core.raft.effects import RoleChanged
 from nacos_core.raft.replica import Listener
 from nacos_core.raft.state import Role
+from nacos_core.system.features import HAS_TLS, NO_TLS
 
 if TYPE_CHECKING:
+    from contextlib import ExitStack
+
     import msgspec
 
-    from nacos_core.distro.messages import DistroMessage
-    from nacos_core.drivers.distro import DistroDriver
+    from nacos_core.cluster.settings import ClusterSettings
+    from nacos_core.distro.messages import DistroMessage, Page
     from nacos_core.drivers.raft import RaftDriver
-    from nacos_core.peers.handshake import Identity as PeerIdentity
     from nacos_core.peers.network import Listener as PeerListener
-    from nacos_core.peers.transport import Peers
+    from nacos_core.peers.network import Network
     from nacos_core.peers.wire import RequestHandler
     from nacos_core.raft.messages import ReplicaMessage
-    from nacos_core.supervision import Supervisor
+    from nacos_core.runtime import RandomBytes
+    from nacos_core.settings import Settings
+    from nacos_core.system.identity import Identity as NodeIdentity
+    from nacos_core.system.supervision import Supervisor
 
 _logger = logging.getLogger(__name__)
 
 
 def peer_address(member: Member) -> PeerAddress:
-    """Where a member takes connections of its peers."""
+    """Return the address on which a member accepts peer connections."""
     return PeerAddress(parse_member(member.address).host, member.peer_port)
 
 
+class DistroPeer(Protocol):
+    """The replication of ephemeral instances, as the connections of the cluster see it."""
+
+    def set_members(self, configuration: "Configuration") -> None:
+        """Replace the members."""
+
+    def on_peer_connected(self, node_id: str) -> None:
+        """Handle a new connection."""
+
+    def on_peer_disconnected(self, node_id: str) -> None:
+        """Handle the end of a connection."""
+
+    def receive(self, sender_id: str, message: "DistroMessage") -> None:
+        """Handle a message."""
+
+    def handle_load_request(self, peer: "PeerIdentity", request: Load) -> "Page":
+        """Return a page of records for a starting member."""
+
+
 class ClusterDriver(Listener):
-    """One node among others.
+    """Driver of a node that has peers.
 
     Args:
-        own: how this node is named in lists.
-        listed: of ``--cluster``, in canonical order; empty without.
-        join: of ``--join``.
-        has_joined: it is known to be or to have been a member: it does not ask to join, unless it has lost its log.
-        joined: called once that is so.
-        new_cluster_id: another one at each call.
+        own: address and ports of this node.
+        listed: the members of ``--cluster`` in canonical order; empty without this option.
+        join: the address given by ``--join``.
+        has_joined: whether this node is known to be or to have been a member. It then does not ask to join, unless it
+            has lost its log.
+        joined: called once this node has become a member.
+        new_cluster_id: returns a new id at each call.
     """
 
     def __init__(
@@ -78,132 +107,135 @@ class ClusterDriver(Listener):
         self._own = own
         self._listed = listed
         self._contacts = listed or ((join,) if join is not None else ())
-        self._part_when_joining: Part = "joining" if join is not None else "learner"
+        self._joining_part: Part = "joining" if join is not None else "learner"
         self._peers = peers
         self._has_joined = has_joined
         self._joined = joined
         self._new_cluster_id = new_cluster_id
         self._raft: RaftDriver | None = None
-        self._distro: DistroDriver | None = None
+        self._distro: DistroPeer | None = None
         self._cluster_id = ""
-        self._heard_of: Configuration | None = None
-        """Of the cluster that this node is about to join."""
-        self._said = ""
-        self._refused: dict[str, str] = {}
+        self._cluster_configuration: Configuration | None = None
+        """The configuration of the cluster that this node is about to join."""
+        self._last_status = ""
+        self._last_refusals: dict[str, str] = {}
         self.is_removed = False
         callbacks = peers.callbacks
-        callbacks.on_message = supervisor.guard("messages of members", self._received)
+        callbacks.on_message = supervisor.guard("messages of members", self._handle_message)
         callbacks.requests = {
-            Introduce: lambda peer, question: self.introduce(),
-            Join: self._asked_to_join,
-            ChangeMembers: self._asked_to_change,
-            HandOver: self._asked_to_hand_over,
+            Introduce: lambda peer, request: self.introduce(),
+            Join: self._handle_join,
+            ChangeMembers: self._handle_change_members,
+            TransferLeadership: self._handle_transfer,
         }
 
-    def share(self, distro: "DistroDriver") -> None:
-        """Who hears all that members say of publishers; to be called before ``attach``."""
+    def set_distro(self, distro: DistroPeer) -> None:
+        """Set the handler of registration messages. Call this before ``attach``."""
         self._distro = distro
-        self._peers.callbacks.on_connected = self._supervisor.guard("distro", distro.linked)
-        self.answer(Load, distro.page_asked)
+        self._peers.callbacks.on_connected = self._supervisor.guard("distro", distro.on_peer_connected)
+        self.answer(Load, distro.handle_load_request)
 
     def attach(self, raft: "RaftDriver") -> None:
-        """The replica whose listener this is, and its driver."""
+        """Set the driver of the replica whose listener this is."""
         self._raft = raft
         callbacks = self._peers.callbacks
-        callbacks.settle = self._supervisor.guard("messages of members", raft.settle_messages)
-        callbacks.on_lost = self._supervisor.guard("members", self._lost)
+        callbacks.process_events = self._supervisor.guard("messages of members", raft.process_messages)
+        callbacks.on_lost = self._supervisor.guard("members", self._handle_disconnect)
         configuration = raft.replica.machine.state.configuration
         if configuration is not None:
-            self._take(configuration)
+            self._set_configuration(configuration)
         else:
-            self._has_joined = False  # power was cut before its log was durable
+            self._has_joined = False  # a power failure occurred before its log was durable
 
     @property
     def raft(self) -> "RaftDriver":
-        """Of this node."""
-        assert self._raft is not None, "attach comes first"
+        """The driver of this node's replica."""
+        assert self._raft is not None, "attach must be called first"
         return self._raft
 
     @property
     def cluster_id(self) -> str:
-        """ "": not a member of any cluster yet."""
+        """The id of this node's cluster; "" if it is not a member yet."""
         return self._cluster_id
 
-    def answer(self, question: type, handler: "RequestHandler") -> None:
-        """From now on peers may ask this, too."""
-        self._peers.callbacks.requests[question] = handler
+    def answer(self, request: type, handler: "RequestHandler") -> None:
+        """Register a handler for a type of request."""
+        self._peers.callbacks.requests[request] = handler
 
-    async def ask(self, node_id: str, question: "msgspec.Struct", seconds: float) -> Any:
-        """Asks a member. Raises what ``Peers.ask`` raises."""
-        return await self._peers.ask(node_id, question, seconds=seconds)
+    async def ask(self, node_id: str, request: "msgspec.Struct", seconds: float) -> Any:
+        """Send a request to a member and return its response. See ``Peers.ask`` for the exceptions."""
+        return await self._peers.ask(node_id, request, seconds=seconds)
 
     def send(self, to: str, message: "ReplicaMessage | DistroMessage") -> int:
-        """Queues a message, which may be lost, and gives its bytes; 0 if it was dropped."""
+        """Queue a message, which may be lost, and return its size in bytes; 0 if it was dropped."""
         return self._peers.send(to, message)
 
     def is_connected(self, node_id: str) -> bool:
-        """Whether there is a connection to a member."""
+        """Return whether there is a connection to a member."""
         return self._peers.is_connected(node_id)
 
     async def drain(self) -> None:
-        """Waits a little until what was queued for the members has been handed to the network."""
+        """Wait up to ``limits.LEAVE_SECONDS`` until all messages queued for members were passed to the network."""
         with trio.move_on_after(limits.LEAVE_SECONDS):
             await self._peers.drain()
 
     async def run(self, listener: "PeerListener") -> None:
-        """Runs until cancelled."""
+        """Run until cancelled."""
         async with trio.open_nursery() as nursery:
             nursery.start_soon(self._peers.run, listener)
             nursery.start_soon(self._supervisor.keep_running, "members", self._form)
             nursery.start_soon(self._supervisor.keep_running, "members", self._keep_address)
 
-    # --- what the replica notices ------------------------------------------------------------------------------------
+    # --- events of the replica ---------------------------------------------------------------------------------------
 
     def role_changed(self, effect: RoleChanged) -> None:
-        """As ``Listener``."""
+        """See ``Listener``."""
         match effect.role:
             case Role.LEADER:
                 _logger.info("this node leads in term %d", effect.term)
             case Role.FOLLOWER if effect.leader_id:
-                _logger.info("node %s leads in term %d", self._name_of(effect.leader_id), effect.term)
+                _logger.info("new leader: %s term=%d", self._log_fields(effect.leader_id), effect.term)
             case _:
-                _logger.debug("%s in term %d", effect.role.value, effect.term)
+                _logger.debug("new role: role=%s term=%d", effect.role.value, effect.term)
 
     def configuration_changed(self, index: int, configuration: Configuration) -> None:
-        """As ``Listener``."""
-        self._take(configuration)
+        """See ``Listener``."""
+        self._set_configuration(configuration)
 
     def removed(self) -> None:
-        """As ``Listener``."""
+        """See ``Listener``."""
         self.is_removed = True
         _logger.error(
-            "node %s (%s) was removed from cluster %s: it serves what it has and takes no writes. To join again, "
-            "start it with an empty data folder",
-            self._own.name,
+            "this node was removed from its cluster. It still serves its existing data, but refuses writes. To join "
+            "again, start it with an empty data folder: node=%s address=%s cluster=%s",
             self._node_id,
+            self._own.name,
             self._cluster_id,
         )
 
-    # --- members ---------------------------------------------------------------------------------------------------
+    # --- members -----------------------------------------------------------------------------------------------------
 
     async def change_members(self, change: Change) -> Configuration:
-        """Changes the members at the leader, wherever that is. Cancelled, the outcome is not known.
+        """Change the membership at the current leader. If this is cancelled, the outcome is unknown.
 
         Raises:
-            MembershipRefused, CallRefused: says why not.
-            NotReady, PeerUnreachable, OutcomeUnknown: there is no leader, or it did not answer.
+            MembershipRefused, CallRefused: the change was refused.
+            NotReady, PeerUnreachable, OutcomeUnknown: there is no leader, or it did not respond.
         """
         replica = self.raft.replica
         if replica.is_leader:
             return await self.raft.change(change)
-        answer: Members = await self._peers.ask(self._leader_id(), ChangeMembers(change))
-        return answer.configuration
+        response: Members = await self._peers.ask(self._leader_id(), ChangeMembers(change))
+        return response.configuration
 
     async def add(self, address: str) -> Configuration:
-        """Takes in the empty node that waits at ``host:port``; it gets a vote once it has caught up. So does a learner.
+        """Add the empty node that waits at ``host:port``, or promote a learner.
+
+        It becomes a voter once it has caught up.
 
         Raises:
-            As ``change_members``; MembershipRefused also if the node belongs to a cluster, or waits for another.
+            See ``change_members``. MembershipRefused is also raised if the node belongs to a cluster or waits for
+            another one.
         """
         from nacos_core.raft.configuration import EnrolMember
 
@@ -223,14 +255,14 @@ class ClusterDriver(Listener):
         return await self.change_members(AddMember(member))
 
     async def hand_over(self, node_id: str) -> None:
-        """Has another voter lead. Raises NotReady or what ``Peers.ask`` raises."""
+        """Transfer the leadership to another voter. Raise NotReady or an exception of ``Peers.ask``."""
         if self.raft.replica.is_leader:
             self.raft.transfer(node_id)
         else:
-            await self._peers.ask(self._leader_id(), HandOver(node_id))
+            await self._peers.ask(self._leader_id(), TransferLeadership(node_id))
 
     def introduce(self) -> Introduction:
-        """What this node says of itself."""
+        """Return the identity and cluster of this node."""
         state = self.raft.replica.machine.state
         return Introduction(
             node_id=self._node_id,
@@ -241,11 +273,11 @@ class ClusterDriver(Listener):
             configuration=state.configuration,
         )
 
-    def _name_of(self, node_id: str) -> str:
-        """Return address and id of a member for the log, or the id alone."""
+    def _log_fields(self, node_id: str) -> str:
+        """Return id and address of a member as fields of a log line."""
         configuration = self.raft.replica.machine.state.configuration
         member = configuration.find(node_id) if configuration is not None else None
-        return node_id if member is None else f"{member.address} ({node_id})"
+        return f"node={node_id}" if member is None else f"node={node_id} address={member.address}"
 
     def _leader_id(self) -> str:
         leader_id = self.raft.replica.leader_id
@@ -253,7 +285,7 @@ class ClusterDriver(Listener):
             raise NotReady("no leader is known at the moment, try again later")
         return leader_id
 
-    def _take(self, configuration: Configuration) -> None:
+    def _set_configuration(self, configuration: Configuration) -> None:
         if configuration.cluster_id != self._cluster_id:
             self._cluster_id = configuration.cluster_id
             self._peers.renew()
@@ -261,14 +293,14 @@ class ClusterDriver(Listener):
             self._distro.set_members(configuration)
         self._peers.set_members({member.node_id: peer_address(member) for member in configuration.members})
 
-    # --- what peers say --------------------------------------------------------------------------------------------
+    # --- requests of peers -------------------------------------------------------------------------------------------
 
-    def _lost(self, node_id: str) -> None:
+    def _handle_disconnect(self, node_id: str) -> None:
         self.raft.peer_lost(node_id)
         if self._distro is not None:
-            self._distro.unlinked(node_id)
+            self._distro.on_peer_disconnected(node_id)
 
-    def _received(self, sender_id: str, message: "ReplicaMessage | DistroMessage") -> None:
+    def _handle_message(self, sender_id: str, message: "ReplicaMessage | DistroMessage") -> None:
         if isinstance(message, Message):
             if self._distro is not None:
                 self._distro.receive(sender_id, message)
@@ -278,10 +310,10 @@ class ClusterDriver(Listener):
         except LogFailed:
             raise
         except (ValueError, LogError) as error:
-            _logger.error("a %s of node %s makes no sense: %s", type(message).__name__, self._name_of(sender_id), error)
+            _logger.error("invalid %s message: %s: %s", type(message).__name__, error, self._log_fields(sender_id))
 
-    async def _asked_to_join(self, peer: "PeerIdentity", question: Join) -> Members:
-        configuration, member = self.raft.replica.machine.state.configuration, question.member
+    async def _handle_join(self, peer: "PeerIdentity", request: Join) -> Members:
+        configuration, member = self.raft.replica.machine.state.configuration, request.member
         change: Change = AddMember(member)
         if configuration is not None and configuration.find(member.node_id) is not None:
             if configuration.has_at(member.node_id, member.address, member.peer_port):
@@ -289,39 +321,44 @@ class ClusterDriver(Listener):
             change = MoveMember(member.node_id, member.address, member.peer_port)
         return Members(await self.change_members(change))
 
-    async def _asked_to_change(self, peer: "PeerIdentity", question: ChangeMembers) -> Members:
+    async def _handle_change_members(self, peer: "PeerIdentity", request: ChangeMembers) -> Members:
         if not self.raft.replica.is_leader:
             raise NotReady("this node does not lead any more, try again")
-        return Members(await self.raft.change(question.change))
+        return Members(await self.raft.change(request.change))
 
-    async def _asked_to_hand_over(self, peer: "PeerIdentity", question: HandOver) -> Done:
+    async def _handle_transfer(self, peer: "PeerIdentity", request: TransferLeadership) -> Done:
         if not self.raft.replica.is_leader:
             raise NotReady("this node does not lead any more, try again")
-        self.raft.transfer(question.node_id)
+        self.raft.transfer(request.node_id)
         return Done()
 
-    # --- becoming a member -----------------------------------------------------------------------------------------
+    # --- becoming a member -------------------------------------------------------------------------------------------
 
     async def _form(self) -> None:
-        """Until this node is a member. One that was a member asks once, to hear if others do not belong to it."""
+        """Run until this node is a member.
+
+        A former member asks its contacts once, to detect nodes of other clusters.
+        """
         state = self.raft.replica.machine.state
         names = tuple(member.name for member in self._contacts)
         if state.configuration is not None:
             await self._ask_contacts()
         if self._has_joined:
             return
-        while not self._is_settled():
-            if not self._is_served():
-                answers = await self._ask_contacts()
-                await self._follow(decide(self.introduce(), names, answers, self._new_cluster_id))
+        while not self._is_membership_certain():
+            if not self._hears_leader():
+                introductions = await self._ask_contacts()
+                await self._follow(decide(self.introduce(), names, introductions, self._new_cluster_id))
             await trio.sleep(limits.FORMATION_INTERVAL_SECONDS)
         self._joined()
 
-    def _is_settled(self) -> bool:
-        """Whether a committed configuration has this node, or one has left it out: then it stays outside.
+    def _is_membership_certain(self) -> bool:
+        """Return whether a committed configuration contains this node or has removed it.
 
-        A voter need not know what is committed: the first members have all begun with the same configuration, and
-        nobody else gets a vote before the entry that adds it is committed.
+        A removed node does not join again.
+
+        A voter need not know the commit index: all initial members start with the same configuration, and a later
+        member becomes a voter only after the entry that added it is committed.
         """
         state = self.raft.replica.machine.state
         index, configuration = state.configurations[0] if state.configurations else (0, None)
@@ -329,8 +366,8 @@ class ClusterDriver(Listener):
         is_certain = member is not None and (member.part == "voter" or index <= state.commit_index)
         return state.is_removed or is_certain
 
-    def _is_served(self) -> bool:
-        """Whether a leader has this node among its members: it need not ask to be let in."""
+    def _hears_leader(self) -> bool:
+        """Return whether a leader already sends messages to this node, so that it need not ask to join."""
         replica = self.raft.replica
         state = replica.machine.state
         if state.configuration is None:
@@ -341,37 +378,37 @@ class ClusterDriver(Listener):
     async def _follow(self, decision: Decision) -> None:
         match decision:
             case Wait(reason):
-                self._say(reason)
+                self._log_once(reason)
             case Adopt(configuration):
                 self.raft.bootstrap(configuration)
-                _logger.info("cluster %s begins with %s", configuration.cluster_id, _names(configuration))
+                _logger.info("cluster created: cluster=%s members=%s", configuration.cluster_id, _names(configuration))
             case Follow(configuration):
-                self._say(f"cluster {configuration.cluster_id} knows this node, waiting for its leader")
+                self._log_once(f"this node is a member, waiting for the leader: cluster={configuration.cluster_id}")
             case AskToJoin(names, configuration):
-                self._heard_of = configuration
+                self._cluster_configuration = configuration
                 await self._join(names)
 
     async def _join(self, names: tuple[str, ...]) -> None:
-        """Asks one after the other until one takes this node in."""
-        member = Member(self._node_id, self._own.name, self._own.peer_port, self._part_when_joining)
+        """Ask these nodes in turn, until one of them adds this node."""
+        member = Member(self._node_id, self._own.name, self._own.peer_port, self._joining_part)
         known = self._known_addresses()
         refusals: list[str] = []
         for name in names:
             if name not in known:
                 continue
             try:
-                answer: Members = await self._peers.call(known[name], Join(member))
+                response: Members = await self._peers.call(known[name], Join(member))
             except NacosCoreError as error:
-                refusals.append(f"{name} does not let this node join: {error}")
+                refusals.append(f"{name} refuses to add this node: {error}")
             else:
-                _logger.info("node %s joins cluster %s", self._node_id, answer.configuration.cluster_id)
+                _logger.info("joining cluster: node=%s cluster=%s", self._node_id, response.configuration.cluster_id)
                 return
-        self._say("; ".join(refusals))
+        self._log_once("; ".join(refusals))
 
     def _known_addresses(self) -> dict[str, PeerAddress]:
-        """Whom this node can ask, by name: those that it was told of at its start, and members that it has heard of."""
+        """Return the nodes that can be asked, by name: contacts from the settings, and known members."""
         known = {contact.name: contact.peer_address for contact in self._contacts}
-        for configuration in (self.raft.replica.machine.state.configuration, self._heard_of):
+        for configuration in (self.raft.replica.machine.state.configuration, self._cluster_configuration):
             if configuration is not None and not self._has_joined:
                 for member in configuration.members:
                     known.setdefault(member.address, peer_address(member))
@@ -379,25 +416,25 @@ class ClusterDriver(Listener):
         return known
 
     async def _ask_contacts(self) -> dict[str, Introduction]:
-        answers: dict[str, Introduction] = {}
+        introductions: dict[str, Introduction] = {}
 
         async def ask(name: str, address: PeerAddress) -> None:
             try:
-                answer = await self._peers.call(address, Introduce(), seconds=limits.PEER_DIAL_SECONDS)
+                response = await self._peers.call(address, Introduce(), seconds=limits.PEER_DIAL_SECONDS)
             except HandshakeRefused as error:
-                self._complain(name, str(error))
+                self._warn_once(name, str(error))
             except NacosCoreError as error:
                 _logger.debug("%s: %s", name, error)
             else:
-                answers[name] = answer
+                introductions[name] = response
 
         async with trio.open_nursery() as nursery:
             for name, address in self._known_addresses().items():
                 nursery.start_soon(ask, name, address)
-        return answers
+        return introductions
 
     async def _keep_address(self) -> None:
-        """The cluster is told when this node lives at another address than before."""
+        """Update this node's address in the configuration whenever it has changed."""
         state = self.raft.replica.machine.state
         while True:
             known, own = state.configuration, self._own
@@ -406,21 +443,74 @@ class ClusterDriver(Listener):
                 try:
                     await self.change_members(MoveMember(self._node_id, own.name, own.peer_port))
                 except NacosCoreError as error:
-                    self._say(f"the cluster does not know yet that this node is at {own.name}: {error}")
+                    self._log_once(
+                        f"cannot update the address of this node in the cluster yet: {error}: address={own.name}"
+                    )
             await trio.sleep(limits.ADDRESS_INTERVAL_SECONDS)
 
-    def _say(self, text: str) -> None:
-        """Once, not at every try."""
-        if text != self._said:
-            self._said = text
+    def _log_once(self, text: str) -> None:
+        """Log a status, unless it is the same as before."""
+        if text != self._last_status:
+            self._last_status = text
             _logger.info(text)
 
-    def _complain(self, name: str, text: str) -> None:
-        """Once of each, as long as it stays the same."""
-        if self._refused.get(name) != text:
-            self._refused[name] = text
-            _logger.warning("%s is listed, and is no member with this node: %s", name, text)
+    def _warn_once(self, name: str, text: str) -> None:
+        """Log why a contact refuses this node, unless the reason is the same as before."""
+        if self._last_refusals.get(name) != text:
+            self._last_refusals[name] = text
+            _logger.warning("a listed node does not belong to the same cluster: %s: address=%s", text, name)
 
 
 def _names(configuration: Configuration) -> str:
     return ", ".join(member.address for member in configuration.members)
+
+
+def make_driver(
+    identity: "NodeIdentity",
+    settings: "Settings",
+    cluster_settings: "ClusterSettings",
+    *,
+    network: "Network | None",
+    joined: Callable[[], None],
+    random_bytes: "RandomBytes",
+    supervisor: "Supervisor",
+    resources: "ExitStack",
+) -> "tuple[ClusterDriver, PeerListener]":
+    """Open the port for peers, and create the driver of a node that has some or may get some."""
+    own = cluster_settings.own
+    network = network or _tcp_network(settings)
+    listener = network.listen(PeerAddress(settings.host, own.peer_port))
+    resources.callback(listener.close)
+    peers = Peers(
+        network=network,
+        identity=lambda: PeerIdentity(identity.node_id, own.name, driver.cluster_id),
+        secret=settings.cluster_secret,
+        random_bytes=random_bytes,
+        rng=random.Random(random_bytes(8)),
+        supervisor=supervisor,
+    )
+    driver = ClusterDriver(
+        node_id=identity.node_id,
+        own=own,
+        listed=cluster_settings.listed,
+        join=cluster_settings.join,
+        peers=peers,
+        has_joined=identity.has_joined,
+        joined=joined,
+        supervisor=supervisor,
+        new_cluster_id=lambda: random_bytes(8).hex(),
+    )
+    return driver, listener
+
+
+def _tcp_network(settings: "Settings") -> "Network":
+    if settings.cluster_secret is None:
+        return TcpNetwork()
+    if not HAS_TLS:
+        if settings.cluster_tls == "required":
+            raise StartError(f"cannot use --cluster-tls required: {NO_TLS}")
+        _logger.warning("members on other machines are reached without encryption: %s", NO_TLS)
+        return TcpNetwork()
+    from nacos_core.peers.encryption import EncryptedNetwork
+
+    return EncryptedNetwork(TcpNetwork(), settings.cluster_secret, is_required=settings.cluster_tls == "required")

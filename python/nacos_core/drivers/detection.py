@@ -1,7 +1,7 @@
-"""Finds gRPC clients that are gone without having closed (protocol/grpc.md section 2.1).
+"""Detects gRPC clients that disappeared without closing their connection (protocol/grpc.md section 2.1).
 
-Every request and every answer counts as a sign of life. A connection without one for 20 s is asked; one that does not
-answer within 5 s is closed, which drops what it published.
+Every request and response proves that a client is alive. After 20 s without one, the client gets a probe. If it does
+not respond within 5 s, its connection is closed, which removes its registrations.
 """
 
 import logging
@@ -14,34 +14,34 @@ from nacos_core import limits
 
 if TYPE_CHECKING:
     from nacos_core._core import Hub
-    from nacos_core.clock import WallClock
+    from nacos_core.system.clock import WallClock
 
 _logger = logging.getLogger(__name__)
 
 
-async def run_detection(*, hub: "Hub", wall_clock: "WallClock", settle: Callable[[], None]) -> None:
-    """Runs until cancelled."""
-    asked: dict[int, float] = {}
+async def run_detection(*, hub: "Hub", wall_clock: "WallClock", process_events: Callable[[], None]) -> None:
+    """Run until cancelled."""
+    probed: dict[int, float] = {}
     while True:
         wait_seconds = limits.DETECTION_INTERVAL_SECONDS
-        if asked:
-            wait_seconds = min(wait_seconds, max(0.0, min(asked.values()) - trio.current_time()))
+        if probed:
+            wait_seconds = min(wait_seconds, max(0.0, min(probed.values()) - trio.current_time()))
         await trio.sleep(wait_seconds)
-        asked = detect(hub, asked, wall_clock(), trio.current_time())
-        settle()
+        probed = detect(hub, probed, wall_clock(), trio.current_time())
+        process_events()
 
 
-def detect(hub: "Hub", asked: dict[int, float], now_ms: int, now: float) -> dict[int, float]:
-    """One scan. ``asked``: until when each connection may answer; gives the same for the next scan."""
-    still_asked: dict[int, float] = {}
+def detect(hub: "Hub", probed: dict[int, float], now_ms: int, now: float) -> dict[int, float]:
+    """Scan once. ``probed`` has the response deadline of each probed connection. Return it for the next scan."""
+    still_probed: dict[int, float] = {}
     for connection in hub.connections.idle(now_ms, limits.DETECTION_IDLE_MS):
-        answer_until = asked.get(connection)
-        if answer_until is None:
+        deadline = probed.get(connection)
+        if deadline is None:
             hub.connections.push(connection, "ClientDetectionRequest", "internal", b"{}")
-            still_asked[connection] = now + limits.DETECTION_ANSWER_SECONDS
-        elif now < answer_until:
-            still_asked[connection] = answer_until
+            still_probed[connection] = now + limits.DETECTION_ANSWER_SECONDS
+        elif now < deadline:
+            still_probed[connection] = deadline
         else:
-            _logger.info("connection %d does not answer: closing it", connection)
+            _logger.info("closing a client connection that does not respond: connection=%d", connection)
             hub.connections.close(connection)
-    return still_asked
+    return still_probed

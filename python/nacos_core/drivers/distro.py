@@ -1,4 +1,4 @@
-"""Drives the rules of who publishes what on trio: their timer, their messages, and questions of nodes that load."""
+"""Replication of service registrations on trio: timer, messages, and requests of nodes that load."""
 
 import logging
 from collections.abc import Awaitable, Callable
@@ -9,12 +9,12 @@ import trio
 from nacos_core import limits
 from nacos_core.distro import view
 from nacos_core.distro.effects import (
-    AskForPage,
     Effect,
-    HolderForgotten,
-    HolderGone,
     ListsChanged,
     MemberChanged,
+    OwnerDeparted,
+    OwnerForgotten,
+    RequestPage,
     Save,
     Send,
     Serve,
@@ -43,30 +43,30 @@ if TYPE_CHECKING:
     import msgspec
 
     from nacos_core._core import Hub
-    from nacos_core.clock import WallClock
     from nacos_core.drivers.cluster import ClusterDriver
-    from nacos_core.identity import Identity as NodeIdentity
     from nacos_core.peers.handshake import Identity
     from nacos_core.raft.configuration import Configuration
+    from nacos_core.runtime import ThreadRunner
     from nacos_core.settings import Settings
-    from nacos_core.storage import Storage
-    from nacos_core.supervision import Starter, Supervisor
-    from nacos_core.surroundings import Aside
+    from nacos_core.system.clock import WallClock
+    from nacos_core.system.identity import Identity as NodeIdentity
+    from nacos_core.system.storage import Storage
+    from nacos_core.system.supervision import Starter, Supervisor
 
 _logger = logging.getLogger(__name__)
 
-Ask: TypeAlias = "Callable[[str, msgspec.Struct], Awaitable[Any]]"
-"""(node id, question) → its answer; raises as ``Peers.ask``."""
+SendRequest: TypeAlias = "Callable[[str, msgspec.Struct], Awaitable[Any]]"
+"""Sends a request to a node and returns the response; raises the exceptions of ``Peers.ask``."""
 
 
 class DistroDriver:
-    """The loops around one machine.
+    """Driver of the registration machine.
 
     Args:
-        send: queues a message for a member, which may be lost, and gives its bytes.
-        ask: asks a member.
-        settle: called after records of others have changed here, for what subscribers have to be told.
-        saved: the file of a node that stands alone; None: other members keep its records.
+        send: queues a message for a member, which may be lost, and returns its size in bytes.
+        ask: sends a request to a member.
+        process_events: called after records of other nodes have changed, to notify subscribers.
+        saved: the file in which a single node stores its registrations; None: other members store copies.
     """
 
     def __init__(
@@ -75,8 +75,8 @@ class DistroDriver:
         machine: "Machine",
         hub: "Hub",
         send: "Callable[[str, DistroMessage], int]",
-        ask: Ask,
-        settle: Callable[[], None],
+        ask: SendRequest,
+        process_events: Callable[[], None],
         supervisor: "Supervisor",
         saved: SavedInstances | None = None,
     ) -> None:
@@ -86,110 +86,113 @@ class DistroDriver:
         self._hub = hub
         self._send = send
         self._ask = ask
-        self._settle = settle
+        self._process_events = process_events
         self._tasks: Starter | None = None
-        self._early: list[AskForPage] = []
+        self._pending_loads: list[RequestPage] = []
         self._serving = trio.Event()
         self._sleeps_until = float("inf")
         self._timer_changed = trio.Event()
         self._is_muted = False
         self._sent_bytes: dict[str, int] = {}
-        """By member; answers to those that load are not counted."""
+        """By member. Responses to loading nodes are not included."""
 
     @property
     def is_serving(self) -> bool:
-        """Everything that can be known is known."""
+        """Whether the records have been loaded, so that clients can be served."""
         return self._machine.is_serving
 
     @property
     def reason(self) -> str:
-        """Why this node serves, or does not yet."""
+        """Why this node serves clients, or does not yet."""
         return self._machine.loading.reason
 
     @property
     def sees_all(self) -> bool:
-        """What is not known here exists nowhere."""
+        """Whether this node knows all records of the cluster."""
         return self._machine.sees_all
 
     async def wait_serving(self) -> None:
-        """Until this node has loaded, or need not."""
+        """Wait until this node serves clients."""
         await self._serving.wait()
 
     def liveness(self, node_id: str) -> Liveness | None:
-        """Of another member."""
+        """Return the liveness of another member, or None if it is unknown."""
         member = self._machine.members.find(node_id)
         return None if member is None else member.liveness
 
     def silent_seconds(self, node_id: str) -> float | None:
-        """Return how long ago another member was heard; None: it was not yet."""
+        """Return the time since the last message of another member, or None if there was none."""
         member = self._machine.members.find(node_id)
-        return member.silent_seconds(trio.current_time()) if member is not None and member.boot else None
+        return member.silent_seconds(trio.current_time()) if member is not None and member.incarnation else None
 
     def live_members(self) -> list[str]:
-        """The other members that are not down, in the order of their ids."""
+        """Return the ids of the other members that are not down, sorted."""
         members = self._machine.members.others
         return [each.node_id for each in members if each.liveness is not Liveness.DOWN]
 
     def consistency(self) -> view.Consistency:
-        """What this node knows of all, as of now."""
+        """Return the current consistency report of this node."""
         return view.consistency(self._machine, trio.current_time(), self._sent_bytes)
 
     def publishers(self, namespace: str, group: str, service: str) -> list[view.PublisherView]:
-        """Who offers a service, and why they are still listed."""
+        """Return the publishers of a service, and why they are still listed."""
         now = trio.current_time()
         found = self._hub.distro.publishers(namespace, group, service)
         return [view.publisher(self._machine, each, now) for each in found]
 
     def forward(self, to: str, request: bytes, remote_ip: str) -> Forward | None:
-        """The question for the member that handles an address; None: it cannot be asked yet."""
+        """Return the request to forward to a member, or None if its clock is not known yet."""
         return self._machine.forward(to, request, remote_ip, trio.current_time())
 
-    def is_late(self, question: Forward) -> bool:
-        """Whoever asked may have given it up."""
-        return self._machine.is_late(question, trio.current_time())
+    def is_late(self, request: Forward) -> bool:
+        """Return whether a forwarded request has expired."""
+        return self._machine.is_late(request, trio.current_time())
 
-    # --- what happens ------------------------------------------------------------------------------------------------
+    # --- events ------------------------------------------------------------------------------------------------------
 
     def set_members(self, configuration: "Configuration") -> None:
-        """These are the members now."""
+        """Set the current members."""
         node_ids = tuple(member.node_id for member in configuration.members)
         self._step(MembersListed(node_ids, configuration.voters))
 
     def stand_alone(self, now_ms: int) -> None:
-        """This node has no other members: its instances are those that it saved before it stopped."""
+        """Start as a single node, with the registrations saved by its last run."""
         if self._saved is not None and (count := self._saved.load(now_ms)):
-            _logger.info("%d publications of the last run are listed until their clients are back or late", count)
+            _logger.info(
+                "restored the registrations of the last run; they expire if their clients do not return: count=%d",
+                count,
+            )
         own_id = self._machine.node_id
         self._step(MembersListed((own_id,), (own_id,)))
 
-    def linked(self, node_id: str) -> None:
-        """There is a connection to a member."""
+    def on_peer_connected(self, node_id: str) -> None:
+        """Handle a new connection to a member."""
         self._step(Linked(node_id))
 
-    def unlinked(self, node_id: str) -> None:
-        """It has gone."""
+    def on_peer_disconnected(self, node_id: str) -> None:
+        """Handle a lost connection to a member."""
         self._step(Unlinked(node_id))
 
     def receive(self, sender_id: str, message: DistroMessage) -> None:
-        """A message of another node; whoever calls settles."""
+        """Handle a message of another node. The caller must then call ``process_events``."""
         try:
-            self._step(Received(sender_id, message), settles=False)
+            self._step(Received(sender_id, message), processes_events=False)
         except ValueError as error:
-            _logger.error("a %s of node %s makes no sense: %s", type(message).__name__, sender_id, error)
+            _logger.error("invalid %s message: %s: node=%s", type(message).__name__, error, sender_id)
 
     def flush(self) -> None:
-        """Clients may have changed something."""
-        self._step(OwnChanges(), settles=False)
+        """Send changes that clients may have made."""
+        self._step(OwnChanges(), processes_events=False)
 
-    def page_asked(self, peer: "Identity", question: Load) -> Page:
-        """A node that loads wants records.
+    def handle_load_request(self, peer: "Identity", request: Load) -> Page:
+        """Return records for a node that loads.
 
         Raises:
-            NotReady: this node is starting, too.
-            InvalidParameter: there is no such cursor.
+            NotReady: this node has not loaded itself.
+            InvalidParameter: the cursor is invalid.
         """
         try:
-            page = self._machine.page(question)
+            page = self._machine.page(request)
         except ValueError as error:
             raise InvalidParameter(str(error)) from None
         if page is None:
@@ -197,26 +200,26 @@ class DistroDriver:
         return page
 
     def leave(self) -> None:
-        """This node is about to stop: the others are told, and from now on nothing more."""
-        self._step(Stopping(), settles=False)
+        """Announce that this node is about to stop, and send no further messages."""
+        self._step(Stopping(), processes_events=False)
 
     def mute(self) -> None:
-        """Nothing is sent to peers any more, or saved."""
+        """Stop sending and saving anything."""
         self._is_muted = True
         if self._saved is not None:
             self._saved.abandon()
 
     def close(self) -> None:
-        """Save the last changes of a node that stands alone, after ``leave``."""
+        """Save the last changes of a single node. Call this after ``leave``."""
         if self._saved is not None and not self._is_muted:
             self._saved.close()
 
     async def run(self) -> None:
-        """Keeps time until cancelled."""
+        """Run the timer until cancelled."""
         async with trio.open_nursery() as nursery:
             self._tasks = self._supervisor.tasks(nursery, "distro")
-            early, self._early = self._early, []
-            for effect in early:
+            pending, self._pending_loads = self._pending_loads, []
+            for effect in pending:
                 self._tasks.start_soon(self._load, effect)
             if self._saved is not None:
                 nursery.start_soon(self._supervisor.keep_running, "saved instances", self._saved.run)
@@ -231,70 +234,70 @@ class DistroDriver:
                 continue
             self._step(Tick())
 
-    # --- inside ------------------------------------------------------------------------------------------------------
+    # --- effects -----------------------------------------------------------------------------------------------------
 
-    def _step(self, event: Event, *, settles: bool = True) -> None:
+    def _step(self, event: Event, *, processes_events: bool = True) -> None:
         has_changed = False
         for effect in self._machine.step(event, trio.current_time()):
             match effect:
                 case Send(to, message):
-                    self._tell(to, message)
+                    self._send_message(to, message)
                 case Save(batch):
                     if self._saved is not None:
                         self._saved.save(batch)
                 case ListsChanged():
                     has_changed = True
-                case AskForPage() if self._tasks is not None:
+                case RequestPage() if self._tasks is not None:
                     self._tasks.start_soon(self._load, effect)
-                case AskForPage():
-                    self._early.append(effect)
+                case RequestPage():
+                    self._pending_loads.append(effect)
                 case _:
-                    self._note(effect)
+                    self._log_effect(effect)
         if self._machine.deadline < self._sleeps_until:
             self._timer_changed.set()
-        if has_changed and settles:
-            self._settle()
+        if has_changed and processes_events:
+            self._process_events()
 
-    def _note(self, effect: Effect) -> None:
+    def _log_effect(self, effect: Effect) -> None:
         match effect:
             case Serve(reason):
                 level = logging.INFO if self._saved is None else logging.DEBUG
-                _logger.log(level, "instances are served: %s", reason)
+                _logger.log(level, "serving instances: %s", reason)
                 self._serving.set()
             case MemberChanged(node_id, liveness):
                 level = logging.WARNING if liveness is Liveness.DOWN else logging.DEBUG
-                _logger.log(level, "node %s is %s", node_id, liveness.value)
-            case HolderForgotten():
+                _logger.log(level, "member state changed: node=%s state=%s", node_id, liveness.value)
+            case OwnerForgotten():
                 if self._saved is not None:
                     self._saved.rewrite()
-            case HolderGone(node_id, boot, records):
+            case OwnerDeparted(node_id, incarnation, records):
                 _logger.warning(
-                    "%d publications over connections to boot %d of node %s are dropped: it is gone, and their clients "
-                    "have not come elsewhere",
+                    "dropped publications of a departed node, because their clients did not reconnect elsewhere: "
+                    "count=%d node=%s incarnation=%d",
                     records,
-                    boot,
                     node_id,
+                    incarnation,
                 )
 
-    def _tell(self, to: str, message: DistroMessage) -> None:
+    def _send_message(self, to: str, message: DistroMessage) -> None:
         if self._is_muted:
             return
         try:
             self._sent_bytes[to] = self._sent_bytes.get(to, 0) + self._send(to, message)
         except FrameError as error:
-            _logger.error("a %s for node %s is too long: %s", type(message).__name__, to, error)
+            _logger.error("cannot send %s message: %s: node=%s", type(message).__name__, error, to)
 
-    async def _load(self, effect: AskForPage) -> None:
+    async def _load(self, effect: RequestPage) -> None:
         event: PageCame | PageRefused
         try:
             event = PageCame(effect.number, await self._ask(effect.to, Load(effect.after)))
         except NacosCoreError as error:
-            _logger.debug("node %s gives no records: %s", effect.to, error)
+            _logger.debug("cannot load records: %s: node=%s", error, effect.to)
             event = PageRefused(effect.number)
         try:
             self._step(event)
         except ValueError as error:
-            _logger.error("the records of node %s make no sense: %s", effect.to, error)
+            _logger.error("invalid records received: %s: node=%s", error, effect.to)
 
 
 def make_driver(
@@ -304,11 +307,11 @@ def make_driver(
     hub: "Hub",
     cluster: "ClusterDriver",
     wall_clock: "WallClock",
-    settle: Callable[[], None],
+    process_events: Callable[[], None],
     supervisor: "Supervisor",
 ) -> DistroDriver:
-    """Of a node that has peers; before anything is registered there."""
-    hub.distro.open(identity.node_id, identity.boot)
+    """Create the driver of a node that has peers. Call this before any registration."""
+    hub.distro.open(identity.node_id, identity.incarnation, move_grace_ms=settings.distro_connection_grace_ms)
     timing = Timing(
         connection_grace_seconds=settings.distro_connection_grace_ms / 1000,
         address_grace_seconds=settings.distro_address_grace_ms / 1000,
@@ -316,11 +319,13 @@ def make_driver(
     )
     machine = _make_machine(identity, hub, wall_clock, timing)
 
-    async def ask(node_id: str, question: "msgspec.Struct") -> Any:
-        return await cluster.ask(node_id, question, limits.PEER_CALL_SECONDS)
+    async def ask(node_id: str, request: "msgspec.Struct") -> Any:
+        return await cluster.ask(node_id, request, limits.PEER_CALL_SECONDS)
 
-    driver = DistroDriver(machine=machine, hub=hub, send=cluster.send, ask=ask, settle=settle, supervisor=supervisor)
-    cluster.share(driver)
+    driver = DistroDriver(
+        machine=machine, hub=hub, send=cluster.send, ask=ask, process_events=process_events, supervisor=supervisor
+    )
+    cluster.set_distro(driver)
     return driver
 
 
@@ -330,24 +335,24 @@ def make_lone_driver(
     *,
     hub: "Hub",
     storage: "Storage",
-    run_in_thread: "Aside",
+    run_in_thread: "ThreadRunner",
     wall_clock: "WallClock",
-    settle: Callable[[], None],
+    process_events: Callable[[], None],
     supervisor: "Supervisor",
 ) -> DistroDriver:
-    """Of a node that stands alone; before anything is registered there."""
-    hub.distro.open(identity.node_id, identity.boot, alone=True)
+    """Create the driver of a single node. Call this before any registration."""
+    hub.distro.open(identity.node_id, identity.incarnation, alone=True)
     address_grace_seconds = settings.distro_address_grace_ms / 1000
     timing = Timing(
-        # Clients had no other node to go to, and try less often the longer this one was away.
+        # Clients had no other node to connect to, and retry less often the longer this node was away.
         connection_grace_seconds=max(settings.distro_connection_grace_ms / 1000, address_grace_seconds),
         address_grace_seconds=address_grace_seconds,
         gather_seconds=limits.SAVED_INSTANCES_GATHER_SECONDS,
     )
     saved = SavedInstances(storage=storage, hub=hub, run_in_thread=run_in_thread)
 
-    async def ask(node_id: str, question: "msgspec.Struct") -> Any:
-        raise NotReady("a node that stands alone has nobody to ask")
+    async def ask(node_id: str, request: "msgspec.Struct") -> Any:
+        raise NotReady("a single node has no peers")
 
     machine = _make_machine(identity, hub, wall_clock, timing)
     return DistroDriver(
@@ -355,7 +360,7 @@ def make_lone_driver(
         hub=hub,
         send=lambda to, message: 0,
         ask=ask,
-        settle=settle,
+        process_events=process_events,
         supervisor=supervisor,
         saved=saved,
     )
@@ -363,5 +368,9 @@ def make_lone_driver(
 
 def _make_machine(identity: "NodeIdentity", hub: "Hub", wall_clock: "WallClock", timing: Timing) -> Machine:
     return Machine(
-        node_id=identity.node_id, boot=identity.boot, records=hub.distro, wall_clock=wall_clock, timing=timing
+        node_id=identity.node_id,
+        incarnation=identity.incarnation,
+        records=hub.distro,
+        wall_clock=wall_clock,
+        timing=timing,
     )

@@ -1,4 +1,4 @@
-"""The DNS port: datagrams, and TCP for answers that do not fit into one (RFC 7766)."""
+"""Server for DNS queries: UDP, and TCP for responses that are too long for a datagram (RFC 7766)."""
 
 import ipaddress
 import logging
@@ -10,24 +10,44 @@ import trio
 
 from nacos_core import limits
 from nacos_core.errors import StartError
+from nacos_core.system.hosts import resolve
 
 if TYPE_CHECKING:
+    from contextlib import ExitStack
+
     from nacos_core._core import Hub
-    from nacos_core.supervision import Supervisor
+    from nacos_core.settings import Settings
+    from nacos_core.system.supervision import Supervisor
 
 _logger = logging.getLogger(__name__)
 
 _LENGTH_BYTES = 2
 
 
+def open_dns_port(
+    settings: "Settings",
+    hub: "Hub",
+    is_ready: Callable[[], bool],
+    rng: Callable[[], float],
+    supervisor: "Supervisor",
+    resources: "ExitStack",
+) -> "DnsPort":
+    """Open the port of the settings on the first address for clients."""
+    assert settings.dns_port is not None, "DNS is on"
+    address = resolve(settings.host)[0][1]
+    port = DnsPort(address=address, port=settings.dns_port, hub=hub, is_ready=is_ready, rng=rng, supervisor=supervisor)
+    resources.callback(port.close)
+    return port
+
+
 class DnsPort:
-    """Listens on UDP and TCP. Made when the node is, so that a port that is taken keeps it from starting.
+    """Sockets for UDP and TCP. The constructor binds them, so that the node cannot start if the port is in use.
 
     Args:
-        now: a clock that never goes back. It bounds how long datagrams are answered before others get their turn.
+        now: a monotonic clock. It limits how long datagrams are processed before other tasks run.
 
     Raises:
-        StartError: the port is taken, or dnspython is not installed.
+        StartError: the port is in use, or dnspython is not installed.
     """
 
     def __init__(
@@ -37,7 +57,7 @@ class DnsPort:
         port: int,
         hub: "Hub",
         is_ready: Callable[[], bool],
-        chance: Callable[[], float],
+        rng: Callable[[], float],
         supervisor: "Supervisor",
         now: Callable[[], float] = trio.current_time,
     ) -> None:
@@ -49,11 +69,11 @@ class DnsPort:
         own_address = ipaddress.ip_address(address)
         self._answers = DnsAnswers(
             lookup=hub.naming.find_dotted,
-            draw=hub.naming.draw_instances,
+            draw=hub.naming.sample_instances,
             has_address=hub.naming.has_address,
             own_address=None if own_address.is_unspecified else own_address,
             is_ready=is_ready,
-            chance=chance,
+            rng=rng,
         )
         self._now = now
         self._datagrams, self._listener = _bind(address, port)
@@ -61,16 +81,16 @@ class DnsPort:
         self._connections = trio.CapacityLimiter(limits.DNS_CONNECTIONS_COUNT_MAX)
 
     def close(self) -> None:
-        """Closes both sockets."""
+        """Close both sockets."""
         self._datagrams.close()
         self._listener.close()
 
     async def run(self) -> None:
-        """Answers until cancelled."""
+        """Answer queries until cancelled."""
         listener = trio.SocketListener(trio.socket.from_stdlib_socket(self._listener))
         async with trio.open_nursery() as nursery:
             nursery.start_soon(self._supervisor.keep_running, "dns", self._run_datagrams)
-            # What a handler raises would end the listener, which cannot be opened again.
+            # An exception of a handler would end the listener, which cannot be opened again.
             serve = self._supervisor.guard_task("dns", self._serve)
             await trio.serve_listeners(serve, [listener], handler_nursery=nursery)
 
@@ -81,11 +101,11 @@ class DnsPort:
             is_over = False
             while not is_over:
                 try:
-                    query, asker = self._datagrams.recvfrom(limits.DNS_TCP_BYTES_MAX)
+                    query, client = self._datagrams.recvfrom(limits.DNS_TCP_BYTES_MAX)
                     if (answer := self._answer(query, over_udp=True)) is not None:
-                        self._datagrams.sendto(answer, asker)
+                        self._datagrams.sendto(answer, client)
                 except OSError:
-                    break  # nothing more there, or an ICMP error about an earlier datagram
+                    break  # no more datagrams, or an ICMP error about an earlier one
                 is_over = self._now() >= until
 
     async def _serve(self, stream: trio.SocketStream) -> None:
@@ -107,13 +127,13 @@ class DnsPort:
         try:
             return self._answers.answer(query, over_udp=over_udp)
         except Exception:
-            # One query that nobody foresaw must not end the node.
-            _logger.exception("a DNS query could not be answered")
+            # An unexpected error must affect only this query, not the node.
+            _logger.exception("cannot answer a DNS query")
             return None
 
 
 async def _receive(stream: trio.SocketStream, count: int) -> bytes:
-    """That many bytes. BrokenResourceError: the peer ended before."""
+    """Receive ``count`` bytes. Raise BrokenResourceError if the peer closes the connection first."""
     received = bytearray()
     while len(received) < count:
         piece = await stream.receive_some(count - len(received))
@@ -124,7 +144,7 @@ async def _receive(stream: trio.SocketStream, count: int) -> bytes:
 
 
 def _bind(address: str, port: int) -> tuple[socket.socket, socket.socket]:
-    """The same port for both; 0 takes one that is free for both."""
+    """Bind both sockets to the same port. Port 0 selects a free one."""
     family = socket.AF_INET6 if ":" in address else socket.AF_INET
     for _ in range(limits.FREE_PAIR_TRIES_COUNT if port == 0 else 1):
         datagrams = socket.socket(family, socket.SOCK_DGRAM)

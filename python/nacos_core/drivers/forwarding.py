@@ -1,4 +1,4 @@
-"""Brings requests of addresses to the member that handles them, and handles here what it cannot bring there."""
+"""Forwarding of requests to the member responsible for their address, with a local fallback."""
 
 import logging
 from collections.abc import Awaitable, Callable
@@ -11,15 +11,15 @@ from nacos_core.distro.forwarding import Forward, Forwarded, is_given_up
 from nacos_core.errors import CallRefused, InvalidParameter, NotReady, OutcomeUnknown, Overloaded, PeerUnreachable
 
 if TYPE_CHECKING:
-    from nacos_core._core import Hub, Misplaced
-    from nacos_core.clock import WallClock
+    from nacos_core._core import ForwardRequired, Hub
     from nacos_core.peers.handshake import Identity
-    from nacos_core.supervision import Starter
+    from nacos_core.system.clock import WallClock
+    from nacos_core.system.supervision import Starter
 
 _logger = logging.getLogger(__name__)
 
-Ask: TypeAlias = "Callable[[str, Forward, float], Awaitable[Any]]"
-"""(node id, question, limit in seconds) → ``Forwarded``; raises as ``Peers.ask``."""
+SendRequest: TypeAlias = "Callable[[str, Forward, float], Awaitable[Any]]"
+"""Sends a request to a node, with a limit in seconds, and returns ``Forwarded``; raises like ``Peers.ask``."""
 
 
 _TOO_LATE_TEXT = b"The node that handles this address has not answered in time, please try again!"
@@ -29,27 +29,30 @@ _TOO_LATE = b"HTTP/1.1 503 Service Unavailable\r\nContent-Type: text/plain\r\nCo
 )
 
 
-class Questions(Protocol):
-    """What ``DistroDriver`` says of questions."""
+class RequestRules(Protocol):
+    """The part of ``DistroDriver`` that creates and checks forwarded requests."""
 
     def forward(self, to: str, request: bytes, remote_ip: str) -> Forward | None:
-        """The question for that member; None: it cannot be asked yet."""
+        """Return the request to forward to a member, or None if its clock is not known yet."""
 
-    def is_late(self, question: Forward) -> bool:
-        """Whoever asked may have given it up."""
+    def is_late(self, forward: Forward) -> bool:
+        """Return whether a forwarded request has expired."""
 
 
 class Forwarding:
-    """An address that beats at the wrong node waits no longer than ``limits.FORWARD_SECONDS`` for the right one.
+    """Forwards client requests to the responsible node, with a fallback to this one.
 
-    What is handled here instead is not lost either way: this node then adopts the address, and whoever is responsible
-    takes it back with one of its next beats. Nothing is handled here while it may still be done there: what has been
-    asked and was not refused is waited for as long as the other node may carry it out, also without a connection.
+    A request is handled here if forwarding fails, at the latest after ``limits.FORWARD_SECONDS``.
+
+    Nothing is lost by handling a request here: this node adopts the address, and the responsible node takes it back
+    with one of the next beats. A request must never be handled by both nodes at once. After sending one, this node
+    therefore waits as long as the other node may still handle it, even if the connection is lost, unless it was
+    refused.
 
     Args:
-        ask: asks another member.
-        is_ready: whether this node answers clients; until then it does not answer for others either.
-        settle: called after what was not called from a batch of events.
+        ask: sends a request to another member.
+        is_ready: returns whether this node serves clients. Until then it refuses forwarded requests too.
+        process_events: called after changes that happen outside a batch of core events.
     """
 
     def __init__(
@@ -57,11 +60,11 @@ class Forwarding:
         *,
         hub: "Hub",
         nursery: "Starter",
-        ask: Ask,
-        questions: Questions,
+        ask: SendRequest,
+        questions: RequestRules,
         wall_clock: "WallClock",
         is_ready: Callable[[], bool],
-        settle: Callable[[], None],
+        process_events: Callable[[], None],
     ) -> None:
         self._hub = hub
         self._nursery = nursery
@@ -69,51 +72,51 @@ class Forwarding:
         self._questions = questions
         self._wall_clock = wall_clock
         self._is_ready = is_ready
-        self._settle = settle
+        self._process_events = process_events
         self._in_flight_count = 0
 
     @property
     def in_flight_count(self) -> int:
-        """Requests that another member has not answered yet."""
+        """Number of forwarded requests without a response."""
         return self._in_flight_count
 
-    def misplaced(self, event: "Misplaced") -> None:
-        """Forwards a request in the background, or handles it here if too many are on their way."""
+    def forward_to_owner(self, event: "ForwardRequired") -> None:
+        """Forward a request in the background, or handle it here if too many are in flight."""
         if self._in_flight_count >= limits.FORWARDS_COUNT_MAX:
             self._handle_here(event)
             return
         self._in_flight_count += 1
         self._nursery.start_soon(self._forward, event)
 
-    def answer(self, peer: "Identity", question: Forward) -> Forwarded:
-        """Handles what another member forwards; whoever calls settles.
+    def answer(self, peer: "Identity", forward: Forward) -> Forwarded:
+        """Handle a request forwarded by another member. The caller must then call ``process_events``.
 
         Raises:
             NotReady: this node is starting or stopping.
-            Overloaded: it was asked so long ago that whoever asked may have given it up.
-            InvalidParameter: it is nothing that nodes forward.
+            Overloaded: the request has expired, so its sender may have given it up.
+            InvalidParameter: the request is not of a kind that nodes forward.
         """
         if not self._is_ready():
             raise NotReady("this node is starting or stopping")
-        if self._questions.is_late(question):
-            raise Overloaded("this was asked too long ago")
+        if self._questions.is_late(forward):
+            raise Overloaded("forwarded request expired")
         try:
-            response = self._hub.connections.serve_forwarded(question.request, question.remote_ip, self._wall_clock())
+            response = self._hub.connections.serve_forwarded(forward.request, forward.remote_ip, self._wall_clock())
         except ValueError as error:
             raise InvalidParameter(str(error)) from None
         return Forwarded(response)
 
-    async def _forward(self, event: "Misplaced") -> None:
+    async def _forward(self, event: "ForwardRequired") -> None:
         forwarded_at = trio.current_time()
-        question = self._questions.forward(event.node_id, event.request, event.remote_ip)
+        forward = self._questions.forward(event.node_id, event.request, event.remote_ip)
         try:
-            if question is None:
-                raise PeerUnreachable(f"node {event.node_id} has not been heard of")
-            answer: Forwarded = await self._ask(event.node_id, question, limits.FORWARD_SECONDS)
-            self._hub.connections.reply_raw(event.connection, event.call, answer.response)
+            if forward is None:
+                raise PeerUnreachable(f"no heartbeat received from node {event.node_id}")
+            forwarded: Forwarded = await self._ask(event.node_id, forward, limits.FORWARD_SECONDS)
+            self._hub.connections.reply_raw(event.connection, event.call, forwarded.response)
         except (PeerUnreachable, Overloaded, CallRefused, OutcomeUnknown, ValueError) as error:
-            # A ValueError: the answer of the other node makes no sense.
-            _logger.debug("a request of node %s is handled here: %s", event.node_id, error)
+            # A ValueError means that the response of the other node is invalid.
+            _logger.debug("forwarding failed, handling the request here: %s: node=%s", error, event.node_id)
             if isinstance(error, OutcomeUnknown):
                 await trio.sleep_until(forwarded_at + limits.FORWARD_SECONDS)
             if is_given_up(forwarded_at, trio.current_time()):
@@ -122,7 +125,7 @@ class Forwarding:
                 self._handle_here(event)
         finally:
             self._in_flight_count -= 1
-        self._settle()
+        self._process_events()
 
-    def _handle_here(self, event: "Misplaced") -> None:
-        self._hub.connections.handle_here(event.connection, event.call, self._wall_clock())
+    def _handle_here(self, event: "ForwardRequired") -> None:
+        self._hub.connections.handle_locally(event.connection, event.call, self._wall_clock())

@@ -1,5 +1,4 @@
-"""Looks every second for instances whose beats are late and for connections without use, and now and then for services
-that nobody offers."""
+"""Periodic scan for missed client beats, redirected clients, idle connections and empty services."""
 
 import logging
 from collections.abc import Callable
@@ -11,8 +10,8 @@ from nacos_core import limits
 
 if TYPE_CHECKING:
     from nacos_core._core import Hub
-    from nacos_core.clock import WallClock
     from nacos_core.drivers.push import Pushes
+    from nacos_core.system.clock import WallClock
 
 _logger = logging.getLogger(__name__)
 
@@ -22,10 +21,10 @@ async def run_heartbeats(
     hub: "Hub",
     pushes: "Pushes",
     wall_clock: "WallClock",
-    settle: Callable[[], None],
+    process_events: Callable[[], None],
     empty_service_ms: int = limits.EMPTY_SERVICE_UNCHANGED_MS,
 ) -> None:
-    """Runs until cancelled. ``empty_service_ms``: a service that nobody offers for so long is forgotten."""
+    """Run until cancelled. A service without instances is deleted after ``empty_service_ms``."""
     clean_seconds = min(limits.EMPTY_SERVICE_SCAN_SECONDS, empty_service_ms / 1000)
     clean_at = trio.current_time() + min(limits.EMPTY_SERVICE_FIRST_SCAN_SECONDS, clean_seconds)
     while True:
@@ -34,20 +33,24 @@ async def run_heartbeats(
         while more:
             unhealthy, removed, more = hub.naming.expire(wall_clock())
             if unhealthy or removed:
-                _logger.info("beats missing: %d instances unhealthy, %d removed", unhealthy, removed)
-                settle()
+                _logger.info("missed client beats: unhealthy=%d removed=%d", unhealthy, removed)
+                process_events()
             await trio.lowlevel.checkpoint()
-        hub.connections.close_quiet(wall_clock(), limits.QUIET_CONNECTION_MS)
+        if lost := hub.distro.end_moves(wall_clock()):
+            _logger.warning(
+                "dropped publications of redirected clients, because they did not reconnect elsewhere: count=%d", lost
+            )
+        hub.connections.close_inactive(wall_clock(), limits.QUIET_CONNECTION_MS)
         hub.connections.drop_stalled(wall_clock())
         if (address := hub.connections.take_unregistered()) is not None:
             _logger.warning(
-                "a gRPC request from %s came over a connection that was not set up. If clients never get on, an HTTP/2 "
-                "proxy before the gRPC port (nginx grpc_pass, Envoy) gives each call its own connection: "
-                "forward TCP instead (nginx stream)",
+                "received a gRPC request from %s over a connection that was not set up. If clients cannot connect, an "
+                "HTTP/2 proxy in front of the gRPC port (nginx grpc_pass, Envoy) may use a separate connection per "
+                "call: forward TCP instead (nginx stream)",
                 address,
             )
         if trio.current_time() >= clean_at:
             clean_at = trio.current_time() + clean_seconds
             hub.naming.clean_empty_services(wall_clock(), empty_service_ms)
             pushes.expire_subscriptions()
-        settle()
+        process_events()

@@ -1,4 +1,4 @@
-"""The leader trims what is remembered of configurations; the others apply it with the log."""
+"""Trimming of the configuration history. The leader proposes it, and all members apply it with the log."""
 
 import logging
 from collections.abc import Callable
@@ -12,16 +12,16 @@ from nacos_core.errors import NacosCoreError
 
 if TYPE_CHECKING:
     from nacos_core._core import Hub
-    from nacos_core.clock import WallClock
-    from nacos_core.in_process import Writes
+    from nacos_core.embedded import Proposer
+    from nacos_core.system.clock import WallClock
 
 _logger = logging.getLogger(__name__)
 
 
 async def run_retention(
-    *, hub: "Hub", writes: "Writes", retention: Retention, is_leader: Callable[[], bool], wall_clock: "WallClock"
+    *, hub: "Hub", writes: "Proposer", retention: Retention, is_leader: Callable[[], bool], wall_clock: "WallClock"
 ) -> None:
-    """Runs until cancelled."""
+    """Run until cancelled."""
     while True:
         await trio.sleep(limits.HISTORY_CHECK_SECONDS)
         if not is_leader():
@@ -32,15 +32,15 @@ async def run_retention(
         try:
             await _trim(hub, writes, retention, before_ms)
         except NacosCoreError as error:
-            _logger.debug("history is not trimmed now: %s", error)
+            _logger.debug("cannot trim the history now: %s", error)
 
 
-async def _trim(hub: "Hub", writes: "Writes", retention: Retention, before_ms: int) -> None:
-    """Portion by portion, so that no node stands still; portions without old events are skipped."""
+async def _trim(hub: "Hub", writes: "Proposer", retention: Retention, before_ms: int) -> None:
+    """Trim the history in portions, so that no node is blocked. Portions without old events are skipped."""
     after_id = 0
     while True:
         command = retention.trim(before_ms, after_id)
-        old_count, after_id = hub.configs.old_history(before_ms, command.keep_count, after_id, command.look_count)
+        old_count, after_id = hub.configs.count_old_history(before_ms, command.keep_count, after_id, command.scan_count)
         if old_count:
             await writes.apply(command)
         if not after_id:

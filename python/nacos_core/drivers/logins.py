@@ -1,39 +1,44 @@
-"""Checks passwords in threads: few at a time, a short queue, and the loop never waits."""
+"""Verifies passwords in worker threads, with a limited number of threads and a short queue."""
 
 import os
-from collections.abc import Callable
+from collections.abc import Awaitable, Callable
 from typing import TYPE_CHECKING
 
 import trio
 
 from nacos_core import limits
-from nacos_core.auth.attempts import CheckedPasswords
+from nacos_core.auth.bcrypt_hashes import is_bcrypt
 from nacos_core.auth.passwords import verify_password
 from nacos_core.auth.tokens import Tokens
-from nacos_core.server.gate import Gate
 
 if TYPE_CHECKING:
-    from nacos_core._core import Hub
     from nacos_core.auth.accounts import Accounts
     from nacos_core.auth.identity import Password
-    from nacos_core.clock import WallClock
-    from nacos_core.supervision import Starter
-    from nacos_core.surroundings import Entropy
+    from nacos_core.system.supervision import Starter
 
 
 class Logins:
-    """The hash workers. At most half of the processors hash at once, so a flood of logins leaves room for the rest."""
+    """Password checks of a node. They use at most half of the processors, to leave the others for other work."""
 
-    def __init__(self, *, nursery: "Starter", accounts: "Accounts", settle: Callable[[], None]) -> None:
+    def __init__(
+        self,
+        *,
+        nursery: "Starter",
+        accounts: "Accounts",
+        process_events: Callable[[], None],
+        renew: "Callable[[Password, str], Awaitable[None]] | None" = None,
+    ) -> None:
         self._nursery = nursery
         self._accounts = accounts
-        self._settle = settle
+        self._process_events = process_events
+        self._renew = renew
+        """Replaces the hash of a correct password that came from Nacos."""
         self._limiter = trio.CapacityLimiter(max(1, (os.cpu_count() or 1) // 2))
         self._waiting = 0
         self._tokens: tuple[bytes, Tokens] | None = None
 
     def check(self, login: "Password", complete: Callable[[bool], None]) -> bool:
-        """Checks in the background and calls ``complete``; False, and no call, if too many wait already."""
+        """Check a login in the background, then call ``complete``. Return False if too many logins are waiting."""
         if self._accounts.administrator is None or self._waiting >= limits.LOGINS_WAITING_MAX:
             return False
         self._waiting += 1
@@ -41,7 +46,7 @@ class Logins:
         return True
 
     def tokens(self) -> Tokens | None:
-        """Those of the administrator as it is now; None: not known yet."""
+        """Return the tokens for the current key, or None if there is no administrator yet."""
         administrator = self._accounts.administrator
         if administrator is not None and (self._tokens is None or administrator.token_key != self._tokens[0]):
             self._tokens = (administrator.token_key, Tokens(administrator.token_key))
@@ -52,7 +57,7 @@ class Logins:
             administrator = self._accounts.administrator
             assert administrator is not None, "checked before the task was started"
             password_hash = self._accounts.password_hash(login.user)
-            # An unknown user costs the same hash, so that the time tells nothing.
+            # Hash for unknown users as well, so that the response time does not reveal which users exist.
             is_password = await trio.to_thread.run_sync(
                 verify_password,
                 login.password,
@@ -60,31 +65,11 @@ class Logins:
                 limiter=self._limiter,
                 abandon_on_cancel=True,
             )
-            # Meanwhile the user may have been removed, or given another password.
+            # The user may have been removed or changed in the meantime.
             is_user = password_hash is not None and password_hash == self._accounts.password_hash(login.user)
+            if is_password and is_user and password_hash and is_bcrypt(password_hash) and self._renew is not None:
+                await self._renew(login, password_hash)  # first, because a new hash ends the tokens of the user
             complete(is_password and is_user)
         finally:
             self._waiting -= 1
-        self._settle()
-
-
-def make_gate(
-    *,
-    hub: "Hub",
-    nursery: "Starter",
-    accounts: "Accounts",
-    random_bytes: "Entropy",
-    wall_clock: "WallClock",
-    settle: Callable[[], None],
-) -> Gate:
-    """Return the gate of a node with authentication."""
-    logins = Logins(nursery=nursery, accounts=accounts, settle=settle)
-    return Gate(
-        hub=hub,
-        tokens=logins.tokens,
-        checked_passwords=CheckedPasswords(random_bytes(limits.KEY_BYTES_MIN)),
-        check_password=logins.check,
-        accounts=accounts,
-        wall_clock=wall_clock,
-        now=trio.current_time,
-    )
+        self._process_events()

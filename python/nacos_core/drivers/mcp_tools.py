@@ -1,7 +1,7 @@
-"""Asks an MCP server for its tools. A request names the server, so it may only be where the operator allows it.
+"""Lists the tools of an MCP server. The request contains its URL, so the operator must allow the network.
 
-Its name is looked up once, and all connections go to the address that was checked (``naming.health_targets``): neither
-a second answer of a name server nor a redirect leads elsewhere (CWE-918, server-side request forgery).
+The host name is resolved once, and all connections use the checked address (``naming.health_targets``). Neither a
+second DNS response nor a redirect can lead to another host (CWE-918, server-side request forgery).
 """
 
 from collections.abc import AsyncGenerator, AsyncIterator, Awaitable, Callable
@@ -35,44 +35,44 @@ _SESSION: Final = "Mcp-Session-Id"
 _VERSION: Final = "MCP-Protocol-Version"
 _METHOD: Final = "Mcp-Method"
 _REFUSALS: Final = frozenset({400, 404})
-"""How a server of the stateless revision answers an introduction."""
+"""Status codes with which a server of the stateless version refuses ``initialize``."""
 _PORTS: Final = {"http": 80, "https": 443}
 
-_Say: TypeAlias = "Callable[[bytes, int], Awaitable[msgspec.Raw | None]]"
-"""Sends a message and gives what answers the question of this number; None: nothing does."""
+_Send: TypeAlias = "Callable[[bytes, int], Awaitable[msgspec.Raw | None]]"
+"""Sends a message and returns the result of the request with this number, or None if there is no response."""
 
 
 class ServerNotAllowed(Exception):
-    """The operator has not allowed connections to that server."""
+    """The operator does not allow connections to this server."""
 
 
 @dataclass(frozen=True, slots=True)
 class ToolServer:
-    """Which server is asked, and how."""
+    """An MCP server, and how to connect to it."""
 
     transport: str
     """One of ``TRANSPORTS``."""
     url: str
     token: str
-    """For it; may be empty."""
+    """Bearer token for the server. May be empty."""
 
 
-async def ask_for_tools(
+async def list_tools(
     server: ToolServer, networks: Networks, version: str, background: "Background"
 ) -> "list[msgspec.Raw]":
-    """All of its tools, as it describes them.
+    """Return all tools of a server, as it describes them.
 
     Args:
-        version: of this program.
+        version: version of this program.
 
     Raises:
-        ServerNotAllowed: it is nowhere where this node may connect to.
-        ConversationFailed: it does not answer, or not as an MCP server does.
+        ServerNotAllowed: its address is not in an allowed network.
+        ConversationFailed: it does not respond, or not like an MCP server.
     """
-    if not networks:  # not even a name is looked up
-        raise ServerNotAllowed("this node connects to no MCP server: no network is listed in --health-check-networks")
+    if not networks:  # do not even resolve the name
+        raise ServerNotAllowed("this node may not connect to MCP servers: --health-check-networks lists no network")
     with trio.move_on_after(limits.MCP_IMPORT_SECONDS):
-        await background.aside(import_module, "httpx")  # that takes longer than a heartbeat may wait
+        await background.run_in_thread(import_module, "httpx")  # the import takes longer than heartbeats may be delayed
         import ssl
 
         import httpx
@@ -80,27 +80,29 @@ async def ask_for_tools(
         try:
             url = httpx.URL(server.url)
         except httpx.InvalidURL as error:
-            raise ConversationFailed(f"its address cannot be used: {error}") from None
+            raise ConversationFailed(f"its URL is invalid: {error}") from None
         if url.scheme not in _PORTS or not url.host:
-            raise ConversationFailed("its address does not begin with http:// or https:// and a host")
+            raise ConversationFailed("its URL must begin with http:// or https:// and a host")
         if not server.token.isascii():
-            raise ConversationFailed("no header can hold the characters of its token")
-        address = await _find(networks, url.host, url.port or _PORTS[url.scheme])
-        # Reading whom to trust takes long, too.
-        trusted = await background.aside(ssl.create_default_context) if url.scheme == "https" else False
+            raise ConversationFailed("its token must be ASCII, because it is sent in a header")
+        address = await _resolve(networks, url.host, url.port or _PORTS[url.scheme])
+        # Loading the trusted certificates is slow as well.
+        trusted = await background.run_in_thread(ssl.create_default_context) if url.scheme == "https" else False
         async with httpx.AsyncClient(verify=trusted, trust_env=False, timeout=None) as client:
             connection = _Connection(client, str(address), server.token)
-            talk = _over_events if server.transport == SSE else _over_posts
+            open_session = _open_sse if server.transport == SSE else _open_streamable
             try:
-                async with talk(connection, url) as say:
-                    return await _list(say, connection, version, may_be_stateless=server.transport == STREAMABLE)
+                async with open_session(connection, url) as send_message:
+                    return await _list_tools(
+                        send_message, connection, version, allow_stateless=server.transport == STREAMABLE
+                    )
             except httpx.HTTPError as error:
                 raise ConversationFailed(f"it cannot be reached: {error or type(error).__name__}") from None
-    raise ConversationFailed(f"it has not told them all within {limits.MCP_IMPORT_SECONDS:g} s")
+    raise ConversationFailed(f"it did not list all tools within {limits.MCP_IMPORT_SECONDS:g} s")
 
 
-async def _find(networks: Networks, host: str, port: int) -> "Address":
-    """The first address of a host that may be connected to."""
+async def _resolve(networks: Networks, host: str, port: int) -> "Address":
+    """Resolve a host name and return the first address that is allowed."""
     try:
         found = await trio.socket.getaddrinfo(host, port, type=trio.socket.SOCK_STREAM)
     except OSError as error:
@@ -112,42 +114,44 @@ async def _find(networks: Networks, host: str, port: int) -> "Address":
                 reason = why
             case allowed:
                 return allowed
-    raise ServerNotAllowed(f"{host} is not connected to: {reason} (--health-check-networks)")
+    raise ServerNotAllowed(f"connections to {host} are not allowed: {reason} (--health-check-networks)")
 
 
-async def _list(say: _Say, connection: "_Connection", version: str, *, may_be_stateless: bool) -> "list[msgspec.Raw]":
+async def _list_tools(
+    send_message: _Send, connection: "_Connection", version: str, *, allow_stateless: bool
+) -> "list[msgspec.Raw]":
     numbers = count(1)
-    in_each: dict[str, object] = {}
+    common_parameters: dict[str, object] = {}
 
     async def ask(method: str, parameters: dict[str, object]) -> "msgspec.Raw":
         number = next(numbers)
-        parameters |= in_each
-        result = await say(conversation.request(number, method, parameters), number)
+        parameters |= common_parameters
+        result = await send_message(conversation.request(number, method, parameters), number)
         if result is None:
             raise ConversationFailed(f"it does not answer {method}")
         return result
 
     try:
-        introduced = await ask("initialize", conversation.introduction(version))
+        initialized = await ask("initialize", conversation.initialize_parameters(version))
     except RequestRefused:
-        if not may_be_stateless:
+        if not allow_stateless:
             raise
-        in_each["_meta"] = conversation.stateless_metadata(version)
+        common_parameters["_meta"] = conversation.stateless_metadata(version)
         connection.more_headers |= {_VERSION: conversation.STATELESS_VERSION, _METHOD: "tools/list"}
     else:
-        connection.more_headers[_VERSION] = conversation.version_in(introduced)
-        await say(conversation.INTRODUCED, 0)
+        connection.more_headers[_VERSION] = conversation.read_version(initialized)
+        await send_message(conversation.INITIALIZED, 0)
     tools: list[msgspec.Raw] = []
     cursor: str | None = None
     while True:
-        some, cursor = conversation.tools_in(await ask("tools/list", {"cursor": cursor} if cursor else {}))
-        tools += some
+        page, cursor = conversation.read_tools(await ask("tools/list", {"cursor": cursor} if cursor else {}))
+        tools += page
         if not cursor:
             return tools
 
 
 class _Connection:
-    """Requests to the address that was checked, whatever their host is called, and so many bytes of answers."""
+    """HTTP requests to the checked address, with a limit for the total size of all responses."""
 
     def __init__(self, client: "httpx.AsyncClient", address: str, token: str) -> None:
         self._client = client
@@ -160,7 +164,7 @@ class _Connection:
     async def send(
         self, method: str, url: "httpx.URL", accept: str, body: bytes | None = None
     ) -> "AsyncIterator[httpx.Response]":
-        """An answer that has only begun."""
+        """Send a request and yield its response, whose body is not read yet."""
         headers = self._headers | self.more_headers | {"Accept": accept, "Host": url.netloc.decode()}
         if body is not None:
             headers["Content-Type"] = "application/json"
@@ -172,7 +176,7 @@ class _Connection:
             yield answer
 
     async def read(self, answer: "httpx.Response") -> AsyncGenerator[bytes, None]:
-        """The rest of an answer, as it comes."""
+        """Yield the body of a response in chunks."""
         async for chunk in answer.aiter_raw():
             self._rest_bytes -= len(chunk)
             if self._rest_bytes < 0:
@@ -180,9 +184,9 @@ class _Connection:
             yield chunk
 
     async def events(self, answer: "httpx.Response") -> AsyncGenerator[Event, None]:
-        """As ``read``, of an answer that is a stream of them.
+        """Yield the events of a response.
 
-        Events without data are left out: they only tell clients from where to go on after an interruption.
+        Events without data are omitted: they only tell clients where to resume after an interruption.
         """
         stream = EventStream()
         async for chunk in self.read(answer):
@@ -192,50 +196,53 @@ class _Connection:
 
 
 @asynccontextmanager
-async def _over_posts(connection: _Connection, url: "httpx.URL") -> AsyncIterator[_Say]:
-    """Streamable HTTP: each message is a request, and its answer is JSON or a stream of events."""
+async def _open_streamable(connection: _Connection, url: "httpx.URL") -> AsyncIterator[_Send]:
+    """Open a session over streamable HTTP: each message is a POST, and its response is JSON or an event stream."""
     import httpx
 
-    async def say(message: bytes, number: int) -> "msgspec.Raw | None":
+    async def send_message(message: bytes, number: int) -> "msgspec.Raw | None":
         async with connection.send("POST", url, f"{_JSON}, {_EVENTS}", message) as answer:
             if session := answer.headers.get(_SESSION):
                 connection.more_headers[_SESSION] = session
             if answer.headers.get("content-type", "").startswith(_EVENTS):
                 async with aclosing(connection.events(answer)) as events:
                     async for event in events:
-                        if (result := conversation.result_in(event.data, number)) is not None:
+                        if (result := conversation.read_result(event.data, number)) is not None:
                             return result
                 return None
             body = b"".join([chunk async for chunk in connection.read(answer)])
-            return conversation.result_in(body, number) if body else None
+            return conversation.read_result(body, number) if body else None
 
-    yield say
+    yield send_message
     if _SESSION in connection.more_headers:
-        # Not every server lets clients end their sessions, and its tools are known by now.
+        # Ending the session is optional: some servers do not support it.
         with suppress(ConversationFailed, httpx.HTTPError), trio.move_on_after(limits.MCP_GOODBYE_SECONDS):
             async with connection.send("DELETE", url, _JSON):
                 pass
 
 
 @asynccontextmanager
-async def _over_events(connection: _Connection, url: "httpx.URL") -> AsyncIterator[_Say]:
-    """The older transport: one stream of events has all answers, and first says where messages are to be sent."""
+async def _open_sse(connection: _Connection, url: "httpx.URL") -> AsyncIterator[_Send]:
+    """Open a session over the older transport.
+
+    One event stream has all responses. Its first event is the URL for messages.
+    """
     async with connection.send("GET", url, _EVENTS) as stream, aclosing(connection.events(stream)) as events:
         first = await anext(events, None)
         if first is None or first.name != "endpoint":
-            raise ConversationFailed("it does not say where messages are to be sent")
+            raise ConversationFailed("its first event is not the URL for messages")
         target = url.join(first.data)
         if (target.scheme, target.netloc) != (url.scheme, url.netloc):
-            raise ConversationFailed(f"it wants messages to be sent to {target.netloc.decode()}, which is elsewhere")
+            raise ConversationFailed(f"its URL for messages leads to {target.netloc.decode()}, which is elsewhere")
 
-        async def say(message: bytes, number: int) -> "msgspec.Raw | None":
+        async def send_message(message: bytes, number: int) -> "msgspec.Raw | None":
             async with connection.send("POST", target, _JSON, message):
                 pass
             if not number:
                 return None
             async for event in events:
-                if (result := conversation.result_in(event.data, number)) is not None:
+                if (result := conversation.read_result(event.data, number)) is not None:
                     return result
             return None
 
-        yield say
+        yield send_message

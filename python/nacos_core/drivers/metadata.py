@@ -1,4 +1,4 @@
-"""Looks every few seconds which metadata belongs to nothing any more, and has the log drop it."""
+"""Deletion of unused service metadata. It is proposed to the log every few seconds."""
 
 from collections.abc import Callable
 from typing import TYPE_CHECKING
@@ -6,13 +6,13 @@ from typing import TYPE_CHECKING
 import trio
 
 from nacos_core import limits
-from nacos_core.commands import ChangeMetadata
 from nacos_core.naming.changes import Expire, write_change
+from nacos_core.replication.commands import ChangeMetadata
 
 if TYPE_CHECKING:
     from nacos_core._core import Hub
-    from nacos_core.clock import WallClock
-    from nacos_core.proposals import Propose
+    from nacos_core.replication.proposals import Propose
+    from nacos_core.system.clock import WallClock
 
 
 async def run_metadata_expiry(
@@ -21,14 +21,14 @@ async def run_metadata_expiry(
     propose: "Propose",
     wall_clock: "WallClock",
     sees_all: Callable[[], bool],
-    settle: Callable[[], None],
+    process_events: Callable[[], None],
 ) -> None:
-    """Runs until cancelled. ``sees_all``: instances that this node does not hold are on no other either."""
+    """Run until cancelled. ``sees_all`` returns whether instances unknown to this node certainly exist nowhere."""
     while True:
         await trio.sleep(limits.METADATA_SCAN_SECONDS)
         expired = hub.naming.expired_metadata(wall_clock(), limits.METADATA_KEPT_MS, sees_all())
         for key, service, instances in expired:
-            # Whether it is taken does not matter: what is not dropped is found again at the next look.
+            # The outcome does not matter: metadata that is not deleted now is found again by the next scan.
             propose(ChangeMetadata(*key, write_change(Expire(service, instances))), lambda result: None)
         if expired:
-            settle()
+            process_events()

@@ -1,4 +1,4 @@
-"""The pump: one task that lets the core serve thousands of connections, and handles what it hands up."""
+"""The pump: the task that runs the core's reactor, which serves thousands of connections, and handles its events."""
 
 from collections.abc import Callable, Sequence
 from typing import TYPE_CHECKING
@@ -9,8 +9,8 @@ from nacos_core import limits
 
 if TYPE_CHECKING:
     from nacos_core._core import Event, Reactor
-    from nacos_core.clock import WallClock
-    from nacos_core.supervision import Supervisor
+    from nacos_core.system.clock import WallClock
+    from nacos_core.system.supervision import Supervisor
 
 
 async def run_pump(
@@ -18,14 +18,16 @@ async def run_pump(
     reactor: "Reactor",
     wall_clock: "WallClock",
     dispatch: "Callable[[Sequence[Event]], None]",
-    settle: Callable[[], None],
+    process_events: Callable[[], None],
     supervisor: "Supervisor",
 ) -> None:
-    """Runs until cancelled. Each turn has a time budget, so that timers and elections keep their deadlines."""
+    """Run until cancelled. Each turn has a time budget, so that timers and elections are not delayed."""
 
     def turn() -> None:
-        dispatch(reactor.turn(wall_clock(), limits.TURN_BUDGET_US))
-        settle()
+        events = reactor.turn(wall_clock(), limits.TURN_BUDGET_US)
+        if events or reactor.has_changed or not reactor.more:  # between turns of only reads, Python has nothing to do
+            dispatch(events)
+            process_events()
 
     while True:
         await trio.lowlevel.wait_readable(reactor.fileno())

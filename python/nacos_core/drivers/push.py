@@ -1,9 +1,9 @@
-"""Sends what changed to whom it concerns: subscribers, listeners, long polls, UDP clients, watchers in the process."""
+"""Sends changes to subscribers, listeners, long polls, UDP clients and watchers inside the process."""
 
 from collections import deque
 from collections.abc import Callable
 from math import inf
-from typing import TYPE_CHECKING, TypeAlias, TypeVar
+from typing import TYPE_CHECKING, Protocol, TypeAlias, TypeVar
 
 import trio
 
@@ -12,16 +12,16 @@ from nacos_core.config.long_poll import LongPolls
 from nacos_core.drivers.fuzzy import FuzzyPushes
 from nacos_core.naming.udp_subscribers import Subscriber, UdpSubscribers
 from nacos_core.push import fuzzy
-from nacos_core.push.figures import PushFigures
+from nacos_core.push.metrics import PushMetrics
 from nacos_core.push.schedule import PushSchedule
 from nacos_core.push.tracker import PushTracker
 
 if TYPE_CHECKING:
     from nacos_core._core import FuzzyWatched, Hub, LongPoll, PushAcknowledged, UdpSubscribed
-    from nacos_core.clock import WallClock
-    from nacos_core.config.long_poll import Hanging
+    from nacos_core.config.long_poll import WaitingRequest
     from nacos_core.drivers.udp import UdpPort
-    from nacos_core.state_machine import StateMachine
+    from nacos_core.replication.state_machine import StateMachine
+    from nacos_core.system.clock import WallClock
 
 Key: TypeAlias = tuple[str, str, str]
 AnyKey = TypeVar("AnyKey")
@@ -44,13 +44,25 @@ def _config_tracker() -> PushTracker[AnyKey]:
     )
 
 
+class PushObserver(Protocol):
+    """Sees the notifications of listeners over gRPC."""
+
+    def push_sent(self, key: Key, connection: int, request_id: int) -> None:
+        """Handle a sent notification."""
+
+    def push_acknowledged(self, connection: int, request_id: int, *, succeeded: bool) -> None:
+        """Handle the response to any push."""
+
+
 class Pushes:
-    """Everything that waits to be told of a change, and the one timer task for all of it.
+    """All pending notifications of a node, and the timer task that sends them.
 
     Args:
-        is_ready: until then nothing of services is sent; what changed meanwhile is told afterwards.
-        applied_index: how far this node has applied the log.
-        visible_index: how far all live members have: listeners hear of changed configurations up to there.
+        is_ready: returns whether all instances are loaded. Before that, changes of services are collected, not pushed.
+        applied_index: returns the index up to which this node has applied the log.
+        visible_index: returns the index up to which all live members have applied it. Listeners are notified of
+            configuration changes up to this index.
+        is_threaded_member: whether this is a member of a cluster in which other threads answer listeners.
     """
 
     def __init__(
@@ -64,6 +76,7 @@ class Pushes:
         is_ready: Callable[[], bool],
         applied_index: Callable[[], int] = lambda: 0,
         visible_index: Callable[[], int] = lambda: 0,
+        is_threaded_member: bool = False,
     ) -> None:
         self._hub = hub
         self._state_machine = state_machine
@@ -80,19 +93,26 @@ class Pushes:
         self._applied_index = applied_index
         self._visible_index = visible_index
         self._changed_configs: deque[tuple[int, list[Key], list[Key]]] = deque()
-        """Changes that listeners have not heard of, by index: gray releases, and contents for all."""
+        """Changes that listeners do not know yet: log index, keys of gray releases, and keys of formal versions."""
         self._is_withholding = False
+        self._is_threaded_member = is_threaded_member
+        if is_threaded_member:
+            hub.configs.withhold_new_changes()
+        self._may_have_listeners = False
+        """False until the node is ready for the first time. Until then it may apply a long log."""
         if udp_port is not None:
-            udp_port.on_acknowledged = self._udp.acknowledged
+            udp_port.on_acknowledged = self._udp.record_ack
+        self.observer: PushObserver | None = None
+        """Sees notifications about configurations."""
         self._watchers: dict[tuple[str, Key], dict[object, Watcher]] = {}
         self._sleeps_until = inf
         self._wake = trio.Event()
 
-    # --- what clients and the embedding program ask for
+    # --- requests of clients and of the embedding program
 
-    def hang(self, event: "LongPoll") -> None:
-        """A 1.x listener waits."""
-        kept = self._long_polls.hang(
+    def add_long_poll(self, event: "LongPoll") -> None:
+        """Add a long poll of a 1.x client."""
+        kept = self._long_polls.add(
             event.connection,
             event.call,
             event.keys,
@@ -105,60 +125,72 @@ class Pushes:
         if not kept:
             self._hub.connections.reply_long_poll(event.connection, event.call, [])
 
-    def udp_subscribed(self, event: "UdpSubscribed") -> None:
-        """A 1.x client wants datagrams."""
+    def add_udp_subscription(self, event: "UdpSubscribed") -> None:
+        """Add the UDP subscription of a 1.x client."""
         key = (event.namespace, event.group, event.service)
         self._udp.subscribe(key, (event.ip, event.port), event.clusters, trio.current_time(), event.agent, event.user)
 
     def udp_subscribers(self, key: Key) -> list[Subscriber]:
-        """1.x clients that are told of a service by UDP."""
+        """Return the UDP subscribers of a service."""
         return self._udp.of(key, trio.current_time())
 
     @property
     def long_polls(self) -> LongPolls:
-        """1.x clients that wait for a change of configurations, to look at."""
+        """Return the waiting long polls, for queries about clients."""
         return self._long_polls
 
     @property
     def udp_subscriptions_count(self) -> int:
-        """Pairs of a 1.x client and a service."""
+        """Return the number of UDP subscriptions."""
         return len(self._udp)
 
     @property
-    def service_figures(self) -> PushFigures:
-        """How pushes of services to gRPC clients fared."""
-        return self._naming.figures
+    def service_metrics(self) -> PushMetrics:
+        """Return the counters for pushes of services over gRPC."""
+        return self._naming.metrics
 
     @property
-    def config_figures(self) -> PushFigures:
-        """How pushes of changed configurations to gRPC clients fared."""
-        return self._config.figures
+    def config_metrics(self) -> PushMetrics:
+        """Return the counters for pushes of configuration changes over gRPC."""
+        return self._config.metrics
 
-    def fuzzy_watched(self, event: "FuzzyWatched") -> None:
-        """A client watches a pattern."""
+    @property
+    def unacknowledged_services_count(self) -> int:
+        """Return the number of pushes of services that clients have not acknowledged yet."""
+        return len(self._naming)
+
+    @property
+    def unacknowledged_configs_count(self) -> int:
+        """Return the number of pushes of configuration changes that clients have not acknowledged yet."""
+        return len(self._config)
+
+    def start_fuzzy_watch(self, event: "FuzzyWatched") -> None:
+        """Start to send a client the keys that match its pattern."""
         watches = self._service_watches if event.module == fuzzy.SERVICES.module else self._config_watches
-        watches.watched(event, trio.current_time())
+        watches.start_list(event, trio.current_time())
 
-    def gone(self, connection: int) -> None:
-        """Nothing is sent to this connection any more."""
-        self._long_polls.gone(connection)
-        self._naming.gone(connection)
-        self._config.gone(connection)
-        self._service_watches.gone(connection)
-        self._config_watches.gone(connection)
+    def drop_connection(self, connection: int) -> None:
+        """Stop all notifications to a closed connection."""
+        self._long_polls.drop_connection(connection)
+        self._naming.drop_connection(connection)
+        self._config.drop_connection(connection)
+        self._service_watches.drop_connection(connection)
+        self._config_watches.drop_connection(connection)
 
-    def acknowledged(self, event: "PushAcknowledged") -> None:
-        """A client answered a push; answers to other pushes than ours are of no interest here."""
+    def record_response(self, event: "PushAcknowledged") -> None:
+        """Record the response to a push. Ignore responses to requests that this object did not send."""
+        if self.observer is not None:
+            self.observer.push_acknowledged(event.connection, event.request_id, succeeded=event.succeeded)
         answer = (event.connection, event.request_id, event.succeeded, trio.current_time())
-        if self._naming.acknowledged(*answer) is None and self._config.acknowledged(*answer) is None:
-            _ = self._service_watches.acknowledged(*answer) or self._config_watches.acknowledged(*answer)
+        if self._naming.record_response(*answer) is None and self._config.record_response(*answer) is None:
+            _ = self._service_watches.record_response(*answer) or self._config_watches.record_response(*answer)
 
     def watch(self, kind: str, key: Key, token: object, watcher: Watcher) -> None:
-        """Calls ``watcher`` at every change of a ``service`` or ``config``, until ``unwatch``."""
+        """Call ``watcher`` after every change of a ``service`` or ``config``, until ``unwatch``."""
         self._watchers.setdefault((kind, key), {})[token] = watcher
 
     def unwatch(self, kind: str, key: Key, token: object) -> None:
-        """Ends what ``watch`` began."""
+        """Remove a watcher."""
         watchers = self._watchers.get((kind, key), {})
         watchers.pop(token, None)
         if not watchers:
@@ -166,18 +198,19 @@ class Pushes:
 
     # --- changes
 
-    def settle(self) -> None:
-        """Takes what has changed since the last call, sends what is due, and sets the timer for the rest."""
+    def process_events(self) -> None:
+        """Process the changes since the last call, send the notifications that are due, and set the timer."""
         now = trio.current_time()
         self._configs_changed(now)
-        # While lists are being loaded nobody is told what is only a part of them.
+        # Do not push incomplete lists while instances are being loaded.
         if self._is_ready():
             self._services_changed(now)
         if self._next_deadline() < self._sleeps_until:
             self._wake.set()
 
     def _configs_changed(self, now: float) -> None:
-        """Notifies listeners once all members have the change: they may read it at any of them."""
+        """Notify listeners after all members have applied the change, because they may read from any member."""
+        self._may_have_listeners = self._may_have_listeners or self._is_ready()
         grays, contents = self._state_machine.take_changed_grays(), self._state_machine.take_changed_configs()
         visible_index = self._visible_index()
         if grays or contents:
@@ -187,6 +220,8 @@ class Pushes:
                 self._is_withholding = True
                 for key in (*grays, *contents):
                     self._hub.configs.withhold(*key, index)
+            if self._is_threaded_member:
+                self._hub.configs.withhold_new_changes()
         if not self._changed_configs or self._changed_configs[0][0] > visible_index:
             return
         if self._is_withholding:
@@ -194,63 +229,67 @@ class Pushes:
             self._is_withholding = self._changed_configs[-1][0] > visible_index
         while self._changed_configs and self._changed_configs[0][0] <= visible_index:
             _, grays, contents = self._changed_configs.popleft()
+            if not self._may_have_listeners:
+                continue
             for key in grays:
-                self._tell_listeners(key, now)
+                self._notify_listeners(key, now)
             for key in contents:
-                self._tell_watchers("config", key)
-                self._tell_listeners(key, now)
-                self._config_watches.changed(key, now)
+                self._notify_watchers("config", key)
+                self._notify_listeners(key, now)
+                self._config_watches.notify_watchers(key, now)
 
     def _services_changed(self, now: float) -> None:
         if not self._state_machine.switches.push_enabled:
-            self._hub.naming.take_new_subscriptions()  # each has been answered with the list
-            return  # what changes is told once it is enabled
+            self._hub.naming.take_new_subscriptions()  # the response already contained the list
+            return  # the registry collects changes until pushes are enabled again
         for key in self._hub.naming.take_changed():
-            self._tell_watchers("service", key)
-            if self._schedule.changed(key, now):
+            self._notify_watchers("service", key)
+            if self._schedule.record_change(key, now):
                 self._push_service(key, now)
         for key in self._hub.naming.take_presence_changes():
-            self._service_watches.changed(key, now)
+            self._service_watches.notify_watchers(key, now)
         for connection, namespace, group, service in self._hub.naming.take_new_subscriptions():
-            self._schedule.subscribed(connection, (namespace, group, service), now)
+            self._schedule.record_subscription(connection, (namespace, group, service), now)
 
-    def _tell_listeners(self, key: Key, now: float) -> None:
-        """Those for whom there is something else now."""
+    def _notify_listeners(self, key: Key, now: float) -> None:
+        """Notify the clients for which the content has changed."""
 
-        def is_news(hanging: "Hanging", md5: str) -> bool:
-            is_other = self._hub.configs.md5_for_client(*key, client_ip=hanging.client_ip, tag=hanging.tag) != md5
-            return is_other and self._may_hear(hanging.user, "config", key)
+        def has_changed(request: "WaitingRequest", md5: str) -> bool:
+            is_other = self._hub.configs.md5_for_client(*key, client_ip=request.client_ip, tag=request.tag) != md5
+            return is_other and self._may_read(request.user, "config", key)
 
-        for hanging, listen_key in self._long_polls.changed(*key, is_news):
-            self._hub.connections.reply_long_poll(hanging.connection, hanging.call, [listen_key])
+        for request, listen_key in self._long_polls.take_changed(*key, has_changed):
+            self._hub.connections.reply_long_poll(request.connection, request.call, [listen_key])
         for connection, request_id in self._hub.connections.push_config_change(*key):
-            self._config.sent(connection, request_id, key, now)
+            self._config.record_sent(connection, request_id, key, now)
+            if self.observer is not None:
+                self.observer.push_sent(key, connection, request_id)
 
     def _push_service(self, key: Key, now: float) -> None:
         for connection, request_id in self._hub.connections.push_service(*key, self._wall_clock()):
-            self._naming.sent(connection, request_id, key, now)
+            self._naming.record_sent(connection, request_id, key, now)
         if self._udp_port is not None:
             for subscriber in self._udp.of(key, now):
-                if not self._may_hear(subscriber.user, "naming", key):
+                if not self._may_read(subscriber.user, "naming", key):
                     continue
                 clusters = subscriber.clusters
                 service = self._hub.naming.service_info(*key, clusters, False, self._wall_clock(), grouped_name=True)
                 stamp, datagram = self._udp_port.push(subscriber.address, service)
                 if datagram:
-                    self._udp.sent(subscriber.address, stamp, datagram, now)
+                    self._udp.record_sent(subscriber.address, stamp, datagram, now)
 
-    def _may_hear(self, user: str | None, kind: str, key: Key) -> bool:
-        """Rights may have changed since somebody asked to be told. The core looks after its connections itself."""
+    def _may_read(self, user: str | None, kind: str, key: Key) -> bool:
+        """Return whether a user may still read a key. The core checks this itself for gRPC connections."""
         return user is None or self._hub.access.denial_reason(user, "r", kind, *key) is None
 
-    def _tell_watchers(self, kind: str, key: Key) -> None:
+    def _notify_watchers(self, kind: str, key: Key) -> None:
         for watcher in list(self._watchers.get((kind, key), {}).values()):
             watcher()
 
     # --- time
 
     async def run(self, flush: Callable[[], None]) -> None:
-        """Sends what becomes due, until cancelled. ``flush`` writes out what was queued."""
+        """Send notifications that become due, until cancelled. ``flush`` writes queued messages to the sockets."""
         while True:
             self._wake = trio.Event()
             self._sleeps_until = self._next_deadline()
@@ -261,7 +300,7 @@ class Pushes:
             flush()
 
     def expire_subscriptions(self) -> None:
-        """Forgets UDP subscriptions that were not renewed; called now and then."""
+        """Remove UDP subscriptions that were not renewed. The caller repeats this periodically."""
         self._udp.expire(trio.current_time())
 
     def _next_deadline(self) -> float:
@@ -276,36 +315,36 @@ class Pushes:
         )
 
     def _send_due(self, now: float) -> None:
-        to_all, to_one = self._schedule.due(now)
+        to_all, to_one = self._schedule.take_due(now)
         for key in to_all:
             self._push_service(key, now)
         for connection, key in to_one:
             self._push_service_to(connection, key, now, is_retry=False)
-        for connection, key in self._naming.due(now).retries:
+        for connection, key in self._naming.take_due(now).retries:
             self._push_service_to(connection, key, now, is_retry=True)
         self._send_due_configs(now)
         self._service_watches.send_due(now)
         self._config_watches.send_due(now)
-        for hanging in self._long_polls.ended(now):
-            self._hub.connections.reply_long_poll(hanging.connection, hanging.call, [])
+        for request in self._long_polls.take_expired(now):
+            self._hub.connections.reply_long_poll(request.connection, request.call, [])
         if self._udp_port is not None:
-            for address, datagram in self._udp.due(now):
+            for address, datagram in self._udp.take_due(now):
                 self._udp_port.send(address, datagram)
 
     def _push_service_to(self, connection: int, key: Key, now: float, *, is_retry: bool) -> None:
         request_id = self._hub.connections.push_service_to(connection, *key, self._wall_clock())
         if request_id is None:
-            self._naming.dropped(connection, key)
+            self._naming.drop(connection, key)
         else:
-            self._naming.sent(connection, request_id, key, now, is_retry=is_retry)
+            self._naming.record_sent(connection, request_id, key, now, is_retry=is_retry)
 
     def _send_due_configs(self, now: float) -> None:
-        due = self._config.due(now)
+        due = self._config.take_due(now)
         for connection, key in due.retries:
             request_id = self._hub.connections.push_config_change_to(connection, *key)
             if request_id is None:
-                self._config.dropped(connection, key)
+                self._config.drop(connection, key)
             else:
-                self._config.sent(connection, request_id, key, now, is_retry=True)
+                self._config.record_sent(connection, request_id, key, now, is_retry=True)
         for connection in due.given_up:
             self._hub.connections.close(connection)

@@ -1,4 +1,4 @@
-"""Drives a replica on trio: its log, its timer, its peers, and the jobs that take long."""
+"""Raft on trio: runs a replica with its log, timer, peers and slow jobs."""
 
 import logging
 from collections import deque
@@ -7,41 +7,43 @@ from typing import TYPE_CHECKING
 
 import trio
 
-from nacos_core import commands, limits
+from nacos_core import limits
 from nacos_core._core import LogError, LogFull
+from nacos_core.drivers.stalls import NO_LEADER
 from nacos_core.errors import ApplyFailed, DiskFull, NacosCoreError, NotReady
 from nacos_core.raft import snapshots
 from nacos_core.raft.jobs import Job, LoadSnapshot, RestoreSnapshot, SaveSnapshot
 from nacos_core.raft.messages import Heartbeat, HeartbeatResponse
 from nacos_core.raft.replica import Replica
 from nacos_core.raft.visibility import Visibility
-from nacos_core.state_machine import Outcome, read_outcome
+from nacos_core.replication import commands
+from nacos_core.replication.state_machine import Outcome, read_outcome
 
 if TYPE_CHECKING:
     from nacos_core._core import Log
-    from nacos_core.commands import Command
     from nacos_core.drivers.stalls import Stalls
-    from nacos_core.proposals import Complete
     from nacos_core.raft.configuration import Change, Configuration
     from nacos_core.raft.messages import ReplicaMessage
-    from nacos_core.storage import LogSync
-    from nacos_core.supervision import Supervisor
-    from nacos_core.surroundings import Aside
+    from nacos_core.replication.commands import Command
+    from nacos_core.replication.proposals import Complete
+    from nacos_core.runtime import ThreadRunner
+    from nacos_core.system.storage import LogSync
+    from nacos_core.system.supervision import Supervisor
 
 _logger = logging.getLogger(__name__)
 
 
 class RaftDriver:
-    """The loops around one replica.
+    """Driver of one replica.
 
     Args:
-        send: hands a message to the transport; it may be lost.
-        settle: called after anything that clients may have to be told.
-        synced: called after each sync, before what waited for it is sent.
-        aside: carries out what takes long.
-        supervisor: catches unexpected errors.
-        stalls: is told of timers and syncs; None where nobody asks.
-        is_connected: whether there is a connection to a member.
+        send: passes a message to the transport; it may be lost.
+        process_events: called after every change of which clients may have to be notified.
+        synced: called after each sync, before the messages that waited for it are sent.
+        run_in_thread: runs slow functions.
+        supervisor: handles unexpected errors.
+        stalls: receives the times of timers, syncs and writes, to explain delays.
+        is_connected: returns whether there is a connection to a member.
     """
 
     def __init__(
@@ -51,9 +53,9 @@ class RaftDriver:
         log: "Log",
         sync: "LogSync",
         send: "Callable[[str, ReplicaMessage], object]",
-        settle: Callable[[], None],
+        process_events: Callable[[], None],
         synced: Callable[[], None],
-        aside: "Aside",
+        run_in_thread: "ThreadRunner",
         supervisor: "Supervisor",
         stalls: "Stalls | None" = None,
         is_connected: Callable[[str], bool] = lambda node_id: False,
@@ -62,10 +64,10 @@ class RaftDriver:
         self._log = log
         self._sync = sync
         self._send = send
-        self._settle = settle
+        self._process_events = process_events
         self._synced = synced
         self._stalls = stalls
-        self._aside = aside
+        self._run_in_thread = run_in_thread
         self._supervisor = supervisor
         self._is_stopped = False
         self._sleeps_until = float("inf")
@@ -76,40 +78,49 @@ class RaftDriver:
         self._snapshot_failure: NotReady | None = None
         self._nursery: trio.Nursery | None = None
         self._is_applying = True
-        """Also before ``run``: what is committed already waits until then."""
+        """Also true before ``run``: entries that are already committed wait until then."""
         self._visibility = Visibility(limits.VISIBILITY_WAIT_SECONDS, is_connected)
-        self._answers: deque[tuple[int, Complete, Outcome]] = deque()
-        """Outcomes of applied writes that are not visible at all members yet, by index."""
+        self._invisible_outcomes: deque[tuple[int, Complete, Outcome, float]] = deque()
+        """Outcomes of applied writes that are not visible at all members yet: log index, callback, outcome, and when
+        they were applied."""
+        self._applying_since = 0.0
+        self._has_leader = True
+        self.completed_write_applied_at = 0.0
+        """When the write that is being completed was applied here."""
 
-    # --- what clients want -----------------------------------------------------------------------------------------
+    # --- requests of clients ---------------------------------------------------------------------------------------
 
     def propose(self, command: "Command", complete: "Complete") -> None:
-        """Queues a command until ``flush``. ``complete`` gets its outcome, or the error instead of one."""
+        """Queue a command until ``flush``. ``complete`` receives its outcome or an error."""
         if self._is_stopped:
             complete(NotReady("the node is stopping"))
             return
 
+        proposed = trio.current_time()
+
         def finish(result: object) -> None:
+            if self._applying_since - proposed >= limits.DELAY_SECONDS:
+                self._record_delay("a majority of the members had not confirmed the change", proposed, vague=True)
             if isinstance(result, NacosCoreError):
                 _call(complete, result)
             else:
                 outcome = read_outcome(result)  # type: ignore[arg-type]
-                self._answers.append((self.replica.last_applied, complete, outcome))
+                self._invisible_outcomes.append((self.replica.last_applied, complete, outcome, self._applying_since))
 
-        self.replica.propose(commands.encode(command), finish, trio.current_time())
+        self.replica.propose(commands.encode(command), finish, proposed)
 
     def read(self, confirmed: Callable[[NacosCoreError | None], None]) -> None:
-        """Queues a linearizable read until ``flush``; the stores may answer it when ``confirmed`` gets None."""
+        """Queue a linearizable read until ``flush``. Read the stores when ``confirmed`` is called with None."""
         if self._is_stopped:
             confirmed(NotReady("the node is stopping"))
         else:
             self.replica.read(self._supervisor.guard("reads", confirmed), trio.current_time())
 
     async def change(self, change: "Change") -> "Configuration":
-        """Changes the members, at the leader only. Cancelling stops the waiting, not the change.
+        """Change the membership; only at the leader. Cancelling this does not cancel the change.
 
         Raises:
-            MembershipRefused: says why not.
+            MembershipRefused: the change was refused.
             NotReady: the node is stopping.
         """
         results: list[Configuration | NacosCoreError] = []
@@ -122,60 +133,68 @@ class RaftDriver:
         return result
 
     def flush(self) -> None:
-        """Answers writes that all members have applied; appends or forwards new ones, and asks for new reads."""
-        self._answer_writes(self._visibility.index)
+        """Complete writes that are visible, append or forward new ones, and request the index for new reads."""
+        self._complete_writes(self._visibility.index)
         self.replica.flush(trio.current_time())
         self._after_step()
 
-    # --- what happens ----------------------------------------------------------------------------------------------
+    # --- events ----------------------------------------------------------------------------------------------------
 
     def receive(self, sender_id: str, message: "ReplicaMessage") -> None:
-        """A message from a peer; ``settle_messages`` follows when there are no more for now.
+        """Handle a message of a peer. Call ``process_messages`` after the last available one.
 
         Raises:
-            ValueError, LogError: it makes no sense here.
+            ValueError, LogError: the message is invalid.
         """
         self.replica.receive(sender_id, message, trio.current_time())
         if isinstance(message, Heartbeat | HeartbeatResponse) and message.term == self.replica.machine.current_term:
-            self._note_leader()
+            self._update_leader()
             self._visibility.received(sender_id, message)
 
     @property
     def applied_index(self) -> int:
-        """How far this node has applied the log."""
+        """The index up to which this node has applied the log."""
         return self.replica.last_applied
 
     @property
     def visible_index(self) -> int:
-        """How far all live members have applied the log: clients may hear of these changes."""
+        """The index up to which all live members have applied the log.
+
+        Clients may be notified of changes up to here.
+        """
         return self._visibility.index
 
+    @property
+    def stalls_count(self) -> int:
+        """Number of reported stalls since the start; 0 for a single node."""
+        return 0 if self._stalls is None else self._stalls.count
+
     def peer_lost(self, node_id: str) -> None:
-        """The connection to a peer has gone."""
+        """Handle a lost connection to a peer."""
         self.replica.peer_lost(node_id, trio.current_time())
         self._visibility.peer_lost(node_id)
         self._after_step()
 
-    def settle_messages(self) -> None:
-        """All messages that had come were handed in."""
-        self._settle()
+    def process_messages(self) -> None:
+        """Process the effects of all messages received so far."""
+        self._process_events()
 
     def bootstrap(self, configuration: "Configuration") -> None:
-        """The first configuration of the cluster."""
+        """Set the first configuration of the cluster."""
         self.replica.bootstrap(configuration, trio.current_time())
         self._wake_waiters()
         self._after_step()
 
     def transfer(self, target_id: str) -> None:
-        """At the leader: hands over."""
+        """Transfer the leadership; only at the leader."""
         self.replica.transfer(target_id, trio.current_time())
         self._after_step()
 
     async def snapshot(self) -> None:
-        """Takes a snapshot of what this node has applied and waits until it is durable.
+        """Take a snapshot of the applied state and wait until it is durable.
 
         Raises:
-            NotReady: one is being taken or installed, or it could not be stored.
+            NotReady: a snapshot is already being taken or installed, or it could not be stored.
         """
         ended = self._snapshot_ended
         if self.replica.take_snapshot():
@@ -185,33 +204,36 @@ class RaftDriver:
                 raise self._snapshot_failure
 
     async def run(self) -> None:
-        """Runs until cancelled.
+        """Run until cancelled.
 
         Raises:
-            LogFailed: a sync failed. What was not synced may be lost, so the node must stop.
-            ApplyFailed: an entry of the log could not be applied.
+            LogFailed: a sync failed. Entries may be lost, so the node must stop.
+            ApplyFailed: a log entry could not be applied.
         """
         async with trio.open_nursery() as nursery:
             self._nursery = nursery
             self._is_applying = False
             self.replica.start(trio.current_time())
             self._after_step()
-            for task in (self._follow_log, self._keep_time, self._apply_the_rest):
+            for task in (self._follow_log, self._keep_time, self._apply_backlog):
                 nursery.start_soon(self._supervisor.keep_running, "raft", task)
 
     async def wait_applied(self, is_enough: Callable[[], bool]) -> None:
-        """Waits until ``is_enough`` says so, which it is asked whenever entries were applied or a cluster has begun."""
+        """Wait until ``is_enough`` returns True.
+
+        It is called whenever entries were applied or a cluster was created.
+        """
         while not is_enough():
             await self._applied.wait()
 
     def mute(self) -> None:
-        """Nothing is sent to peers any more."""
+        """Stop sending messages to peers."""
         self._send = lambda to, message: None
 
     def stop(self) -> None:
-        """Nothing more is applied: tells everybody who still waits what is known."""
+        """Stop applying entries, and complete all pending writes with their outcome or an error."""
         self._is_stopped = True
-        self._answer_writes(self.replica.last_applied)
+        self._complete_writes(self.replica.last_applied)
         self.replica.stop("the node stopped before the write was confirmed")
 
     async def _follow_log(self) -> None:
@@ -224,7 +246,7 @@ class RaftDriver:
                 self._report_disk()
             self._synced()
             if self._stalls is not None:
-                self._stalls.synced(self.replica.synced_ticket, self._log.ticket, now)
+                self._stalls.record_sync(self.replica.synced_ticket, self._log.ticket, now)
             self._after_step()
 
     async def _keep_time(self) -> None:
@@ -232,19 +254,19 @@ class RaftDriver:
             self._timer_changed = trio.Event()
             self._sleeps_until = self._deadline
             if self._stalls is not None:
-                self._stalls.sleeps(trio.current_time())
+                self._stalls.record_sleep(trio.current_time())
             with trio.move_on_at(self._sleeps_until):
                 await self._timer_changed.wait()
                 continue
             now = trio.current_time()
             if self._stalls is not None:
-                self._stalls.woke(self._sleeps_until, now)
+                self._stalls.record_wakeup(self._sleeps_until, now)
             self.replica.tick(now)
             self._visibility.expire(now)
-            self._settle()
+            self._process_events()
 
-    async def _apply_the_rest(self) -> None:
-        """What is too much for one turn is applied in several, and other tasks get theirs between."""
+    async def _apply_backlog(self) -> None:
+        """Apply long backlogs in several steps, so that other tasks can run in between."""
         while True:
             await self._work.wait()
             self._work = trio.Event()
@@ -252,24 +274,25 @@ class RaftDriver:
             await trio.lowlevel.checkpoint()
 
     def _apply(self) -> None:
-        # In whichever task is running: to wake another one would cost every write that wait.
+        # Apply in the current task: waking another task would delay every write.
         replica = self.replica
         before = replica.last_applied
         self._is_applying = True
+        self._applying_since = trio.current_time()
         try:
-            replica.apply_some(trio.current_time())
+            replica.apply_some(self._applying_since)
         except LogError:
             raise
         except Exception as error:
-            raise ApplyFailed(f"entries behind {before} of the log cannot be applied: {error!r}") from error
+            raise ApplyFailed(f"cannot apply the log entries after index {before}: {error!r}") from error
         for job in replica.take_jobs():
-            assert self._nursery is not None, "nothing is applied before run"
-            self._nursery.start_soon(self._supervisor.run, "snapshots", self._carry_out, job)
+            assert self._nursery is not None, "entries are applied only while run is active"
+            self._nursery.start_soon(self._supervisor.run, "snapshots", self._run_job, job)
         if replica.last_applied != before:
-            self._note_leader()
+            self._update_leader()
             self._visibility.applied(replica.last_applied, trio.current_time())
             self._wake_waiters()
-        self._settle()
+        self._process_events()
         self._is_applying = False
         if replica.has_work:
             self._work.set()
@@ -278,30 +301,30 @@ class RaftDriver:
         self._applied.set()
         self._applied = trio.Event()
 
-    async def _carry_out(self, job: Job) -> None:
+    async def _run_job(self, job: Job) -> None:
         match job:
             case SaveSnapshot():
                 await self._save(job)
             case LoadSnapshot():
-                self.replica.snapshot_loaded(await self._aside(self._log.load_snapshot))
+                self.replica.snapshot_loaded(await self._run_in_thread(self._log.load_snapshot))
             case RestoreSnapshot():
                 await self._restore(job)
         self._after_step()
 
     async def _save(self, job: SaveSnapshot) -> None:
-        replica, log, aside = self.replica, self._log, self._aside
-        self._snapshot_failure = NotReady("the snapshot could not be stored, the log of this server says why")
+        replica, log, run_in_thread = self.replica, self._log, self._run_in_thread
+        self._snapshot_failure = NotReady("the snapshot could not be stored, see the log of this server")
         try:
-            data = await aside(job.encode)
-            await aside(log.save_snapshot, job.index, job.term, data)
-            await aside(log.compact, job.compact_index)
+            data = await run_in_thread(job.encode)
+            await run_in_thread(log.save_snapshot, job.index, job.term, data)
+            await run_in_thread(log.compact, job.compact_index)
         except LogFull as error:
-            self._snapshot_failure = DiskFull(f"there is no room for the snapshot: {error}")
+            self._snapshot_failure = DiskFull(f"the disk is too full for the snapshot: {error}")
             _logger.warning("%s", self._snapshot_failure)
         else:
             self._snapshot_failure = None
             replica.snapshot_saved(len(data))
-            _logger.debug("snapshot of %d bytes at entry %d", len(data), job.index)
+            _logger.debug("snapshot saved: bytes=%d index=%d", len(data), job.index)
         finally:
             if self._snapshot_failure is not None:
                 replica.snapshot_not_saved(trio.current_time())
@@ -310,48 +333,51 @@ class RaftDriver:
 
     async def _restore(self, job: RestoreSnapshot) -> None:
         try:
-            # Before it takes the place of a log that this program can read: the leader may be a newer one.
-            await self._aside(snapshots.decode, job.data)
+            # Check the snapshot before it replaces a readable log: the leader may run a newer version.
+            await self._run_in_thread(snapshots.decode, job.data)
         except ValueError as error:
             _logger.error(
-                "the snapshot that the leader sent cannot be read: %s. This node serves what it has and follows the "
-                "cluster no longer: upgrade it",
+                "cannot read the snapshot of the leader: %s. This node still serves its existing data, but no longer "
+                "follows the cluster: upgrade it",
                 error,
             )
             return
         while True:
             try:
-                await self._aside(self._log.save_snapshot, job.index, job.term, job.data)
+                await self._run_in_thread(self._log.save_snapshot, job.index, job.term, job.data)
                 break
             except LogFull:
                 await trio.sleep(limits.DISK_FULL_RETRY_SECONDS)
         try:
             self.replica.snapshot_installed(job, trio.current_time())
         except ValueError as error:
-            raise ApplyFailed(f"the snapshot that the leader sent cannot be applied: {error}") from error
-        _logger.info("a snapshot of %d bytes from the leader, up to entry %d", len(job.data), job.index)
+            raise ApplyFailed(f"cannot apply the snapshot of the leader: {error}") from error
+        _logger.info("installed a snapshot of the leader: bytes=%d index=%d", len(job.data), job.index)
 
     def _report_disk(self) -> None:
         if self.replica.disk_full:
             _logger.error(
-                "the disk is full, so this server refuses to change configurations and everything else that is stored; "
-                "ephemeral instances are served as before. Free some space: %s",
+                "the disk is full, so this server refuses to change configurations and all other stored data; "
+                "ephemeral instances are not affected. Free some space: %s",
                 self.replica.disk_full,
             )
         else:
-            _logger.warning("the disk has room again: this server stores changes again")
+            _logger.warning("the disk has free space again: this server accepts changes again")
 
     def _after_step(self) -> None:
-        """Whatever was done may have queued messages, set the timer, or left something to apply."""
+        """Send queued messages, update the timer, and apply committed entries.
+
+        Call this after every step of the replica.
+        """
         replica, visibility = self.replica, self._visibility
-        self._note_leader()
+        self._update_leader()
         for to, message in replica.take_outbox():
             self._send(to, visibility.stamp(message))
-        if replica.machine.state.hard_state_ticket <= replica.synced_ticket:  # else the term may be forgotten
+        if replica.machine.state.hard_state_ticket <= replica.synced_ticket:  # otherwise a crash could lose the term
             for to, message in visibility.take_messages(replica.machine.current_term):
                 self._send(to, message)
         if self._stalls is not None and self._log.ticket > replica.synced_ticket:
-            self._stalls.written(self._log.ticket, trio.current_time())
+            self._stalls.record_write(self._log.ticket, trio.current_time())
         if self._deadline < self._sleeps_until:
             self._timer_changed.set()
         if replica.has_work and not self._is_applying:
@@ -361,21 +387,31 @@ class RaftDriver:
     def _deadline(self) -> float:
         return min(self.replica.deadline, self._visibility.deadline)
 
-    def _note_leader(self) -> None:
+    def _update_leader(self) -> None:
         state = self.replica.machine.state
         if self.replica.is_leader:
             self._visibility.lead(self.replica.machine.peers)
         else:
             self._visibility.follow(state.leader_id)
+        if self._stalls is not None and self._has_leader != bool(state.leader_id):
+            self._has_leader = not self._has_leader
+            change = self._stalls.end_delay if self._has_leader else self._stalls.begin_delay
+            change(NO_LEADER, trio.current_time())
 
-    def _answer_writes(self, visible_index: int) -> None:
-        while self._answers and self._answers[0][0] <= visible_index:
-            _, complete, outcome = self._answers.popleft()
+    def _complete_writes(self, visible_index: int) -> None:
+        if self._invisible_outcomes and self._invisible_outcomes[0][0] <= visible_index:
+            self._record_delay("not all members had applied the change", self._invisible_outcomes[0][3])
+        while self._invisible_outcomes and self._invisible_outcomes[0][0] <= visible_index:
+            _, complete, outcome, self.completed_write_applied_at = self._invisible_outcomes.popleft()
             _call(complete, outcome)
+
+    def _record_delay(self, cause: str, started: float, *, vague: bool = False) -> None:
+        if self._stalls is not None:
+            self._stalls.record_delay(cause, started, trio.current_time(), is_specific=not vague)
 
 
 def _call(complete: "Complete", result: Outcome | NacosCoreError) -> None:
     try:
         complete(result)
     except Exception:
-        _logger.exception("telling the outcome of a write failed")
+        _logger.exception("the callback of a write failed")

@@ -1,8 +1,9 @@
-"""Keeps the ephemeral instances of a node that stands alone in a file, so that its next start can list them again.
+"""Stores the ephemeral instances of a single node in a file, so that they are available again after a restart.
 
-The file holds batches of records as members of a cluster send them to each other. A record replaces an older one of the
-same publication, so batches are only appended, and the file is rewritten when it has grown. Nothing waits for the disk:
-after a power cut, or if the file is damaged, some instances are missing until their clients come back.
+The file contains batches of records, in the same format that members of a cluster exchange. A newer record replaces the
+older one of the same publication. New batches are therefore only appended, and the file is rewritten when it has grown.
+Clients never wait for the disk. After a power failure or with a damaged file, some instances are missing until their
+clients register again.
 """
 
 import logging
@@ -18,8 +19,8 @@ from nacos_core import limits
 
 if TYPE_CHECKING:
     from nacos_core._core import Hub
-    from nacos_core.storage import Storage
-    from nacos_core.surroundings import Aside
+    from nacos_core.runtime import ThreadRunner
+    from nacos_core.system.storage import Storage
 
 INSTANCES_FILE: Final = "instances.log"
 REWRITTEN_FILE: Final = "instances.log.new"
@@ -30,31 +31,31 @@ _header = struct.Struct("<II")
 
 
 class SavedInstances:
-    """The file of one node.
+    """Instances file of one node.
 
     Args:
-        run_in_thread: runs what may wait for the disk.
+        run_in_thread: runs calls that may wait for the disk.
     """
 
-    def __init__(self, *, storage: "Storage", hub: "Hub", run_in_thread: "Aside") -> None:
+    def __init__(self, *, storage: "Storage", hub: "Hub", run_in_thread: "ThreadRunner") -> None:
         self._storage = storage
         self._hub = hub
         self._run_in_thread = run_in_thread
         self._pending: list[bytes] = []
         self._has_work = trio.Event()
         self._must_rewrite = True
-        """At first, because the records of the last run are in the file under their old names."""
+        """Initially True, because the file contains the records of the previous run under their old names."""
         self._writing = threading.Lock()
-        """Held while the files are appended to. Once closed, a thread that comes late writes nothing."""
+        """Held while a thread appends to a file. After ``close`` a late thread must not write."""
         self._is_closed = False
         self._in_flight = b""
-        """The batch that a thread is about to append to the instances file."""
+        """Batch that a thread is about to append to the instances file."""
         self._size_bytes = 0
         self._rewrite_bytes = 0
-        """The size at which the file is rewritten."""
+        """Size at which the file is rewritten."""
 
     def load(self, now_ms: int) -> int:
-        """Put the saved records into the hub and return their number. What cannot be read is logged and ignored."""
+        """Load the saved records into the hub and return their number. Log and ignore unreadable data."""
         path = self._storage.place / INSTANCES_FILE
         count = 0
         try:
@@ -69,12 +70,12 @@ class SavedInstances:
         return count
 
     def save(self, batch: bytes) -> None:
-        """Write a batch soon."""
+        """Queue a batch for writing."""
         self._pending.append(_framed(batch))
         self._has_work.set()
 
     def rewrite(self) -> None:
-        """Write the file anew soon, because records in it were dropped."""
+        """Request a rewrite of the file, because records in it are obsolete."""
         self._must_rewrite = True
         self._has_work.set()
 
@@ -92,7 +93,7 @@ class SavedInstances:
                     error.strerror,
                 )
                 self._pending.clear()
-                self._must_rewrite = True  # the last batch may be there in part, and what follows it cannot be read
+                self._must_rewrite = True  # the last batch may be incomplete, and later ones could not be read
                 await trio.sleep(limits.SAVED_INSTANCES_RETRY_SECONDS)
                 continue
             self._has_work = trio.Event()
@@ -100,7 +101,7 @@ class SavedInstances:
                 await self._has_work.wait()
 
     def close(self) -> None:
-        """Write the last changes, at a clean stop; ``run`` is about to be cancelled. Nothing is written afterwards."""
+        """Write the last changes at a clean stop. The caller then cancels ``run``. Nothing is written afterwards."""
         with self._writing:
             self._is_closed = True
             try:
@@ -110,7 +111,7 @@ class SavedInstances:
         self._pending.clear()
 
     def abandon(self) -> None:
-        """Write nothing from now on, as if the process had died."""
+        """Write nothing from now on, as if the process had been killed."""
         with self._writing:
             self._is_closed = True
 
@@ -122,18 +123,18 @@ class SavedInstances:
             await self._append_to(INSTANCES_FILE, self._in_flight)
 
     async def _append_to(self, name: str, content: bytes) -> None:
-        # In a fork of this process the thread does not exist, and nothing must wait for it there.
+        # Allow cancellation: in a fork of this process the thread does not exist, and nothing may wait for it.
         await self._run_in_thread(self._write, name, content, abandon_on_cancel=True)
 
     def _write(self, name: str, content: bytes) -> None:
-        """Append in a thread, which may run after ``close``: the folder then belongs to others."""
+        """Append to a file, in a thread. After ``close`` the folder may belong to another node, so do nothing."""
         with self._writing:
             if not self._is_closed:
                 self._in_flight = b""
                 self._storage.append(name, content)
 
     async def _rewrite(self) -> None:
-        """What changes meanwhile is noted, and appended afterwards."""
+        """Write all current records to a new file. Changes in the meantime are queued and appended afterwards."""
         self._must_rewrite = False
         self._storage.remove(REWRITTEN_FILE)
         self._size_bytes = 0
@@ -145,7 +146,7 @@ class SavedInstances:
             self._size_bytes += len(framed)
             await self._append_to(REWRITTEN_FILE, framed)
         if self._is_closed:
-            return  # the last changes are in the file that was to be replaced
+            return  # ``close`` has written the last changes to the current file
         self._storage.rename(REWRITTEN_FILE, INSTANCES_FILE)
         self._rewrite_bytes = max(limits.SAVED_INSTANCES_BYTES_MIN, 2 * self._size_bytes)
 
@@ -155,7 +156,7 @@ def _framed(batch: bytes) -> bytes:
 
 
 def _batches(content: bytes) -> Iterator[bytes]:
-    """Raises ValueError at the first one that is damaged."""
+    """Yield the batches. Raise ValueError at the first damaged one."""
     at = 0
     while at < len(content):
         begin = at + _header.size

@@ -1,12 +1,12 @@
-"""The process that checks contents for a node: a program of its own, to be run by its path.
+"""Process that validates contents for a node. The node starts this file as a program.
 
-It checks whether a content is what its type says, and whether it conforms to a JSON Schema. No library bounds what
-that may cost: schemas whose references branch take exponential time, deep nesting overflows the stack. Here the kernel
-limits processor time and memory, and ends this process alone. ``schemas.py`` has the node's side, and starts another.
+It checks contents against their type and a JSON Schema. No library limits the cost of that: recursive schemas can take
+exponential time, and deep nesting can overflow the stack. Here the kernel limits processor time and memory, and ends
+only this process. ``schemas.py`` is the node's side and starts a new process if needed.
 
-On stdin and stdout: frames of msgpack behind their length in four bytes. In: type, schema, content. An empty type: only
-the schema is checked; an empty schema: only the type. Out: a verdict (``config/schema.py``) and the reason. Nothing is
-fetched from anywhere.
+Messages on stdin and stdout are msgpack with a length prefix of four bytes. A request has type, schema and content.
+With an empty type only the schema is checked, with an empty schema only the type. A response has a verdict
+(``config/schema.py``) and the reason. The process never loads anything from the network.
 """
 
 import base64
@@ -25,72 +25,72 @@ if TYPE_CHECKING:
     import jsonschema_rs
 
 _LENGTH_BYTES: Final = 4
-_TOLD_CHARACTERS_MAX: Final = 300
-"""Of what is wrong."""
-_PATTERN_HINT: Final = " that takes linear time: it cannot look around or back, and must be small"
+_REASON_CHARACTERS_MAX: Final = 300
+"""Maximum length of a reason."""
+_PATTERN_HINT: Final = ": patterns must be small, without look-around and backreferences"
 _SCHEMAS_COUNT: Final = 8
-"""Schemas that are kept ready, because an import brings many contents of one."""
+"""Number of compiled schemas to cache. An import often has many contents with the same schema."""
 _DEPTH_MAX: Final = 1000
-"""Nesting of YAML collections. JSON and TOML are limited to about as much by the recursion limit of the interpreter."""
+"""Maximum nesting of YAML collections. For JSON and TOML the recursion limit of Python has a similar effect."""
 _TOML_KEY_PARTS_MAX: Final = 100
-"""Names that one key joins by dots: reading a key takes more than the square of their number."""
+"""Maximum number of names in a dotted key. Parsing time grows faster than the square of this number."""
 _TOO_DEEP: Final = "it is nested too deeply"
 
 
-class _Wrong(Exception):
-    """With a verdict and its reason."""
+class _CheckFailed(Exception):
+    """A check failed. The arguments are verdict and reason."""
 
 
 @lru_cache(_SCHEMAS_COUNT)
 def _validator(text: str) -> "jsonschema_rs.Validator":
-    """Raises ``_Wrong``."""
+    """Compile a schema. Raise ``_CheckFailed`` if it is invalid."""
     import jsonschema_rs
 
     try:
         schema = msgspec.json.decode(text)
     except (msgspec.DecodeError, RecursionError) as error:
-        raise _Wrong("schema", f"it is not JSON: {error}") from None
+        raise _CheckFailed("schema", f"it is not JSON: {error}") from None
 
     def compile(mask: str | None) -> "jsonschema_rs.Validator":
-        # Matching takes linear time with this engine; patterns that look around need another one, and are refused.
+        # This engine matches in linear time. It does not support patterns with look-around, which are refused.
         patterns = jsonschema_rs.RegexOptions()
         return jsonschema_rs.validator_for(schema, retriever=_fetch_nothing, mask=mask, pattern_options=patterns)
 
     try:
-        return compile("value")  # contents may be secret, and what is wrong with them is logged
+        return compile("value")  # mask values in errors: contents may be secret, and errors are logged
     except ValueError:
         pass
     try:
-        compile(None)  # a schema is not, and says more if it may be shown
+        compile(None)  # schemas are not secret: get the error again, without masked values
     except jsonschema_rs.ValidationError as error:
-        raise _Wrong("schema", _tell_of_schema(error)) from None
+        raise _CheckFailed("schema", _describe_schema_error(error)) from None
     except ValueError as error:
-        raise _Wrong("schema", _cut(str(error))) from None
-    raise AssertionError("the same schema is as wrong as before")
+        raise _CheckFailed("schema", _cut(str(error))) from None
+    raise AssertionError("an invalid schema fails every time")
 
 
 def _fetch_nothing(uri: str) -> Any:
-    raise ValueError(f"{uri} is not part of the schema, and nothing is fetched")
+    raise ValueError(f"{uri} is not part of the schema: external references are not supported")
 
 
-def _tell(error: "jsonschema_rs.ValidationError") -> str:
+def _describe(error: "jsonschema_rs.ValidationError") -> str:
     at = "/".join(["", *map(str, error.instance_path)])
     return _cut(f"at {at}: {error.message}" if at else error.message)
 
 
-def _tell_of_schema(error: "jsonschema_rs.ValidationError") -> str:
+def _describe_schema_error(error: "jsonschema_rs.ValidationError") -> str:
     import jsonschema_rs
 
     is_pattern = isinstance(error.kind, jsonschema_rs.ValidationErrorKind.Format) and error.kind.format == "regex"
-    return _tell(error) + (_PATTERN_HINT if is_pattern else "")
+    return _describe(error) + (_PATTERN_HINT if is_pattern else "")
 
 
 def _cut(text: str) -> str:
-    return text if len(text) <= _TOLD_CHARACTERS_MAX else f"{text[:_TOLD_CHARACTERS_MAX]}..."
+    return text if len(text) <= _REASON_CHARACTERS_MAX else f"{text[:_REASON_CHARACTERS_MAX]}..."
 
 
 def _check_json(content: bytes) -> None:
-    msgspec.json.decode(content, type=msgspec.Raw)  # reads all of it and makes no objects
+    msgspec.json.decode(content, type=msgspec.Raw)  # parses everything without creating objects
 
 
 def _check_toml(content: bytes) -> None:
@@ -103,7 +103,7 @@ def _check_xml(content: bytes) -> None:
     parser = expat.ParserCreate("utf-8")
 
     def refuse_entity(name: str, *_: object) -> None:
-        # Entities within entities can be more than any memory holds.
+        # Nested entities can expand to more than any memory can hold.
         raise ValueError(f"it declares the entity {name!r}")
 
     parser.EntityDeclHandler = refuse_entity
@@ -123,7 +123,7 @@ def _check_properties(content: bytes) -> None:
 
 
 def _check_yaml(content: bytes) -> None:
-    """Read event by event: composing nodes recurses without a limit, and ends the process."""
+    """Parse event by event: building a document recurses without a limit and could crash the process."""
     import yaml
 
     anchors: set[str] = set()
@@ -157,11 +157,11 @@ _CHECKERS: Final[dict[str, Callable[[bytes], None]]] = {
 }
 
 
-def _documents_of_json(content: bytes) -> Iterable[Any]:
+def _parse_json(content: bytes) -> Iterable[Any]:
     return [msgspec.json.decode(content)]
 
 
-def _documents_of_toml(content: bytes) -> Iterable[Any]:
+def _parse_toml(content: bytes) -> Iterable[Any]:
     return [_as_json(_read_toml(content))]
 
 
@@ -174,17 +174,17 @@ def _read_toml(content: bytes) -> dict[str, Any]:
 
     text = content.decode()
     if _has_long_key(text):
-        raise ValueError(f"{_TOO_DEEP}: more than {_TOML_KEY_PARTS_MAX} names are joined by dots")
+        raise ValueError(f"{_TOO_DEEP}: more than {_TOML_KEY_PARTS_MAX} names in a dotted key")
     return tomllib.loads(text)
 
 
-def _documents_of_yaml(content: bytes) -> Iterable[Any]:
+def _parse_yaml(content: bytes) -> Iterable[Any]:
     import yaml
 
     class Loader(getattr(yaml, "CSafeLoader", yaml.SafeLoader)):  # type: ignore[misc]
-        """Dates stay the texts that they are, as in JSON."""
+        """Loader that keeps dates as text, as in JSON."""
 
-        yaml_implicit_resolvers = {  # noqa: RUF012 - as in the class that it comes from
+        yaml_implicit_resolvers = {  # noqa: RUF012 - as in the base class
             first: [(tag, pattern) for tag, pattern in resolvers if tag != "tag:yaml.org,2002:timestamp"]
             for first, resolvers in yaml.SafeLoader.yaml_implicit_resolvers.items()
         }
@@ -197,7 +197,7 @@ def _documents_of_yaml(content: bytes) -> Iterable[Any]:
 
 
 def _as_json(value: Any) -> Any:
-    """What YAML and TOML know beside JSON becomes text, as it would be written there."""
+    """Convert values of YAML and TOML that JSON does not have to text."""
     match value:
         case None | bool() | int() | float() | str():
             return value
@@ -215,10 +215,10 @@ def _as_key(key: Any) -> str:
     return key if isinstance(key, str) else msgspec.json.encode(_as_json(key)).decode().strip('"')
 
 
-_READERS: Final[dict[str, Callable[[bytes], Iterable[Any]]]] = {
-    "json": _documents_of_json,
-    "yaml": _documents_of_yaml,
-    "toml": _documents_of_toml,
+_PARSERS: Final[dict[str, Callable[[bytes], Iterable[Any]]]] = {
+    "json": _parse_json,
+    "yaml": _parse_yaml,
+    "toml": _parse_toml,
 }
 
 
@@ -226,48 +226,48 @@ def _check(type: str, schema: str, content: bytes) -> tuple[str, str]:
     validator = _validator(schema) if schema else None
     documents: Iterable[Any] = ()
     try:
-        if validator is not None and type in _READERS:
-            documents = _READERS[type](content)
+        if validator is not None and type in _PARSERS:
+            documents = _PARSERS[type](content)
         elif type:
             _CHECKERS[type](content)
     except RecursionError:
-        raise _Wrong("type", _TOO_DEEP) from None
-    except ValueError as error:  # msgspec's are among them
-        raise _Wrong("type", _cut(str(error))) from None
+        raise _CheckFailed("type", _TOO_DEEP) from None
+    except ValueError as error:  # includes the errors of msgspec
+        raise _CheckFailed("type", _cut(str(error))) from None
     if validator is not None:
-        _conform(documents, validator)
+        _validate(documents, validator)
     return "fits", ""
 
 
-def _conform(documents: Iterable[Any], validator: "jsonschema_rs.Validator") -> None:
-    """Raises ``_Wrong``."""
+def _validate(documents: Iterable[Any], validator: "jsonschema_rs.Validator") -> None:
+    """Validate all documents. Raise ``_CheckFailed`` for the first one that does not match."""
     import jsonschema_rs
 
     for document in documents:
         try:
             validator.validate(document)
-        except jsonschema_rs.ValidationError as error:  # the first one: all of them may be more than fit into memory
-            raise _Wrong("content", _tell(error)) from None
+        except jsonschema_rs.ValidationError as error:  # only the first error: all of them may need too much memory
+            raise _CheckFailed("content", _describe(error)) from None
 
 
 def _verdict(type: str, schema: str, content: bytes) -> tuple[str, str]:
     try:
         return _check(type, schema, content)
-    except _Wrong as error:
+    except _CheckFailed as error:
         verdict, text = error.args
         return verdict, text
     except MemoryError:
         return "unknown", "it takes too much memory"
-    except ValueError as error:  # numbers and depths that the library does not take
+    except ValueError as error:  # numbers or nesting that the library does not support
         return "content", _cut(str(error))
 
 
 def _limit(memory_bytes: int) -> None:
-    os.nice(5)  # what the node does goes first
+    os.nice(5)  # the node has priority
     signal.signal(signal.SIGPROF, signal.SIG_DFL)
     signal.pthread_sigmask(signal.SIG_UNBLOCK, [signal.SIGPROF])
     resource.setrlimit(resource.RLIMIT_CORE, (0, 0))
-    if sys.platform == "linux":  # elsewhere it is not kept to, or not taken
+    if sys.platform == "linux":  # other systems ignore or refuse this limit
         resource.setrlimit(resource.RLIMIT_AS, (memory_bytes, memory_bytes))
 
 
@@ -277,7 +277,7 @@ def _read(stream: BinaryIO) -> bytes | None:
 
 
 def main(cpu_seconds: float, memory_bytes: int) -> None:
-    """Answers until stdin ends. A check that takes longer ends the process."""
+    """Answer requests until stdin is closed. The kernel ends the process if a check exceeds ``cpu_seconds``."""
     _limit(memory_bytes)
     requests, answers = sys.stdin.buffer, sys.stdout.buffer
     while (request := _read(requests)) is not None:

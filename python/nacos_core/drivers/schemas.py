@@ -1,14 +1,13 @@
-"""Has contents checked against their type and JSON Schema before they go into the log, by processes of their own.
+"""Validates contents against their type and JSON Schema before they go into the log, in separate processes.
 
-Only the node that takes a request checks it, and the others apply what is in the log: whether something conforms has no
-part in what the log means. There are two processes, so that small contents never wait for a check that takes long. Each
-is started when it is needed first.
+Only the node that receives a request validates it. The other nodes apply the log as it is, so the result of a
+validation never affects the meaning of the log. There are two processes, so that small contents never wait for a slow
+check. Each starts when it is first needed.
 """
 
 import logging
 import sys
 from collections.abc import Callable, Sequence
-from dataclasses import replace
 from importlib.util import find_spec
 from pathlib import Path
 from signal import Signals
@@ -20,57 +19,57 @@ import trio
 
 from nacos_core import limits
 from nacos_core.config.rules import ConfigRefused
-from nacos_core.config.schema import Subject, Verdict, refusal_of, subject_of
+from nacos_core.config.schema import Subject, Verdict, build_refusal, find_subject
 from nacos_core.config.validation import Strictness
 from nacos_core.errors import DECODING_ERRORS, NacosCoreError, NotReady, Overloaded
 
 if TYPE_CHECKING:
     from nacos_core._core import Hub
-    from nacos_core.commands import Command
-    from nacos_core.proposals import Complete, Propose
-    from nacos_core.surroundings import OpenProcess
+    from nacos_core.replication.commands import Command
+    from nacos_core.replication.proposals import Complete, Propose
+    from nacos_core.runtime import OpenProcess
 
 _logger = logging.getLogger(__name__)
 
 _PROGRAM: Final = Path(__file__).with_name("schema_process.py")
 _LENGTH_BYTES: Final = 4
 _STOPPING: Final = "the node is stopping"
-_ABSENT: Final = "this server has no library for schemas: install nacos-core[schema]"
+_LIBRARY_MISSING: Final = "this server has no library for schemas: install nacos-core[schema]"
 _read_answer = msgspec.msgpack.Decoder(tuple[Verdict, str]).decode
 
 Done = Callable[[NacosCoreError | None], None]
 
 
-class _Ended(Exception):
-    """The process gave no answer; the message says why."""
+class _NoAnswer(Exception):
+    """The process did not answer. The message says why."""
 
 
 class SchemaProcess:
-    """The process, started when it is needed, and again after it has ended. One check at a time."""
+    """A validation process. It starts when needed, and again after it has ended. It runs one check at a time."""
 
     def __init__(self, open_process: "OpenProcess") -> None:
         self._open_process = open_process
         self._process: trio.Process | None = None
 
     async def check(self, subject: Subject) -> tuple[Verdict, str]:
-        """The verdict and its reason. Cancelled, it ends the process."""
+        """Return the verdict and its reason. Cancellation ends the process."""
         if subject.schema and self._process is None and find_spec("jsonschema_rs") is None:
-            return Verdict.SCHEMA, _ABSENT
+            return Verdict.SCHEMA, _LIBRARY_MISSING
         request = msgspec.msgpack.encode((subject.type, subject.schema, subject.content if subject.type else b""))
         try:
             return _read_answer(await self._ask(request))
-        except (_Ended, OSError, *DECODING_ERRORS) as error:
+        except (_NoAnswer, OSError, *DECODING_ERRORS) as error:
             return Verdict.UNKNOWN, str(error)
 
     async def close(self) -> None:
-        """Ends the process."""
+        """End the process."""
         process, self._process = self._process, None
         if process is not None:
             process.kill()
             with trio.CancelScope(shield=True):
                 await process.wait()
                 for pipe in (process.stdin, process.stdout):
-                    assert pipe is not None, "it was asked for"
+                    assert pipe is not None, "both pipes are open"
                     await pipe.aclose()
 
     async def _ask(self, request: bytes) -> bytes:
@@ -82,32 +81,32 @@ class SchemaProcess:
                 answer = await _exchange(self._process, request)
                 is_answered = True
                 return answer
-            raise _Ended(f"nothing was heard for {limits.SCHEMA_ANSWER_SECONDS:g} s")
+            raise _NoAnswer(f"the validation process did not respond within {limits.SCHEMA_ANSWER_SECONDS:g} s")
         finally:
             if not is_answered:
                 await self.close()
 
     async def _start(self) -> trio.Process:
         if not sys.executable or getattr(sys, "frozen", False):
-            raise _Ended("this program has no interpreter to start a process with")
+            raise _NoAnswer("there is no Python interpreter to start the validation process")
         cost = (f"{limits.SCHEMA_CPU_SECONDS:g}", f"{limits.SCHEMA_MEMORY_BYTES}")
         command = [sys.executable, "-P", str(_PROGRAM), *cost]
-        # In a session of its own it does not hear what is typed at the node's terminal.
+        # With its own session, the process does not get signals such as Ctrl+C from the node's terminal.
         return await self._open_process(command, stdin=PIPE, stdout=PIPE, stderr=DEVNULL, start_new_session=True)
 
 
 async def _exchange(process: trio.Process, request: bytes) -> bytes:
-    assert process.stdin is not None, "it was asked for"
+    assert process.stdin is not None, "both pipes are open"
     try:
         await process.stdin.send_all(len(request).to_bytes(_LENGTH_BYTES, "big") + request)
         head = await _receive(process, _LENGTH_BYTES)
         return await _receive(process, int.from_bytes(head, "big"))
     except trio.BrokenResourceError:
-        raise _Ended(_reason(await process.wait())) from None
+        raise _NoAnswer(_reason(await process.wait())) from None
 
 
 async def _receive(process: trio.Process, count: int) -> bytes:
-    assert process.stdout is not None, "it was asked for"
+    assert process.stdout is not None, "both pipes are open"
     received = bytearray()
     while len(received) < count:
         chunk = await process.stdout.receive_some(count - len(received))
@@ -124,11 +123,11 @@ def _reason(code: int) -> str:
         case Signals.SIGSEGV | Signals.SIGBUS | Signals.SIGABRT:
             return "it is nested too deeply or takes too much memory"
         case _:
-            return f"the process that checks it ended with {code}"
+            return f"the validation process ended with {code}"
 
 
 class _Queue:
-    """Commands that wait to be checked one after the other, by a process that is theirs."""
+    """Queue of commands that wait for validation, with its own process."""
 
     def __init__(self, process: SchemaProcess) -> None:
         self.process = process
@@ -136,12 +135,12 @@ class _Queue:
         self.waiting_bytes = 0
 
 
-class SchemaGate:
-    """Stands before the log: lets by what is right, or need not be checked.
+class ContentValidator:
+    """Validates commands before they are proposed to the log.
 
     Args:
-        propose: hands a command on to the log.
-        settle: called after each check, so that the command goes into the log or the refusal to the client.
+        propose: proposes a command.
+        process_events: called after each check, to send the command or the error.
     """
 
     def __init__(
@@ -149,27 +148,27 @@ class SchemaGate:
         strictness: Strictness,
         hub: "Hub",
         propose: "Propose",
-        settle: Callable[[], None],
+        process_events: Callable[[], None],
         open_process: "OpenProcess",
     ) -> None:
         self._strictness = strictness
         self._hub = hub
         self._propose = propose
-        self._settle = settle
+        self._process_events = process_events
         self._small, self._large = _Queue(SchemaProcess(open_process)), _Queue(SchemaProcess(open_process))
         self._is_stopped = False
 
     @property
-    def is_open(self) -> bool:
-        """Whether nothing is checked."""
+    def is_disabled(self) -> bool:
+        """Return whether validation is off."""
         return self._strictness is Strictness.OFF
 
     def propose(self, command: "Command", complete: "Complete") -> None:
-        """As ``RaftDriver.propose``, which it calls, at once or after a check.
+        """Propose a command like ``RaftDriver.propose``, after validation if needed.
 
-        ``complete`` gets ``ConfigRefused`` for a content that is wrong, ``Overloaded`` if too much waits for its check.
+        ``complete`` gets ``ConfigRefused`` for an invalid content, and ``Overloaded`` if too many are waiting.
         """
-        subject = None if self.is_open else subject_of(self._hub, command)
+        subject = None if self.is_disabled else find_subject(self._hub, command)
         if subject is None:
             self._propose(command, complete)
             return
@@ -194,17 +193,17 @@ class SchemaGate:
             complete(Overloaded("too many contents wait to be checked, please try again later"))
 
     async def check_all(self, commands: "Sequence[Command]") -> None:
-        """Checks commands without handing them on, so that all of them are right before the first one is.
+        """Validate commands without proposing them, so that a bulk write starts only if all contents are valid.
 
         Raises:
-            ConfigRefused: one is not, or checking them takes too long.
+            ConfigRefused: a content is invalid, or the checks take too long.
             NotReady: the node is stopping.
         """
         with trio.move_on_after(limits.CHECKS_SECONDS):
-            for number, command in enumerate(() if self.is_open else commands):
+            for number, command in enumerate(() if self.is_disabled else commands):
                 if number % limits.SCHEMA_LOOKS_COUNT == 0:
                     await trio.lowlevel.checkpoint()
-                if (subject := subject_of(self._hub, command)) is not None:
+                if (subject := find_subject(self._hub, command)) is not None:
                     await self._check(self._queue_of(subject), command)
             return
         count = len(commands)
@@ -227,8 +226,8 @@ class SchemaGate:
         return self._small if subject.is_small else self._large
 
     async def run(self) -> None:
-        """Checks until it is cancelled."""
-        if self.is_open:
+        """Run the checks until cancelled."""
+        if self.is_disabled:
             return
         async with trio.open_nursery() as nursery:
             nursery.start_soon(self._run, self._small)
@@ -239,30 +238,31 @@ class SchemaGate:
         self._is_stopped = False
         try:
             async for command, done in queue.waiting:
-                self._tell(done, await self._verdict(queue.process, command))
+                self._deliver(done, await self._verdict(queue.process, command))
                 done = None
-                self._settle()
+                self._process_events()
         finally:
             self._is_stopped = True
             await queue.process.close()
             if done is not None:
-                self._tell(done, NotReady(_STOPPING))
+                self._deliver(done, NotReady(_STOPPING))
             self._drain(queue)
 
     async def _verdict(self, process: SchemaProcess, command: "Command") -> NacosCoreError | None:
-        subject = subject_of(self._hub, command)
-        if subject is None:  # what it is about has changed while it waited
+        subject = find_subject(self._hub, command)
+        if subject is None:  # the configuration has changed in the meantime
             return None
         too_long = subject.too_long
-        verdict, why = await process.check(subject if too_long is None else replace(subject, type=""))
+        verdict, why = await process.check(subject if too_long is None else msgspec.structs.replace(subject, type=""))
         if verdict is Verdict.FITS and too_long is not None:
             verdict, why = Verdict.UNKNOWN, too_long
         if verdict is Verdict.FITS:
             return None
-        refused = refusal_of(subject, verdict, why)
+        refused = build_refusal(subject, verdict, why)
         if self._strictness is Strictness.ERROR or (verdict is Verdict.SCHEMA and subject.sets_schema):
             return refused
-        _logger.warning("%s: %s", subject.namespace, refused)
+        key = (subject.namespace, subject.group, subject.data_id)
+        _logger.warning("validation failed: %s config=%s/%s/%s", refused, *key)
         return None
 
     def _refuse_if_stopped(self) -> None:
@@ -270,11 +270,11 @@ class SchemaGate:
             raise NotReady(_STOPPING)
 
     @staticmethod
-    def _tell(done: Done, refused: NacosCoreError | None) -> None:
+    def _deliver(done: Done, refused: NacosCoreError | None) -> None:
         try:
             done(refused)
         except Exception:
-            _logger.exception("telling what became of a check failed")
+            _logger.exception("cannot deliver the result of a validation")
 
     def _drain(self, queue: _Queue) -> None:
         while True:
@@ -282,4 +282,4 @@ class SchemaGate:
                 _, done = queue.waiting.receive_nowait()
             except trio.WouldBlock:
                 return
-            self._tell(done, NotReady(_STOPPING))
+            self._deliver(done, NotReady(_STOPPING))

@@ -1,41 +1,63 @@
-"""Says when this process did not run in time, or when a sync took long.
-
-An election without a crash has a cause: with these lines an operator can tell a machine that stood still from a fault.
-"""
+"""Pauses of this process, slow syncs and other delays, to explain unexpected elections and slow requests."""
 
 import logging
+from collections import deque
 from collections.abc import Callable
+from typing import Final
+
+import msgspec
 
 from nacos_core import limits
 
 _logger = logging.getLogger(__name__)
 
+NO_LEADER: Final = "no leader was known"
+
+
+class _Delay(msgspec.Struct):
+    cause: str
+    started: float
+    ended: float
+    is_specific: bool
+    """A vague delay, such as waiting for a majority, has a deeper cause that may be known, too."""
+
 
 class Stalls:
-    """One warning for each stall of ``limits.STALL_SECONDS`` or longer. All times are seconds of one clock.
+    """Remembers delays, and warns of each stall of at least ``limits.STALL_SECONDS``.
+
+    All times are seconds of one clock.
 
     Args:
-        cpu_seconds: the processor time that this process has used until now.
+        cpu_seconds: returns the CPU time used by this process so far.
+        warns: log stalls, which can cause an election.
     """
 
-    def __init__(self, cpu_seconds: Callable[[], float]) -> None:
+    def __init__(self, cpu_seconds: Callable[[], float], *, warns: bool = True) -> None:
+        self.count = 0
+        """Number of reported stalls."""
+        self._warns = warns
+        self._delays: deque[_Delay] = deque(maxlen=limits.DELAYS_COUNT)
+        self._lasting: dict[str, float] = {}
+        """Start of each delay that has not ended."""
         self._cpu_seconds = cpu_seconds
         self._cpu_before = cpu_seconds()
         self._cpu_read_at = float("-inf")
         self._written = (0, 0.0)
-        """The log's ticket that is waited for, and since when."""
+        """The oldest log ticket that is not synced yet, and the time when it was written."""
 
-    def sleeps(self, now: float) -> None:
-        """The timer's task goes to sleep."""
+    def record_sleep(self, now: float) -> None:
+        """Record that the timer task goes to sleep."""
         if now - self._cpu_read_at >= limits.STALL_CPU_SECONDS:  # reading it is a system call
             self._cpu_read_at = now
             self._cpu_before = self._cpu_seconds()
 
-    def woke(self, due: float, now: float) -> None:
-        """The timer's task runs again, and should have run at ``due``."""
+    def record_wakeup(self, due: float, now: float) -> None:
+        """Record that the timer task has woken up, which was due at ``due``."""
         late = now - due
-        if late >= limits.STALL_SECONDS:
-            # What the process has used since may lie before ``due`` in part, so this is the least that it stood still.
+        self.record_delay("the process was paused or busy", due, now, is_specific=False)
+        if late >= limits.STALL_SECONDS and self._warns:
+            # Some of this CPU time may have been used before ``due``, so the reported pause is a lower bound.
+            self.count += 1
             ran = min(late, self._cpu_seconds() - self._cpu_before)
             _logger.warning(
                 "stall: the timer woke %.0f ms late; the process did not run for %.0f ms of that. If this "
@@ -44,19 +66,50 @@ class Stalls:
                 (late - ran) * 1000,
             )
 
-    def written(self, ticket: int, now: float) -> None:
-        """The log was given something up to ``ticket``; only the oldest that is not synced counts."""
+    def record_write(self, ticket: int, now: float) -> None:
+        """Record a write to the log up to ``ticket``. Only the oldest unsynced write counts."""
         if not self._written[0]:
             self._written = (ticket, now)
 
-    def synced(self, ticket: int, newest_ticket: int, now: float) -> None:
-        """The log is durable up to ``ticket`` of ``newest_ticket``."""
+    def record_sync(self, ticket: int, newest_ticket: int, now: float) -> None:
+        """Record that the log is durable up to ``ticket``; ``newest_ticket`` is its last write."""
         waited_for, since = self._written
         if not waited_for or ticket < waited_for:
             return
         self._written = (newest_ticket, now) if newest_ticket > ticket else (0, 0.0)
-        if now - since >= limits.STALL_SECONDS:
+        self.record_delay("a sync of the log was slow", since, now)
+        if now - since >= limits.STALL_SECONDS and self._warns:
+            self.count += 1
             _logger.warning(
                 "stall: a sync of the log took %.0f ms. If this happens often, use a faster disk for --data",
                 (now - since) * 1000,
             )
+
+    def record_delay(self, cause: str, started: float, ended: float, *, is_specific: bool = True) -> None:
+        """Remember a delay that may explain slow requests. Ignore short ones."""
+        if ended - started < limits.DELAY_SECONDS:
+            return
+        last = self._delays[-1] if self._delays else None
+        if last is not None and last.cause == cause and started <= last.ended:
+            last.started, last.ended = min(last.started, started), max(last.ended, ended)
+        else:
+            self._delays.append(_Delay(cause, started, ended, is_specific))
+
+    def begin_delay(self, cause: str, now: float) -> None:
+        """Record that a delay of unknown length has begun."""
+        self._lasting.setdefault(cause, now)
+
+    def end_delay(self, cause: str, now: float) -> None:
+        """Record the end of a delay; do nothing if it has not begun."""
+        if cause in self._lasting:
+            self.record_delay(cause, self._lasting.pop(cause), now)
+
+    def find_cause(self, started: float, ended: float) -> str | None:
+        """Return the most probable cause why something took long, or None if no delay is known."""
+        lasting = (_Delay(cause, since, ended, is_specific=True) for cause, since in self._lasting.items())
+        rated: list[tuple[bool, float, str]] = []
+        for delay in (*self._delays, *lasting):
+            overlap = min(ended, delay.ended) - max(started, delay.started)
+            if overlap > 0:
+                rated.append((delay.is_specific and overlap >= (ended - started) / 2, overlap, delay.cause))
+        return max(rated)[2] if rated else None

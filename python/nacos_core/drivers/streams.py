@@ -1,4 +1,4 @@
-"""Serves connections over any ``trio.abc.Stream``: one task a connection, for TLS, memory streams and simulation."""
+"""Connections over any ``trio.abc.Stream``, with one task each: for TLS, memory streams and simulations."""
 
 from collections.abc import Callable, Sequence
 from typing import TYPE_CHECKING
@@ -7,13 +7,13 @@ import trio
 
 if TYPE_CHECKING:
     from nacos_core._core import Event, Hub
-    from nacos_core.clock import WallClock
+    from nacos_core.system.clock import WallClock
 
 RECEIVE_BYTES = 64 * 1024
 
 
 class Streams:
-    """The connections that are not the reactor's."""
+    """The connections that the reactor does not serve."""
 
     def __init__(
         self,
@@ -21,16 +21,16 @@ class Streams:
         hub: "Hub",
         wall_clock: "WallClock",
         dispatch: "Callable[[Sequence[Event]], None]",
-        settle: Callable[[], None],
+        process_events: Callable[[], None],
     ) -> None:
         self._hub = hub
         self._wall_clock = wall_clock
         self._dispatch = dispatch
-        self._settle = settle
+        self._process_events = process_events
         self._writers: dict[int, trio.Event] = {}
 
     def flush(self) -> None:
-        """Wakes the writers of connections that have something to send."""
+        """Wake the writers of connections with pending output."""
         if not self._writers:
             return
         for connection in self._hub.connections.take_dirty():
@@ -39,7 +39,7 @@ class Streams:
                 wake.set()
 
     async def serve(self, stream: trio.abc.Stream, *, grpc: bool, remote_ip: str, remote_port: int) -> None:
-        """Serves one connection until either side closes it; closes the stream."""
+        """Serve one connection until either side closes it, and close the stream."""
         connection = self._hub.connections.open(remote_ip, remote_port, grpc=grpc, now_ms=self._wall_clock())
         self._writers[connection] = trio.Event()
         try:
@@ -47,18 +47,18 @@ class Streams:
                 nursery.start_soon(self._write, connection, stream, nursery.cancel_scope)
                 await self._read(connection, stream)
         except* (trio.BrokenResourceError, trio.ClosedResourceError):
-            pass  # the peer has gone; what it left behind is dropped below
+            pass  # the peer has disconnected; its state is removed below
         finally:
             del self._writers[connection]
             self._dispatch(self._hub.connections.closed(connection, self._wall_clock()))
-            self._settle()
+            self._process_events()
 
     async def _read(self, connection: int, stream: trio.abc.Stream) -> None:
         while data := await stream.receive_some(RECEIVE_BYTES):
             self._dispatch(self._hub.connections.feed(connection, bytes(data), self._wall_clock()))
-            self._settle()
+            self._process_events()
         self._dispatch(self._hub.connections.end_of_input(connection, self._wall_clock()))
-        self._settle()
+        self._process_events()
 
     async def _write(self, connection: int, stream: trio.abc.Stream, scope: trio.CancelScope) -> None:
         while True:

@@ -1,6 +1,6 @@
-"""The UDP socket over which 1.x clients are told of changes (protocol/semantics.md section 3, "UDP push").
+"""UDP socket that pushes changes to 1.x clients (protocol/semantics.md section 3, "UDP push").
 
-IPv4 only, as the clients that ask for it are.
+It supports only IPv4, like these clients.
 """
 
 import logging
@@ -19,7 +19,7 @@ from nacos_core.settings import is_loopback
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from nacos_core.supervision import Supervisor
+    from nacos_core.system.supervision import Supervisor
 
 _logger = logging.getLogger(__name__)
 
@@ -43,28 +43,29 @@ _to_json = msgspec.json.Encoder().encode
 
 
 class UdpPort:
-    """Sends datagrams without waiting; what the network drops is sent once more by whoever waits for the answer.
+    """Sends datagrams without waiting. The caller tracks acknowledgements and retries.
 
     Args:
-        addresses: the node's own, so that nobody else's datagrams reach a node that listens on loopback only.
+        addresses: addresses of the node. If all are loopback addresses, the socket is not reachable from other hosts.
     """
 
     def __init__(self, addresses: Sequence[str], supervisor: "Supervisor") -> None:
         self._supervisor = supervisor
         own = [address for address in addresses if ":" not in address]
-        elsewhere = "127.0.0.1" if all(map(is_loopback, addresses)) else "0.0.0.0"
-        self._host = own[0] if own else elsewhere
+        default_host = "127.0.0.1" if all(map(is_loopback, addresses)) else "0.0.0.0"
+        self._host = own[0] if own else default_host
         self._socket: socket.socket | None = None
         self._stamp = 0
         self._opened = trio.Event()
         self.on_acknowledged: Callable[[tuple[str, int], int], None] = lambda address, stamp: None
 
     def push(self, address: tuple[str, int], service: bytes) -> tuple[int, bytes]:
-        """Sends a service to a subscriber. Gives the stamp that the acknowledgement repeats, and the datagram.
+        """Send a service to a subscriber. Return the datagram, and the stamp that its acknowledgement repeats.
 
-        A service too big for a datagram is not sent (the datagram is empty): the client polls.
+        A service that is too large for a datagram is not sent, and the returned datagram is empty. The client polls
+        instead.
         """
-        # The existing server stamps with nanoseconds; all that counts is that no two pushes have the same.
+        # Nacos uses the time in nanoseconds. Here the stamps only have to be unique.
         self._stamp = max(self._stamp + 1, int(trio.current_time() * 1e9))
         datagram = _to_json(_Push("dom", service.decode(), self._stamp))
         if len(datagram) >= limits.UDP_PLAIN_BYTES_MAX:
@@ -76,14 +77,14 @@ class UdpPort:
         return self._stamp, datagram
 
     def send(self, address: tuple[str, int], datagram: bytes) -> None:
-        """Sends one datagram; a full buffer or an unreachable address loses it, as the network may."""
+        """Send a datagram. It is lost if the buffer is full or the address is unreachable, as any datagram may be."""
         try:
             self._open().sendto(datagram, address)
-        except (OSError, ValueError, OverflowError) as error:  # the latter two for addresses that cannot be
+        except (OSError, ValueError, OverflowError) as error:  # the last two for invalid addresses
             _logger.debug("datagram to %s lost: %s", address, error)
 
     async def run(self) -> None:
-        """Receives acknowledgements until cancelled, and closes the socket."""
+        """Receive acknowledgements until cancelled, then close the socket."""
         try:
             await self._opened.wait()
             port = self._open()
@@ -92,7 +93,7 @@ class UdpPort:
                 try:
                     data, address = port.recvfrom(limits.UDP_DATAGRAM_BYTES_MAX)
                 except OSError:
-                    continue  # nothing there after all, or an ICMP error about an earlier datagram
+                    continue  # no datagram, or an ICMP error about an earlier one
                 self._supervisor.attempt("datagrams", self._receive, data, address)
         finally:
             if self._socket is not None:
@@ -109,7 +110,7 @@ class UdpPort:
             self.on_acknowledged(address, answer.last_ref_time)
 
     def _open(self) -> socket.socket:
-        # Most nodes never have a 1.x subscriber, so there is no socket before the first push.
+        # Open the socket for the first push: most nodes have no 1.x subscribers.
         if self._socket is None:
             opened = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
             try:

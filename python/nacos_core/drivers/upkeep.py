@@ -1,23 +1,26 @@
-"""The tasks of a node that look from time to time for something that has ended: beats, connections, metadata, locks."""
+"""Periodic tasks of a node: missed beats, idle connections, history, metadata, locks, slow requests."""
 
 from collections.abc import Awaitable, Callable
 from functools import partial
 from typing import TYPE_CHECKING
 
+from nacos_core.config.history import Retention
 from nacos_core.drivers.detection import run_detection
 from nacos_core.drivers.heartbeat import run_heartbeats
 from nacos_core.drivers.history import run_retention
 from nacos_core.drivers.locks import run_lock_expiry
 from nacos_core.drivers.metadata import run_metadata_expiry
+from nacos_core.drivers.slow_requests import run_slow_requests
 
 if TYPE_CHECKING:
     from nacos_core._core import Hub
-    from nacos_core.clock import WallClock
-    from nacos_core.config.history import Retention
     from nacos_core.drivers.push import Pushes
-    from nacos_core.in_process import Writes
+    from nacos_core.drivers.stalls import Stalls
+    from nacos_core.embedded import Proposer
     from nacos_core.locks.state import Locks
-    from nacos_core.proposals import Propose
+    from nacos_core.replication.proposals import Propose
+    from nacos_core.settings import Settings
+    from nacos_core.system.clock import WallClock
 
 
 def upkeep_tasks(
@@ -25,29 +28,38 @@ def upkeep_tasks(
     hub: "Hub",
     pushes: "Pushes",
     locks: "Locks",
-    writes: "Writes",
+    writes: "Proposer",
     propose: "Propose",
-    retention: "Retention",
-    empty_service_ms: int,
+    settings: "Settings",
     is_leader: Callable[[], bool],
     sees_all: Callable[[], bool],
     wall_clock: "WallClock",
-    settle: Callable[[], None],
+    process_events: Callable[[], None],
+    stalls: "Stalls",
 ) -> dict[str, Callable[[], Awaitable[None]]]:
-    """Return the tasks by their names; each runs until it is cancelled."""
+    """Return the tasks by name. Each one runs until cancelled."""
+    retention = Retention(settings.config_history_days, settings.config_history_count)
+    slow_ms = 0 if settings.port is None else settings.slow_request_ms
+    logs = {"slow requests": partial(run_slow_requests, hub=hub, stalls=stalls, slow_ms=slow_ms)} if slow_ms else {}
     return {
+        **logs,
         "beats": partial(
             run_heartbeats,
             hub=hub,
             pushes=pushes,
             wall_clock=wall_clock,
-            settle=settle,
-            empty_service_ms=empty_service_ms,
+            process_events=process_events,
+            empty_service_ms=settings.empty_service_ms,
         ),
         "metadata expiry": partial(
-            run_metadata_expiry, hub=hub, propose=propose, wall_clock=wall_clock, sees_all=sees_all, settle=settle
+            run_metadata_expiry,
+            hub=hub,
+            propose=propose,
+            wall_clock=wall_clock,
+            sees_all=sees_all,
+            process_events=process_events,
         ),
-        "detection": partial(run_detection, hub=hub, wall_clock=wall_clock, settle=settle),
+        "detection": partial(run_detection, hub=hub, wall_clock=wall_clock, process_events=process_events),
         "history": partial(
             run_retention, hub=hub, writes=writes, retention=retention, is_leader=is_leader, wall_clock=wall_clock
         ),

@@ -1,1 +1,1 @@
-"""Distributed locks: what may be asked for, and who holds which. Pure: no trio, no IO."""
+"""Distributed locks: validation of requests, and the replicated state. No trio and no input or output."""

@@ -1,41 +1,56 @@
-"""Turns what is asked of a lock into a command that makes sense, or says why not (protocol/grpc.md section 6)."""
+"""Validation of lock requests, and conversion to commands (protocol/grpc.md section 6)."""
 
 from typing import Final
 
 from nacos_core import limits
-from nacos_core.commands import AcquireLock, ReleaseLock
 from nacos_core.errors import InvalidParameter
+from nacos_core.replication.commands import AcquireLock, ReleaseLock
 
 MUTEX: Final = "NACOS_LOCK"
-"""The one type there is: not re-entrant, and freed by whoever says so."""
+"""The only lock type. It is not re-entrant, and any client of the same user may release it."""
 
 
 class LockRefused(InvalidParameter):
-    """A key, a type or a time cannot be used."""
+    """An invalid key, type or time."""
 
 
-def acquisition(key: str | None, lock_type: str | None, expires_after_ms: int | None) -> AcquireLock:
-    """The command that acquires a lock. A negative time, or none, is the default; a longer one than may be is cut.
+def acquisition(key: str | None, lock_type: str | None, expires_after_ms: int | None, owner: str = "") -> AcquireLock:
+    """Return the command that acquires a lock.
+
+    A negative or missing time means the default; the maximum limits longer ones.
 
     Raises:
-        LockRefused: says what cannot be used.
+        LockRefused: a parameter is invalid.
     """
     checked = _check(key, lock_type)
     if expires_after_ms is None or expires_after_ms < 0:
         expires_after_ms = limits.LOCK_MS_DEFAULT
     if expires_after_ms == 0:
         raise LockRefused(
-            f"expiredTime 0 holds a lock for no time: at least 1 ms is needed, and -1 stands for "
+            f"expiredTime 0 holds a lock for no time: give at least 1 ms, or -1 for the default of "
             f"{limits.LOCK_MS_DEFAULT} ms"
         )
-    return AcquireLock(checked, min(expires_after_ms, limits.LOCK_MS_MAX))
+    return AcquireLock(checked, min(expires_after_ms, limits.LOCK_MS_MAX), owner[: limits.LOCK_OWNER_CHARACTERS_MAX])
+
+
+def owner_name(user: str, address: str) -> str:
+    """Return the owner that is stored with a lock. ``user`` is empty without authentication."""
+    return f"{user} ({address})" if user else address
+
+
+def belongs_to(owner: str, user: str) -> bool:
+    """Return whether a user may release the lock of an owner. Members of the first release store no owner.
+
+    Names of users have no brackets after a space, so the address, which the client chooses, cannot imitate one.
+    """
+    return not owner or owner.startswith(f"{user} (")
 
 
 def release(key: str | None, lock_type: str | None) -> ReleaseLock:
-    """The command that frees a lock, whoever holds it.
+    """Return the command that releases a lock, regardless of its owner.
 
     Raises:
-        LockRefused: says what cannot be used.
+        LockRefused: a parameter is invalid.
     """
     return ReleaseLock(_check(key, lock_type))
 

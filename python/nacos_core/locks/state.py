@@ -1,7 +1,7 @@
-"""Who holds which lock, as the log tells it.
+"""Replicated state of the distributed locks.
 
-Time is that of the commands' stamps: a lock is free from the moment that its time is over, so whether something has
-expired never depends on the clock of whoever asks, nor on when the expired ones are dropped.
+All times come from the timestamps of commands. A lock is free from its expiry time on, even if its record still exists.
+So the result does not depend on any local clock, nor on when expired locks are deleted.
 """
 
 import heapq
@@ -13,64 +13,69 @@ from nacos_core import limits
 from nacos_core.errors import NacosCoreError
 
 NOT_ACQUIRED = 0
-"""No token: indexes of the log begin at 1."""
+"""Returned instead of a token. Log indexes begin at 1, so 0 is never a token."""
 
 
 class TooManyLocks(NacosCoreError, ValueError):
-    """There are as many as may be held at once, and none of them has expired."""
+    """The maximum number of locks is held, and none has expired."""
 
 
 class Lock(msgspec.Struct, frozen=True, array_like=True):
-    """One lock that is held, or whose time is over and which nobody has dropped yet."""
+    """A lock that is held, or has expired and was not deleted yet."""
 
     key: str
     token: int
-    """The index of the entry that acquired it: whoever acquires it later has a higher one (a fencing token)."""
+    """Index of the log entry that acquired it. Later owners get higher tokens (a fencing token)."""
     expires_ms: int
+    owner: str = ""
+    """User and address of the client that acquired it; empty if unknown."""
+    since_ms: int = 0
 
 
 class Locks:
-    """All of them, by key."""
+    """All locks, by key."""
 
     def __init__(self) -> None:
         self._by_key: dict[str, Lock] = {}
         self._by_expiry: list[tuple[int, int, str]] = []
-        """A heap of time, token and key; those that were released early stay in it for a while."""
+        """A heap of expiry time, token and key. Released locks stay in it for a while."""
 
     def __len__(self) -> int:
         return len(self._by_key)
 
     def __iter__(self) -> Iterator[Lock]:
-        """In the order in which they were acquired."""
+        """Iterate in order of acquisition."""
         return iter(self._by_key.values())
 
     def holder(self, key: str, now_ms: int) -> Lock | None:
-        """Who holds a lock now; None: it is free."""
+        """Return the lock if it is held now, or None if it is free."""
         lock = self._by_key.get(key)
         return lock if lock is not None and now_ms < lock.expires_ms else None
 
-    def acquire(self, key: str, token: int, now_ms: int, held_ms: int) -> int:
-        """The token, or ``NOT_ACQUIRED`` if it is held by anybody, whoever asks: it is not re-entrant.
+    def acquire(self, key: str, token: int, now_ms: int, held_ms: int, owner: str = "") -> int:
+        """Acquire a lock and return its token, or ``NOT_ACQUIRED`` if it is held. Locks are not re-entrant.
 
         Raises:
-            TooManyLocks: says how many there may be.
+            TooManyLocks: the maximum number of locks is held.
         """
         if self.holder(key, now_ms) is not None:
             return NOT_ACQUIRED
         self._by_key.pop(key, None)
         if len(self._by_key) >= limits.LOCKS_COUNT_MAX and not self.expire(now_ms, 1):
             raise TooManyLocks(f"{limits.LOCKS_COUNT_MAX} locks are held, and no more than that can be")
-        self._hold(Lock(key, token, now_ms + held_ms))
+        self._hold(Lock(key, token, now_ms + held_ms, owner, now_ms))
         return token
 
-    def release(self, key: str, now_ms: int) -> bool:
-        """Frees a lock, whoever holds it. False if it was free."""
-        was_held = self.holder(key, now_ms) is not None
-        self._by_key.pop(key, None)
-        return was_held
+    def release(self, key: str, now_ms: int, token: int = 0) -> bool:
+        """Release a lock. Return False if it was free, or if ``token`` is neither 0 nor its fencing token."""
+        lock = self.holder(key, now_ms)
+        if lock is None or token in (0, lock.token):
+            self._by_key.pop(key, None)
+            return lock is not None
+        return False
 
     def expire(self, now_ms: int, count_max: int) -> int:
-        """Drops locks whose time is over, the earliest first, and no more than so many; how many there were."""
+        """Delete up to ``count_max`` expired locks, the earliest first, and return their number."""
         count = 0
         while count < count_max and (next_ms := self.next_expiry_ms()) is not None and next_ms <= now_ms:
             _, _, key = heapq.heappop(self._by_expiry)
@@ -79,13 +84,13 @@ class Locks:
         return count
 
     def next_expiry_ms(self) -> int | None:
-        """When the first of them expires, or has expired; None: nothing is held."""
+        """Return the earliest expiry time, which may be in the past; None if no lock is held."""
         while self._by_expiry and not self._is_current(self._by_expiry[0]):
             heapq.heappop(self._by_expiry)
         return self._by_expiry[0][0] if self._by_expiry else None
 
     def replace(self, locks: Iterable[Lock]) -> None:
-        """Now there are these."""
+        """Replace all locks."""
         self._by_key, self._by_expiry = {}, []
         for lock in locks:
             self._hold(lock)

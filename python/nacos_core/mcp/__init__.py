@@ -1,1 +1,1 @@
-"""The registry of MCP servers: what is stored of them, and how that changes (docs/mcp.md). Pure: no trio, no IO."""
+"""Registry of MCP servers: how they are stored, queried and changed (docs/mcp.md). Pure: no trio, no IO."""

@@ -1,28 +1,19 @@
-"""Changes of MCP servers, each as one command: what reads a server finds the whole of a release, or nothing of it."""
+"""Commands that change MCP servers. Each change is one transaction, so readers never see an incomplete release."""
 
 from collections.abc import Iterator
-from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, Final, TypeAlias
 
 import msgspec
 
 from nacos_core import _core, limits
-from nacos_core.commands import (
-    ChangeMetadata,
-    DeregisterPersistent,
-    PublishConfig,
-    RegisterPersistent,
-    RemoveConfig,
-    Transaction,
-)
 from nacos_core.mcp.documents import (
     Document,
-    Listed,
+    ServerRecord,
     ServiceRef,
     Specification,
     Version,
     find_specification,
-    shown_in_lists,
+    select_list_fields,
     to_json,
 )
 from nacos_core.mcp.release import Endpoint, Release
@@ -33,7 +24,7 @@ from nacos_core.mcp.rules import (
     VERSIONS_GROUP,
     McpRefused,
     Reason,
-    endpoints_service,
+    endpoints_service_name,
     specification_data_id,
     tools_data_id,
     versions_data_id,
@@ -48,6 +39,14 @@ from nacos_core.naming.changes import (
     write_change,
 )
 from nacos_core.naming.model import DEFAULT_CLUSTER, Instance, write_instances
+from nacos_core.replication.commands import (
+    ChangeMetadata,
+    DeregisterPersistent,
+    PublishConfig,
+    RegisterPersistent,
+    RemoveConfig,
+    Transaction,
+)
 
 if TYPE_CHECKING:
     from nacos_core._core import Hub
@@ -56,7 +55,7 @@ _Other: TypeAlias = RemoveConfig | ChangeMetadata | RegisterPersistent | Deregis
 
 _MARK: Final = "nacos.internal.config=mcp"
 _DIRECT: Final = {"__nacos.ai.mcp.service__": "true"}
-"""Metadata of services that were made for the one address of a server."""
+"""Metadata of the services that this module creates for the address of a server."""
 _UNCHECKED: Final = Cluster(HealthChecker("NONE"), 80, True, {})
 
 
@@ -68,41 +67,44 @@ _read_service = msgspec.json.Decoder(_Service).decode
 _read_instances = msgspec.json.Decoder(list[Instance]).decode
 
 
-@dataclass(frozen=True, slots=True)
-class Author:
-    """Who changes something, and when."""
+class Author(msgspec.Struct, frozen=True):
+    """User, address and time of a change."""
 
     user: str | None
     ip: str
     date: str
-    """As clients read it: ``2026-12-18T01:34:51Z``."""
+    """In the format of the protocol: ``2026-12-18T01:34:51Z``."""
 
 
 class Changes:
-    """Makes the commands. ``hub``: what there is now."""
+    """Builder of the commands.
+
+    Args:
+        hub: provides the current state.
+    """
 
     def __init__(self, hub: "Hub") -> None:
         self._hub = hub
 
-    def put(self, server: Listed, release: Release, *, is_latest: bool, author: Author) -> Transaction:
-        """Stores a version of a server, in place of what it was before if there is such a version.
+    def put(self, server: ServerRecord, release: Release, *, is_latest: bool, author: Author) -> Transaction:
+        """Build the command that stores a version of a server, and replaces an existing one.
 
         Raises:
-            McpRefused: the address of its endpoint cannot be used, or there are too many versions.
+            McpRefused: the address of the endpoint is invalid, or there are too many versions.
         """
         namespace, version = server.namespace, release.version
         before = find_specification(self._hub, namespace, server.id, version)
         detail = Version(version, author.date, None)
         known = [each for each in server.versions if each.version != version]
         if len(known) >= limits.MCP_VERSIONS_COUNT_MAX:
-            text = f"has {len(known)} versions, which is as many as it may have: delete one of them first"
+            text = f"has {len(known)} versions, the maximum: delete one first"
             raise McpRefused(Reason.INVALID, f"mcp server `{server.name}` {text}")
         place = next((at for at, each in enumerate(server.versions) if each.version == version), len(known))
-        server = replace(server, versions=(*known[:place], detail, *known[place:]))
+        server = msgspec.structs.replace(server, versions=(*known[:place], detail, *known[place:]))
         server = server.with_latest(version if is_latest or not known else server.latest)
         specification = _specification(server, release)
         if server.latest == version:
-            server = replace(server, name=release.name, about=shown_in_lists(specification))
+            server = msgspec.structs.replace(server, name=release.name, list_fields=select_list_fields(specification))
         tools_id = tools_data_id(server.id, version)
         publications = [self._publication(server, SPECIFICATIONS_GROUP, specification, version, author)]
         others: list[_Other] = []
@@ -112,17 +114,17 @@ class Changes:
             others.append(RemoveConfig(namespace, TOOLS_GROUP, tools_id, author.user, author.ip))
         publications.append(self._publication(server, VERSIONS_GROUP, server.document(), "", author))
         others += self._endpoints(namespace, version, before, release.endpoint)
-        return _transaction(server, publications, others)
+        return _build_transaction(server, publications, others)
 
-    def remove(self, server: Listed, version: str, *, author: Author) -> Transaction:
-        """Removes a version; an empty one stands for all of them, and with the last one the server goes.
+    def remove(self, server: ServerRecord, version: str, *, author: Author) -> Transaction:
+        """Build the command that removes a version. An empty ``version`` removes all, and the server with them.
 
         Raises:
             McpRefused: there is no such version.
         """
         gone = [each for each in server.versions if version in ("", each.version)]
         if version and not gone:
-            raise version_absent(server.id, version)
+            raise version_not_found(server.id, version)
         others: list[_Other] = []
         for each in gone:
             before = find_specification(self._hub, server.namespace, server.id, each.version)
@@ -135,16 +137,19 @@ class Changes:
         if not rest:
             data_id = versions_data_id(server.id)
             others.append(RemoveConfig(server.namespace, VERSIONS_GROUP, data_id, author.user, author.ip))
-            return _transaction(server, [], others)
-        left = replace(server, versions=rest)
+            return _build_transaction(server, [], others)
+        left = msgspec.structs.replace(server, versions=rest)
         if server.latest == version:
             left = left.with_latest(rest[-1].version)
             before = find_specification(self._hub, server.namespace, server.id, left.latest)
-            left = left if before is None else replace(left, about=shown_in_lists(before.fields))
-        return _transaction(server, [self._publication(left, VERSIONS_GROUP, left.document(), "", author)], others)
+            if before is not None:
+                left = msgspec.structs.replace(left, list_fields=select_list_fields(before.fields))
+        return _build_transaction(
+            server, [self._publication(left, VERSIONS_GROUP, left.document(), "", author)], others
+        )
 
     def _publication(
-        self, server: Listed, group: str, document: Document, version: str, author: Author
+        self, server: ServerRecord, group: str, document: Document, version: str, author: Author
     ) -> PublishConfig:
         data_ids = {SPECIFICATIONS_GROUP: specification_data_id, TOOLS_GROUP: tools_data_id}
         is_list = group == VERSIONS_GROUP
@@ -163,13 +168,13 @@ class Changes:
     def _endpoints(
         self, namespace: str, version: str, before: Specification | None, now: Endpoint | None
     ) -> Iterator[_Other]:
-        """What makes the service of a version's own address what it is to be, and removes one that it no longer has.
+        """Yield the commands that create, update or remove the service for the address of a version.
 
-        Any service may be named as that of its endpoints, but only the one that was made for it goes with it.
+        A version may refer to any service as its endpoints. Only a service that this module created is removed.
         """
         address = None if now is None else now.address
         kept = None if now is None or address is None else now.service
-        former = None if before is None else endpoints_service(before.name, version)
+        former = None if before is None else endpoints_service_name(before.name, version)
         if former is not None and former != kept and self._is_direct(namespace, former):
             yield from self._without_instances(namespace, former, None)
             yield ChangeMetadata(namespace, ENDPOINTS_GROUP, former, write_change(DeleteService()))
@@ -196,19 +201,22 @@ class Changes:
                 yield DeregisterPersistent(namespace, ENDPOINTS_GROUP, service, write_instances(each))
 
 
-def version_absent(server_id: str, version: str) -> McpRefused:
-    """There is no such version of a server."""
+def version_not_found(server_id: str, version: str) -> McpRefused:
+    """Build the error for a missing version."""
     return McpRefused(Reason.VERSION_ABSENT, f"mcp server `{server_id}` for version `{version}` not found")
 
 
 def _tags(name: str) -> str:
-    """The existing server finds servers by a tag. One that is too long for a tag would keep others from copying it."""
+    """Return the tags of a configuration. Nacos finds servers by the tag with their name.
+
+    A longer name than a tag may have gets none, because such a tag would prevent exports and clones.
+    """
     of_name = f"mcpServerName={name}"
     return f"{_MARK},{of_name}" if len(of_name) <= limits.CONFIG_TAG_CHARACTERS_MAX else _MARK
 
 
-def _specification(server: Listed, release: Release) -> Document:
-    """As it is stored: what was given, and where the tools and the endpoints are."""
+def _specification(server: ServerRecord, release: Release) -> Document:
+    """Return the stored document: the fields of the release, with references to its tools and endpoints."""
     found: dict[str, object] = {"enabled": True, **release.fields, "id": server.id, "name": release.name}
     found["versionDetail"] = server.find(release.version)
     found["capabilities"] = ["TOOL"] if release.tools is not None else []
@@ -225,6 +233,6 @@ def _specification(server: Listed, release: Release) -> Document:
     return found
 
 
-def _transaction(server: Listed, publications: list[PublishConfig], others: list[_Other]) -> Transaction:
+def _build_transaction(server: ServerRecord, publications: list[PublishConfig], others: list[_Other]) -> Transaction:
     data_id = versions_data_id(server.id)
     return Transaction(server.namespace, VERSIONS_GROUP, data_id, server.md5, publications, others)

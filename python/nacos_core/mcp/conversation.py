@@ -1,6 +1,6 @@
-"""What is said to an MCP server to learn its tools: messages of JSON-RPC 2.0, and the event streams that carry answers.
+"""Messages to an MCP server that list its tools: JSON-RPC 2.0, and event streams with the responses.
 
-Both transports of the Model Context Protocol have them: streamable HTTP, and the older one with server-sent events.
+Both transports of the Model Context Protocol use them: streamable HTTP, and the older one with server-sent events.
 """
 
 import codecs
@@ -11,21 +11,21 @@ import msgspec
 from nacos_core.errors import DECODING_ERRORS
 
 PROTOCOL_VERSION: Final = "2025-06-18"
-"""What is offered; a server may answer with an older one, and tools are listed the same way in all of them."""
+"""Version that this client requests. Servers may answer with an older one. All versions list tools in the same way."""
 STATELESS_VERSION: Final = "2026-07-28"
-"""The first revision without introductions and sessions: each request says all that a server has to know."""
+"""First version without initialization and sessions. Each request contains all information that a server needs."""
 
 
 class ConversationFailed(Exception):
-    """The server answers with an error, or with what is no answer; the message says which."""
+    """The server returned an error or an invalid response. The message says which."""
 
 
 class RequestRefused(ConversationFailed):
-    """The server understands the request, and refuses it."""
+    """The server understood the request and refused it."""
 
 
 class Event(NamedTuple):
-    """One event of a stream."""
+    """An event of a stream."""
 
     name: str
     data: str
@@ -48,28 +48,28 @@ class _Tools(msgspec.Struct, rename="camel"):
     next_cursor: str | None = None
 
 
-class _Introduction(msgspec.Struct, rename="camel"):
+class _InitializeResult(msgspec.Struct, rename="camel"):
     protocol_version: str
 
 
 _read_message = msgspec.json.Decoder(_Message).decode
 _read_tools = msgspec.json.Decoder(_Tools).decode
-_read_introduction = msgspec.json.Decoder(_Introduction).decode
+_read_initialize_result = msgspec.json.Decoder(_InitializeResult).decode
 
 
 def request(number: int, method: str, parameters: dict[str, object]) -> bytes:
-    """A question that is answered by the message of the same number."""
+    """Build a request. Its response has the same number."""
     return msgspec.json.encode({"jsonrpc": "2.0", "id": number, "method": method, "params": parameters})
 
 
-def introduction(version: str) -> dict[str, object]:
-    """The parameters of the first question. ``version``: of this program."""
+def initialize_parameters(version: str) -> dict[str, object]:
+    """Return the parameters of ``initialize``. ``version`` is that of this program."""
     client = {"name": "nacos-core", "version": version}
     return {"protocolVersion": PROTOCOL_VERSION, "capabilities": {}, "clientInfo": client}
 
 
 def stateless_metadata(version: str) -> dict[str, object]:
-    """Return what each request holds as ``_meta`` since ``STATELESS_VERSION``. ``version``: of this program."""
+    """Return the ``_meta`` field of requests since ``STATELESS_VERSION``. ``version`` is that of this program."""
     prefix = "io.modelcontextprotocol"
     return {
         f"{prefix}/protocolVersion": STATELESS_VERSION,
@@ -78,15 +78,15 @@ def stateless_metadata(version: str) -> dict[str, object]:
     }
 
 
-INTRODUCED: Final = msgspec.json.encode({"jsonrpc": "2.0", "method": "notifications/initialized"})
-"""Said once the first question is answered."""
+INITIALIZED: Final = msgspec.json.encode({"jsonrpc": "2.0", "method": "notifications/initialized"})
+"""Notification that must follow the response to ``initialize``."""
 
 
-def result_in(message: str | bytes, number: int) -> msgspec.Raw | None:
-    """What answers a question; None: the message is about something else.
+def read_result(message: str | bytes, number: int) -> msgspec.Raw | None:
+    """Return the result for the request with this number, or None if the message is something else.
 
     Raises:
-        ConversationFailed: the server refuses, or speaks something else.
+        ConversationFailed: the message is an error, or no JSON-RPC.
     """
     try:
         read = _read_message(message)
@@ -99,25 +99,25 @@ def result_in(message: str | bytes, number: int) -> msgspec.Raw | None:
     return read.result
 
 
-def version_in(result: msgspec.Raw) -> str:
-    """The version of the protocol that the server has chosen. Raises ``ConversationFailed``."""
+def read_version(result: msgspec.Raw) -> str:
+    """Return the protocol version that the server selected. Raise ``ConversationFailed`` for an invalid result."""
     try:
-        return _read_introduction(result).protocol_version
+        return _read_initialize_result(result).protocol_version
     except DECODING_ERRORS as error:
-        raise ConversationFailed(f"it does not introduce itself: {error}") from None
+        raise ConversationFailed(f"its response to initialize is invalid: {error}") from None
 
 
-def tools_in(result: msgspec.Raw) -> tuple[list[msgspec.Raw], str | None]:
-    """Some of its tools as it describes them, and the cursor behind which there are more. Raises as ``version_in``."""
+def read_tools(result: msgspec.Raw) -> tuple[list[msgspec.Raw], str | None]:
+    """Return a page of tools and the cursor of the next page. Raise ``ConversationFailed`` for an invalid result."""
     try:
         read = _read_tools(result)
     except DECODING_ERRORS as error:
-        raise ConversationFailed(f"it does not list its tools: {error}") from None
+        raise ConversationFailed(f"its list of tools is invalid: {error}") from None
     return read.tools, read.next_cursor
 
 
 class EventStream:
-    """Cuts a stream into its events (the section "server-sent events" of the HTML standard)."""
+    """Parser for server-sent events (section "server-sent events" of the HTML standard)."""
 
     def __init__(self) -> None:
         self._decode = codecs.getincrementaldecoder("utf-8")("replace").decode
@@ -126,9 +126,9 @@ class EventStream:
         self._data: list[str] = []
 
     def feed(self, chunk: bytes) -> list[Event]:
-        """The events that are whole with these bytes."""
+        """Return the events that these bytes complete."""
         text = self._rest + self._decode(chunk)
-        # The other half of a line's end may still come.
+        # The LF of a CR LF may be in the next chunk.
         held = text.endswith("\r")
         lines = text[: len(text) - held].replace("\r\n", "\n").replace("\r", "\n").split("\n")
         self._rest = lines.pop() + "\r" * held

@@ -1,10 +1,9 @@
-"""The JSON documents of MCP servers, stored and asked for. Fields that mean nothing here are kept as they are written.
+"""JSON documents of MCP servers. Unknown fields are kept as they are.
 
-Clients of newer versions have more of them, and the schemas of tools hold whatever their authors put there.
+Newer clients write additional fields, and the schemas of tools may contain anything.
 """
 
 from collections.abc import Mapping
-from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, Final, TypeAlias
 
 import msgspec
@@ -29,11 +28,11 @@ to_json = msgspec.json.Encoder().encode
 
 _NULL: Final = msgspec.Raw(b"null")
 _LISTED: Final = ("name", "protocol", "frontProtocol", "description", "repository", "enabled", "status", "capabilities")
-"""What lists show of the version that is the latest."""
+"""Fields of the latest version that lists show."""
 
 
 class Version(msgspec.Struct, frozen=True, omit_defaults=True):
-    """One version of a server, as clients and gateways read it."""
+    """A version of a server, in the format for clients and gateways."""
 
     version: str
     release_date: str | None = None
@@ -41,7 +40,7 @@ class Version(msgspec.Struct, frozen=True, omit_defaults=True):
 
 
 class ServiceRef(msgspec.Struct, frozen=True, omit_defaults=True, rename="camel"):
-    """A service whose instances are endpoints."""
+    """Reference to a service whose instances are the endpoints."""
 
     namespace_id: str | None = None
     group_name: str | None = None
@@ -50,7 +49,7 @@ class ServiceRef(msgspec.Struct, frozen=True, omit_defaults=True, rename="camel"
 
 
 class Frontend(msgspec.Struct, frozen=True, rename="camel"):
-    """Where clients reach a server: at a service (REF), at an address (DIRECT), or at its own endpoints."""
+    """Public endpoint of a server: a service (REF), an address (DIRECT), or the endpoints of the server itself."""
 
     protocol: str | None = None
     endpoint_type: str | None = None
@@ -60,7 +59,7 @@ class Frontend(msgspec.Struct, frozen=True, rename="camel"):
 
 
 class RemoteConfig(msgspec.Struct, frozen=True, rename="camel"):
-    """How a server that is no local program is reached."""
+    """Connection data of a remote server."""
 
     service_ref: ServiceRef | None = None
     export_path: str | None = None
@@ -85,62 +84,60 @@ _read_versions = msgspec.json.Decoder(_Versions).decode
 _read_specification = msgspec.json.Decoder(_Specification).decode
 
 
-@dataclass(frozen=True, slots=True)
-class Listed:
-    """What is stored of a server as a whole."""
+class ServerRecord(msgspec.Struct, frozen=True):
+    """Stored data of a server, for all its versions."""
 
     namespace: str
     id: str
     name: str
     latest: str
-    """The version that clients get who name none."""
+    """Version for clients that request none."""
     versions: tuple[Version, ...]
-    """In the order of their release."""
-    about: Document
-    """What lists show beside that."""
+    """In order of release."""
+    list_fields: Document
+    """Other fields that lists show."""
     md5: str
-    """Of the configuration; empty: it is not stored yet."""
+    """md5 of the stored configuration. Empty if the server is new."""
 
     def find(self, version: str) -> Version | None:
-        """None: there is no such version."""
+        """Return a version, or None."""
         return next((each for each in self.versions if each.version == version), None)
 
-    def with_latest(self, version: str) -> "Listed":
-        """The same, with this version for clients that name none."""
+    def with_latest(self, version: str) -> "ServerRecord":
+        """Return a copy with another latest version."""
         versions = tuple(msgspec.structs.replace(each, is_latest=each.version == version) for each in self.versions)
-        return replace(self, latest=version, versions=versions)
+        return msgspec.structs.replace(self, latest=version, versions=versions)
 
     def document(self) -> Document:
-        """As it is stored."""
+        """Return the document to store."""
         own = {"id": self.id, "name": self.name, "latestPublishedVersion": self.latest, "versionDetails": self.versions}
-        return {**self.about, **own}
+        return {**self.list_fields, **own}
 
 
-@dataclass(frozen=True, slots=True)
-class Specification:
-    """What is stored of one version of a server."""
+class Specification(msgspec.Struct, frozen=True):
+    """Stored data of one version."""
 
     fields: Fields
     name: str
-    """Of the server when this version was stored."""
+    """Name of the server when this version was stored."""
     protocol: str | None
     remote: RemoteConfig
     tools_data_id: str | None
-    """Where its tools are."""
+    """Data id of the configuration with its tools."""
 
 
 def without_nulls(fields: Fields) -> Fields:
-    """Some readers want what is not there to be left out (protocol/grpc.md section 1.2)."""
+    """Omit null values, as some clients require (protocol/grpc.md section 1.2)."""
     return {name: value for name, value in fields.items() if value != _NULL}
 
 
-def shown_in_lists(specification: Document) -> Document:
-    """The fields of a specification that belong to the server as a whole once this version is the latest."""
+def select_list_fields(specification: Document) -> Document:
+    """Return the fields of the latest version that lists show."""
     return {name: specification[name] for name in _LISTED if name in specification}
 
 
-def find_server(hub: "Hub", namespace: str, server_id: str) -> Listed | None:
-    """Raises ``Unreadable``."""
+def find_server(hub: "Hub", namespace: str, server_id: str) -> ServerRecord | None:
+    """Read the stored data of a server. Raise ``Unreadable`` if it is invalid."""
     config = hub.configs.get(namespace, VERSIONS_GROUP, versions_data_id(server_id))
     if config is None:
         return None
@@ -152,13 +149,13 @@ def find_server(hub: "Hub", namespace: str, server_id: str) -> Listed | None:
     latest = stored.latest_published_version
     if latest not in names:
         latest = names[-1] if names else ""
-    about = {name: value for name, value in fields.items() if name not in ("versionDetail", "version")}
+    list_fields = {name: value for name, value in fields.items() if name not in ("versionDetail", "version")}
     versions = tuple(stored.version_details)
-    return Listed(namespace, server_id, stored.name, "", versions, about, config.md5).with_latest(latest)
+    return ServerRecord(namespace, server_id, stored.name, "", versions, list_fields, config.md5).with_latest(latest)
 
 
 def find_specification(hub: "Hub", namespace: str, server_id: str, version: str) -> Specification | None:
-    """Raises ``Unreadable``."""
+    """Read the stored data of a version. Raise ``Unreadable`` if it is invalid."""
     data_id = specification_data_id(server_id, version)
     config = hub.configs.get(namespace, SPECIFICATIONS_GROUP, data_id)
     if config is None:
@@ -172,7 +169,7 @@ def find_specification(hub: "Hub", namespace: str, server_id: str, version: str)
 
 
 def find_tools(hub: "Hub", namespace: str, data_id: str) -> msgspec.Raw | None:
-    """The document as it is stored. Raises ``Unreadable``."""
+    """Return the stored document with tools. Raise ``Unreadable`` if it is invalid."""
     config = hub.configs.get(namespace, TOOLS_GROUP, data_id)
     if config is None:
         return None

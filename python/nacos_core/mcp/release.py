@@ -1,6 +1,5 @@
-"""What somebody wants to release: read from JSON, and checked as far as it can be without knowing what there is."""
+"""Parses and validates a release. These checks need no knowledge of existing servers."""
 
-from dataclasses import dataclass
 from typing import Final
 
 import msgspec
@@ -8,12 +7,12 @@ import msgspec
 from nacos_core import limits
 from nacos_core.errors import DECODING_ERRORS
 from nacos_core.mcp.documents import Fields, RemoteConfig, ServiceRef, without_nulls
-from nacos_core.mcp.rules import ENDPOINTS_GROUP, McpRefused, Reason, check_name, check_version, endpoints_service
+from nacos_core.mcp.rules import ENDPOINTS_GROUP, McpRefused, Reason, check_name, check_version, endpoints_service_name
 
 STDIO: Final = "stdio"
-"""The protocol of servers that are local programs."""
+"""Protocol of servers that run as local programs."""
 HTTP: Final = "http"
-"""The protocol of what is no MCP server, and becomes one at a gateway."""
+"""Protocol of HTTP services that a gateway converts to an MCP server."""
 
 
 class _VersionDetail(msgspec.Struct):
@@ -41,47 +40,48 @@ _read_endpoint = msgspec.json.Decoder(_Endpoint | None).decode
 _read_optional_fields = msgspec.json.Decoder(Fields | None).decode
 
 
-@dataclass(frozen=True, slots=True)
-class Endpoint:
-    """Where the instances of a server are."""
+class Endpoint(msgspec.Struct, frozen=True):
+    """Service with the instances of a server."""
 
     group: str
     service: str
     transport_protocol: str | None = None
     address: tuple[str, int] | None = None
-    """The one instance that there is; None: those that somebody else registers."""
+    """Address of the only instance. None if other clients register the instances."""
 
 
-@dataclass(frozen=True, slots=True)
-class Release:
-    """One version of a server as it is to be."""
+class Release(msgspec.Struct, frozen=True):
+    """A version of a server, as a client requests it."""
 
     id: str
-    """Empty: that of the server with this name, or a new one."""
+    """Empty: use the server with this name, or create one."""
     name: str
     version: str
     protocol: str | None
     is_latest: bool
-    """Whether it says so itself."""
+    """Whether the document declares this version as the latest."""
     fields: Fields
     remote: Fields | None
-    """How it is reached; None: it is a local program."""
+    """Connection data. None for a local program."""
     tools: Fields | None
-    """None: it has none."""
+    """None if it has no tools."""
     endpoint: Endpoint | None
-    """None: a local program, or not given."""
+    """None for a local program, or if none is given."""
 
 
 def read_release(namespace: str, specification: bytes, tools: bytes, endpoint: bytes, *, name: str = "") -> Release:
-    """Reads the three documents; the last two may be empty or null. ``name``: for a specification that has none.
+    """Parse the three documents. ``tools`` and ``endpoint`` may be empty or null.
+
+    Args:
+        name: default for a specification without a name.
 
     Raises:
-        McpRefused, ParameterRefused: says what cannot be used.
+        McpRefused, ParameterRefused: a document or a value is invalid.
     """
-    for what, document in (("serverSpecification", specification), ("toolSpecification", tools)):
+    for parameter, document in (("serverSpecification", specification), ("toolSpecification", tools)):
         if len(document) > limits.MCP_DOCUMENT_BYTES_MAX:
-            much = f"has {len(document)} bytes, at most {limits.MCP_DOCUMENT_BYTES_MAX} are allowed"
-            raise McpRefused(Reason.INVALID, f"parameter `{what}` {much}")
+            text = f"has {len(document)} bytes, at most {limits.MCP_DOCUMENT_BYTES_MAX} are allowed"
+            raise McpRefused(Reason.INVALID, f"parameter `{parameter}` {text}")
     try:
         asked, fields = _read_specification(specification), without_nulls(_read_fields(specification))
         tool_fields = _read_optional_fields(tools) if tools.strip() else None
@@ -114,9 +114,9 @@ def read_release(namespace: str, specification: bytes, tools: bytes, endpoint: b
     )
 
 
-def own_endpoints(name: str, version: str) -> Endpoint:
-    """The service at which clients register the endpoints of a version, if no other one is named."""
-    return Endpoint(ENDPOINTS_GROUP, endpoints_service(name, version))
+def default_endpoint(name: str, version: str) -> Endpoint:
+    """Return the default service at which clients register the endpoints of a version."""
+    return Endpoint(ENDPOINTS_GROUP, endpoints_service_name(name, version))
 
 
 def _fields_in(fields: Fields, name: str) -> Fields:
@@ -124,7 +124,7 @@ def _fields_in(fields: Fields, name: str) -> Fields:
 
 
 def _checked_tools(fields: Fields | None) -> Fields | None:
-    """A document without tools and without security schemes says nothing."""
+    """Return the document, or None if it has neither tools nor security schemes."""
     fields = without_nulls(fields or {})
     return fields if fields.keys() & {"tools", "securitySchemes"} else None
 
@@ -143,7 +143,7 @@ def _endpoint(namespace: str, name: str, version: str, spec: _Endpoint) -> Endpo
     if not data.get("address") or not (port.isascii() and port.isdigit() and len(port) < 6):
         text = "`address` and `port` should be in endpointSpecification data if type is `DIRECT`"
         raise McpRefused(Reason.MISSING, text)
-    own = own_endpoints(name, version)
+    own = default_endpoint(name, version)
     return Endpoint(own.group, own.service, transport, (data["address"], int(port)))
 
 
@@ -156,20 +156,21 @@ def _check_frontends(namespace: str, remote: RemoteConfig) -> None:
 
 
 def _check_namespace(namespace: str, named: str | None) -> None:
-    """Who may write in one namespace need not be allowed to read in another: endpoints are shown with the server."""
+    """Refuse services of other namespaces: endpoints are shown to every client that may read the server."""
     if named and named != namespace:
         text = f"a service of namespace '{named}' cannot be an endpoint of a server in namespace '{namespace}'"
         raise McpRefused(Reason.INVALID, text)
 
 
 def address_of(text: str, protocol: str | None) -> tuple[str, int]:
-    """Host and port of a frontend; without a port, that of its protocol.
+    """Return host and port of a frontend. The default port depends on the protocol.
 
     Raises:
-        McpRefused: it is no address.
+        McpRefused: the text is not an address.
     """
     host, colon, port = text.strip().rpartition(":")
-    if not colon or "]" in port or (":" in host and not host.startswith("[")):  # an IPv6 address has colons of its own
+    # The last colon may belong to an IPv6 address.
+    if not colon or "]" in port or (":" in host and not host.startswith("[")):
         host, port = text.strip(), "80" if protocol == HTTP else "443"
     if not host or not (port.isascii() and port.isdigit() and len(port) < 6 and int(port) < 65536):
         raise McpRefused(Reason.INVALID, f"the endpointData of a frontend is no address: {text!r}")

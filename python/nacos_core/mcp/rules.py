@@ -1,6 +1,6 @@
-"""How MCP servers may be called, and the names of the configurations and services in which they are kept.
+"""Rules for the names of MCP servers, and names of the configurations and services that store them.
 
-The existing server keeps them there, too, and gateways read them over the ordinary API of configurations (docs/mcp.md).
+Nacos uses the same names, and gateways read these configurations over the ordinary API (docs/mcp.md).
 """
 
 import hashlib
@@ -13,40 +13,40 @@ from nacos_core.config.rules import ParameterRefused
 from nacos_core.errors import InvalidParameter
 
 VERSIONS_GROUP: Final = "mcp-server-versions"
-"""One configuration a server: what lists show of it, and its versions."""
+"""One configuration per server: the fields that lists show, and all versions."""
 SPECIFICATIONS_GROUP: Final = "mcp-server"
-"""One for each version."""
+"""One configuration per version."""
 TOOLS_GROUP: Final = "mcp-tools"
-"""One for each version that has tools."""
+"""One configuration per version with tools."""
 ENDPOINTS_GROUP: Final = "mcp-endpoints"
-"""Of the services whose instances are the endpoints, unless they are those of another service."""
+"""Group of the services for endpoints, unless a server refers to another service."""
 
 _VERSIONS_SUFFIX: Final = "-mcp-versions.json"
 
 _is_name = re.compile(r"[a-zA-Z0-9_./-]+").fullmatch
-_is_version = re.compile(r"[a-zA-Z0-9_.:-]+").fullmatch  # it is part of data ids
+_is_version = re.compile(r"[a-zA-Z0-9_.:-]+").fullmatch  # versions are part of data ids
 _is_id = re.compile(r"[0-9a-fA-F]{8}(-[0-9a-fA-F]{4}){3}-[0-9a-fA-F]{12}").fullmatch
 
 
 class Reason(Enum):
-    """Why something about an MCP server is refused; each has a code of its own on the wire."""
+    """Reason of a refusal. Each has its own error code in the protocol."""
 
     MISSING = "missing"
-    """A parameter is."""
+    """A parameter is missing."""
     INVALID = "invalid"
-    """A parameter is."""
+    """A parameter is invalid."""
     EXISTS = "exists"
-    """There is a server of that name or id."""
+    """The name or id of a new server is taken."""
     ABSENT = "absent"
     """There is no such server."""
     VERSION_ABSENT = "version absent"
     VERSION_EXISTS = "version exists"
     SERVICE_ABSENT = "service absent"
-    """The server has no service at which endpoints could be registered."""
+    """The server has no service for registering endpoints."""
 
 
 class McpRefused(InvalidParameter):
-    """What is asked of an MCP server cannot be done; the message says why."""
+    """A request about an MCP server is invalid. The message says why."""
 
     def __init__(self, reason: Reason, text: str) -> None:
         super().__init__(text)
@@ -54,40 +54,43 @@ class McpRefused(InvalidParameter):
 
 
 class Unreadable(Exception):
-    """What is stored of a server is not what this package wrote: somebody else has published there."""
+    """The stored data of a server is invalid. Another client has published it."""
 
 
 def versions_data_id(server_id: str) -> str:
-    """Of the configuration in ``VERSIONS_GROUP``."""
+    """Return the data id in ``VERSIONS_GROUP``."""
     return f"{server_id}{_VERSIONS_SUFFIX}"
 
 
-def id_in(data_id: str) -> str | None:
-    """The id of the server whose versions a configuration lists; None: of none."""
+def server_id_of(data_id: str) -> str | None:
+    """Return the id of the server that this configuration in ``VERSIONS_GROUP`` belongs to, or None."""
     server_id = data_id.removesuffix(_VERSIONS_SUFFIX)
     return server_id if server_id and server_id != data_id else None
 
 
 def specification_data_id(server_id: str, version: str) -> str:
-    """Of the configuration in ``SPECIFICATIONS_GROUP``."""
+    """Return the data id in ``SPECIFICATIONS_GROUP``."""
     return f"{server_id}-{version}-mcp-server.json"
 
 
 def tools_data_id(server_id: str, version: str) -> str:
-    """Of the configuration in ``TOOLS_GROUP``."""
+    """Return the data id in ``TOOLS_GROUP``."""
     return f"{server_id}-{version}-mcp-tools.json"
 
 
-def endpoints_service(name: str, version: str) -> str:
-    """Of the service in ``ENDPOINTS_GROUP``."""
+def endpoints_service_name(name: str, version: str) -> str:
+    """Return the service name in ``ENDPOINTS_GROUP``."""
     return f"{name}::{version}"
 
 
-def id_of_name(namespace: str, name: str, attempt: int) -> str:
-    """An id for a new server: a UUID of version 8 (RFC 9562) that is made of its name.
+def derive_id(namespace: str, name: str, attempt: int) -> str:
+    """Derive the id of a new server from its name: a UUID of version 8 (RFC 9562).
 
-    Two nodes that are asked for a server of the same name at once make the same one, so that the log takes one of them.
-    ``attempt``: 0, and more if an id is taken, by a server that has got another name since.
+    If two nodes create a server with the same name at the same time, both use the same id, and the log accepts only
+    one.
+
+    Args:
+        attempt: 0 at first. Increase it if the id is taken by a server that was renamed.
     """
     digest = bytearray(hashlib.blake2b(f"{namespace}/{name}/{attempt}".encode(), digest_size=16).digest())
     digest[6] = digest[6] & 0x0F | 0x80
@@ -97,10 +100,10 @@ def id_of_name(namespace: str, name: str, attempt: int) -> str:
 
 
 def check_name(name: str) -> None:
-    """An empty one passes.
+    """Check the name of a server. An empty one is accepted.
 
     Raises:
-        ParameterRefused: it is too long, or has other characters than those of names in registries.
+        ParameterRefused: the name is too long or has illegal characters.
     """
     if len(name) > limits.MCP_NAME_CHARACTERS_MAX:
         text = f"the param length should not exceed {limits.MCP_NAME_CHARACTERS_MAX}."
@@ -110,18 +113,18 @@ def check_name(name: str) -> None:
 
 
 def check_id(server_id: str) -> None:
-    """Raises ``McpRefused`` for an id that is no UUID."""
+    """Raise ``McpRefused`` for an id that is not a UUID."""
     if not _is_id(server_id):
         text = "parameter `serverSpecification.id` is not match uuid pattern,  must obey uuid pattern"
         raise McpRefused(Reason.INVALID, text)
 
 
 def check_version(version: str) -> None:
-    """Raises ``McpRefused`` for a version that no data id can hold."""
+    """Raise ``McpRefused`` for a version that cannot be part of a data id."""
     if len(version) > limits.MCP_VERSION_CHARACTERS_MAX:
         text = f"has {len(version)} characters, at most {limits.MCP_VERSION_CHARACTERS_MAX} are allowed"
     elif not _is_version(version):
-        text = f"may have letters, digits, '-', '_', '.' and ':' only, and is {version!r}"
+        text = f"may only contain letters, digits, '-', '_', '.' and ':', got {version!r}"
     else:
         return
     raise McpRefused(Reason.INVALID, f"the version in parameter `serverSpecification` {text}")

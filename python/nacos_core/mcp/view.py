@@ -1,8 +1,8 @@
-"""What clients are shown of an MCP server: its specification, and the endpoints that there are now."""
+"""Documents that describe an MCP server to clients: its specification, and its current endpoints."""
 
 from typing import TYPE_CHECKING
 
-from nacos_core.mcp.documents import Document, Frontend, Listed, ServiceRef, Specification, find_tools
+from nacos_core.mcp.documents import Document, Frontend, ServerRecord, ServiceRef, Specification, find_tools
 from nacos_core.mcp.release import STDIO, address_of
 from nacos_core.mcp.rules import McpRefused
 from nacos_core.naming.model import DEFAULT_GROUP, read_service
@@ -10,17 +10,17 @@ from nacos_core.naming.model import DEFAULT_GROUP, read_service
 if TYPE_CHECKING:
     from nacos_core._core import Hub
 
-_OF_STORAGE = ("toolsDescriptionRef", "promptDescriptionRef", "resourceDescriptionRef")
+_INTERNAL_FIELDS = ("toolsDescriptionRef", "promptDescriptionRef", "resourceDescriptionRef")
 
 
-def in_list(server: Listed) -> Document:
-    """One entry of a list."""
+def build_list_entry(server: ServerRecord) -> Document:
+    """Return the entry of a server for lists."""
     return {**server.document(), "version": server.latest, "versionDetail": server.find(server.latest)}
 
 
-def in_detail(hub: "Hub", server: Listed, version: str, specification: Specification, now_ms: int) -> Document:
-    """One version with its tools and endpoints."""
-    own = {name: value for name, value in specification.fields.items() if name not in _OF_STORAGE}
+def build_detail(hub: "Hub", server: ServerRecord, version: str, specification: Specification, now_ms: int) -> Document:
+    """Return a version with its tools and endpoints."""
+    own = {name: value for name, value in specification.fields.items() if name not in _INTERNAL_FIELDS}
     shown: dict[str, object] = {
         **own,
         "id": server.id,
@@ -45,7 +45,7 @@ def in_detail(hub: "Hub", server: Listed, version: str, specification: Specifica
 
 
 class _Endpoints:
-    """Finds them in services of the server's own namespace: who reads a server need not be allowed to read others."""
+    """Finds endpoints in the server's namespace only. Clients of a server may lack permission for other namespaces."""
 
     def __init__(self, hub: "Hub", namespace: str, now_ms: int) -> None:
         self._hub = hub
@@ -60,9 +60,9 @@ class _Endpoints:
         key = (self._namespace, ref.group_name or DEFAULT_GROUP, ref.service_name)
         try:
             hosts = read_service(self._hub.naming.service_info(*key, "", True, self._now_ms)).hosts
-        except ValueError:  # no service can have this name
+        except ValueError:  # the name is not valid for a service
             return []
-        # Clients compare what they are shown with what they have, so the order stays.
+        # Keep a stable order: clients compare the document with the previous one.
         addresses = sorted((host.ip, host.port) for host in hosts)
         return [_endpoint(ip, port, protocol, path, headers) for ip, port in addresses]
 

@@ -1,1 +1,1 @@
-"""Namespaces: which there are, and what they may be called. What is in one works without it. Pure: no trio, no IO."""
+"""Namespaces: the list, and rules for names. Configurations and services do not need an entry. No trio, no IO."""

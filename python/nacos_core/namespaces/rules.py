@@ -1,9 +1,9 @@
-"""What namespaces may be called, in the words that the existing server uses (protocol/semantics.md section 5)."""
+"""Rules for the names of namespaces, with the error texts of Nacos (protocol/semantics.md section 5)."""
 
 import re
 from typing import Final
 
-from nacos_core import limits
+from nacos_core import _core, limits
 from nacos_core.errors import InvalidParameter
 
 DEFAULT_NAMESPACE: Final = "public"
@@ -11,43 +11,42 @@ DEFAULT_DESCRIPTION: Final = "Default Namespace"
 
 
 class NamespaceRefused(InvalidParameter):
-    """An id, a name or a description cannot be used, or the namespace cannot be changed."""
+    """An id, name or description is invalid, or the namespace is protected."""
 
 
 class NamespaceExists(InvalidParameter):
-    """There is one of this id."""
+    """The id of a new namespace is taken."""
 
 
 class NamespaceAbsent(InvalidParameter):
-    """There is none of this id."""
+    """There is no namespace with this id."""
 
 
-_is_id = re.compile(r"[\w-]+", re.ASCII).fullmatch
 _is_name = re.compile(r"[^@#$%^&*]+").fullmatch
 
 
 def exists(namespace: str) -> NamespaceExists:
-    """The refusal of an id that is taken."""
+    """Build the error for an id that is taken."""
     if namespace == DEFAULT_NAMESPACE:
         return NamespaceExists(f"namespaceId [{namespace}] is default namespace id and already exist.")
     return NamespaceExists(f"namespaceId [{namespace}] already exist.")
 
 
 def absent(namespace: str) -> NamespaceAbsent:
-    """The refusal of an id that nobody made."""
+    """Build the error for an unknown id."""
     return NamespaceAbsent(f"namespaceId [ {namespace} ] not exist")
 
 
 def check_id(namespace: str) -> None:
-    """Raises ``NamespaceRefused`` for an id of other characters, or one that is too long."""
-    if not _is_id(namespace):
+    """Raise ``NamespaceRefused`` for an id that is too long or has illegal characters."""
+    if _core.find_key_error(namespace[: limits.NAMESPACE_ID_CHARACTERS_MAX], "", ""):
         raise NamespaceRefused(f"namespaceId [{namespace}] mismatch the pattern")
     if len(namespace) > limits.NAMESPACE_ID_CHARACTERS_MAX:
         raise NamespaceRefused(f"too long namespaceId, over {limits.NAMESPACE_ID_CHARACTERS_MAX}")
 
 
 def check_texts(name: str, description: str | None) -> None:
-    """Raises ``NamespaceRefused`` for a name that is empty, too long or of other characters, or a long description."""
+    """Raise ``NamespaceRefused`` for an invalid name, or a description that is too long."""
     if not _is_name(name):
         raise NamespaceRefused(f"namespaceName [{name}] contains illegal char")
     if len(name) > limits.NAMESPACE_NAME_CHARACTERS_MAX:
@@ -57,6 +56,6 @@ def check_texts(name: str, description: str | None) -> None:
 
 
 def check_not_default(namespace: str) -> None:
-    """Raises ``NamespaceRefused`` for the one that is always there as it is."""
+    """Raise ``NamespaceRefused`` for the default namespace, which cannot be changed."""
     if namespace == DEFAULT_NAMESPACE:
         raise NamespaceRefused(f"namespaceId [{namespace}] is default namespace id and can not be changed.")

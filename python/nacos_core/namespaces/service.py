@@ -1,31 +1,31 @@
-"""Turns what is asked for into a command that makes sense, or says why it does not."""
+"""Queries for namespaces, and the commands that change them."""
 
 from collections.abc import Callable
 
-from nacos_core.commands import CreateNamespace, RemoveNamespace, UpdateNamespace
 from nacos_core.namespaces import rules
 from nacos_core.namespaces.rules import DEFAULT_DESCRIPTION, DEFAULT_NAMESPACE
 from nacos_core.namespaces.state import Namespace, Namespaces
+from nacos_core.replication.commands import CreateNamespace, RemoveNamespace, UpdateNamespace
 
 UUID_BYTES = 16
 
 
 class NamespaceService:
-    """The namespaces that this node knows of, and commands about them; every API goes through here."""
+    """Namespaces as this node knows them, and a builder of commands. Every API uses it."""
 
-    def __init__(self, namespaces: Namespaces, entropy: Callable[[int], bytes]) -> None:
+    def __init__(self, namespaces: Namespaces, random_bytes: Callable[[int], bytes]) -> None:
         self._namespaces = namespaces
-        self._entropy = entropy
+        self._random_bytes = random_bytes
 
     def all(self) -> list[Namespace]:
-        """The default one first, then in the order in which they were made."""
+        """Return all namespaces: first the default one, then the others in order of creation."""
         return [self._default(DEFAULT_NAMESPACE), *self._namespaces]
 
     def find(self, namespace: str) -> Namespace:
-        """The one of this id; blank is the default one.
+        """Return the namespace with this id. A blank id is the default namespace.
 
         Raises:
-            NamespaceAbsent: nobody made it.
+            NamespaceAbsent: there is no such namespace.
         """
         if not namespace.strip() or namespace == DEFAULT_NAMESPACE:
             return self._default(namespace)
@@ -34,39 +34,39 @@ class NamespaceService:
             raise rules.absent(namespace)
         return found
 
-    def is_made(self, namespace: str) -> bool:
-        """The default one was not made by anybody."""
+    def is_created(self, namespace: str) -> bool:
+        """Return whether a user created this namespace. False for the default one."""
         return self._namespaces.get(namespace) is not None
 
-    def creation(self, namespace: str | None, name: str, description: str | None) -> CreateNamespace:
-        """The command that creates a namespace; without an id, one is made up.
+    def build_create(self, namespace: str | None, name: str, description: str | None) -> CreateNamespace:
+        """Build the command that creates a namespace. Without an id, generate one.
 
         Raises:
-            NamespaceRefused: says what cannot be used.
-            NamespaceExists: there is one of this id.
+            NamespaceRefused: the id, the name or the description is invalid.
+            NamespaceExists: the id is taken.
         """
         namespace = (namespace or "").strip() or self._new_id()
         rules.check_id(namespace)
         rules.check_texts(name, description)
-        if namespace == DEFAULT_NAMESPACE or self.is_made(namespace):
+        if namespace == DEFAULT_NAMESPACE or self.is_created(namespace):
             raise rules.exists(namespace)
         return CreateNamespace(namespace, name, description)
 
-    def change(self, namespace: str, name: str, description: str | None) -> UpdateNamespace:
-        """The command that changes name and description.
+    def build_update(self, namespace: str, name: str, description: str | None) -> UpdateNamespace:
+        """Build the command that changes name and description.
 
         Raises:
-            NamespaceRefused: says what cannot be used.
+            NamespaceRefused: a value is invalid, or it is the default namespace.
         """
         rules.check_texts(name, description)
         rules.check_not_default(namespace)
         return UpdateNamespace(namespace, name, description)
 
-    def removal(self, namespace: str) -> RemoveNamespace:
-        """The command that removes a namespace, not what is in it.
+    def build_remove(self, namespace: str) -> RemoveNamespace:
+        """Build the command that removes a namespace. Its configurations and services stay.
 
         Raises:
-            NamespaceRefused: it is the default one.
+            NamespaceRefused: it is the default namespace.
         """
         rules.check_not_default(namespace)
         return RemoveNamespace(namespace)
@@ -75,8 +75,8 @@ class NamespaceService:
         return Namespace(namespace, DEFAULT_NAMESPACE, DEFAULT_DESCRIPTION)
 
     def _new_id(self) -> str:
-        """A UUID of version 4 (RFC 9562)."""
-        drawn = bytearray(self._entropy(UUID_BYTES))
+        """Return a UUID of version 4 (RFC 9562)."""
+        drawn = bytearray(self._random_bytes(UUID_BYTES))
         drawn[6] = drawn[6] & 0x0F | 0x40
         drawn[8] = drawn[8] & 0x3F | 0x80
         digits = drawn.hex()

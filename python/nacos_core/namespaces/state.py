@@ -1,4 +1,4 @@
-"""The namespaces that were made, as the log tells it."""
+"""The list of namespaces, as the commands of the log define it."""
 
 from collections.abc import Iterable, Iterator
 
@@ -8,7 +8,7 @@ from nacos_core.namespaces.rules import DEFAULT_NAMESPACE
 
 
 class Namespace(msgspec.Struct, frozen=True, array_like=True):
-    """One namespace; configurations and services name it by its id."""
+    """A namespace. Configurations and services refer to it by its id."""
 
     namespace: str
     name: str
@@ -16,7 +16,7 @@ class Namespace(msgspec.Struct, frozen=True, array_like=True):
 
 
 class Namespaces:
-    """All but the default one, in the order in which they were made."""
+    """All namespaces except the default one, in order of creation."""
 
     def __init__(self) -> None:
         self._all: dict[str, Namespace] = {}
@@ -25,27 +25,27 @@ class Namespaces:
         return iter(self._all.values())
 
     def get(self, namespace: str) -> Namespace | None:
-        """The one of this id."""
+        """Return the namespace with this id, or None."""
         return self._all.get(namespace)
 
     def create(self, namespace: Namespace) -> bool:
-        """Whether the id was free."""
+        """Add a namespace. Return False if the id is taken."""
         if namespace.namespace in self._all or namespace.namespace == DEFAULT_NAMESPACE:
             return False
         self._all[namespace.namespace] = namespace
         return True
 
     def update(self, namespace: Namespace) -> bool:
-        """Whether there is one of this id."""
+        """Replace a namespace. Return False if there is none with this id."""
         if namespace.namespace not in self._all:
             return False
         self._all[namespace.namespace] = namespace
         return True
 
     def remove(self, namespace: str) -> bool:
-        """Whether there was one."""
+        """Remove a namespace. Return False if there is none with this id."""
         return self._all.pop(namespace, None) is not None
 
     def replace(self, namespaces: Iterable[Namespace]) -> None:
-        """Now there are these."""
+        """Replace all namespaces by those of a snapshot."""
         self._all = {namespace.namespace: namespace for namespace in namespaces}

@@ -1,1 +1,1 @@
-"""Naming: what the core's registry leaves to decide. Pure: no trio, no IO, no clock."""
+"""Naming: the parts of service discovery that are not in the core's registry. Pure: no trio, no IO, no clock."""

@@ -1,7 +1,8 @@
-"""Changes of metadata as commands of the log hold them; the core reads, checks and applies them.
+"""Changes of service metadata, as the log stores them. The core parses, checks and applies them.
 
-What they say depends on nothing but themselves and the log: which ephemeral instances a node holds differs from node to
-node, so whatever depends on those (all instances of a service, whether it is there) is settled before a change is made.
+The effect of a change must depend only on the change and the log. It must not depend on ephemeral instances, because
+these differ between nodes. A condition such as "all instances of the service" is therefore resolved before the command
+is built.
 """
 
 from typing import Literal, TypeAlias
@@ -12,14 +13,14 @@ Pairs: TypeAlias = dict[str, str]
 
 
 class Selector(msgspec.Struct, frozen=True, omit_defaults=True):
-    """Which instances subscribers are shown; ``label`` has an expression."""
+    """Filter for the instances that subscribers get. ``label`` needs an expression."""
 
     type: Literal["none", "label"]
     expression: str | None = None
 
 
 class HealthChecker(msgspec.Struct, frozen=True, omit_defaults=True, rename="camel"):
-    """How the instances of a cluster are checked; the fields are those of HTTP."""
+    """Health check of the instances in a cluster. Fields such as ``path`` apply to HTTP, others to MySQL."""
 
     type: Literal["TCP", "HTTP", "MYSQL", "NONE"]
     path: str | None = None
@@ -31,7 +32,7 @@ class HealthChecker(msgspec.Struct, frozen=True, omit_defaults=True, rename="cam
 
 
 class Cluster(msgspec.Struct, frozen=True, rename="camel"):
-    """All that is said of one cluster."""
+    """All metadata of a cluster."""
 
     health_checker: HealthChecker
     healthy_check_port: int
@@ -40,7 +41,7 @@ class Cluster(msgspec.Struct, frozen=True, rename="camel"):
 
 
 class InstanceName(msgspec.Struct, frozen=True, rename="camel"):
-    """What names an instance within its service."""
+    """Key of an instance within its service."""
 
     ip: str
     port: int
@@ -48,11 +49,11 @@ class InstanceName(msgspec.Struct, frozen=True, rename="camel"):
 
 
 class _Change(msgspec.Struct, frozen=True, tag_field="change", rename="camel"):
-    """What all changes have in common."""
+    """Base of all changes."""
 
 
 class CreateService(_Change, frozen=True, tag="service.create"):
-    """A service of its own, which stays until it is deleted; refused if there is one."""
+    """Creates a service that stays until it is deleted. Refused if the service exists."""
 
     ephemeral: bool
     protect_threshold: float
@@ -61,7 +62,7 @@ class CreateService(_Change, frozen=True, tag="service.create"):
 
 
 class UpdateService(_Change, frozen=True, tag="service.update"):
-    """Replaces what is said of a service; its clusters, and its kind if it was created, stay."""
+    """Replaces the metadata of a service. Its clusters stay, and so does its type if it was created explicitly."""
 
     ephemeral: bool
     protect_threshold: float
@@ -70,55 +71,55 @@ class UpdateService(_Change, frozen=True, tag="service.update"):
 
 
 class DeleteService(_Change, frozen=True, tag="service.delete"):
-    """Removes a service with all that was said of it and its instances; refused if it has persistent ones."""
+    """Removes a service with its metadata and instances. Refused if it has persistent instances."""
 
 
 class UpdateCluster(_Change, frozen=True, tag="cluster.update"):
-    """Replaces what is said of one cluster."""
+    """Replaces the metadata of a cluster."""
 
     cluster_name: str
     cluster: Cluster
 
 
 class UpdateInstance(_Change, frozen=True, tag="instance.update", omit_defaults=True):
-    """What is said of one instance over its registrant; None leaves what was said before."""
+    """Overrides fields of an instance, whatever its client registers. None keeps the current override."""
 
     instance: InstanceName
     enabled: bool | None = None
     weight: float | None = None
     metadata: Pairs | None = None
     unset: list[Literal["enabled", "weight"]] = []
-    """Fields that are as the registrant has them, now and later. Earlier releases go by the values above."""
+    """Fields whose override is removed. Earlier releases ignore this field and use the values above."""
 
 
 class MergeMetadata(_Change, frozen=True, tag="instances.merge"):
-    """Adds pairs to what is said of instances."""
+    """Adds pairs to the overridden metadata of instances."""
 
     instances: list[InstanceName]
     metadata: Pairs
 
 
 class StripMetadata(_Change, frozen=True, tag="instances.strip"):
-    """Takes keys out of what is said of instances; what registrants say stays."""
+    """Removes keys from the overridden metadata of instances. Registered metadata stays."""
 
     instances: list[InstanceName]
     keys: list[str]
 
 
 class SetHealth(_Change, frozen=True, tag="instance.health"):
-    """Sets the health of a persistent instance; an absent one changes nothing."""
+    """Sets the health of a persistent instance. Does nothing if there is no such instance."""
 
     instance: InstanceName
     healthy: bool
 
 
 class Expire(_Change, frozen=True, tag="expire"):
-    """Drops what belonged to something that is gone, unless it was changed since it was looked at."""
+    """Drops the metadata of services and instances that no longer exist, unless it has changed since the scan."""
 
     service: int | None
-    """The revision of the service's own metadata; None leaves it."""
+    """Revision of the metadata of the service. None keeps it."""
     instances: list[tuple[str, int]]
-    """``ip:port:cluster`` and revision."""
+    """``ip:port:cluster``, and revision of the metadata."""
 
 
 Change: TypeAlias = (

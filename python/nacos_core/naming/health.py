@@ -1,8 +1,8 @@
-"""When persistent instances are checked, and when that changes their health (protocol/semantics.md section 3).
+"""Schedule and results of the health checks of persistent instances (protocol/semantics.md section 3).
 
-The time to the next check follows how long the last ones took; the first is at a random time, so that those of a node
-that starts do not come all at once. Health flips after some results in a row that are all alike, or at once where a
-result leaves no doubt, as a refused connection does.
+The interval between two checks depends on the duration of the last ones. The first check is at a random time, so that a
+node does not run all checks at once after its start. The health changes after several equal results in a row, or at
+once after a definite failure such as a refused connection.
 """
 
 import heapq
@@ -15,23 +15,23 @@ import msgspec
 
 from nacos_core import limits
 from nacos_core.naming.changes import HealthChecker, InstanceName
-from nacos_core.naming.switches import HealthPace, Switches
+from nacos_core.naming.switches import IntervalSettings, Switches
 
 Key: TypeAlias = tuple[str, str, str, str, int, str]
 """Namespace, group, service, ip, port, cluster."""
 
 
 class Verdict(Enum):
-    """What one check found."""
+    """Result of one check."""
 
     PASSED = "passed"
     FAILED = "failed"
-    FAILED_SURELY = "failed surely"
-    """Once is enough."""
+    FAILED_DEFINITELY = "failed surely"
+    """A definite failure, which changes the health at once."""
 
 
 class Target(msgspec.Struct, frozen=True, rename="camel"):
-    """A persistent instance as the core has it, and how it is to be checked."""
+    """A persistent instance of the core, and how to check it."""
 
     namespace_id: str
     group_name: str
@@ -45,46 +45,46 @@ class Target(msgspec.Struct, frozen=True, rename="camel"):
 
     @property
     def key(self) -> Key:
-        """What names it."""
+        """Unique key of the instance."""
         return self.namespace_id, self.group_name, self.service_name, self.ip, self.port, self.cluster_name
 
     @property
     def service(self) -> tuple[str, str, str]:
-        """Namespace, group and name."""
+        """Namespace, group and name of the service."""
         return self.namespace_id, self.group_name, self.service_name
 
     @property
     def name(self) -> InstanceName:
-        """As changes name it."""
+        """Name of the instance, as changes refer to it."""
         return InstanceName(self.ip, self.port, self.cluster_name)
 
 
 @dataclass(slots=True, eq=False)
 class Watched:
-    """One instance that this node checks."""
+    """An instance that this node checks."""
 
     target: Target
     round: int
     interval_ms: float
     is_passing: bool
-    alike: int = 0
-    """How many results in a row were like the last one."""
+    equal_results_count: int = 0
+    """Number of equal results in a row, including the last one."""
 
 
 _read_targets = msgspec.json.Decoder(list[Target]).decode
 _FIRST_MS: Final = (2000.0, 7000.0)
-_FLIPS_AT_ONCE: Final = 1 << 30
+_CHANGES_AT_ONCE: Final = 1 << 30
 
 
 class HealthSchedule:
-    """All instances that this node checks.
+    """All instances that this node checks, ordered by the time of their next check.
 
     Args:
-        chance: a number from 0 up to 1.
+        rng: returns a random number in [0, 1).
     """
 
-    def __init__(self, chance: Callable[[], float]) -> None:
-        self._chance = chance
+    def __init__(self, rng: Callable[[], float]) -> None:
+        self._rng = rng
         self._watched: dict[Key, Watched] = {}
         self._due: list[tuple[float, int, Watched]] = []
         self._sequence = 0
@@ -93,28 +93,28 @@ class HealthSchedule:
     def __len__(self) -> int:
         return len(self._watched)
 
-    def saw(self, targets: Iterable[Target], now: float) -> None:
-        """These are to be checked, as far as this round of looking knows."""
+    def update(self, targets: Iterable[Target], now: float) -> None:
+        """Add or update instances that the current scan found."""
         for target in targets:
             watched = self._watched.get(target.key)
             if watched is None:
                 lowest, highest = _FIRST_MS
-                first_ms = lowest + (highest - lowest) * self._chance()
+                first_ms = lowest + (highest - lowest) * self._rng()
                 watched = Watched(target, self._round, first_ms, target.healthy)
                 self._watched[target.key] = watched
                 self._schedule(watched, now)
             else:
                 watched.target, watched.round = target, self._round
 
-    def end_round(self) -> None:
-        """All were looked at: what was not seen is no concern of this node any more."""
+    def finish_scan(self) -> None:
+        """Finish a scan: drop the instances that it did not find."""
         gone = [key for key, watched in self._watched.items() if watched.round != self._round]
         for key in gone:
             del self._watched[key]
         self._round += 1
 
-    def due(self, now: float, count: int) -> list[Watched]:
-        """At most ``count`` of those to check now. Each comes back only after ``checked`` or ``skipped``."""
+    def take_due(self, now: float, count: int) -> list[Watched]:
+        """Return up to ``count`` instances to check now. ``record_result`` or ``reschedule`` schedules them again."""
         found: list[Watched] = []
         while self._due and self._due[0][0] <= now and len(found) < count:
             watched = heapq.heappop(self._due)[2]
@@ -123,32 +123,32 @@ class HealthSchedule:
         return found
 
     def next_due(self) -> float:
-        """When ``due`` has something to say; infinite if never."""
+        """Return the time of the next check; infinite if there is none."""
         return self._due[0][0] if self._due else float("inf")
 
-    def skipped(self, watched: Watched, now: float) -> None:
-        """It was not checked, and comes again after the same time."""
+    def reschedule(self, watched: Watched, now: float) -> None:
+        """Schedule an instance again that was not checked, after the same interval."""
         self._schedule(watched, now)
 
-    def checked(
+    def record_result(
         self, watched: Watched, verdict: Verdict, took_ms: float, switches: Switches, now: float
     ) -> bool | None:
-        """Takes in a result. Gives the health that the instance is to have; None: it has it, or it is too soon."""
-        pace = pace_of(watched.target.health_checker, switches)
-        smooth = pace.factor * watched.interval_ms + (1 - pace.factor) * took_ms
-        watched.interval_ms = min(max(smooth, pace.min_ms), pace.max_ms)
+        """Record a result. Return the new health if it has to change, otherwise None."""
+        settings = interval_settings(watched.target.health_checker, switches)
+        smooth = settings.factor * watched.interval_ms + (1 - settings.factor) * took_ms
+        watched.interval_ms = min(max(smooth, settings.min_ms), settings.max_ms)
         passes = verdict is Verdict.PASSED
-        watched.alike = watched.alike + 1 if passes == watched.is_passing else 1
+        watched.equal_results_count = watched.equal_results_count + 1 if passes == watched.is_passing else 1
         watched.is_passing = passes
-        if verdict is Verdict.FAILED_SURELY:
-            watched.alike = _FLIPS_AT_ONCE
+        if verdict is Verdict.FAILED_DEFINITELY:
+            watched.equal_results_count = _CHANGES_AT_ONCE
         self._schedule(watched, now)
-        if watched.target.healthy == passes or watched.alike < switches.check_times:
+        if watched.target.healthy == passes or watched.equal_results_count < switches.check_times:
             return None
         return passes
 
-    def flipped(self, watched: Watched, healthy: bool) -> None:
-        """It has been given that health."""
+    def set_health(self, watched: Watched, healthy: bool) -> None:
+        """Store the new health of an instance."""
         watched.target = msgspec.structs.replace(watched.target, healthy=healthy)
 
     def _schedule(self, watched: Watched, now: float) -> None:
@@ -157,12 +157,12 @@ class HealthSchedule:
 
 
 def read_targets(json: bytes) -> list[Target]:
-    """Those that ``Naming.checked_instances`` gives."""
+    """Decode the result of ``Naming.checked_instances``."""
     return _read_targets(json)
 
 
-def pace_of(checker: HealthChecker, switches: Switches) -> HealthPace:
-    """How often instances are checked that are checked like this."""
+def interval_settings(checker: HealthChecker, switches: Switches) -> IntervalSettings:
+    """Return the interval settings for this type of check."""
     match checker.type:
         case "HTTP":
             return switches.http_health_params
@@ -173,7 +173,11 @@ def pace_of(checker: HealthChecker, switches: Switches) -> HealthPace:
 
 
 def http_request(checker: HealthChecker, host: str) -> bytes:
-    """The request of an HTTP check (RFC 9112). ``host``: as in a URL. Headers that would break out are left out."""
+    """Build the request of an HTTP check (RFC 9112). Omit headers that could inject other ones.
+
+    Args:
+        host: the host as in a URL, with its port.
+    """
     path = checker.path or "/"
     if not path.startswith("/"):
         path = f"/{path}"
@@ -187,17 +191,17 @@ def http_request(checker: HealthChecker, host: str) -> bytes:
 
 
 def http_verdict(status_line: bytes) -> Verdict:
-    """What the first line of an answer says: 200 passes, 503 and 302 may pass over, anything else leaves no doubt."""
+    """Return the result for a status line. 200 passes, 503 and 302 may be temporary, all others are definite."""
     words = status_line.split(b" ", 2)
     if len(words) < 2 or not words[0].startswith(b"HTTP/1."):
-        return Verdict.FAILED_SURELY
+        return Verdict.FAILED_DEFINITELY
     match words[1].strip():
         case b"200":
             return Verdict.PASSED
         case b"503" | b"302":
             return Verdict.FAILED
         case _:
-            return Verdict.FAILED_SURELY
+            return Verdict.FAILED_DEFINITELY
 
 
 def _no_spaces(path: str) -> str:

@@ -1,13 +1,14 @@
-"""Which addresses may be checked: whoever registers an instance chooses where this server connects to.
+"""Protection against server-side request forgery (CWE-918): clients choose the addresses that health checks connect to.
 
-Only a parsed address is ever connected to, never a name, and only within the networks that the operator lists. Loopback
-and link-local addresses, where a machine's own services and those of its cloud answer, take a network of their own in
-that list: ``0.0.0.0/0`` does not open them (CWE-918, server-side request forgery).
+Checks connect only to IP addresses, never to names, and only in networks that the operator has listed. Loopback and
+link-local addresses need a listed network of their own: ``0.0.0.0/0`` does not include them. Internal services of the
+machine and of its cloud use these addresses.
 """
 
-from dataclasses import dataclass
 from ipaddress import IPv4Address, IPv4Network, IPv6Address, IPv6Network, ip_address, ip_network
 from typing import Final, TypeAlias
+
+import msgspec
 
 Address: TypeAlias = IPv4Address | IPv6Address
 Network: TypeAlias = IPv4Network | IPv6Network
@@ -23,30 +24,28 @@ _GUARDED: Final = tuple(
         ("fe80::/10", "a link-local address"),
     )
 )
-_NEVER: Final = tuple(
+_FORBIDDEN: Final = tuple(
     (ip_network(network), kind)
     for network, kind in (
-        ("0.0.0.0/8", "no address of a host"),
-        ("::/128", "no address of a host"),
+        ("0.0.0.0/8", "not the address of a host"),
+        ("::/128", "not the address of a host"),
         ("224.0.0.0/4", "a multicast address"),
         ("ff00::/8", "a multicast address"),
         ("255.255.255.255/32", "the broadcast address"),
     )
 )
 _TRANSLATED: Final = tuple(map(IPv6Network, ("::/96", "::ffff:0:0:0/96", "64:ff9b::/96", "64:ff9b:1::/48")))
-"""Networks whose addresses end with one of IPv4 (RFC 4291, RFC 2765, RFC 6052, RFC 8215)."""
+"""Networks whose addresses end with an IPv4 address (RFC 4291, RFC 2765, RFC 6052, RFC 8215)."""
 
 
-@dataclass(frozen=True, slots=True)
-class NotAllowed:
-    """Why an address is not connected to."""
+class NotAllowed(msgspec.Struct, frozen=True):
+    """The reason why an address must not be connected to."""
 
     reason: str
 
 
-@dataclass(frozen=True, slots=True)
-class Networks:
-    """Where instances may be checked; empty: nowhere."""
+class Networks(msgspec.Struct, frozen=True):
+    """Networks that health checks may connect to. Empty means none."""
 
     allowed: tuple[Network, ...] = ()
 
@@ -54,32 +53,32 @@ class Networks:
         return bool(self.allowed)
 
     def find(self, ip: str) -> Address | NotAllowed:
-        """The address that ``ip`` is, if it may be connected to."""
+        """Parse an IP address and check that connections to it are allowed."""
         try:
-            # What stands behind a percent sign chooses an interface, which is not for registrants to choose.
-            address = _plain(_parse(ip)) if "%" not in ip else None
+            # The part after a percent sign selects a network interface. Clients must not choose that.
+            address = _unmap_ipv4(_parse(ip)) if "%" not in ip else None
         except ValueError:
             address = None
         if address is None:
-            return NotAllowed("it is not an IP address, and names are not looked up")
-        for reached in (address, *_embedded(address)):
-            for closed, kind in _NEVER:
-                if _contains(closed, reached):
+            return NotAllowed("it is not an IP address, and names are not resolved")
+        for target in (address, *_embedded(address)):
+            for closed, kind in _FORBIDDEN:
+                if _contains(closed, target):
                     return NotAllowed(f"it is {kind}")
-            within = [network for network in self.allowed if _contains(network, reached)]
+            matching = [network for network in self.allowed if _contains(network, target)]
             for guarded, kind in _GUARDED:
-                if _contains(guarded, reached) and not any(_is_part(network, guarded) for network in within):
-                    return NotAllowed(f"it is {kind}, and no network of these is listed")
+                if _contains(guarded, target) and not any(_is_part(network, guarded) for network in matching):
+                    return NotAllowed(f"it is {kind}, which needs a listed network of its own")
         if not any(_contains(network, address) for network in self.allowed):
-            return NotAllowed("it is in none of the networks that are listed")
+            return NotAllowed("it is in none of the listed networks")
         return address
 
 
 def parse_networks(text: str) -> Networks:
-    """Networks by commas, ``any`` for all of them.
+    """Parse a comma-separated list of networks. ``any`` stands for all networks.
 
     Raises:
-        ValueError: names what is no network.
+        ValueError: an item is not a network.
     """
     names = [name.strip() for name in text.split(",") if name.strip()]
     found: list[Network] = []
@@ -88,25 +87,27 @@ def parse_networks(text: str) -> Networks:
             try:
                 found.append(ip_network(each))
             except ValueError:
-                raise ValueError(f"must be networks as 10.0.0.0/8, by commas, or any: {name!r} is none") from None
+                raise ValueError(
+                    f"must be any, or networks such as 10.0.0.0/8, separated by commas; {name!r} is no network"
+                ) from None
     return Networks(tuple(found))
 
 
 def _parse(ip: str) -> Address:
-    """An IPv6 address may stand in brackets, as some clients register it."""
+    """Parse an address. Some clients register IPv6 addresses in brackets."""
     return IPv6Address(ip[1:-1]) if ip.startswith("[") and ip.endswith("]") else ip_address(ip)
 
 
 def _embedded(address: Address) -> list[IPv4Address]:
-    """The IPv4 addresses in an IPv6 address that a translator or a tunnel on the way may connect to."""
+    """Return the IPv4 addresses inside an IPv6 address, to which a translator or tunnel may connect."""
     if isinstance(address, IPv4Address) or address.is_loopback:
         return []
     found = [IPv4Address(int(address) & 0xFFFF_FFFF)] if any(address in each for each in _TRANSLATED) else []
     return [each for each in (*found, address.sixtofour, *(address.teredo or ())) if each is not None]
 
 
-def _plain(address: Address) -> Address:
-    """``::ffff:127.0.0.1`` is connected to as ``127.0.0.1``, so it counts as that."""
+def _unmap_ipv4(address: Address) -> Address:
+    """Convert ``::ffff:127.0.0.1`` to ``127.0.0.1``: the system connects to the IPv4 address."""
     mapped = address.ipv4_mapped if isinstance(address, IPv6Address) else None
     return address if mapped is None else mapped
 

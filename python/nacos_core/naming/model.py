@@ -1,4 +1,4 @@
-"""Instances and services as Python programs see them; on the wire they have the names of the protocol."""
+"""Instances and services, as Python programs see them. The JSON names are those of the protocol."""
 
 import msgspec
 
@@ -7,13 +7,20 @@ DEFAULT_GROUP = "DEFAULT_GROUP"
 DEFAULT_CLUSTER = "DEFAULT"
 
 
+def short_repr(value: msgspec.Struct, *names: str) -> str:
+    """Return the name of the class with some fields. Fields with their default value are omitted."""
+    fields = {field.name: field.default for field in msgspec.structs.fields(value)}
+    shown = [f"{name}={found!r}" for name in names if (found := getattr(value, name)) != fields[name]]
+    return f"{type(value).__name__}({', '.join(shown)})"
+
+
 class Instance(msgspec.Struct, frozen=True, kw_only=True, rename="camel"):
-    """One address that offers a service."""
+    """An address that offers a service."""
 
     ip: str
     port: int
     weight: float = 1.0
-    """0 to 10000; clients pick at random in proportion to it, 0 gets nothing."""
+    """0 to 10000. Clients select instances at random, in proportion to their weight. 0 means no requests."""
     healthy: bool = True
     enabled: bool = True
     ephemeral: bool = True
@@ -21,23 +28,31 @@ class Instance(msgspec.Struct, frozen=True, kw_only=True, rename="camel"):
     metadata: dict[str, str] = msgspec.field(default_factory=dict)
     instance_id: str | None = None
 
+    def __repr__(self) -> str:  # without the metadata, which may contain passwords
+        return short_repr(self, "ip", "port", "cluster", "weight", "healthy", "enabled", "ephemeral")
+
 
 class Service(msgspec.Struct, frozen=True, kw_only=True, rename="camel"):
-    """A service as it is now."""
+    """A service with its current instances."""
 
     name: str
     group: str = msgspec.field(name="groupName")
     clusters: str
     hosts: tuple[Instance, ...]
     last_ref_time: int
-    """Grows with every change, in milliseconds."""
+    """Time of the last change in milliseconds. It increases with every change."""
+    is_stale: bool = False
+    """A client got no response and returned its cached version. Always False for a service of ``node.naming``."""
+
+    def __repr__(self) -> str:
+        return f"{short_repr(self, 'name', 'group', 'is_stale')[:-1]}, hosts=<{len(self.hosts)} instances>)"
 
 
 class ServicePage(msgspec.Struct, frozen=True):
-    """One page of the names of a group's services."""
+    """A page of the service names in a group."""
 
     count: int
-    """Of all pages together."""
+    """Number of services on all pages."""
     names: list[str]
 
 

@@ -1,7 +1,7 @@
-"""What operators set for all nodes at once, by name (protocol/semantics.md section 3, "Switches").
+"""Switches: settings that operators change for all nodes at once (protocol/semantics.md section 3, "Switches").
 
-The names, kinds and defaults are those of the protocol. Those that this server does not follow are kept and shown all
-the same, so that scripts which set them go on working; ``FOLLOWED`` are those that change what it does.
+Names, types and defaults are those of the protocol. ``SUPPORTED`` lists the switches that have an effect here. The
+others are only stored and shown, so that existing scripts keep working.
 """
 
 from collections.abc import Mapping
@@ -13,8 +13,8 @@ from nacos_core import limits
 from nacos_core.errors import DECODING_ERRORS
 
 
-class HealthPace(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
-    """How the time between two checks follows how long they take."""
+class IntervalSettings(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
+    """How the interval between two checks depends on their duration."""
 
     max_ms: int = msgspec.field(name="max")
     min_ms: int = msgspec.field(name="min")
@@ -29,35 +29,35 @@ class HealthPace(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
 
 
 class Switches(msgspec.Struct, frozen=True, rename="camel", kw_only=True):
-    """All of them as they are now."""
+    """The current value of all switches."""
 
     name: str | None = None
     masters: str | None = None
     default_push_cache_millis: int = 10_000
-    """How long clients rely on a list before they ask again."""
+    """How long clients use a list of instances before they query it again."""
     client_beat_interval: int = 5000
     default_cache_millis: int = 3000
     distro_threshold: float = 0.7
     health_check_enabled: bool = True
     """Whether persistent instances are checked."""
     auto_change_health_check_enabled: bool = True
-    """Whether what the checks find changes anything."""
+    """Whether the results of checks change the health of instances."""
     distro_enabled: bool = True
     enable_standalone: bool = True
     push_enabled: bool = True
-    """Whether subscribers are told of changes; later, if not now."""
+    """Whether changes are pushed to subscribers. While False, changes are collected and pushed later."""
     check_times: int = 3
-    """Results in a row that flip the health of an instance."""
-    http_health_params: HealthPace = HealthPace(max_ms=5000, min_ms=500, factor=0.85)
-    tcp_health_params: HealthPace = HealthPace(max_ms=5000, min_ms=1000, factor=0.75)
-    mysql_health_params: HealthPace = HealthPace(max_ms=3000, min_ms=2000, factor=0.65)
+    """Equal results in a row that change the health of an instance."""
+    http_health_params: IntervalSettings = IntervalSettings(max_ms=5000, min_ms=500, factor=0.85)
+    tcp_health_params: IntervalSettings = IntervalSettings(max_ms=5000, min_ms=1000, factor=0.75)
+    mysql_health_params: IntervalSettings = IntervalSettings(max_ms=3000, min_ms=2000, factor=0.65)
     incremental_list: list[str] = []
     server_status_synchronization_period_millis: int = 2000
     service_status_synchronization_period_millis: int = 5000
     disable_add_ip: bool = msgspec.field(default=False, name="disableAddIP")
     send_beat_only: bool = False
     light_beat_enabled: bool = True
-    """Whether clients may leave out the instance in their beats."""
+    """Whether clients may omit the instance in their heartbeats."""
     limited_url_map: dict[str, int] = {}
     distro_server_expired_millis: int = 10_000
     push_go_version: str = "0.1.0"
@@ -67,12 +67,12 @@ class Switches(msgspec.Struct, frozen=True, rename="camel", kw_only=True):
     push_c_sharp_version: str = msgspec.field(default="0.9.0", name="pushCSharpVersion")
     enable_authentication: bool = False
     overridden_server_status: str | None = None
-    """What ``operator/metrics`` says instead of UP."""
+    """Status that ``operator/metrics`` returns instead of UP."""
     default_instance_ephemeral: bool = True
-    """The kind of instances that are registered over HTTP without a word of it."""
+    """Whether instances are ephemeral if an HTTP registration does not set it."""
 
 
-FOLLOWED: Final = (
+SUPPORTED: Final = (
     "pushCacheMillis",
     "clientBeatInterval",
     "lightBeatEnabled",
@@ -111,7 +111,7 @@ _FIELDS: Final = {
     "overriddenServerStatus": "overridden_server_status",
     "defaultInstanceEphemeral": "default_instance_ephemeral",
 }
-"""What an entry sets."""
+"""Field of ``Switches`` by name of the switch."""
 _RANGES: Final[Mapping[str, tuple[float, float]]] = {
     "default_push_cache_millis": (limits.PUSH_CACHE_MS_MIN, limits.SWITCH_MS_MAX),
     "client_beat_interval": (limits.BEAT_INTERVAL_MS_MIN, limits.SWITCH_MS_MAX),
@@ -123,15 +123,15 @@ _RANGES: Final[Mapping[str, tuple[float, float]]] = {
 }
 
 
-def with_entry(switches: Switches, entry: str, value: str) -> Switches:
-    """The switches after one of them was set as a script writes it: numbers and flags as texts, the rest as JSON.
+def with_switch(switches: Switches, entry: str, value: str) -> Switches:
+    """Return the switches after setting one of them. Numbers and flags are plain text, other types are JSON.
 
     Raises:
-        ValueError: names the entry that there is not, or says what its value has to be.
+        ValueError: there is no such switch, or the value is invalid.
     """
     field = _FIELDS.get(entry)
     if field is None:
-        raise ValueError(f"there is no switch {entry!r}, but: {', '.join(sorted(_FIELDS))}")
+        raise ValueError(f"there is no switch {entry!r}; known switches: {', '.join(sorted(_FIELDS))}")
     kind = _kind_of(field)
     try:
         parsed = _parse(field, kind, value)
@@ -139,7 +139,7 @@ def with_entry(switches: Switches, entry: str, value: str) -> Switches:
         raise ValueError(f"switch {entry}: {error}") from None
     lowest, highest = _RANGES.get(field, (float("-inf"), float("inf")))
     if isinstance(parsed, int | float) and not lowest <= parsed <= highest:
-        raise ValueError(f"switch {entry}: {value} is not from {lowest} to {highest}")
+        raise ValueError(f"switch {entry}: must be from {lowest} to {highest}, got {value}")
     return msgspec.structs.replace(switches, **{field: parsed})
 
 
@@ -158,8 +158,8 @@ def _parse(field: str, kind: Any, value: str) -> Any:
 
 
 def _url_map(value: str) -> dict[str, int]:
-    """``path:status,path:status``."""
+    """Parse ``path:status,path:status``."""
     pairs = [pair.rpartition(":") for pair in value.split(",") if pair.strip()]
     if not all(path and status.strip().isdigit() for path, _, status in pairs):
-        raise ValueError("must be paths with a status each, as /a:404,/b:503")
+        raise ValueError("must be paths with a status, such as /a:404,/b:503")
     return {path.strip(): int(status) for path, _, status in pairs}

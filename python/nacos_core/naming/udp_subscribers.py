@@ -1,12 +1,13 @@
-"""1.x clients that are told of changes by UDP (protocol/semantics.md section 3, "UDP push").
+"""Subscriptions of 1.x clients that get changes over UDP (protocol/semantics.md section 3, "UDP push").
 
-A subscription ends three minutes after the last list call. A datagram that is not acknowledged within ten seconds is
-sent once more and then given up: the client polls anyway.
+A subscription expires three minutes after the last list request. A datagram without acknowledgement is sent once more
+after ten seconds, and then dropped: these clients poll anyway.
 """
 
 import heapq
-from dataclasses import dataclass
 from typing import TypeAlias
+
+import msgspec
 
 from nacos_core import limits
 
@@ -14,20 +15,18 @@ ServiceKey: TypeAlias = tuple[str, str, str]
 Address: TypeAlias = tuple[str, int]
 
 
-@dataclass(frozen=True, slots=True)
-class Subscriber:
-    """Where to send, and which clusters it wants."""
+class Subscriber(msgspec.Struct, frozen=True):
+    """Address of a client, and the clusters that it subscribed to."""
 
     address: Address
     clusters: str
     agent: str = ""
-    """Kind and version, as the client has them."""
+    """Type and version of the client, as it reports them."""
     user: str | None = None
-    """On whose behalf; None: authentication is off."""
+    """User of the subscription. None: authentication is off."""
 
 
-@dataclass(slots=True, eq=False)
-class _Sent:
+class _Sent(msgspec.Struct, eq=False):
     address: Address
     stamp: int
     datagram: bytes
@@ -36,7 +35,7 @@ class _Sent:
 
 
 class UdpSubscribers:
-    """Who subscribed by UDP, and which datagrams wait for their acknowledgement."""
+    """Subscriptions over UDP, and datagrams that are not acknowledged yet."""
 
     def __init__(self) -> None:
         self._by_service: dict[ServiceKey, dict[Subscriber, float]] = {}
@@ -51,7 +50,7 @@ class UdpSubscribers:
     def subscribe(
         self, key: ServiceKey, address: Address, clusters: str, now: float, agent: str = "", user: str | None = None
     ) -> None:
-        """A list call with a UDP port; beyond the limit it is ignored, which leaves the client to polling."""
+        """Add or renew a subscription. Ignore it if there are too many: the client then relies on polling."""
         subscribers = self._by_service.setdefault(key, {})
         subscriber = Subscriber(address, clusters, agent, user)
         if subscriber not in subscribers:
@@ -61,11 +60,11 @@ class UdpSubscribers:
         subscribers[subscriber] = now + limits.UDP_SUBSCRIPTION_SECONDS
 
     def of(self, key: ServiceKey, now: float) -> list[Subscriber]:
-        """Who is to be told of a change of this service."""
+        """Return the subscribers of a service."""
         return [subscriber for subscriber, ends_at in self._by_service.get(key, {}).items() if ends_at > now]
 
     def expire(self, now: float) -> None:
-        """Forgets subscriptions that were not renewed."""
+        """Remove subscriptions that were not renewed."""
         for key in list(self._by_service):
             subscribers = self._by_service[key]
             ended = [subscriber for subscriber, ends_at in subscribers.items() if ends_at <= now]
@@ -75,40 +74,40 @@ class UdpSubscribers:
             if not subscribers:
                 del self._by_service[key]
 
-    def sent(self, address: Address, stamp: int, datagram: bytes, now: float) -> None:
-        """A datagram has gone out; ``stamp`` is what its acknowledgement repeats."""
+    def record_sent(self, address: Address, stamp: int, datagram: bytes, now: float) -> None:
+        """Record a datagram that was sent. Its acknowledgement repeats ``stamp``."""
         self._await(_Sent(address, stamp, datagram, now + limits.UDP_ACK_TIMEOUT_SECONDS, False))
 
-    def acknowledged(self, address: Address, stamp: int) -> None:
-        """The client has it."""
-        sent = self._awaited.pop((address, stamp), None)
-        if sent is not None:
-            sent.ends_at = float("inf")
+    def record_ack(self, address: Address, stamp: int) -> None:
+        """Record an acknowledgement."""
+        record_sent = self._awaited.pop((address, stamp), None)
+        if record_sent is not None:
+            record_sent.ends_at = float("inf")
 
-    def due(self, now: float) -> list[tuple[Address, bytes]]:
-        """Datagrams to send once more, now."""
+    def take_due(self, now: float) -> list[tuple[Address, bytes]]:
+        """Return the datagrams to send again now."""
         again: list[tuple[Address, bytes]] = []
         while self._deadlines and self._deadlines[0][0] <= now:
-            ends_at, _, sent = heapq.heappop(self._deadlines)
-            if sent.ends_at != ends_at:
+            ends_at, _, record_sent = heapq.heappop(self._deadlines)
+            if record_sent.ends_at != ends_at:
                 continue
-            del self._awaited[sent.address, sent.stamp]
-            if not sent.is_resend:
-                again.append((sent.address, sent.datagram))
+            del self._awaited[record_sent.address, record_sent.stamp]
+            if not record_sent.is_resend:
+                again.append((record_sent.address, record_sent.datagram))
                 ends_at = now + limits.UDP_ACK_TIMEOUT_SECONDS
-                self._await(_Sent(sent.address, sent.stamp, sent.datagram, ends_at, True))
+                self._await(_Sent(record_sent.address, record_sent.stamp, record_sent.datagram, ends_at, True))
         return again
 
     def next_deadline(self) -> float:
-        """When ``due`` may have something to say; infinite if never."""
+        """Return the earliest time at which ``take_due`` may return something; infinite if there is none."""
         while self._deadlines and self._deadlines[0][2].ends_at != self._deadlines[0][0]:
             heapq.heappop(self._deadlines)
         return self._deadlines[0][0] if self._deadlines else float("inf")
 
-    def _await(self, sent: _Sent) -> None:
-        before = self._awaited.get((sent.address, sent.stamp))
+    def _await(self, record_sent: _Sent) -> None:
+        before = self._awaited.get((record_sent.address, record_sent.stamp))
         if before is not None:
             before.ends_at = float("inf")
-        self._awaited[sent.address, sent.stamp] = sent
+        self._awaited[record_sent.address, record_sent.stamp] = record_sent
         self._sequence += 1
-        heapq.heappush(self._deadlines, (sent.ends_at, self._sequence, sent))
+        heapq.heappush(self._deadlines, (record_sent.ends_at, self._sequence, record_sent))

@@ -1,1 +1,1 @@
-"""When to push what to whom. Pure: no trio, no IO, no clock; ``drivers.push`` carries it out."""
+"""Schedule and retries of pushes. Pure: no trio, no IO, no clock; ``drivers.push`` sends them."""

@@ -1,13 +1,14 @@
-"""What watchers of patterns are told, and in which words (protocol/grpc.md sections 4.1 and 5.1).
+"""Messages to clients that watch a pattern (protocol/grpc.md sections 4.1 and 5.1).
 
-A watcher gets what there is in batches, each once the one before is acknowledged, then, if it waited for the first
-list, that this was all. After that it is told of each thing that comes or goes. Whether something is there is looked
-up when it is told, so that the last word is always true.
+A client first gets a list of the matching keys in batches. Each batch follows after the acknowledgement of the previous
+one. The first list ends with a "finished" message. Then the client gets a message for each key that is created or
+removed. Every message reads the current state when it is sent, so the last message is always correct.
 """
 
 from collections.abc import Callable, Sequence
-from dataclasses import dataclass
 from typing import Final, TypeAlias
+
+import msgspec
 
 Key: TypeAlias = tuple[str, str, str]
 """Namespace, group, name."""
@@ -19,41 +20,40 @@ DIFFERENCE: Final = "FUZZY_WATCH_DIFF_SYNC_NOTIFY"
 FINISHED: Final = "FINISH_FUZZY_WATCH_INIT_NOTIFY"
 
 
-@dataclass(frozen=True, slots=True)
-class Words:
-    """How one module says it."""
+class WatchMessages(msgspec.Struct, frozen=True):
+    """Message names and formats of one module."""
 
     module: str
     sync_request: str
     change_request: str
     batch_count: int
     describe: Callable[[Key, bool], Fields]
-    """One thing in a batch; True: it is there."""
+    """Builds the entry of a key in a batch. True: the key exists."""
     change: Callable[[Key, bool], Fields]
-    """One thing that came or went."""
+    """Builds the message about a key that was created or removed."""
 
 
 class Sync:
-    """One list on its way to one watcher."""
+    """State of a list that is being sent to a client."""
 
-    def __init__(self, words: Words, pattern: str, keys: Sequence[Key], *, is_initial: bool) -> None:
-        self._words = words
+    def __init__(self, messages: WatchMessages, pattern: str, keys: Sequence[Key], *, is_initial: bool) -> None:
+        self._messages = messages
         self._pattern = pattern
-        self._batches = [keys[at : at + words.batch_count] for at in range(0, len(keys), words.batch_count)]
+        self._batches = [keys[at : at + messages.batch_count] for at in range(0, len(keys), messages.batch_count)]
         self._is_initial = is_initial
         self._sent_count = 0
 
     @property
     def is_done(self) -> bool:
-        """All was acknowledged."""
+        """Whether the client has acknowledged all messages."""
         return self._sent_count == len(self._batches) + self._is_initial
 
-    def acknowledged(self) -> None:
-        """The next one may follow."""
+    def advance(self) -> None:
+        """Continue with the next message after an acknowledgement."""
         self._sent_count += 1
 
     def message(self, is_present: Callable[[Key], bool]) -> Fields:
-        """What is to be sent now; the same again if it was not acknowledged."""
+        """Build the current message. Without an acknowledgement it is sent again."""
         count = len(self._batches)
         if self._sent_count == count:
             return {
@@ -66,7 +66,7 @@ class Sync:
         return {
             "groupKeyPattern": self._pattern,
             "syncType": INITIAL if self._is_initial else DIFFERENCE,
-            "contexts": [self._words.describe(key, is_present(key)) for key in batch],
+            "contexts": [self._messages.describe(key, is_present(key)) for key in batch],
             "totalBatch": count,
             "currentBatch": self._sent_count + 1,
         }
@@ -93,9 +93,9 @@ def _group_key(key: Key) -> str:
     return f"{data_id}+{group}+{namespace}"
 
 
-SERVICES: Final = Words(
+SERVICES: Final = WatchMessages(
     "naming", "NamingFuzzyWatchSyncRequest", "NamingFuzzyWatchChangeNotifyRequest", 10, _service, _service_change
 )
-CONFIGS: Final = Words(
+CONFIGS: Final = WatchMessages(
     "config", "ConfigFuzzyWatchSyncRequest", "ConfigFuzzyWatchChangeNotifyRequest", 20, _config, _config_change
 )

@@ -1,4 +1,4 @@
-"""Asks clients to connect anew, elsewhere or here (protocol/grpc.md section 2.1)."""
+"""Requests to clients to reconnect, to a given server or to any (protocol/grpc.md section 2.1)."""
 
 from collections.abc import Iterable
 from typing import TYPE_CHECKING
@@ -13,12 +13,18 @@ class _Reset(msgspec.Struct, omit_defaults=True, rename="camel"):
     connection_id: str
     server_ip: str | None = None
     server_port: str | None = None
-    """Digits as a text: clients read it as one."""
+    """Port as text, because clients expect a string."""
 
 
-def ask_to_leave(hub: "Hub", clients: Iterable[tuple[int, str]], address: str) -> None:
-    """Has clients, as ``Connections.clients`` gives them, go to ``ip:port``; "": wherever they like."""
+def ask_to_reconnect(hub: "Hub", clients: Iterable[tuple[int, str]], address: str) -> None:
+    """Ask clients to reconnect. Their instances stay listed meanwhile.
+
+    Args:
+        clients: connections and their ids, from ``Connections.clients``.
+        address: the new server as ``ip:port``, or empty to let clients choose.
+    """
     ip, _, port = address.rpartition(":")
     for connection, connection_id in clients:
         fields = msgspec.json.encode(_Reset(connection_id, ip or None, port or None))
+        hub.distro.expect_move(connection)
         hub.connections.push(connection, "ConnectResetRequest", "internal", fields)

@@ -1,7 +1,9 @@
-"""When a changed service is pushed: the first change at once, what follows within the merge time as one.
+"""Merges the pushes of services that change often.
 
-A new subscription is always pushed to its connection, once the merge time is over: the client got the list with its
-answer just now, and if a push to all subscribers comes meanwhile, that one serves.
+The first change of a service is pushed at once. Later changes within the merge time are pushed together at its end.
+
+After a new subscription, its connection gets one push at the end of the merge time. It already has the list from the
+response, so a push to all subscribers in the meantime replaces that push.
 """
 
 import heapq
@@ -12,49 +14,49 @@ ServiceKey: TypeAlias = tuple[str, str, str]
 
 
 class PushSchedule:
-    """The services that changed lately, and the subscriptions that are new."""
+    """Services that changed within the merge time, and new subscriptions."""
 
     def __init__(self, merge_seconds: float) -> None:
         self._merge_seconds = merge_seconds
         self._windows: dict[ServiceKey, _Window] = {}
         self._deadlines: list[tuple[float, ServiceKey]] = []
 
-    def changed(self, key: ServiceKey, now: float) -> bool:
-        """A service changed; true if it is to be pushed to all its subscribers right now."""
+    def record_change(self, key: ServiceKey, now: float) -> bool:
+        """Record a change of a service. Return True if it must be pushed to all subscribers now."""
         window = self._windows.get(key)
-        if window is not None and window.is_quiet:
+        if window is not None and window.delays_changes:
             window.is_dirty = True
             return False
         self._open(key, now)
         return True
 
-    def subscribed(self, connection: int, key: ServiceKey, now: float) -> None:
-        """A connection has subscribed."""
+    def record_subscription(self, connection: int, key: ServiceKey, now: float) -> None:
+        """Record a new subscription."""
         window = self._windows.get(key)
         if window is None:
             window = self._open(key, now)
-            window.is_quiet = False
-        window.newcomers[connection] = None
+            window.delays_changes = False
+        window.subscribers[connection] = None
 
-    def due(self, now: float) -> tuple[list[ServiceKey], list[tuple[int, ServiceKey]]]:
-        """What is to be pushed now: services to all their subscribers, and services to one connection each."""
+    def take_due(self, now: float) -> tuple[list[ServiceKey], list[tuple[int, ServiceKey]]]:
+        """Return the pushes that are due: services for all subscribers, and services for one connection each."""
         to_all: list[ServiceKey] = []
         to_one: list[tuple[int, ServiceKey]] = []
         while self._deadlines and self._deadlines[0][0] <= now:
             ends_at, key = heapq.heappop(self._deadlines)
             window = self._windows.get(key)
             if window is None or window.ends_at != ends_at:
-                continue  # a later window has taken its place
+                continue  # a newer window has replaced this one
             del self._windows[key]
             if window.is_dirty:
                 to_all.append(key)
                 self._open(key, now)
             else:
-                to_one.extend((connection, key) for connection in window.newcomers)
+                to_one.extend((connection, key) for connection in window.subscribers)
         return to_all, to_one
 
     def next_deadline(self) -> float:
-        """When ``due`` may have something to say; infinite if never."""
+        """Return the earliest time at which ``take_due`` may return something; infinite if there is none."""
         return self._deadlines[0][0] if self._deadlines else float("inf")
 
     def _open(self, key: ServiceKey, now: float) -> "_Window":
@@ -64,13 +66,13 @@ class PushSchedule:
 
 
 class _Window:
-    """The merge time of one service."""
+    """Merge time of one service."""
 
-    __slots__ = ("ends_at", "is_dirty", "is_quiet", "newcomers")
+    __slots__ = ("delays_changes", "ends_at", "is_dirty", "subscribers")
 
     def __init__(self, ends_at: float) -> None:
         self.ends_at = ends_at
-        self.is_quiet = True
-        """It began with a push to all; one that began with a subscription does not hold back the first change."""
+        self.delays_changes = True
+        """Whether changes wait for the end. If a subscription opened the window, the first change is pushed at once."""
         self.is_dirty = False
-        self.newcomers: dict[int, None] = {}
+        self.subscribers: dict[int, None] = {}

@@ -1,42 +1,41 @@
-"""Pushes that wait for their acknowledgement, and those that are to be tried again."""
+"""Tracks acknowledgements of pushes, and schedules retries."""
 
 import heapq
 from collections.abc import Callable
-from dataclasses import dataclass
 from typing import Generic, TypeVar
 
-from nacos_core.push.figures import PushFigures
+import msgspec
+
+from nacos_core.push.metrics import PushMetrics
 
 Key = TypeVar("Key")
 
 
-@dataclass(slots=True, eq=False)
-class _Awaited(Generic[Key]):
+class _Awaited(msgspec.Struct, Generic[Key], eq=False):
     connection: int
     key: Key
     tries: int
     request_id: int | None
-    """None: failed, and waits to be tried again."""
+    """None: the push failed and waits for its retry."""
     sent_at: float
     ends_at: float
 
 
-@dataclass(frozen=True, slots=True)
-class Due(Generic[Key]):
-    """What ``PushTracker.due`` found."""
+class Due(msgspec.Struct, Generic[Key], frozen=True):
+    """Result of ``PushTracker.take_due``."""
 
     retries: list[tuple[int, Key]]
     given_up: list[int]
-    """Connections that did not acknowledge after the last try."""
+    """Connections whose last attempt was not acknowledged."""
 
 
 class PushTracker(Generic[Key]):
-    """One push for each connection and key: a newer one takes the place of an older one.
+    """Pushes that wait for an acknowledgement or a retry. Each connection has at most one push per key.
 
     Args:
-        ack_timeout_seconds: how long the client has to acknowledge.
-        retry_seconds: how long to wait after the n-th try has failed.
-        tries_max: after so many tries the connection is given up; None: never.
+        ack_timeout_seconds: time that clients have to acknowledge.
+        retry_seconds: returns the delay after the n-th failed attempt.
+        tries_max: number of attempts before the connection is given up. None: no limit.
     """
 
     def __init__(
@@ -53,10 +52,13 @@ class PushTracker(Generic[Key]):
         self._by_request: dict[tuple[int, int], _Awaited[Key]] = {}
         self._deadlines: list[tuple[float, int, _Awaited[Key]]] = []
         self._sequence = 0
-        self.figures = PushFigures()
+        self.metrics = PushMetrics()
 
-    def sent(self, connection: int, request_id: int, key: Key, now: float, *, is_retry: bool = False) -> None:
-        """A push has gone out."""
+    def __len__(self) -> int:
+        return len(self._by_request)
+
+    def record_sent(self, connection: int, request_id: int, key: Key, now: float, *, is_retry: bool = False) -> None:
+        """Record a push that was sent."""
         awaited_by_key = self._by_connection.setdefault(connection, {})
         before = awaited_by_key.get(key)
         tries = before.tries + 1 if is_retry and before is not None else 1
@@ -67,20 +69,20 @@ class PushTracker(Generic[Key]):
         self._by_request[connection, request_id] = awaited
         self._wait(awaited)
 
-    def acknowledged(self, connection: int, request_id: int, succeeded: bool, now: float) -> Key | None:
-        """The client answered: the key that it was pushed. None: it is none of these pushes."""
+    def record_response(self, connection: int, request_id: int, succeeded: bool, now: float) -> Key | None:
+        """Record the response of a client. Return the key of the push, or None if this tracker did not send it."""
         awaited = self._by_request.pop((connection, request_id), None)
         if awaited is None:
             return None
         if succeeded:
-            self.figures.acknowledged(now - awaited.sent_at)
+            self.metrics.record_ack(now - awaited.sent_at)
             self._forget(awaited)
         else:
             self._fail(awaited, now)
         return awaited.key
 
-    def due(self, now: float) -> Due[Key]:
-        """Pushes to try again (report each with ``sent`` or ``dropped``), and connections to give up."""
+    def take_due(self, now: float) -> Due[Key]:
+        """Return pushes to retry and connections to give up. Report each retry with ``record_sent`` or ``drop``."""
         retries: list[tuple[int, Key]] = []
         given_up: list[int] = []
         while self._deadlines and self._deadlines[0][0] <= now:
@@ -91,31 +93,31 @@ class PushTracker(Generic[Key]):
                 self._fail(awaited, now)
             elif self._is_last_try(awaited):
                 given_up.append(awaited.connection)
-                self.gone(awaited.connection)
+                self.drop_connection(awaited.connection)
             else:
                 awaited.ends_at = float("inf")
                 retries.append((awaited.connection, awaited.key))
         return Due(retries, given_up)
 
-    def dropped(self, connection: int, key: Key) -> None:
-        """It is not to be pushed any more: unsubscribed, or the connection has gone."""
+    def drop(self, connection: int, key: Key) -> None:
+        """Stop tracking a push, because the client unsubscribed or disconnected."""
         awaited = self._by_connection.get(connection, {}).get(key)
         if awaited is not None:
             self._forget(awaited)
 
-    def gone(self, connection: int) -> None:
-        """The connection closed."""
+    def drop_connection(self, connection: int) -> None:
+        """Stop tracking all pushes to a closed connection."""
         for awaited in self._by_connection.pop(connection, {}).values():
             self._cancel(awaited)
 
     def next_deadline(self) -> float:
-        """When ``due`` may have something to say; infinite if never."""
+        """Return the earliest time at which ``take_due`` may return something; infinite if there is none."""
         while self._deadlines and self._deadlines[0][2].ends_at != self._deadlines[0][0]:
             heapq.heappop(self._deadlines)
         return self._deadlines[0][0] if self._deadlines else float("inf")
 
     def _fail(self, awaited: "_Awaited[Key]", now: float) -> None:
-        self.figures.failed()
+        self.metrics.record_failure()
         self._cancel(awaited)
         awaited.request_id = None
         awaited.ends_at = now if self._is_last_try(awaited) else now + self._retry_seconds(awaited.tries)

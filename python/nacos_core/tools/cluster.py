@@ -1,92 +1,98 @@
-"""``python -m nacos_core cluster``: who the members are, and how they are changed."""
+"""``python -m nacos_core cluster``: show and change the members of a cluster."""
 
 import argparse
-import os
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
 from nacos_core.config.rules import DEFAULT_NAMESPACE
-from nacos_core.tools import remote
+from nacos_core.tools import recover, remote
 from nacos_core.tools.parser import Parser
-from nacos_core.tools.remote import DONE, administer, say, say_json, say_table
+from nacos_core.tools.remote import DONE, administer, print_json, print_line, print_table
 
 if TYPE_CHECKING:
     from nacos_core.client.admin import Admin
 
 MEMBER_PATH = "/nacos/v3/admin/core/cluster/member"
 PATIENCE_SECONDS = 10.0
-"""A member that is taken in is asked first, and the log has to say so."""
+"""The server contacts a new member and commits the change before it responds."""
 
 
 def build_parser() -> Parser:
-    """One subcommand for each thing that can be done."""
-    epilog = f"{remote.EPILOG} NACOS_CORE_ADMIN_PASSWORD is the password of nacos where no other is given."
+    """Build a parser with one subcommand per operation."""
     parser = Parser(
         prog="nacos-core cluster",
-        description="Shows and changes the members of a running cluster, through any of them.",
-        epilog=epilog,
+        description="Show and change the members of a running cluster. Any member can be the server.",
+        epilog=remote.ADMIN_EPILOG,
     )
     common = remote.server_options(PATIENCE_SECONDS)
-    commands = parser.add_subparsers(dest="command", required=True, metavar="list|add|remove|transfer")
+    commands = parser.add_subparsers(dest="command", required=True, metavar="list|add|remove|transfer|recover")
 
     def command(name: str, help: str) -> argparse.ArgumentParser:
-        return commands.add_parser(name, parents=[common], help=help, description=help, epilog=epilog)
+        return commands.add_parser(name, parents=[common], help=help, description=help, epilog=remote.ADMIN_EPILOG)
 
-    command("list", "the members, who leads, and how far behind each is")
-    add = command("add", "take in an empty node, or give a learner its vote")
-    add.add_argument("member", metavar="HOST:PORT", help="where it waits; it was started with --join or --cluster")
-    command("remove", "take out a member for good").add_argument("member", metavar="ID|HOST:PORT")
-    transfer = command("transfer", "have another voter lead")
-    transfer.add_argument("member", metavar="ID|HOST:PORT", nargs="?", default="", help="the best one if left out")
+    command("list", "list the members, the leader, and the replication lag of each member")
+    add = command("add", "add an empty node, or promote a learner to voter")
+    add.add_argument(
+        "member", metavar="HOST:PORT", help="address of the node, which was started with --join or --cluster"
+    )
+    command("remove", "remove a member permanently").add_argument("member", metavar="ID|HOST:PORT")
+    transfer = command("transfer", "transfer leadership to another voter")
+    transfer.add_argument(
+        "member", metavar="ID|HOST:PORT", nargs="?", default="", help="new leader (default: the most up-to-date voter)"
+    )
+    help = "make a new cluster from one survivor after a majority was lost for good"
+    recover.add_arguments(
+        commands.add_parser("recover", help=help, description=recover.DESCRIPTION, epilog=recover.EPILOG)
+    )
     return parser
 
 
 def main(arguments: list[str]) -> int:
-    """The exit code, as ``remote`` explains them."""
-    chosen = build_parser().parse_args(arguments)
-    return remote.run(f"cluster {chosen.command}", partial(carry_out, chosen))
+    """Run the command. Return one of the exit codes that ``remote`` defines."""
+    args = build_parser().parse_args(arguments)
+    if args.command == "recover":
+        return recover.recover(args)
+    return remote.run(f"cluster {args.command}", partial(run_command, args))
 
 
-async def carry_out(chosen: argparse.Namespace) -> int:
-    """Does what the arguments say, and prints the answer."""
-    password = os.environ.get("NACOS_CORE_ADMIN_PASSWORD")
-    if password and chosen.username is None and chosen.password is None:
-        chosen.username, chosen.password = "nacos", password
-    async with administer(chosen, DEFAULT_NAMESPACE) as admin:
-        answer = await _ask(admin, chosen)
-    if chosen.json:
-        say_json(answer)
-    elif chosen.command == "list":
-        _print_members(answer)
+async def run_command(args: argparse.Namespace) -> int:
+    """Send the request of the command and print the response."""
+    remote.use_admin_password(args)
+    async with administer(args, DEFAULT_NAMESPACE) as admin:
+        response = await _request(admin, args)
+    if args.json:
+        print_json(response)
+    elif args.command == "list":
+        _print_members(response)
     else:
-        say("done" if chosen.command != "transfer" else "begun")
+        print_line("done" if args.command != "transfer" else "begun")
     return DONE
 
 
-async def _ask(admin: "Admin", chosen: argparse.Namespace) -> Any:
-    match chosen.command:
+async def _request(admin: "Admin", args: argparse.Namespace) -> Any:
+    match args.command:
         case "list":
-            members = await admin.ask("GET", "/nacos/v3/admin/core/cluster/node/list", {})
-            return {"members": members, "raft": await admin.ask("GET", "/nacos/v3/admin/core/raft/state", {})}
+            members = await admin.request("GET", "/nacos/v3/admin/core/cluster/node/list", {})
+            return {"members": members, "raft": await admin.request("GET", "/nacos/v3/admin/core/raft/state", {})}
         case "add":
-            return await admin.ask("POST", MEMBER_PATH, {"address": chosen.member})
+            return await admin.request("POST", MEMBER_PATH, {"address": args.member})
         case "remove":
-            return await admin.ask("DELETE", MEMBER_PATH, {"member": chosen.member})
+            return await admin.request("DELETE", MEMBER_PATH, {"member": args.member})
         case _:
-            named = {"member": chosen.member} if chosen.member else {}
-            return await admin.ask("POST", "/nacos/v3/admin/core/raft/transfer", named)
+            named = {"member": args.member} if args.member else {}
+            return await admin.request("POST", "/nacos/v3/admin/core/raft/transfer", named)
 
 
-def _print_members(answer: Any) -> None:
-    raft = answer["raft"]
-    behind = {follower["nodeId"]: follower["lag"] for follower in raft["followers"]}
+def _print_members(response: Any) -> None:
+    raft = response["raft"]
+    lags = {follower["nodeId"]: follower["lag"] for follower in raft["followers"]}
     rows = []
-    for member in answer["members"]:
+    for member in response["members"]:
         info = member["extendInfo"]
-        part = "leader" if info["leader"] else info["part"]
-        lag = behind.get(info["nodeId"])
-        rows.append((member["address"] or "-", info["nodeId"], part, member["state"], "" if lag is None else str(lag)))
-    say_table(("ADDRESS", "ID", "PART", "STATE", "BEHIND"), rows)
-    leader = next((member["address"] for member in answer["members"] if member["extendInfo"]["leader"]), None)
-    more = f"; how far behind others are, {leader} tells" if leader and raft["role"] != "leader" else ""
-    say(f"cluster {raft['clusterId']}, term {raft['term']}, committed up to entry {raft['commitIndex']}{more}")
+        role = "leader" if info["leader"] else info["part"]
+        lag = lags.get(info["nodeId"])
+        rows.append((member["address"] or "-", info["nodeId"], role, member["state"], "" if lag is None else str(lag)))
+    print_table(("ADDRESS", "ID", "PART", "STATE", "BEHIND"), rows)
+    leader = next((member["address"] for member in response["members"] if member["extendInfo"]["leader"]), None)
+    hint = f"; ask the leader {leader} for the lag of other members" if leader and raft["role"] != "leader" else ""
+    print_line(f"cluster {raft['clusterId']}, term {raft['term']}, committed up to entry {raft['commitIndex']}{hint}")

@@ -1,4 +1,4 @@
-"""``python -m nacos_core completion``: a completion script for bash and zsh, made of the parsers of all commands."""
+"""``python -m nacos_core completion``: a completion script for bash and zsh, built from the parsers of all commands."""
 
 import argparse
 from collections.abc import Iterator
@@ -30,12 +30,12 @@ complete -o default -F _nacos_core nacos-core
 
 
 def build_parser() -> Parser:
-    """A parser for the name of the shell."""
+    """Build a parser for the name of the shell."""
     lines = ", ".join(f'eval "$(nacos-core completion {shell})" in {file}' for shell, file in _SHELLS.items())
     parser = Parser(
         prog="nacos-core completion",
-        description="Prints a script that completes commands and options when Tab is pressed.",
-        epilog=f"To have it in each shell: {lines}.",
+        description="Print a script for the completion of commands and options with Tab.",
+        epilog=f"To enable completion in every shell, add {lines}.",
     )
     parser.add_argument("shell", metavar="SHELL", choices=list(_SHELLS), help=" or ".join(_SHELLS))
     return parser
@@ -58,8 +58,9 @@ def main(arguments: list[str]) -> int:
 
 
 def _paths() -> Iterator[tuple[str, argparse.ArgumentParser]]:
-    """Each command with its parser, as `` config get``; empty: the program itself."""
-    from nacos_core.cli import TOOLS, build_parser
+    """Yield each command with its parser, as `` config get``. The empty command is the program itself."""
+    from nacos_core.cli import build_parser
+    from nacos_core.tools import TOOLS
 
     root = build_parser()
     yield "", root

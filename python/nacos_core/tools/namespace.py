@@ -1,4 +1,4 @@
-"""``python -m nacos_core namespace``: the namespaces of a running server."""
+"""``python -m nacos_core namespace``: show and change the namespaces of a running server."""
 
 from functools import partial
 from typing import TYPE_CHECKING, Final
@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING, Final
 from nacos_core.config.rules import DEFAULT_NAMESPACE
 from nacos_core.tools import remote
 from nacos_core.tools.parser import Parser
-from nacos_core.tools.remote import DONE, administer, say, say_json, say_table
+from nacos_core.tools.remote import DONE, administer, print_json, print_line, print_table
 
 if TYPE_CHECKING:
     import argparse
@@ -17,53 +17,56 @@ _PATH: Final = "/nacos/v3/admin/core/namespace"
 
 
 def build_parser() -> Parser:
-    """One subcommand for each thing that can be done."""
+    """Build a parser with one subcommand per operation."""
     parser = Parser(
         prog="nacos-core namespace",
-        description="Shows and changes the namespaces of a running server of this protocol (Nacos 3 or newer).",
-        epilog=remote.EPILOG,
+        description="Show and change the namespaces of a running server (nacos-core, or Nacos 3 or newer).",
+        epilog=remote.ADMIN_EPILOG,
     )
     common = remote.server_options()
     commands = parser.add_subparsers(dest="command", required=True, metavar="list|add|remove")
 
     def command(name: str, help: str) -> "argparse.ArgumentParser":
-        return commands.add_parser(name, parents=[common], help=help, description=help, epilog=remote.EPILOG)
+        return commands.add_parser(name, parents=[common], help=help, description=help, epilog=remote.ADMIN_EPILOG)
 
     command("list", "list the namespaces, with the number of their configurations")
     add = command("add", "create a namespace")
-    add.add_argument("namespace", metavar="NAMESPACE", help="its id, as --namespace of other commands takes it")
-    add.add_argument("--name", help="shown in lists (the id)")
+    add.add_argument("namespace", metavar="NAMESPACE", help="id of the namespace, as used for --namespace")
+    add.add_argument("--name", help="display name (default: the id)")
     add.add_argument("--description", default="")
-    remove = command("remove", "remove a namespace that holds no configurations")
+    remove = command("remove", "remove an empty namespace")
     remove.add_argument("namespace", metavar="NAMESPACE")
-    remove.add_argument("--force", action="store_true", help="also if it holds some, which stay published")
+    remove.add_argument(
+        "--force", action="store_true", help="remove the namespace even if it has configurations, which stay published"
+    )
     return parser
 
 
 def main(arguments: list[str]) -> int:
-    """The exit code, as ``remote`` explains them."""
-    chosen = build_parser().parse_args(arguments)
-    does = {"list": _list, "add": _add, "remove": _remove}[chosen.command]
-    key = (getattr(chosen, "namespace", ""), "", "")
-    return remote.run(f"namespace {chosen.command}", partial(does, chosen), key=key)
+    """Run the command. Return one of the exit codes that ``remote`` defines."""
+    args = build_parser().parse_args(arguments)
+    remote.use_admin_password(args)
+    handler = {"list": _list, "add": _add, "remove": _remove}[args.command]
+    key = (getattr(args, "namespace", ""), "", "")
+    return remote.run(f"namespace {args.command}", partial(handler, args), key=key)
 
 
 async def add_namespace(admin: "Admin", namespace: str, name: str = "", description: str = "") -> None:
     """Create a namespace.
 
     Raises:
-        ServerRefused: it exists, its id cannot be one, or only administrators may do this.
-        Unreachable, OutcomeUnknown: as ``Admin.ask``.
+        ServerRefused: the namespace exists, its id is invalid, or the user is not an administrator.
+        Unreachable, OutcomeUnknown: as ``Admin.request``.
     """
-    asked = {"namespaceId": namespace, "namespaceName": name or namespace, "namespaceDesc": description}
-    await admin.ask("POST", _PATH, asked)
+    parameters = {"namespaceId": namespace, "namespaceName": name or namespace, "namespaceDesc": description}
+    await admin.request("POST", _PATH, parameters)
 
 
-async def _list(chosen: "argparse.Namespace") -> int:
-    async with administer(chosen, DEFAULT_NAMESPACE) as admin:
-        found = await admin.ask("GET", remote.NAMESPACES_PATH, {})
-    if chosen.json:
-        say_json(found)
+async def _list(args: "argparse.Namespace") -> int:
+    async with administer(args, DEFAULT_NAMESPACE) as admin:
+        found = await admin.request("GET", remote.NAMESPACES_PATH, {})
+    if args.json:
+        print_json(found)
         return DONE
     rows = [
         (
@@ -74,28 +77,28 @@ async def _list(chosen: "argparse.Namespace") -> int:
         )
         for each in found
     ]
-    say_table(("NAMESPACE", "NAME", "CONFIGURATIONS", "DESCRIPTION"), rows)
+    print_table(("NAMESPACE", "NAME", "CONFIGURATIONS", "DESCRIPTION"), rows)
     return DONE
 
 
-async def _add(chosen: "argparse.Namespace") -> int:
-    async with administer(chosen, DEFAULT_NAMESPACE) as admin:
-        await add_namespace(admin, chosen.namespace, chosen.name or "", chosen.description)
-    say_json({"added": chosen.namespace}) if chosen.json else say(f"added {chosen.namespace}")
+async def _add(args: "argparse.Namespace") -> int:
+    async with administer(args, DEFAULT_NAMESPACE) as admin:
+        await add_namespace(admin, args.namespace, args.name or "", args.description)
+    print_json({"added": args.namespace}) if args.json else print_line(f"added {args.namespace}")
     return DONE
 
 
-async def _remove(chosen: "argparse.Namespace") -> int:
-    async with administer(chosen, DEFAULT_NAMESPACE) as admin:
-        known = {each.get("namespace"): each for each in await admin.ask("GET", remote.NAMESPACES_PATH, {})}
-        if chosen.namespace not in known:
-            remote.tell("namespace remove", f"there is no namespace {chosen.namespace}")
+async def _remove(args: "argparse.Namespace") -> int:
+    async with administer(args, DEFAULT_NAMESPACE) as admin:
+        known = {each.get("namespace"): each for each in await admin.request("GET", remote.NAMESPACES_PATH, {})}
+        if args.namespace not in known:
+            remote.print_message("namespace remove", f"there is no namespace {args.namespace}")
             return remote.REFUSED
-        count = int(known[chosen.namespace].get("configCount") or 0)
-        if count and not chosen.force:
-            why = f"{chosen.namespace} holds {count} configurations: remove them, or leave them there with --force"
-            remote.tell("namespace remove", why)
+        count = int(known[args.namespace].get("configCount") or 0)
+        if count and not args.force:
+            why = f"{args.namespace} has {count} configurations: remove them, or use --force to keep them"
+            remote.print_message("namespace remove", why)
             return remote.REFUSED
-        await admin.ask("DELETE", _PATH, {"namespaceId": chosen.namespace})
-    say_json({"removed": chosen.namespace}) if chosen.json else say(f"removed {chosen.namespace}")
+        await admin.request("DELETE", _PATH, {"namespaceId": args.namespace})
+    print_json({"removed": args.namespace}) if args.json else print_line(f"removed {args.namespace}")
     return DONE

@@ -1,4 +1,4 @@
-"""``python -m nacos_core naming``: the services of a running server."""
+"""``python -m nacos_core naming``: list, watch and register the services of a running server."""
 
 import argparse
 import sys
@@ -10,7 +10,7 @@ import msgspec
 from nacos_core.errors import SettingsError
 from nacos_core.tools import remote
 from nacos_core.tools.parser import Parser
-from nacos_core.tools.remote import DONE, REFUSED, connect, say, say_json, say_table
+from nacos_core.tools.remote import DONE, REFUSED, connect, print_json, print_line, print_table
 
 if TYPE_CHECKING:
     from nacos_core.client import Client, Instance, Service, ServiceName
@@ -19,10 +19,10 @@ _PAGE_COUNT = 1000
 
 
 def build_parser() -> Parser:
-    """One subcommand for each thing that can be done."""
+    """Build a parser with one subcommand per operation."""
     parser = Parser(
         prog="nacos-core naming",
-        description="Shows the services of a running server of this protocol, and registers instances.",
+        description="List and watch the services of a running nacos-core or Nacos server, and register instances.",
         epilog=remote.EPILOG,
     )
     common = remote.common_options()
@@ -31,103 +31,108 @@ def build_parser() -> Parser:
     def command(name: str, help: str) -> argparse.ArgumentParser:
         return commands.add_parser(name, parents=[common], help=help, description=help, epilog=remote.EPILOG)
 
-    register = command("register", "register an instance until it is interrupted; a persistent one for good")
+    register = command("register", "register an instance until interrupted; a persistent instance stays registered")
     deregister = command("deregister", "remove a persistent instance")
     for each in (register, deregister):
         each.add_argument("service", metavar="SERVICE")
         each.add_argument("address", metavar="IP:PORT")
-        each.add_argument("--cluster", default="DEFAULT", help="(%(default)s)")
-    register.add_argument("--weight", type=remote.number(0, 10_000), default=1.0, help="(%(default)s)")
+        each.add_argument("--cluster", default="DEFAULT", help="cluster of the instance (%(default)s)")
+    register.add_argument(
+        "--weight", type=remote.number(0, 10_000), default=1.0, help="share of the requests (%(default)s)"
+    )
     register.add_argument("--metadata", metavar="NAME=VALUE", action="append", default=[], help="may be repeated")
-    register.add_argument("--persistent", action="store_true", help="it stays until it is deregistered")
+    register.add_argument("--persistent", action="store_true", help="keep the instance until it is deregistered")
     listing = command("list", "list the instances of a service, or the services of a group")
     listing.add_argument("service", metavar="SERVICE", nargs="?")
-    listing.add_argument("--clusters", default="", help="with commas between")
-    listing.add_argument("--healthy", action="store_true", help="only those that are healthy")
+    listing.add_argument("--clusters", default="", help="separated by commas")
+    listing.add_argument("--healthy", action="store_true", help="only healthy instances")
     subscribe = command("subscribe", "print the instances of a service now and after each change, until interrupted")
-    watch = command("watch", "print each instance of a service, or each service, that comes or goes, until interrupted")
+    watch = command(
+        "watch",
+        "print added, removed and changed instances of a service, or added and removed services, until interrupted",
+    )
     subscribe.add_argument("service", metavar="SERVICE")
-    named = "instances of this one; with *, as in order* or *, services like it (%(default)s)"
+    named = (
+        "name of a service, to watch its instances; or a pattern with *, as in order*, to watch services (%(default)s)"
+    )
     watch.add_argument("service", metavar="SERVICE", nargs="?", default="*", help=named)
     return parser
 
 
 def main(arguments: list[str]) -> int:
-    """The exit code, as ``remote`` explains them."""
-    chosen = build_parser().parse_args(arguments)
-    does = {
+    """Run the command. Return one of the exit codes that ``remote`` defines."""
+    args = build_parser().parse_args(arguments)
+    handler = {
         "register": _register,
         "deregister": _deregister,
         "list": _list,
         "subscribe": _subscribe,
         "watch": _watch,
-    }[chosen.command]
-    is_endless = chosen.command in ("register", "subscribe", "watch")
-    return remote.run(f"naming {chosen.command}", partial(does, chosen), is_endless=is_endless)
+    }[args.command]
+    is_endless = args.command in ("register", "subscribe", "watch")
+    return remote.run(f"naming {args.command}", partial(handler, args), is_endless=is_endless)
 
 
-async def _register(chosen: argparse.Namespace) -> int:
-    ip, port = _address(chosen.address)
-    metadata = dict(_pair(text) for text in chosen.metadata)
-    async with connect(chosen) as client:
+async def _register(args: argparse.Namespace) -> int:
+    ip, port = _parse_address(args.address)
+    metadata = dict(_parse_pair(text) for text in args.metadata)
+    async with connect(args) as client:
         await client.naming.register(
-            chosen.service,
+            args.service,
             ip,
             port,
-            group=chosen.group,
-            cluster=chosen.cluster,
-            weight=chosen.weight,
-            ephemeral=not chosen.persistent,
+            group=args.group,
+            cluster=args.cluster,
+            weight=args.weight,
+            ephemeral=not args.persistent,
             metadata=metadata,
         )
-        if chosen.json:
-            said = {"registered": chosen.address, "service": chosen.service, "server": client.server}
-            say_json(said, is_line=True)
+        if args.json:
+            result = {"registered": args.address, "service": args.service, "server": client.server}
+            print_json(result, is_line=True)
         else:
-            say(f"registered {chosen.address} as {chosen.service} at {client.server}")
-        if chosen.persistent:
+            print_line(f"registered {args.address} as {args.service} at {client.server}")
+        if args.persistent:
             return DONE
         await remote.wait_for_signal()
-        await client.naming.deregister(chosen.service, ip, port, group=chosen.group, cluster=chosen.cluster)
-    print(f"deregistered {chosen.address}", file=sys.stderr)
+        await client.naming.deregister(args.service, ip, port, group=args.group, cluster=args.cluster)
+    print(f"deregistered {args.address}", file=sys.stderr)
     return DONE
 
 
-async def _deregister(chosen: argparse.Namespace) -> int:
-    ip, port = _address(chosen.address)
-    async with connect(chosen) as client:
-        there = await client.naming.list(chosen.service, group=chosen.group, clusters=chosen.cluster)
-        if any((each.ip, each.port, each.ephemeral) == (ip, port, True) for each in there.hosts):
-            why = f"{chosen.address} is not persistent: it is there until whoever registered it ends"
-            remote.tell("naming deregister", why)
+async def _deregister(args: argparse.Namespace) -> int:
+    ip, port = _parse_address(args.address)
+    async with connect(args) as client:
+        current = await client.naming.list(args.service, group=args.group, clusters=args.cluster)
+        if any((each.ip, each.port, each.ephemeral) == (ip, port, True) for each in current.hosts):
+            why = f"{args.address} is ephemeral: it stays until the client that registered it disconnects"
+            remote.print_message("naming deregister", why)
             return REFUSED
-        await client.naming.deregister(
-            chosen.service, ip, port, group=chosen.group, cluster=chosen.cluster, ephemeral=False
-        )
-    say_json({"deregistered": chosen.address}) if chosen.json else say("done")
+        await client.naming.deregister(args.service, ip, port, group=args.group, cluster=args.cluster, ephemeral=False)
+    print_json({"deregistered": args.address}) if args.json else print_line("done")
     return DONE
 
 
-async def _list(chosen: argparse.Namespace) -> int:
-    async with connect(chosen) as client:
-        if chosen.service is not None:
+async def _list(args: argparse.Namespace) -> int:
+    async with connect(args) as client:
+        if args.service is not None:
             service = await client.naming.list(
-                chosen.service, group=chosen.group, clusters=chosen.clusters, healthy_only=chosen.healthy
+                args.service, group=args.group, clusters=args.clusters, healthy_only=args.healthy
             )
-            _show(service, chosen)
-            if service.hosts or service.is_stale or chosen.service in await _service_names(client, chosen.group):
+            _print_service(service, args)
+            if service.hosts or service.is_stale or args.service in await _service_names(client, args.group):
                 return DONE
-            missing = f"there is no service {chosen.service} in group {chosen.group}"
-            remote.tell("naming list", await remote.find_missing_namespace(chosen) or missing)
+            missing = f"there is no service {args.service} in group {args.group}"
+            remote.print_message("naming list", await remote.find_missing_namespace(args) or missing)
             return REFUSED
-        names = await _service_names(client, chosen.group)
-    if chosen.json:
-        say_json(names)
+        names = await _service_names(client, args.group)
+    if args.json:
+        print_json(names)
     else:
         for name in names:
-            say(name)
-    if not names and (missing := await remote.find_missing_namespace(chosen)):
-        remote.tell("naming list", missing)
+            print_line(name)
+    if not names and (missing := await remote.find_missing_namespace(args)):
+        remote.print_message("naming list", missing)
         return REFUSED
     return DONE
 
@@ -142,64 +147,64 @@ async def _service_names(client: "Client", group: str) -> list[str]:
             return names
 
 
-async def _subscribe(chosen: argparse.Namespace) -> int:
-    async with connect(chosen) as client, client.naming.subscribe(chosen.service, group=chosen.group) as states:
+async def _subscribe(args: argparse.Namespace) -> int:
+    async with connect(args) as client, client.naming.subscribe(args.service, group=args.group) as states:
         async for service in states:
-            _show(service, chosen, is_line=True)
+            _print_service(service, args, is_line=True)
     return DONE
 
 
-async def _watch(chosen: argparse.Namespace) -> int:
-    if "*" in chosen.service or "*" in chosen.group:
-        return await _watch_services(chosen)
+async def _watch(args: argparse.Namespace) -> int:
+    if "*" in args.service or "*" in args.group:
+        return await _watch_services(args)
     known: dict[tuple[str, int, str], Instance] = {}
-    async with connect(chosen) as client, client.naming.subscribe(chosen.service, group=chosen.group) as states:
+    async with connect(args) as client, client.naming.subscribe(args.service, group=args.group) as states:
         async for service in states:
             _warn_if_stale(service)
-            there = {(each.ip, each.port, each.cluster): each for each in service.hosts}
-            for place in sorted(known.keys() | there.keys()):
-                before, now = known.get(place), there.get(place)
+            current = {(each.ip, each.port, each.cluster): each for each in service.hosts}
+            for place in sorted(known.keys() | current.keys()):
+                before, now = known.get(place), current.get(place)
                 if now is None and before is not None:
-                    _tell("-", "gone", before, chosen)
+                    _print_change("-", "gone", before, args)
                 elif now is not None and before is None:
-                    _tell("+", "came", now, chosen)
+                    _print_change("+", "came", now, args)
                 elif now is not None and now != before:
-                    _tell("~", "changed", now, chosen)
-            known = there
+                    _print_change("~", "changed", now, args)
+            known = current
     return DONE
 
 
-async def _watch_services(chosen: argparse.Namespace) -> int:
+async def _watch_services(args: argparse.Namespace) -> int:
     known: frozenset[ServiceName] = frozenset()
-    async with connect(chosen) as client, client.naming.watch(chosen.service, group=chosen.group) as states:
-        async for there in states:
-            for each in sorted(known ^ there):
-                has_come = each in there
-                if chosen.json:
-                    said = {"change": "came" if has_come else "gone", "service": each.name, "group": each.group}
-                    say_json(said, is_line=True)
+    async with connect(args) as client, client.naming.watch(args.service, group=args.group) as states:
+        async for current in states:
+            for each in sorted(known ^ current):
+                is_added = each in current
+                if args.json:
+                    result = {"change": "came" if is_added else "gone", "service": each.name, "group": each.group}
+                    print_json(result, is_line=True)
                 else:
-                    say(f"{'+' if has_come else '-'} {each.name}  {each.group}")
-            known = there
+                    print_line(f"{'+' if is_added else '-'} {each.name}  {each.group}")
+            known = current
     return DONE
 
 
-def _tell(mark: str, change: str, instance: "Instance", chosen: argparse.Namespace) -> None:
-    if chosen.json:
-        say_json({"change": change, "instance": msgspec.to_builtins(instance)}, is_line=True)
+def _print_change(mark: str, change: str, instance: "Instance", args: argparse.Namespace) -> None:
+    if args.json:
+        print_json({"change": change, "instance": msgspec.to_builtins(instance)}, is_line=True)
     else:
-        say(f"{mark} {'  '.join(_row(instance))}".rstrip())
+        print_line(f"{mark} {'  '.join(_row(instance))}".rstrip())
 
 
-def _show(service: "Service", chosen: argparse.Namespace, *, is_line: bool = False) -> None:
+def _print_service(service: "Service", args: argparse.Namespace, *, is_line: bool = False) -> None:
     _warn_if_stale(service)
-    if chosen.json:
-        say_json(msgspec.to_builtins(service), is_line=is_line)
+    if args.json:
+        print_json(msgspec.to_builtins(service), is_line=is_line)
         return
     rows = [_row(each) for each in sorted(service.hosts, key=lambda each: (each.ip, each.port, each.cluster))]
-    say_table(("ADDRESS", "CLUSTER", "WEIGHT", "HEALTHY", "METADATA"), rows)
+    print_table(("ADDRESS", "CLUSTER", "WEIGHT", "HEALTHY", "METADATA"), rows)
     if is_line:
-        say("")
+        print_line("")
 
 
 def _row(instance: "Instance") -> tuple[str, ...]:
@@ -211,10 +216,10 @@ def _row(instance: "Instance") -> tuple[str, ...]:
 
 def _warn_if_stale(service: "Service") -> None:
     if service.is_stale:
-        remote.tell("naming", "no server answers; this is what was heard last")
+        remote.print_message("naming", "no server answers; showing the cached instances")
 
 
-def _address(text: str) -> tuple[str, int]:
+def _parse_address(text: str) -> tuple[str, int]:
     ip, _, port = text.rpartition(":")
     ip = ip.removeprefix("[").removesuffix("]")
     if not ip or not port.isdecimal() or not 0 <= int(port) <= 65535:
@@ -222,7 +227,7 @@ def _address(text: str) -> tuple[str, int]:
     return ip, int(port)
 
 
-def _pair(text: str) -> tuple[str, str]:
+def _parse_pair(text: str) -> tuple[str, str]:
     name, equals, value = text.partition("=")
     if not name or not equals:
         raise SettingsError(f"{text!r} is not NAME=VALUE")

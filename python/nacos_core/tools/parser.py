@@ -1,4 +1,4 @@
-"""An argument parser that answers a mistake in two lines, with a guess at the word that was meant."""
+"""An argument parser that reports an error in two lines and suggests the correct word."""
 
 import argparse
 from collections.abc import Iterable, Sequence
@@ -7,21 +7,21 @@ from typing import Any, NoReturn
 
 
 class Parser(argparse.ArgumentParser):
-    """Parser of a command; those of its subcommands are of this class, too."""
+    """Parser of a command. Its subcommands use the same class."""
 
     def error(self, message: str) -> NoReturn:
-        """Print what is wrong and where the options are explained, and end with code 2."""
-        self.exit(2, f"{self.prog}: {message}\n`{self.prog} --help` lists what it takes.\n")
+        """Print the error and a reference to ``--help``, and exit with code 2."""
+        self.exit(2, f"{self.prog}: {message}\n`{self.prog} --help` lists the arguments.\n")
 
     def parse_args(self, args: Sequence[str], namespace: Any = None) -> Any:  # type: ignore[override]
-        """Parse all arguments, or end with an error."""
+        """Parse all arguments, or exit with an error."""
         commands = self.subcommands()
         if args and commands and args[0] not in commands and args[0] not in ("-h", "--help"):
             if args[0].startswith("-"):
                 command = next((word for word in args if word in commands), "COMMAND")
                 self.error(f"options follow the command: {self.prog} {command} {args[0]}")
             guess = guess_of(args[0], [f"{self.prog} {name}" for name in commands])
-            self.error(f"there is no command {args[0]!r}{guess}")
+            self.error(f"unknown command {args[0]!r}{guess}")
         chosen, rest = self.parse_known_args(args, namespace)
         if rest:
             parser = commands.get(getattr(chosen, "command", ""), self)
@@ -29,21 +29,21 @@ class Parser(argparse.ArgumentParser):
             if unknown is None:
                 parser.error(f"too many arguments: {' '.join(rest)}")
             name = unknown.partition("=")[0]
-            parser.error(f"there is no option {name}{guess_option(name, parser.options())}")
+            parser.error(f"unknown option {name}{guess_option(name, parser.options())}")
         return chosen
 
     def subcommands(self) -> "dict[str, Parser]":
-        """Return the parsers of its subcommands by name."""
+        """Return the parsers of the subcommands by name."""
         found = (action.choices for action in self._actions if isinstance(action, argparse._SubParsersAction))
         return dict(next(found, {}))
 
     def options(self) -> list[str]:
-        """Return its options as they are typed."""
+        """Return the options as typed on the command line."""
         return [option for action in self._actions for option in action.option_strings]
 
 
 def guess_of(word: str, known: Iterable[str]) -> str:
-    """Return a question that names the known text whose last word resembles this one; empty: none does."""
+    """Return a question that suggests the known text whose last word is similar to ``word``; empty if there is none."""
     by_word: dict[str, str] = {}
     for text in known:
         by_word.setdefault(text.rpartition(" ")[2], text)
@@ -52,16 +52,16 @@ def guess_of(word: str, known: Iterable[str]) -> str:
 
 
 def guess_option(name: str, known: Iterable[str]) -> str:
-    """Return a question that names the option that this one resembles; empty: none does."""
+    """Return a question that suggests a known option similar to ``name``; empty if there is none."""
     near = get_close_matches(name, known, n=1)
-    return f"; is {near[0]} meant?" if near else ""
+    return f"; did you mean {near[0]}?" if near else ""
 
 
 def guess_command(words: Sequence[str]) -> str:
-    """Return a question that names the command which these words resemble; empty: none does."""
+    """Return a question that suggests a command similar to ``words``; empty if there is none."""
     from importlib import import_module
 
-    from nacos_core.cli import SUMMARIES, TOOLS
+    from nacos_core.tools import SUMMARIES, TOOLS
 
     options = {"help": "--help", "version": "--version", "start": "serve", "run": "serve"}
     if words[0] in options:

@@ -1,7 +1,8 @@
-"""What the commands for a running server have in common: options, exit codes, and what is printed where.
+"""Options, exit codes and output functions shared by all commands that connect to a running server.
 
-Results go to stdout, everything else to stderr. Exit codes: 0 done; 1 the server says no, or it is not there; 2 wrong
-arguments; 3 no server answers; 4 it was sent, and nobody said what became of it; 130 interrupted before it was done.
+Results go to stdout, everything else to stderr. Exit codes: 0 success; 1 the server refused the request, or the
+requested object does not exist; 2 invalid arguments; 3 no server answers; 4 the request was sent but its outcome
+is unknown; 130 interrupted.
 """
 
 import argparse
@@ -17,6 +18,8 @@ from typing import TYPE_CHECKING, Any, Final, TypeAlias
 
 import anyio
 
+from nacos_core import limits
+from nacos_core.auth.identity import ADMINISTRATOR
 from nacos_core.cli import INTERRUPTED
 from nacos_core.client.errors import AccessDenied, ServerRefused, Unreachable
 from nacos_core.config import rules
@@ -44,47 +47,58 @@ UNKNOWN: Final = 4
 NAMESPACES_PATH: Final = "/nacos/v3/admin/core/namespace/list"
 
 LONG_COUNT: Final = 1000
-"""Lists that are longer take their time."""
+"""Longer lists are slow to load, so a progress bar is shown."""
 
 EPILOG: Final = (
-    "NACOS_CORE_SERVER, NACOS_CORE_USERNAME and NACOS_CORE_PASSWORD in the environment stand for the options of these "
-    "names. Exit codes: 0 done, 1 refused or not there, 2 wrong arguments, 3 no server answers, 4 sent and not "
-    "known whether it was done, 130 interrupted."
+    "NACOS_CORE_SERVER, _USERNAME, _PASSWORD, _CA_FILE, _CERT_FILE and _KEY_FILE in the environment set the defaults "
+    "of these options. Exit codes: 0 success, 1 refused or not found, 2 invalid arguments, 3 no server answers, 4 sent "
+    "but outcome unknown, 130 interrupted."
 )
+ADMIN_EPILOG: Final = f"{EPILOG} NACOS_CORE_ADMIN_PASSWORD is the password of user nacos if no user is given."
 
 
 def common_options(group: str = DEFAULT_GROUP) -> Parser:
-    """What the commands for what servers hold take, and the group that is meant unless one is given; empty: all."""
+    """Return the options of commands for configurations and services. ``group`` is the default; empty: all groups."""
     common = Parser(add_help=False, parents=[server_options()])
     add = common.add_argument
-    add("--namespace", default="public", help="(%(default)s)")
-    add("--group", default=group, help=f"({group or 'all'})")
-    add("--cache", metavar="FOLDER", help="keeps what was heard, and tells it while no server answers")
+    add("--namespace", default="public", help="namespace id (%(default)s)")
+    add("--group", default=group, help=f"group name ({group or 'all'})")
+    add("--cache", metavar="FOLDER", help="cache responses in this folder and use them while no server responds")
     return common
 
 
 def server_options(timeout_seconds: float = 5.0) -> Parser:
-    """What every command takes."""
+    """Return the options that every command has."""
     common = Parser(add_help=False)
     add = common.add_argument
-    servers = "http://host:port, or https://, of one or more servers, with commas between (%(default)s)"
+    servers = "http:// or https:// URLs of one or more servers, separated by commas (%(default)s)"
     add("--server", metavar="URL", default=os.environ.get("NACOS_CORE_SERVER", "http://127.0.0.1:8848"), help=servers)
-    add("--json", action="store_true", help="print JSON; a line for each state of what is watched")
-    add("--username", default=os.environ.get("NACOS_CORE_USERNAME"))
-    add("--password", default=os.environ.get("NACOS_CORE_PASSWORD"), help="better in the environment")
-    add("--ca-file", metavar="FILE", help="the certificates that https:// is trusted with (those of the system)")
+    add("--json", action="store_true", help="print JSON; commands that watch print one line per change")
+    add("--username", default=os.environ.get("NACOS_CORE_USERNAME"), help="user name for the login")
+    add(
+        "--password",
+        default=os.environ.get("NACOS_CORE_PASSWORD"),
+        help="password; NACOS_CORE_PASSWORD keeps it out of the process list",
+    )
+    for option, text in (
+        ("--ca-file", "trusted certificates for https:// (default: those of the system)"),
+        ("--cert-file", "certificate of this client, for servers that ask for one"),
+        ("--key-file", "key of that certificate, if it is in a file of its own"),
+    ):
+        variable = "NACOS_CORE_" + option.strip("-").replace("-", "_").upper()
+        add(option, metavar="FILE", default=os.environ.get(variable), help=text)
     add(
         "--timeout",
         metavar="SECONDS",
         type=number(0.001, 86_400),
         default=timeout_seconds,
-        help="for one request (%(default)s)",
+        help="timeout of one request (%(default)s)",
     )
     return common
 
 
 def number(lowest: float, highest: float) -> Callable[[str], float]:
-    """What reads an argument that is a number from one to another."""
+    """Return a parser for a number between ``lowest`` and ``highest``."""
 
     def parse(text: str) -> float:
         try:
@@ -98,82 +112,92 @@ def number(lowest: float, highest: float) -> Callable[[str], float]:
     return parse
 
 
-def connect(chosen: argparse.Namespace) -> "AbstractAsyncContextManager[Client]":
-    """The client that the options describe."""
+def connect(args: argparse.Namespace) -> "AbstractAsyncContextManager[Client]":
+    """Open a client with the given options."""
     from nacos_core.client import open_client
 
     return open_client(
-        chosen.server,
-        namespace=chosen.namespace,
-        username=chosen.username,
-        password=chosen.password,
-        cache=chosen.cache,
-        ca_file=chosen.ca_file,
-        request_timeout_seconds=chosen.timeout,
+        args.server,
+        namespace=args.namespace,
+        username=args.username,
+        password=args.password,
+        cache=args.cache,
+        ca_file=args.ca_file,
+        cert_file=args.cert_file,
+        key_file=args.key_file,
+        request_timeout_seconds=args.timeout,
     )
 
 
-def administer(chosen: argparse.Namespace, namespace: str) -> "Admin":
-    """The same for what goes over HTTP."""
+def administer(args: argparse.Namespace, namespace: str) -> "Admin":
+    """Return a client of the HTTP API for administrators with the given options."""
     from nacos_core.client.admin import Admin
     from nacos_core.client.login import Login
     from nacos_core.client.servers import parse_servers
     from nacos_core.client.tls import tls_for
 
-    if (chosen.username is None) != (chosen.password is None):
-        raise SettingsError("user name and password are given both or not at all")
-    has_login = chosen.username is not None and chosen.password is not None
-    servers = parse_servers(chosen.server)
-    tls = tls_for(servers, chosen.ca_file)
-    login = Login(chosen.username, chosen.password, tls) if has_login else None
-    return Admin(servers, namespace, login, timeout_seconds=chosen.timeout, tls=tls)
+    if (args.username is None) != (args.password is None):
+        raise SettingsError("user name and password must be given together")
+    has_login = args.username is not None and args.password is not None
+    servers = parse_servers(args.server)
+    tls = tls_for(servers, args.ca_file, args.cert_file, args.key_file)
+    timeout = max(limits.CLIENT_CONNECT_SECONDS, args.timeout)
+    login = Login(args.username, args.password, tls, timeout_seconds=timeout) if has_login else None
+    return Admin(servers, namespace, login, timeout_seconds=args.timeout, tls=tls)
+
+
+def use_admin_password(args: argparse.Namespace) -> None:
+    """Log in as ``nacos`` with the password in NACOS_CORE_ADMIN_PASSWORD, if no user is given."""
+    password = os.environ.get("NACOS_CORE_ADMIN_PASSWORD")
+    if password and args.username is None and args.password is None:
+        args.username, args.password = ADMINISTRATOR, password
 
 
 def run(name: str, work: Callable[[], Awaitable[int]], *, is_endless: bool = False, key: Key | None = None) -> int:
-    """Do the work until it is done or a signal ends it, and return the exit code.
+    """Run ``work`` until it ends or a signal cancels it, and return the exit code.
 
     Args:
-        is_endless: a signal is how it ends: nothing is wrong then.
-        key: of the configuration that the work is about, to explain why a server refuses its name.
+        is_endless: the command normally ends by a signal, which is then a success.
+        key: the configuration that the command is about, to explain why a server refused its name.
     """
     code = DONE if is_endless else INTERRUPTED
-    # The client runs under trio, too, which takes 0.1 s longer to import.
-    return anyio.run(_until_signalled, partial(told, name, work, key), code, backend="asyncio")
+    # The client also runs under trio, but trio takes 0.1 s longer to import.
+    return anyio.run(_until_signalled, partial(run_reporting_errors, name, work, key), code, backend="asyncio")
 
 
-async def told(name: str, work: Callable[[], Awaitable[int]], key: Key | None = None) -> int:
-    """Do the work, say on stderr why it was not done, and return the exit code."""
+async def run_reporting_errors(name: str, work: Callable[[], Awaitable[int]], key: Key | None = None) -> int:
+    """Run ``work``, print its error to stderr, and return the exit code."""
     try:
         return await work()
     except SettingsError as error:
-        return _tell(name, error, USAGE)
+        return _fail(name, error, USAGE)
     except Unreachable as error:
         is_untrusted = "certificate verify failed" in str(error)
-        return _tell(name, f"{error}{' (--ca-file names trusted certificates)' if is_untrusted else ''}", UNREACHABLE)
+        return _fail(name, f"{error}{' (use --ca-file to trust its certificate)' if is_untrusted else ''}", UNREACHABLE)
     except OutcomeUnknown as error:
-        return _tell(name, error, UNKNOWN)
+        return _fail(name, error, UNKNOWN)
     except AccessDenied as error:
-        return _tell(name, f"{error} (--username and --password say who asks)", REFUSED)
+        return _fail(name, f"{error} (log in with --username and --password)", REFUSED)
     except ServerRefused as error:
         why = _explain_names(key)
-        return _tell(name, f"{str(error).rstrip('.')}: {why}" if why else error, REFUSED)
+        return _fail(name, f"{str(error).rstrip('.')}: {why}" if why else error, REFUSED)
     except NacosCoreError as error:
-        return _tell(name, error, REFUSED)
-    except UnicodeEncodeError:  # bytes that are no characters come as surrogates (PEP 383)
-        return _tell(name, "an argument is not UTF-8", USAGE)
+        return _fail(name, error, REFUSED)
+    except UnicodeEncodeError:  # Python passes invalid UTF-8 as surrogates (PEP 383)
+        return _fail(name, "an argument is not UTF-8", USAGE)
     except BrokenPipeError:
-        raise  # nobody reads any more, which is no error: ``cli`` ends it
+        raise  # the reader of the pipe has closed it: ``cli`` handles this
     except OSError as error:
-        return _tell(name, error, REFUSED)
+        return _fail(name, error, REFUSED)
 
 
-def _tell(name: str, error: object, code: int) -> int:
-    tell(name, str(error))
+def _fail(name: str, error: object, code: int) -> int:
+    print_message(name, str(error))
     return code
 
 
 def _explain_names(key: Key | None) -> str:
-    """Return why a server of this protocol refuses these names; empty: they are right."""
+    """Return the reason why servers refuse these names; empty if the names are valid."""
     try:
         if key is not None:
             rules.check_key(rules.namespace_of(key[0]), key[1], key[2])
@@ -182,7 +206,7 @@ def _explain_names(key: Key | None) -> str:
     return ""
 
 
-def tell(name: str, text: str) -> None:
+def print_message(name: str, text: str) -> None:
     """Print a line about a command to stderr."""
     print(f"nacos-core {name}: {to_line(text)}", file=sys.stderr, flush=True)
 
@@ -193,28 +217,28 @@ async def _until_signalled(work: Callable[[], Awaitable[int]], code: int) -> int
             tasks.cancel_scope.cancel()
 
     failure: Exception | None = None
-    with anyio.open_signal_receiver(signal.SIGINT, signal.SIGTERM) as signals:  # before anything waits
+    with anyio.open_signal_receiver(signal.SIGINT, signal.SIGTERM) as signals:  # before ``work`` starts
         async with anyio.create_task_group() as tasks:
             tasks.start_soon(cancel_at_a_signal)
             try:
                 code = await work()
             except Exception as error:
-                failure = error  # raised below as it is, not within a group
+                failure = error  # raised below, because the task group would wrap it in an exception group
             tasks.cancel_scope.cancel()
     if failure is not None:
         raise failure
     return code
 
 
-async def find_missing_namespace(chosen: argparse.Namespace) -> str:
-    """Return a sentence if the namespace that the options name does not exist; empty: it does, or nobody can say."""
-    namespace = rules.namespace_of(chosen.namespace)
+async def find_missing_namespace(args: argparse.Namespace) -> str:
+    """Return an error text if the namespace of the options does not exist; empty if it exists or this is unknown."""
+    namespace = rules.namespace_of(args.namespace)
     if namespace == rules.DEFAULT_NAMESPACE:
         return ""
     try:
-        async with administer(chosen, rules.DEFAULT_NAMESPACE) as admin:
-            known = [str(each["namespace"]) for each in await admin.ask("GET", NAMESPACES_PATH, {})]
-    except (NacosCoreError, KeyError, TypeError):  # only an explanation: the server has answered the real request
+        async with administer(args, rules.DEFAULT_NAMESPACE) as admin:
+            known = [str(each["namespace"]) for each in await admin.request("GET", NAMESPACES_PATH, {})]
+    except (NacosCoreError, KeyError, TypeError):  # the text only explains a response that was already received
         return ""
     if namespace in known:
         return ""
@@ -223,10 +247,10 @@ async def find_missing_namespace(chosen: argparse.Namespace) -> str:
 
 
 def read_bytes(file: Path) -> bytes:
-    """A file that is named among the arguments.
+    """Read a file given on the command line.
 
     Raises:
-        SettingsError: it cannot be read.
+        SettingsError: the file cannot be read.
     """
     try:
         return file.read_bytes()
@@ -235,70 +259,79 @@ def read_bytes(file: Path) -> bytes:
 
 
 def read_text(file: Path, name: str) -> str:
-    """Read a text that is named among the arguments; say on stderr how it differs from its bytes.
+    """Read a text file given on the command line. Print a note if the text was converted.
 
     Args:
-        name: of the command.
+        name: name of the command.
 
     Raises:
-        SettingsError: it cannot be read, or is no text.
+        SettingsError: the file cannot be read or is not a text.
     """
     return decode_text(read_bytes(file), str(file), name)
 
 
 def decode_text(data: bytes, source: str, name: str) -> str:
-    """As ``read_text``, of bytes from ``source``."""
+    """Decode ``data`` like ``read_text``. ``source`` names its origin in messages."""
     try:
         text, note = decode(data)
     except NotText as error:
         raise SettingsError(f"{source} is {error}") from None
     if note:
-        tell(name, f"{source}: {note}")
+        print_message(name, f"{source}: {note}")
     return text
 
 
+def check_target(path: Path) -> None:
+    """Raise ``SettingsError`` if the path cannot be created as a file."""
+    path = path.resolve()
+    if not path.parent.is_dir():
+        raise SettingsError(f"folder {path.parent} does not exist")
+    if path.is_dir():
+        raise SettingsError(f"{path} is a folder: give the name of a file")
+
+
 async def wait_for_signal() -> None:
-    """Until SIGINT or SIGTERM. Whoever waits last is the one who is told."""
+    """Wait for SIGINT or SIGTERM. Among several receivers, only the latest gets the signal."""
     with anyio.open_signal_receiver(signal.SIGINT, signal.SIGTERM) as signals:
         async for _ in signals:
             return
 
 
-def say(text: str) -> None:
-    """A line of the result, at once; control characters in it are escaped."""
+def print_line(text: str) -> None:
+    """Print a line of the result immediately, with control characters escaped."""
     print(to_line(text), flush=True)
 
 
 def write(text: str) -> None:
-    """A content of the result, as it is."""
+    """Print content unchanged."""
     print(text, end="", flush=True)
 
 
-def say_json(value: Any, *, is_line: bool = False) -> None:
-    """The result as JSON; ``is_line``: on one line, for more may follow."""
+def print_json(value: Any, *, is_line: bool = False) -> None:
+    """Print the result as JSON. ``is_line`` prints it on one line, for commands that print several results."""
     print(escape_json(json.dumps(value, ensure_ascii=False, indent=None if is_line else 2)), flush=True)
 
 
-def say_table(heads: tuple[str, ...], rows: Sequence[tuple[str, ...]]) -> None:
-    """Columns as wide as the widest value."""
+def print_table(heads: tuple[str, ...], rows: Sequence[tuple[str, ...]]) -> None:
+    """Print a table with aligned columns."""
     whole = [heads, *(tuple(map(to_line, row)) for row in rows)]
     widths = [max(len(row[column]) for row in whole) for column in range(len(heads))]
     for row in whole:
-        say("  ".join(text.ljust(width) for text, width in zip(row, widths, strict=True)).rstrip())
+        print_line("  ".join(text.ljust(width) for text, width in zip(row, widths, strict=True)).rstrip())
 
 
 class ProgressBar:
-    """How far something is, on stderr, if a person is looking."""
+    """Progress bar on stderr. It is shown only in a terminal."""
 
     WIDTH = 30
 
-    def __init__(self, what: str) -> None:
-        self._what = what
+    def __init__(self, label: str) -> None:
+        self._what = label
         self._is_shown = sys.stderr.isatty()
         self._last = ""
 
     def __call__(self, done: int, whole: int | None) -> None:
-        """``done`` of ``whole`` bytes; None: nobody knows of how many."""
+        """Show ``done`` of ``whole`` bytes. None: the total is unknown."""
         if not self._is_shown:
             return
         if whole:
@@ -311,11 +344,11 @@ class ProgressBar:
             print(f"\r{line}", end="", file=sys.stderr, flush=True)
 
     def wait(self) -> None:
-        """Before there is anything to count."""
+        """Show the bar before the first progress is known."""
         if self._is_shown:
             print(f"\r{self._what} ...", end="", file=sys.stderr, flush=True)
 
     def end(self) -> None:
-        """What follows begins on a line of its own."""
+        """End the line of the bar."""
         if self._is_shown:
             print(file=sys.stderr)

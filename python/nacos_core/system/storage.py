@@ -1,4 +1,4 @@
-"""Where a node keeps what must survive it: its log, and small files of its own."""
+"""Durable storage of a node: its log and some small files."""
 
 import logging
 import os
@@ -19,65 +19,69 @@ RESERVE_FILE: Final = "reserve"
 
 
 class LogSync(Protocol):
-    """Waits until the log may have become durable a little further."""
+    """Notification that more of the log may be durable."""
 
     async def wait(self) -> None:
-        """Returns when ``Log.poll`` is worth a call."""
+        """Return when ``Log.poll`` should be called."""
 
 
 class DescriptorSync:
-    """The log has a writer thread, which makes a descriptor readable."""
+    """Notification through the descriptor that the log's writer thread makes readable."""
 
     def __init__(self, log: Log) -> None:
         self._log = log
 
     async def wait(self) -> None:
-        """As ``LogSync.wait``."""
+        """See ``LogSync.wait``."""
         await trio.lowlevel.wait_readable(self._log.fileno())
 
 
 class Storage(Protocol):
-    """What belongs to one node, whichever process runs it."""
+    """The storage of one node."""
 
     @property
     def place(self) -> Path:
-        """Where it is, for people."""
+        """The location, for messages."""
 
     def open_log(self) -> tuple[Log, LogSync]:
-        """Opens the log, or creates it. Raises LogError: it is damaged, or another process has it."""
+        """Open or create the log. Raise LogError if it is damaged or in use by another process."""
 
     def read(self, name: str) -> bytes:
-        """A small file. Raises FileNotFoundError: there is none; OSError: it cannot be read."""
+        """Return a small file. Raise FileNotFoundError if it is missing, or OSError if it cannot be read."""
 
     def replace(self, name: str, content: bytes) -> None:
-        """Writes a small file, with no access for anybody else. It is durable when this returns; a crash leaves it as
-        it was, or whole."""
+        """Write a small file that only its owner can read. It is durable when this returns.
+
+        After a crash the file has either the old or the new content.
+        """
 
     def append(self, name: str, content: bytes) -> None:
-        """Add to the end of a file, which is made if there is none. A power cut may undo it. Raises OSError."""
+        """Append to a file, and create it if necessary. A power failure may undo this. Raise OSError on failure."""
 
     def rename(self, name: str, new_name: str) -> None:
-        """Put a file in place of another one. Raises OSError."""
+        """Rename a file, replacing an existing one. Raise OSError on failure."""
 
     def remove(self, name: str) -> None:
-        """Remove a file if there is one. Raises OSError."""
+        """Remove a file if it exists. Raise OSError on failure."""
 
 
 class Folder:
-    """A folder, made where there is none. What is not ``is_lasting`` need not survive a power cut.
+    """Storage in a folder, which is created if necessary.
+
+    If ``is_lasting`` is false, data may be lost in a power failure.
 
     Raises:
-        StartError: it cannot be made.
+        StartError: the folder cannot be created.
     """
 
     def __init__(self, place: Path, *, is_lasting: bool = True) -> None:
         self.place = place
-        """As ``Storage.place``."""
+        """See ``Storage.place``."""
         self._is_lasting = is_lasting
         missing = [folder for folder in (place, *place.parents) if not folder.exists()]
         try:
             place.mkdir(mode=0o700, parents=True, exist_ok=True)
-            for folder in missing:  # else a power cut could take the folder with all that the log has synced in it
+            for folder in missing:  # otherwise a power failure could remove the folder with its synced log
                 self._sync_folder(folder.parent)
         except OSError as error:
             raise StartError(f"cannot make the data folder {place}: {error.strerror}") from None
@@ -85,16 +89,16 @@ class Folder:
             self._set_reserve()
 
     def open_log(self) -> tuple[Log, LogSync]:
-        """As ``Storage.open_log``."""
+        """See ``Storage.open_log``."""
         log = Log.open(str(self.place / LOG_FOLDER), unsafe_no_sync=not self._is_lasting)
         return log, DescriptorSync(log)
 
     def read(self, name: str) -> bytes:
-        """As ``Storage.read``."""
+        """See ``Storage.read``."""
         return (self.place / name).read_bytes()
 
     def replace(self, name: str, content: bytes) -> None:
-        """As ``Storage.replace``."""
+        """See ``Storage.replace``."""
         path = self.place / name
         beside = path.with_suffix(".new")
         beside.unlink(missing_ok=True)
@@ -102,7 +106,7 @@ class Folder:
             with open(beside, "xb", opener=_open_private, buffering=0) as file:
                 rest = memoryview(content)
                 while rest:
-                    rest = rest[file.write(rest) :]  # a disk that is almost full takes a part
+                    rest = rest[file.write(rest) :]  # an almost full disk may accept only a part
                 self._sync(file.fileno())
             beside.rename(path)
         except BaseException:
@@ -111,8 +115,10 @@ class Folder:
         self._sync_folder(self.place)
 
     def _set_reserve(self) -> None:
-        """Keep some room for the next start, or use it now: a node whose disk is full has to store who it is, and its
-        vote, before it can serve anybody."""
+        """Reserve disk space for the next start, or free the reserve if it is needed now.
+
+        A node with a full disk must still be able to store its identity and its vote before it can serve clients.
+        """
         reserve = self.place / RESERVE_FILE
         try:
             found = os.statvfs(self.place)
@@ -121,8 +127,8 @@ class Folder:
             elif not reserve.exists() and hasattr(os, "posix_fallocate"):
                 with open(reserve, "xb", opener=_open_private) as file:
                     os.posix_fallocate(file.fileno(), 0, limits.RESERVE_BYTES)
-        except OSError as error:  # some file systems cannot do that
-            _logger.debug("no room is reserved for the next start: %s", error)
+        except OSError as error:  # not supported by all file systems
+            _logger.debug("cannot reserve disk space for the next start: %s", error)
 
     def _sync_folder(self, folder: Path) -> None:
         descriptor = os.open(folder, os.O_RDONLY)
@@ -132,7 +138,7 @@ class Folder:
             os.close(descriptor)
 
     def append(self, name: str, content: bytes) -> None:
-        """As ``Storage.append``."""
+        """See ``Storage.append``."""
         descriptor = os.open(self.place / name, os.O_WRONLY | os.O_CREAT | os.O_APPEND, 0o600)
         try:
             rest = memoryview(content)
@@ -142,11 +148,11 @@ class Folder:
             os.close(descriptor)
 
     def rename(self, name: str, new_name: str) -> None:
-        """As ``Storage.rename``."""
+        """See ``Storage.rename``."""
         (self.place / name).replace(self.place / new_name)
 
     def remove(self, name: str) -> None:
-        """As ``Storage.remove``."""
+        """See ``Storage.remove``."""
         (self.place / name).unlink(missing_ok=True)
 
     def _sync(self, descriptor: int) -> None:
@@ -154,19 +160,49 @@ class Folder:
             os.fsync(descriptor)
 
 
+class MemoryFiles:
+    """The small files of a ``Storage``, in memory. A file is durable as soon as ``replace`` returns."""
+
+    def __init__(self) -> None:
+        self._files: dict[str, bytes] = {}
+
+    def read(self, name: str) -> bytes:
+        """See ``Storage.read``."""
+        try:
+            return self._files[name]
+        except KeyError:
+            raise FileNotFoundError(2, "No such file", name) from None
+
+    def replace(self, name: str, content: bytes) -> None:
+        """See ``Storage.replace``."""
+        self._files[name] = content
+
+    def append(self, name: str, content: bytes) -> None:
+        """See ``Storage.append``."""
+        self._files[name] = self._files.get(name, b"") + content
+
+    def rename(self, name: str, new_name: str) -> None:
+        """See ``Storage.rename``."""
+        self._files[new_name] = self._files.pop(name)
+
+    def remove(self, name: str) -> None:
+        """See ``Storage.remove``."""
+        self._files.pop(name, None)
+
+
 def _open_private(path: str, flags: int) -> int:
     return os.open(path, flags, 0o600)
 
 
 def open_folder(place: Path | None, resources: ExitStack) -> Folder:
-    """The folder, or without one a temporary one that is removed with ``resources``.
+    """Open the folder, or a temporary one that is removed with ``resources`` if ``place`` is None.
 
     Raises:
-        StartError: it cannot be made.
+        StartError: the folder cannot be created.
     """
     if place is not None:
         return Folder(place)
     from tempfile import TemporaryDirectory
 
-    # What is removed at the end need not survive a power cut.
+    # A temporary folder need not survive a power failure.
     return Folder(Path(resources.enter_context(TemporaryDirectory(prefix="nacos-core-"))), is_lasting=False)

@@ -1,6 +1,6 @@
-"""Keeps a node running when one of its parts fails: nothing that comes from outside may end it.
+"""Supervision of a node's tasks, so that errors caused by external input cannot end the node.
 
-Each part runs under a name. An unexpected error is logged and counted under that name, and everything else goes on.
+Each task runs under a name. An unexpected error is logged and counted under that name, and all other tasks continue.
 Only a log that can no longer be trusted ends the node.
 """
 
@@ -24,17 +24,17 @@ Arguments = TypeVarTuple("Arguments")
 
 
 class Starter(Protocol):
-    """Starts tasks in the background, as ``trio.Nursery`` does."""
+    """Starts tasks in the background, like ``trio.Nursery``."""
 
     def start_soon(self, work: Callable[[*Arguments], Awaitable[object]], /, *arguments: *Arguments) -> None:
         """Start ``work`` with these arguments."""
 
 
 class Supervisor:
-    """The unexpected errors of one node.
+    """Handler of the unexpected errors of one node.
 
     Args:
-        is_strict: raise each error instead of catching it. For simulations and tests, which are to find such errors.
+        is_strict: raise errors instead of catching them. For simulations and tests, which should detect them.
     """
 
     def __init__(self, *, is_strict: bool = False) -> None:
@@ -44,7 +44,7 @@ class Supervisor:
         self._logged: dict[str, tuple[float, int]] = {}
 
     def attempt(self, name: str, call: Callable[[*Arguments], object], *arguments: *Arguments) -> None:
-        """Call a function that concerns one client, peer or datagram."""
+        """Call a function that handles one client, peer or datagram."""
         try:
             call(*arguments)
         except Exception as error:
@@ -78,8 +78,7 @@ class Supervisor:
     async def keep_running(
         self, name: str, work: Callable[[*Arguments], Awaitable[object]], *arguments: *Arguments
     ) -> None:
-        """Run a task until it returns. After an error it runs again, after a pause that grows as long as errors follow
-        each other."""
+        """Run a task until it returns. After an error, restart it after a delay that grows with consecutive errors."""
         pause_seconds = limits.RESTART_MIN_SECONDS
         while True:
             started_at = trio.current_time()
@@ -91,7 +90,7 @@ class Supervisor:
             pause_seconds = min(2 * pause_seconds, limits.RESTART_MAX_SECONDS)
 
     def tasks(self, nursery: trio.Nursery, name: str, *, restarts: bool = False) -> Starter:
-        """Return what starts tasks in ``nursery`` that cannot end it. ``restarts``: as ``keep_running``."""
+        """Return a starter of tasks in ``nursery`` whose errors do not end it. ``restarts``: see ``keep_running``."""
         return _Tasks(nursery, name, self.keep_running if restarts else self.run)
 
     async def _has_ended(
@@ -103,7 +102,7 @@ class Supervisor:
             self._note(name, error)
             return False
         except BaseExceptionGroup as group:
-            # It failed while it was being cancelled.
+            # The task failed while it was being cancelled.
             errors, rest = group.split(Exception)
             if errors is not None:
                 self._note(name, errors)
@@ -118,7 +117,7 @@ class Supervisor:
         if (fatal := _find_fatal(error)) is not None:
             raise fatal
         self.failures[name] += 1
-        # Whoever causes an error can cause many: the log gets one of them in a while.
+        # Clients may be able to cause many errors, so limit the log lines per name.
         now, count = trio.current_time(), self.failures[name]
         logged_at, logged_count = self._logged.get(name, (float("-inf"), 0))
         if now - logged_at >= limits.FAILURE_LOG_SECONDS:
@@ -143,7 +142,7 @@ def _find_fatal(error: BaseException) -> Exception | None:
 
 
 def only_error(group: BaseExceptionGroup[BaseException]) -> BaseException:
-    """The error itself if it is the only one: whoever opens a node need not know that it has tasks."""
+    """Return the single error in a group, so that callers who open a node need not handle groups; else the group."""
     if len(group.exceptions) != 1:
         return group
     error = group.exceptions[0]

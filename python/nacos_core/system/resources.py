@@ -1,4 +1,4 @@
-"""What the system lets this process use: file descriptors and memory."""
+"""Resource limits of the process: file descriptors and memory."""
 
 import errno
 import logging
@@ -13,13 +13,13 @@ from nacos_core import limits
 _logger = logging.getLogger(__name__)
 
 _DESCRIPTORS_MAX: Final = 1024 * 1024
-"""For systems that name no limit."""
+"""Assumed if the system has no limit."""
 SHORTAGE: Final = "this host has run out of file descriptors, ports or buffers"
 _SHORTAGES: Final = {errno.EMFILE, errno.ENFILE, errno.ENOBUFS, errno.ENOMEM, errno.EADDRNOTAVAIL}
 
 
 def is_shortage(error: BaseException | None) -> bool:
-    """Whether an operation failed because this host has run out of something, whatever the other side does."""
+    """Return whether an operation failed because this host lacks resources, and not because of the peer."""
     while error is not None:
         if isinstance(error, OSError) and error.errno in _SHORTAGES:
             return True
@@ -28,22 +28,22 @@ def is_shortage(error: BaseException | None) -> bool:
 
 
 def raise_descriptor_limit() -> None:
-    """Let this process open as many files as it may.
+    """Raise the limit of open files to the maximum allowed for this process.
 
     The usual soft limit of 1024 protects programs that call ``select``, which a node does not. Only the command line
-    program does this: the limit belongs to the whole process, and its subprocesses inherit it.
+    program calls this, because the limit applies to the whole process and its subprocesses.
     """
     soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
     wanted = _DESCRIPTORS_MAX if hard == resource.RLIM_INFINITY else hard
     if soft != resource.RLIM_INFINITY and soft < wanted:
         try:
             resource.setrlimit(resource.RLIMIT_NOFILE, (wanted, hard))
-        except (OSError, ValueError) as error:  # some systems allow less than they say
-            _logger.warning("the limit of open files stays at %d: %s", soft, error)
+        except (OSError, ValueError) as error:  # some systems allow less than they report
+            _logger.warning("cannot raise the limit of open files: limit=%d reason=%s", soft, error)
 
 
 def client_connections_max() -> int:
-    """The number of clients that can connect while the log, members and health checks have enough descriptors."""
+    """Return the maximum number of clients that leaves enough descriptors for log, members and health checks."""
     soft, _ = resource.getrlimit(resource.RLIMIT_NOFILE)
     free = _DESCRIPTORS_MAX if soft == resource.RLIM_INFINITY else soft - _open_count()
     count = max(free - limits.DESCRIPTORS_RESERVED_COUNT, free // 2, 1)
@@ -58,8 +58,25 @@ def client_connections_max() -> int:
 
 
 def unfinished_requests_bytes_max() -> int:
-    """The memory that requests may take which clients have not finished: a quarter of what this process may have."""
+    """Return the maximum memory for incomplete requests: a quarter of this process's memory limit."""
     return min(limits.UNFINISHED_REQUESTS_BYTES_MAX, *(each // 4 for each in _memory_limits()))
+
+
+def system_load() -> dict[str, float]:
+    """Return the shares of processor and memory in use, and the load average. Unknown values are 0."""
+    load = os.getloadavg()[0] if hasattr(os, "getloadavg") else 0.0
+    pages_count = os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGE_SIZE")
+    resident = resource.getrusage(resource.RUSAGE_SELF).ru_maxrss * 1024
+    return {"cpu": min(1.0, load / (os.cpu_count() or 1)), "load": load, "mem": resident / pages_count}
+
+
+def resident_bytes() -> int:
+    """Return the memory that this process uses now; its maximum so far if the system does not tell."""
+    try:
+        # proc(5): the second field is the number of resident pages.
+        return int(Path("/proc/self/statm").read_text().split()[1]) * os.sysconf("SC_PAGE_SIZE")
+    except OSError:
+        return resource.getrusage(resource.RUSAGE_SELF).ru_maxrss * 1024
 
 
 def _open_count() -> int:
@@ -78,7 +95,7 @@ def _memory_limits() -> Iterator[int]:
 
 
 def _cgroup_limits(membership: Path, root: Path) -> Iterator[int]:
-    """The limits of the control groups of this process and of all groups around them, of version 1 and 2."""
+    """Return the memory limits of this process's control groups and their parents, for versions 1 and 2."""
     try:
         lines = membership.read_text().splitlines()
     except OSError:
@@ -92,12 +109,13 @@ def _cgroup_limits(membership: Path, root: Path) -> Iterator[int]:
             top, name = root / "memory", "memory.limit_in_bytes"
         else:
             continue
-        # In a container the group is often named as the host sees it, and mounted as the top one.
+        # In a container the path often has the host's name for the group, while the group itself is mounted as the
+        # root.
         place = Path(group.lstrip("/"))
         for folder in (place, *place.parents):
             try:
                 text = (top / folder / name).read_text().strip()
             except OSError:
                 continue
-            if text.isdigit():  # version 2 says "max" where there is none
+            if text.isdigit():  # version 2 uses "max" for no limit
                 yield int(text)

@@ -1,17 +1,17 @@
-"""Naming, configuration and locks for the program that embeds a node: the same services, without a socket between."""
+"""Naming, configurations and locks for the program that embeds a node. They work without sockets."""
 
 from collections.abc import AsyncIterator, Mapping, Sequence
 from contextlib import asynccontextmanager
 from ipaddress import ip_address
 from math import isfinite
-from typing import TYPE_CHECKING, Generic, Self, TypeAlias, TypeVar
+from typing import TYPE_CHECKING, Final, TypeAlias
 
 import trio
 
-from nacos_core.commands import DeregisterPersistent, RegisterPersistent
 from nacos_core.config.contents import read_content
 from nacos_core.config.rules import namespace_of
 from nacos_core.errors import InvalidParameter, NacosCoreError
+from nacos_core.latest_value import LatestValue
 from nacos_core.locks import rules
 from nacos_core.naming.local import LocalPublications
 from nacos_core.naming.model import (
@@ -24,29 +24,31 @@ from nacos_core.naming.model import (
     read_service,
     write_instances,
 )
+from nacos_core.replication.commands import DeregisterPersistent, RegisterPersistent
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
     from nacos_core._core import ConfigView, Hub
-    from nacos_core.clock import WallClock
-    from nacos_core.commands import Command
-    from nacos_core.config.service import ConfigService
+    from nacos_core.config.service import ConfigCommands
     from nacos_core.drivers.push import Pushes
     from nacos_core.drivers.raft import RaftDriver
     from nacos_core.locks.state import Lock, Locks
-    from nacos_core.proposals import Propose
-    from nacos_core.state_machine import Outcome
+    from nacos_core.replication.commands import Command
+    from nacos_core.replication.proposals import Propose
+    from nacos_core.replication.state_machine import Outcome
+    from nacos_core.system.clock import WallClock
 
 Key: TypeAlias = tuple[str, str, str]
-State = TypeVar("State")
+_EMBEDDED: Final = "(embedded)"
+"""Owner of the locks that the program of a node acquires. No user has this name."""
 
 
-class Writes:
-    """Hands commands to the log and waits for what becomes of them.
+class Proposer:
+    """Proposes commands to the log and waits for their results.
 
     Args:
-        propose: what a command goes through before the log; None: nothing.
+        propose: alternative to ``RaftDriver.propose``, for example with validation.
     """
 
     def __init__(self, raft: "RaftDriver", propose: "Propose | None" = None) -> None:
@@ -54,12 +56,12 @@ class Writes:
         self._propose = propose or raft.propose
 
     async def apply(self, command: "Command") -> "Outcome":
-        """Waits until the command is durable and applied. Cancelling stops the waiting, not the command.
+        """Wait until the command is durable and applied. Cancellation ends the wait, but not the command.
 
         Raises:
-            CommandRefused: it was applied and changed nothing.
-            NotReady, Overloaded: it was not written.
-            OutcomeUnknown: the node stopped meanwhile.
+            CommandRefused: the command was applied and refused. Nothing has changed.
+            NotReady, Overloaded: the command was not written.
+            OutcomeUnknown: the node stopped before the result was known.
         """
         done = trio.Event()
         results: list[Outcome | NacosCoreError] = []
@@ -77,7 +79,7 @@ class Writes:
         return result
 
     async def confirm(self) -> None:
-        """Waits until the stores hold all that was committed when this was called.
+        """Wait until this node has applied everything that was committed before this call.
 
         Raises:
             NotReady: no leader could confirm it.
@@ -96,44 +98,23 @@ class Writes:
             raise results[0]
 
 
-class States(Generic[State]):
-    """Something as it is now, then after each change; whoever iterates slowly gets the last of several changes."""
-
-    def __init__(self, read: "Callable[[], State]") -> None:
-        self._read = read
-        self._changed = trio.Event()
-        self._changed.set()
-
-    def note(self) -> None:
-        """There was a change."""
-        self._changed.set()
-
-    def __aiter__(self) -> Self:
-        return self
-
-    async def __anext__(self) -> State:
-        await self._changed.wait()
-        self._changed = trio.Event()
-        return self._read()
-
-
 class Naming:
-    """Registration and discovery. Ephemeral instances registered here live as long as the node."""
+    """Service registration and discovery. Ephemeral instances registered here exist as long as the node."""
 
     def __init__(
         self,
         *,
         hub: "Hub",
-        writes: Writes,
+        proposer: Proposer,
         pushes: "Pushes",
         wall_clock: "WallClock",
-        settle: "Callable[[], None]",
+        process_events: "Callable[[], None]",
     ) -> None:
         self._hub = hub
-        self._writes = writes
+        self._proposer = proposer
         self._pushes = pushes
         self._wall_clock = wall_clock
-        self._settle = settle
+        self._process_events = process_events
         self._publisher = hub.naming.open_publisher()
         self._local = LocalPublications()
 
@@ -152,11 +133,12 @@ class Naming:
         ephemeral: bool = True,
         metadata: Mapping[str, str] | None = None,
     ) -> None:
-        """Registers an instance, in place of an earlier one of the same address and cluster.
+        """Register an instance. It replaces one with the same address and cluster.
 
         Raises:
-            InvalidParameter: names what is wrong, or that the service holds the other kind of instance.
-            NacosCoreError: as ``Writes.apply`` says, for a persistent instance.
+            InvalidParameter: a value is invalid, or the service has instances of the other type.
+            NotReady, Overloaded: a persistent instance was not written.
+            OutcomeUnknown: the node stopped before the result was known.
         """
         check_address(ip, port)
         if isinstance(weight, bool) or not isinstance(weight, int | float):
@@ -167,7 +149,7 @@ class Naming:
         instance = Instance(
             ip=ip,
             port=port,
-            # JSON has no word for what is not finite: below the range it is refused as well.
+            # JSON has no infinity and NaN. -1 is outside the allowed range, so the core refuses it as well.
             weight=weight if isfinite(weight) else -1.0,
             healthy=healthy,
             enabled=enabled,
@@ -184,7 +166,7 @@ class Naming:
                 self._hub.naming.check_kind(*key, False)
             except ValueError as error:
                 raise InvalidParameter(str(error)) from None
-            await self._writes.apply(RegisterPersistent(*key, write_instances(instance)))
+            await self._proposer.apply(RegisterPersistent(*key, write_instances(instance)))
 
     async def deregister(
         self,
@@ -197,11 +179,12 @@ class Naming:
         cluster: str = DEFAULT_CLUSTER,
         ephemeral: bool = True,
     ) -> None:
-        """Remove an instance that was registered here, or any persistent one; an absent one is no error.
+        """Remove an ephemeral instance that was registered here, or any persistent one. It need not exist.
 
         Raises:
-            InvalidParameter: names what is wrong.
-            NacosCoreError: as ``Writes.apply`` says, for a persistent instance.
+            InvalidParameter: a value is invalid.
+            NotReady, Overloaded: a persistent instance was not written.
+            OutcomeUnknown: the node stopped before the result was known.
         """
         check_address(ip, port)
         key = (namespace_of(namespace), group, service)
@@ -210,7 +193,7 @@ class Naming:
             self._publish(key, self._local.without_instance(key, ip, port, cluster))
         else:
             instance = Instance(ip=ip, port=port, cluster=cluster, ephemeral=False)
-            await self._writes.apply(DeregisterPersistent(*key, write_instances(instance)))
+            await self._proposer.apply(DeregisterPersistent(*key, write_instances(instance)))
 
     def list(
         self,
@@ -221,10 +204,10 @@ class Naming:
         clusters: str = "",
         healthy_only: bool = False,
     ) -> Service:
-        """The instances of a service as clients see them; an unknown service has none.
+        """Return a service with its instances, as clients see it. An unknown service has no instances.
 
         Raises:
-            InvalidParameter: a name is wrong.
+            InvalidParameter: a name is invalid.
         """
         key = (namespace_of(namespace), group, service)
         try:
@@ -235,29 +218,30 @@ class Naming:
     def services(
         self, *, namespace: str = DEFAULT_NAMESPACE, group: str = DEFAULT_GROUP, page: int = 1, page_size: int = 1000
     ) -> ServicePage:
-        """The names of the services of one group."""
+        """Return a page of the service names in a group."""
         return ServicePage(*self._hub.naming.list_services(namespace_of(namespace), group, page, page_size))
 
     @asynccontextmanager
     async def subscribe(
         self, service: str, *, namespace: str = DEFAULT_NAMESPACE, group: str = DEFAULT_GROUP
-    ) -> AsyncIterator[States[Service]]:
-        """Inside the block, iterate over the service: as it is now, then after each change.
+    ) -> AsyncIterator[LatestValue[Service]]:
+        """Iterate over the current service, and again after each change.
 
-        Whoever iterates slowly misses states in between, never the last one.
+        A slow consumer skips intermediate values, but always gets the latest one.
         """
         key = (namespace_of(namespace), group, service)
-        states = States(lambda: self.list(service, namespace=namespace, group=group))
-        self._pushes.watch("service", key, states, states.note)
+        value = LatestValue(trio.Event, lambda: self.list(service, namespace=namespace, group=group))
+        self._pushes.watch("service", key, value, value.notify)
         try:
-            yield states
+            yield value
         finally:
-            self._pushes.unwatch("service", key, states)
+            self._pushes.unwatch("service", key, value)
 
     def close(self) -> None:
-        """Remove all ephemeral instances that were registered here: the program ends with its node."""
+        """Remove all ephemeral instances that were registered here."""
         for key in self._local.services():
             self._hub.naming.deregister(self._publisher, *key, self._wall_clock())
+            self._local.keep(key, ())
 
     def _publish(self, key: Key, instances: Sequence[Instance]) -> None:
         try:
@@ -268,24 +252,24 @@ class Naming:
         except ValueError as error:
             raise InvalidParameter(str(error)) from None
         self._local.keep(key, instances)
-        self._settle()
+        self._process_events()
 
 
-class Configuration:
-    """Publishing and reading configuration."""
+class ConfigService:
+    """Publishes, reads and watches configurations."""
 
     def __init__(
         self,
         *,
         hub: "Hub",
-        writes: Writes,
+        proposer: Proposer,
         pushes: "Pushes",
-        service: "ConfigService",
+        commands: "ConfigCommands",
     ) -> None:
         self._hub = hub
-        self._writes = writes
+        self._proposer = proposer
         self._pushes = pushes
-        self._service = service
+        self._commands = commands
 
     async def publish(
         self,
@@ -297,119 +281,131 @@ class Configuration:
         type: str | None = None,
         cas_md5: str = "",
         create_only: bool = False,
+        encrypted_data_key: str = "",
         description: str | None = None,
         application: str | None = None,
         tags: str | None = None,
         schema: str | None = None,
     ) -> str:
-        """Publishes, waits until it is durable and visible, and gives its md5.
+        """Publish a configuration, wait until it is durable and visible, and return its md5.
 
-        Omitted attributes keep their value, and an empty text removes one. A new configuration takes its type from the
-        ending of its name.
+        Omitted attributes keep their value, and an empty text removes it. A new configuration gets the type that
+        matches its file extension.
+
+        Args:
+            encrypted_data_key: key of content that the caller has encrypted. Readers receive it with the content.
 
         Raises:
-            InvalidParameter: names what is wrong.
-            CasMismatch: ``cas_md5`` is given and is not the md5 of what is there.
-            NacosCoreError: as ``Writes.apply`` says.
+            InvalidParameter: a value is invalid.
+            CasMismatch: ``cas_md5`` is given and differs from the md5 of the current content.
+            AlreadyExists: ``create_only`` is set, and the configuration exists.
+            NotReady, Overloaded: nothing was written.
+            OutcomeUnknown: the node stopped before the result was known.
         """
-        command = self._service.publication(
+        command = self._commands.build_publish(
             namespace,
             group,
             data_id,
             read_content(content),
             type,
+            {"description": description, "application": application, "tags": tags, "schema": schema},
             cas_md5=cas_md5,
             create_only=create_only,
-            description=description,
-            application=application,
-            tags=tags,
-            schema=schema,
+            encrypted_data_key=encrypted_data_key,
         )
-        md5 = await self._writes.apply(command)
-        assert isinstance(md5, str), "a publication gives its md5"
+        md5 = await self._proposer.apply(command)
+        assert isinstance(md5, str), "the result of a publication is its md5"
         return md5
 
     async def remove(self, data_id: str, *, group: str = DEFAULT_GROUP, namespace: str = DEFAULT_NAMESPACE) -> bool:
-        """Removes durably; says whether there was anything to remove.
+        """Remove a configuration durably. Return False if it did not exist.
 
         Raises:
-            InvalidParameter: names what is wrong.
-            NacosCoreError: as ``Writes.apply`` says.
+            InvalidParameter: a value is invalid.
+            NotReady, Overloaded: nothing was written.
+            OutcomeUnknown: the node stopped before the result was known.
         """
-        return bool(await self._writes.apply(self._service.removal(namespace, group, data_id)))
+        return bool(await self._proposer.apply(self._commands.build_remove(namespace, group, data_id)))
 
     def get(
         self, data_id: str, *, group: str = DEFAULT_GROUP, namespace: str = DEFAULT_NAMESPACE
     ) -> "ConfigView | None":
-        """What is published now, as far as this node knows."""
+        """Return the current configuration as this node knows it, or None.
+
+        It has the same attributes as the configurations that clients return.
+        """
         return self._hub.configs.get(namespace_of(namespace), group, data_id)
 
     async def get_linearizable(
         self, data_id: str, *, group: str = DEFAULT_GROUP, namespace: str = DEFAULT_NAMESPACE
     ) -> "ConfigView | None":
-        """What is published now: no write that was acknowledged before this was called, on any node, is missing.
+        """Return the current configuration. It includes all writes that any node acknowledged before this call.
 
         Raises:
             NotReady: no leader could confirm it.
         """
-        await self._writes.confirm()
+        await self._proposer.confirm()
         return self.get(data_id, group=group, namespace=namespace)
 
     @asynccontextmanager
     async def listen(
         self, data_id: str, *, group: str = DEFAULT_GROUP, namespace: str = DEFAULT_NAMESPACE
-    ) -> AsyncIterator["States[ConfigView | None]"]:
-        """Inside the block, iterate over the configuration: as it is now, then after each change; None: absent.
+    ) -> AsyncIterator["LatestValue[ConfigView | None]"]:
+        """Iterate over the current configuration, and again after each change. None means that it does not exist.
 
-        Whoever iterates slowly misses states in between, never the last one.
+        A slow consumer skips intermediate values, but always gets the latest one.
         """
         key = (namespace_of(namespace), group, data_id)
-        states = States(lambda: self.get(data_id, group=group, namespace=namespace))
-        self._pushes.watch("config", key, states, states.note)
+        value = LatestValue(trio.Event, lambda: self.get(data_id, group=group, namespace=namespace))
+        self._pushes.watch("config", key, value, value.notify)
         try:
-            yield states
+            yield value
         finally:
-            self._pushes.unwatch("config", key, states)
+            self._pushes.unwatch("config", key, value)
 
 
-class Locking:
-    """Locks of the whole cluster, not re-entrant. A lock has no owner: only its fencing token tells who acquired it."""
+class LockService:
+    """Cluster-wide locks. They are not re-entrant. Only the fencing token identifies who acquired a lock."""
 
-    def __init__(self, *, locks: "Locks", writes: Writes, wall_clock: "WallClock") -> None:
+    def __init__(self, *, locks: "Locks", proposer: Proposer, wall_clock: "WallClock") -> None:
         self._locks = locks
-        self._writes = writes
+        self._proposer = proposer
         self._wall_clock = wall_clock
 
     async def acquire(self, key: str, *, expires_after_ms: int | None = None) -> int | None:
-        """The fencing token, higher than all before it; None: somebody holds the lock. It is not waited for.
+        """Acquire a lock without waiting. Return its fencing token, or None if the lock is held.
+
+        Each token is higher than all earlier ones.
 
         Args:
-            expires_after_ms: None or less than 0 is the default of the protocol.
+            expires_after_ms: time until the lock expires. None and negative values select the default of the protocol.
 
         Raises:
-            InvalidParameter: names what is wrong.
-            NacosCoreError: as ``Writes.apply`` says.
+            InvalidParameter: a value is invalid.
+            NotReady, Overloaded: nothing was written.
+            OutcomeUnknown: the node stopped before the result was known.
         """
-        token = await self._writes.apply(rules.acquisition(key, rules.MUTEX, expires_after_ms))
-        assert isinstance(token, int), "an acquisition gives its token"
+        token = await self._proposer.apply(rules.acquisition(key, rules.MUTEX, expires_after_ms, _EMBEDDED))
+        assert isinstance(token, int), "the result of an acquisition is its token"
         return token or None
 
     async def release(self, key: str) -> bool:
-        """Frees a lock, whoever holds it; False: it was free.
+        """Release a lock, no matter who acquired it. Return False if it was free.
 
         Raises:
-            InvalidParameter: names what is wrong.
-            NacosCoreError: as ``Writes.apply`` says.
+            InvalidParameter: a value is invalid.
+            NotReady, Overloaded: nothing was written.
+            OutcomeUnknown: the node stopped before the result was known.
         """
-        return bool(await self._writes.apply(rules.release(key, rules.MUTEX)))
+        return bool(await self._proposer.apply(rules.release(key, rules.MUTEX)))
 
     def holder(self, key: str) -> "Lock | None":
-        """Who holds it now, as far as this node knows, by its clock; None: nobody."""
+        """Return the current lock as this node knows it, or None if it is free or expired by the local clock."""
         return self._locks.holder(key, self._wall_clock())
 
 
 def check_address(ip: str, port: int) -> None:
-    """Raise InvalidParameter unless these are an IP address and a port."""
+    """Raise InvalidParameter unless the values are an IP address and a port."""
     try:
         ip_address(ip if isinstance(ip, str) else "")
     except ValueError:

@@ -1,8 +1,9 @@
-"""Wall time. This is the only module that reads it; everything else is handed a ``WallClock``.
+"""Clocks. This is the only module that reads wall-clock time; all others receive a ``WallClock``.
 
-A node has two clocks. Timestamps use the wall clock, which is data: answers, tokens, the log. Durations and deadlines
-use trio's clock, which only goes on and which tests replace. The core is handed wall time alone, so a ``SteppingClock``
-tells it when the wall clock was set, and it moves its deadlines along: no beat is late because of that.
+A node has two clocks. Timestamps in responses, tokens and the log use the wall clock. Durations and deadlines use
+trio's clock, which is monotonic and can be replaced in tests. The Rust core only receives wall-clock time. When the
+wall clock is set, a ``SteppingClock`` informs the core, which shifts its deadlines, so that no client beat becomes
+overdue by the change.
 """
 
 import os
@@ -14,25 +15,25 @@ from typing import Final, TypeAlias
 from nacos_core.limits import CLOCK_STEP_MS_MIN
 
 WallClock: TypeAlias = Callable[[], int]
-"""Gives milliseconds since 1970."""
+"""Returns milliseconds since 1970."""
 
 
 _IMPORTED: Final = time.perf_counter()
 
 
 def system_wall_clock() -> int:
-    """The clock of the machine, in milliseconds since 1970."""
+    """Return the time of the system clock in milliseconds since 1970."""
     return time.time_ns() // 1_000_000
 
 
 class SteppingClock:
-    """A ``WallClock`` that notices when the clock under it was set.
+    """A ``WallClock`` that detects when the underlying clock was set.
 
     Args:
         wall_clock: the clock that may be set at any time.
-        steady_seconds: a clock that only goes on.
-        stepped: called with the milliseconds that the clock was set forward, or back if negative, before anybody is
-            given the new time.
+        steady_seconds: a monotonic clock.
+        stepped: called with the change in milliseconds, negative if the clock was set back, before the new time is
+            returned.
     """
 
     def __init__(
@@ -47,7 +48,7 @@ class SteppingClock:
         """Return milliseconds since 1970."""
         wall_ms = self._wall_clock()
         by_ms = self._measure(wall_ms) - self._ahead_ms
-        # Less than this is slewing and rounding; it adds up until it is a step as well.
+        # Smaller differences are slewing and rounding. They accumulate until they count as a step too.
         if abs(by_ms) >= CLOCK_STEP_MS_MIN:
             self._ahead_ms += by_ms
             self._stepped(by_ms)
@@ -58,7 +59,7 @@ class SteppingClock:
 
 
 def process_age_ms() -> int:
-    """How long ago this process began, the start of the interpreter included where the system tells when that was."""
+    """Return the age of this process, including the start of the interpreter if the system provides its start time."""
     try:
         # proc(5): field 22 of stat is the start in clock ticks since boot; fields are counted after the name's ")".
         ticks = int(Path("/proc/self/stat").read_text().rpartition(")")[2].split()[19])
@@ -69,16 +70,21 @@ def process_age_ms() -> int:
 
 
 def elapsed_seconds() -> float:
-    """Of a clock that only goes on; for figures, never for rules."""
+    """Return the time of a monotonic clock; for metrics only, never for rules."""
     return time.perf_counter()
 
 
+def wall_nanoseconds() -> int:
+    """Return the system clock in nanoseconds since 1970; for traces only, never for rules."""
+    return time.time_ns()
+
+
 def process_cpu_seconds() -> float:
-    """The processor time that this process has used, all threads together; for figures, never for rules."""
+    """Return the CPU time used by all threads of this process; for metrics only, never for rules."""
     return time.process_time()
 
 
 def timestamp(wall_ms: int) -> str:
-    """As the error pages show it: ``2026-11-23T11:57:17.762+00:00``."""
+    """Return a time in the format of error pages: ``2026-11-23T11:57:17.762+00:00``."""
     seconds, millis = divmod(wall_ms, 1000)
     return f"{time.strftime('%Y-%m-%dT%H:%M:%S', time.gmtime(seconds))}.{millis:03d}+00:00"

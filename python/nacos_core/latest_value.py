@@ -1,0 +1,48 @@
+"""Watch a value that changes."""
+
+from collections.abc import Awaitable, Callable
+from typing import Generic, Protocol, Self, TypeVar
+
+State = TypeVar("State")
+
+
+class Event(Protocol):
+    """An event of trio or anyio."""
+
+    def set(self) -> object:
+        """Wake all waiting tasks."""
+
+    def wait(self) -> Awaitable[object]:
+        """Wait until the event is set."""
+
+
+class LatestValue(Generic[State]):
+    """An endless asynchronous iterator over a value: the current one, then the latest after each change.
+
+    A slow consumer skips intermediate values.
+
+    Args:
+        new_event: creates an event of the caller's event loop.
+        read: returns the current value.
+    """
+
+    def __init__(self, new_event: Callable[[], Event], read: Callable[[], State]) -> None:
+        self._new_event = new_event
+        self._read = read
+        self._changed = new_event()
+        self._changed.set()
+
+    def __repr__(self) -> str:
+        return f"<{type(self).__name__} {self._read()!r}>"
+
+    def notify(self) -> None:
+        """Report a change to the consumer."""
+        self._changed.set()
+
+    def __aiter__(self) -> Self:
+        return self
+
+    async def __anext__(self) -> State:
+        await self._changed.wait()
+        self._changed = self._new_event()
+        return self._read()

@@ -1,0 +1,1 @@
+"""Interfaces to the operating system: files, memory, descriptors, addresses and clocks."""

@@ -1,0 +1,82 @@
+"""Identity of a node: an id that is created once and stored in the data folder, and the number of starts."""
+
+from collections.abc import Callable
+from typing import TYPE_CHECKING
+
+import msgspec
+
+from nacos_core.errors import DECODING_ERRORS, StartError
+
+if TYPE_CHECKING:
+    from nacos_core.system.storage import Storage
+
+IDENTITY_FILE = "node.json"
+NODE_ID_BYTES = 6
+
+
+class Identity(msgspec.Struct, frozen=True):
+    """The identity of a node. The id never changes, while the address may."""
+
+    node_id: str
+    incarnation: int = msgspec.field(name="boot")
+    """Increases with each start, so that messages of earlier starts can be recognized."""
+    cluster_id: str = ""
+    """Empty until the node belongs to a cluster, which may consist of this node alone."""
+    has_joined: bool = False
+    """Whether the node certainly is or was a member. If a configuration does not contain such a node, it was removed
+    and does not ask to join again. Without the flag it may ask again, because its addition may have been lost with a
+    leader.
+    """
+
+
+def load_identity(storage: "Storage", random_bytes: Callable[[int], bytes], *, is_log_empty: bool) -> Identity:
+    """Load the identity for the next start, or create a new one. It is durable when this returns.
+
+    Raises:
+        StartError: the file is invalid, or the log belongs to another node.
+    """
+    try:
+        known = msgspec.json.decode(storage.read(IDENTITY_FILE), type=Identity)
+        identity = msgspec.structs.replace(known, incarnation=known.incarnation + 1)
+    except FileNotFoundError:
+        if not is_log_empty:  # a node with a new id is in none of the log's configurations and would wait for ever
+            raise StartError(
+                f"{storage.place} holds a log, but {IDENTITY_FILE}, which identifies its node, is missing: restore "
+                "that file, or start with an empty folder"
+            ) from None
+        identity = Identity(random_bytes(NODE_ID_BYTES).hex(), 1)
+    except (OSError, *DECODING_ERRORS) as error:
+        reason = error.strerror if isinstance(error, OSError) else error
+        raise StartError(f"{storage.place / IDENTITY_FILE} cannot be read: {reason}") from None
+    storage.replace(IDENTITY_FILE, msgspec.json.encode(identity))
+    return identity
+
+
+def remember_cluster(storage: "Storage", identity: Identity, cluster_id: str) -> Identity:
+    """Store the id of the cluster to which the node belongs from now on. It is durable when this returns."""
+    return _keep(storage, msgspec.structs.replace(identity, cluster_id=cluster_id))
+
+
+def remember_joining(storage: "Storage", identity: Identity) -> Identity:
+    """Store that the node is or was a member. It is durable when this returns."""
+    return _keep(storage, msgspec.structs.replace(identity, has_joined=True))
+
+
+def _keep(storage: "Storage", identity: Identity) -> Identity:
+    storage.replace(IDENTITY_FILE, msgspec.json.encode(identity))
+    return identity
+
+
+def check_log_is_there(storage: "Storage", identity: Identity, *, is_log_empty: bool) -> None:
+    """Refuse to start if the log is missing.
+
+    The node has lost its votes and acknowledged entries, so it must not continue under its id.
+
+    Raises:
+        StartError: the log is missing.
+    """
+    if identity.cluster_id and is_log_empty:
+        raise StartError(
+            f"{storage.place} is the folder of node {identity.node_id} of cluster {identity.cluster_id}, but its log "
+            "is gone: start with an empty folder, and the node joins its cluster again with a new id"
+        )

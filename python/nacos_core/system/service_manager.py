@@ -1,0 +1,25 @@
+"""Notifications to the service manager that started this process: systemd with ``Type=notify``."""
+
+import logging
+import os
+import socket
+from typing import Final
+
+_logger = logging.getLogger(__name__)
+
+_VARIABLE: Final = "NOTIFY_SOCKET"
+_TIMEOUT_SECONDS: Final = 1.0
+
+
+def notify(state: str) -> None:
+    """Send a state such as ``READY=1`` in one datagram. Do nothing if no service manager asks for it."""
+    name = os.environ.get(_VARIABLE, "")
+    if not name.startswith(("/", "@")):
+        return
+    address = name if name.startswith("/") else f"\0{name[1:]}"
+    try:
+        with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as sender:
+            sender.settimeout(_TIMEOUT_SECONDS)
+            sender.sendto(state.encode(), address)
+    except OSError as error:
+        _logger.warning("cannot notify the service manager at %s: %s", name, error)
