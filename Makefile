@@ -1,13 +1,14 @@
 # Two commands are all that a fresh machine needs: `make serve` and `make test`.
-# They need CPython 3.11 or newer, Rust (version in Cargo.toml), a C linker and a network. Everything else goes into .venv
-# and target/.
+# They need CPython 3.11 or newer, Rust (version in Cargo.toml), a C compiler and a network. All other files are
+# installed into .venv and target/.
 
 SHELL := /bin/sh
 .NOTPARALLEL:
 .DEFAULT_GOAL := build
-.PHONY: build optimized serve verify fix bench compare cluster-bench scale load notices clean
+.PHONY: build optimized serve verify fix bench compare threads cluster-bench scale load notices api clean
+.PHONY: generator tls-bench restart-bench regressions
 
-# The first interpreter on PATH that can do the work: new enough, with TLS to fetch packages and venv to keep them apart.
+# The first suitable interpreter on PATH: new enough, with TLS for downloads and with venv.
 PYTHON ?= $(shell IFS=:; for folder in $$PATH; do \
 	for name in python3 python3.14 python3.13 python3.12 python3.11; do \
 	"$$folder/$$name" -c 'import sys, ssl, venv, ensurepip; \
@@ -19,18 +20,23 @@ ARGS ?=
 BIN := .venv/bin
 export VIRTUAL_ENV := $(CURDIR)/.venv
 export PYO3_PYTHON := $(CURDIR)/$(BIN)/python
-# Empty: tests and the clients that they start are compiled once, whatever the environment says.
+# Empty, so that tests and their client programs are compiled only once, even if the environment disables bytecode.
 export PYTHONDONTWRITEBYTECODE :=
+export MATURIN_NO_MISSING_BUILD_BACKEND_WARNING := 1# the build backend calls maturin
 
 SOURCES := Cargo.toml Cargo.lock pyproject.toml $(shell find rust/core rust/python -name '*.rs' -o -name Cargo.toml)
 
-# .venv uses one compiled extension. .venv/.quick is newer than all sources while it is up to date, and .venv/.optimized
-# while it is optimized, too.
+# .venv contains one compiled extension. It is up to date if .venv/.quick is newer than all sources. It is optimized if
+# .venv/.optimized is newer, too.
 
-## build: install the package into .venv, with an extension that compiles fast
-build: .venv/.quick
+## build: install the package into .venv, with a quickly compiled extension and the web console
+build: .venv/.maturin
+	@nice -n 10 $(BIN)/python build_backend/console.py >.venv/console.log 2>&1 & console=$$!; \
+	$(OTHER_MAKE) .venv/.quick; status=$$?; \
+	wait $$console || { cat .venv/console.log; echo "make: the node works, but without its web console" >&2; }; \
+	exit $$status
 
-## optimized: the same with the extension as it is in a wheel, for measurements
+## optimized: the same with an optimized extension, as in a wheel, for measurements
 optimized: .venv/.optimized
 
 .venv/.created:
@@ -41,30 +47,36 @@ optimized: .venv/.optimized
 		|| { echo "make: Rust $$rust or newer is needed: install it with rustup ($$tool is $${found:-missing})" >&2; exit 1; }; \
 	done
 	@cc --version >/dev/null 2>&1 \
-	|| { echo "make: a C linker is needed: install gcc or clang (cc is missing)" >&2; exit 1; }
+	|| { echo "make: a C compiler is needed: install gcc or clang (cc is missing)" >&2; exit 1; }
 	@test -n "$(PYTHON)" \
-	|| { echo "make: CPython 3.11 or newer with ssl and venv is needed, and none is on PATH" >&2; exit 1; }
+	|| { echo "make: no CPython 3.11 or newer with ssl and venv is on PATH: install one" >&2; exit 1; }
 	@$(PYTHON) -m venv --clear .venv
 	@touch $@
 
 .venv/.maturin: .venv/.created requirements-dev.txt
-	@echo "Installing into .venv and compiling: usually one to two minutes, once"
+	@echo "Installing into .venv and compiling: the first time takes two to three minutes"
 	@$(BIN)/python -m pip install --quiet $$(grep ^maturin= requirements-dev.txt) \
-	|| { echo "make: pip could not fetch packages: is there a network, and does it need a proxy?" >&2; exit 1; }
+	|| { echo "make: pip could not download packages: check the network and the proxy settings" >&2; exit 1; }
 	@touch $@
 
 .venv/.test-tools: .venv/.created requirements-dev.txt
-	@echo "Installing the tools for tests: usually half a minute, once"
+	@echo "Installing the test tools: the first time takes half a minute"
+	@$(BIN)/python -m pip install --quiet $$(grep ^pip= requirements-dev.txt) # reads the package index much faster
 	@$(BIN)/python -m pip install --quiet --requirement requirements-dev.txt
 	@touch $@
 
+# Compiles changed tests once, because each worker would compile all of them.
+.venv/.tests: $(shell find tests -name '.venv*' -prune -o -name node_modules -prune -o -name '*.py' -print)
+	@$(BIN)/python -m pytest --collect-only --quiet >/dev/null
+	@touch $@
+
 .venv/.quick: .venv/.maturin $(SOURCES)
-	$(BIN)/maturin develop --profile quick --locked
-	$(BIN)/python -m compileall -q python/nacos_core # as pip does: a node is ready in half the time
+	CARGO_INCREMENTAL=$(if $(wildcard $@),1,0) $(BIN)/maturin develop --profile quick --locked --features tls
+	$(BIN)/python -m compileall -q python/nacos_core # like pip; halves the start time of a node
 	@touch $@
 
 .venv/.optimized: .venv/.maturin $(SOURCES)
-	$(BIN)/maturin develop --release --locked
+	$(BIN)/maturin develop --release --locked --features tls
 	$(BIN)/python -m compileall -q python/nacos_core
 	@touch .venv/.quick $@
 
@@ -72,75 +84,100 @@ optimized: .venv/.optimized
 serve: build
 	$(BIN)/python -m nacos_core $(ARGS)
 
-# Most tests wait for servers and clients most of the time, so more of them run than there are processors. A file is run by
-# one worker, as its tests share servers; folders whose files take long come first.
+# Tests mostly wait for servers and clients, so there are more workers than processors. One worker runs all tests of a
+# file, because they share servers. Folders with slow files come first.
 PYTEST := $(BIN)/python -m pytest --numprocesses=5 --dist=loadfile --no-loadscope-reorder --durations=15
 FAST := tests/unit tests/property tests/raft
-OTHER_MAKE := $(MAKE) --no-print-directory# through a variable: `make -n` would run the line otherwise
+OTHER_MAKE := $(MAKE) --no-print-directory# a variable, because `make -n` runs lines that contain $(MAKE)
 
-# The test half.
 .PHONY: check test test-all rust-tests python-tests
 
-## check: linters, types and the tests that start no servers, within three minutes after a build
+## check: linters, type checks and tests without servers
 check: verify
 	$(PYTEST) $(FAST)
 
-## test: Rust tests and all Python tests but the slow ones, within ten minutes after a build
+## test: Rust tests and all Python tests except the slow ones
 test: build .venv/.test-tools
 	@$(OTHER_MAKE) rust-tests >.venv/rust-tests.log 2>&1 & rust=$$!; \
-	$(BIN)/python -m pytest --collect-only --quiet >/dev/null; : compiles the tests once for all workers; \
+	$(OTHER_MAKE) .venv/.tests; \
 	$(PYTEST) -m "not slow"; status=$$?; \
 	wait $$rust || { cat .venv/rust-tests.log; status=1; }; \
 	exit $$status
 
-## test-all: linters, the same, then the slow tests: all versions of all clients, every mutant, the whole API
+## test-all: linters and all tests; the slow ones cover all SDK versions, every mutant and the whole API
 test-all: verify test
 	$(PYTEST) -m slow
 
 ## verify: linters and type checks; changes nothing
 verify: build .venv/.test-tools
 	cargo fmt --all --check
-	$(BIN)/ruff check
+	$(BIN)/ruff check --no-cache
 	$(BIN)/ruff format --check
 	$(BIN)/mypy
 	MYPYPATH=python $(BIN)/python -m mypy.stubtest nacos_core._core --allowlist tests/stubtest-allowlist.txt
-	cargo clippy --profile quick --locked --workspace --all-targets -- -D warnings
+	cargo clippy --profile quick --locked --workspace --all-features --all-targets -- -D warnings
+	$(BIN)/python build_backend/console.py --check
 
 rust-tests:
-	cargo test --locked --quiet --package nacos-core --package nacos-load
+	cargo test --profile quick --locked --quiet --workspace --features nacos-core/tls,nacos-core-python/tls
 
 python-tests: build .venv/.test-tools
 	$(PYTEST)
 
-## fix: let the formatters and linters mend what they can
+## fix: run the formatters and apply automatic fixes of the linters
 fix: build .venv/.test-tools
 	cargo fmt --all
 	$(BIN)/ruff check --fix
 	$(BIN)/ruff format
 
-## bench: the hot paths against plain Python, within ten minutes
+## bench: compare the hot paths with plain Python; takes up to ten minutes
 bench: optimized .venv/.test-tools
 	$(BIN)/python -m pytest benches --benchmark-enable --benchmark-only
 
-## compare: this server and r-nacos under the same loads, in one run; writes benches/RESULTS.md
-compare: optimized
+generator:
 	cargo build --locked --release --package nacos-load
+
+## compare: measure this server and r-nacos with the same loads; writes benches/RESULTS.md
+compare: optimized generator
 	$(BIN)/python benches/compare.py $(ARGS)
 
-## cluster-bench: three nodes as processes, leaders killed, loaded and left behind; writes benches/RESULTS.md
-cluster-bench: optimized
-	cargo build --locked --release --package nacos-load
+## threads: compare this server with one and with several threads; writes benches/RESULTS.md
+threads: optimized generator
+	$(BIN)/python benches/threads.py $(ARGS)
+
+## tls-bench: compare encrypted connections with plain ones, r-nacos and nginx; writes benches/RESULTS.md
+tls-bench: optimized generator .venv/.test-tools
+	$(BIN)/python benches/tls.py $(ARGS)
+
+## restart-bench: measure the start, and a restart after a crash with 250,000 configurations; writes benches/RESULTS.md
+restart-bench: optimized
+	$(BIN)/python benches/restart.py $(ARGS)
+
+## regressions: compare with an earlier version, given as ARGS="NAME PYTHON"; writes benches/RESULTS.md
+regressions: optimized generator
+	$(BIN)/python benches/regressions.py $(ARGS)
+
+## cluster-bench: measure leader failures, writes and recovery of a three-node cluster; writes benches/RESULTS.md
+cluster-bench: optimized generator
 	$(BIN)/python benches/cluster.py $(ARGS)
 
-## scale: 100,000 configurations and 100,000 instances in one node, listed, searched, exported; writes benches/RESULTS.md
+## scale: list, search and export 100,000 configurations and 100,000 instances; writes benches/RESULTS.md
 scale: optimized
 	$(BIN)/python benches/scale.py $(ARGS)
 
-## load: the load generator alone, for any server that speaks the protocol
+## load: run only the load generator, against any server with the Nacos protocol
 load:
 	cargo run --locked --release --package nacos-load -- $(ARGS)
 
-## notices: write the licence notices of the linked Rust crates, after a change of Cargo.lock
+## api: write docs/api.md; needed after a change of public signatures or docstrings
+api: build
+	$(BIN)/python docs/api.py
+
+## screenshot: take the picture of the web console for the README; needs Chromium
+screenshot: build .venv/.test-tools
+	$(BIN)/python docs/screenshot.py
+
+## notices: update the licence notices of the linked Rust crates; needed after a change of Cargo.lock
 notices:
 	python3 rust/notices.py > THIRD-PARTY-LICENSES.new && mv THIRD-PARTY-LICENSES.new THIRD-PARTY-LICENSES.txt
 

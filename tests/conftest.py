@@ -1,10 +1,23 @@
-"""No test reaches another machine, whatever the code under test does."""
+"""Settings for all tests: no test connects to another machine or depends on the speed of this one."""
 
 import os
 from pathlib import Path
 
-import support.offline.sitecustomize  # noqa: F401 - guards this process
+from hypothesis import HealthCheck, settings
+
+import support.offline.sitecustomize  # noqa: F401 - blocks connections of this process to other machines
+from support.fork_server import use_quick_hashes
 
 _GUARD = str(Path(__file__).parent / "support" / "offline")
 if _GUARD not in os.environ.get("PYTHONPATH", "").split(os.pathsep):
     os.environ["PYTHONPATH"] = os.pathsep.join(filter(None, [_GUARD, os.environ.get("PYTHONPATH")]))
+
+use_quick_hashes()
+settings.register_profile(
+    "project",
+    deadline=None,
+    max_examples=60,
+    derandomize=os.environ.get("CI", "").lower() == "true",  # CI uses the same values in each run
+    suppress_health_check=[HealthCheck.too_slow],
+)
+settings.load_profile("project")

@@ -1,15 +1,14 @@
-"""Nodes of the tests' own, which end with them."""
+"""Fixtures that start nodes and clusters and stop them after the test."""
 
 from __future__ import annotations
 
-import os
 import signal
 from typing import TYPE_CHECKING
 
 import pytest
 
 from support.cluster_process import ClusterProcess, is_running
-from support.network_namespaces import NamespaceCluster, why_not
+from support.network_namespaces import NamespaceCluster, require_namespaces
 from support.node_process import NodeProcess
 
 if TYPE_CHECKING:
@@ -20,15 +19,17 @@ if TYPE_CHECKING:
 
 
 @pytest.fixture(scope="session", autouse=True)
-def _ctrl_c_is_heard() -> None:
-    """What a shell starts in the background ignores it, and so would every process of the tests."""
+def _enable_signals() -> None:
+    """Enable signals that shells disable for background jobs, and nohup: nodes would inherit that."""
     if signal.getsignal(signal.SIGINT) is signal.SIG_IGN:
         signal.signal(signal.SIGINT, signal.default_int_handler)
+    if signal.getsignal(signal.SIGHUP) is signal.SIG_IGN:
+        signal.signal(signal.SIGHUP, signal.SIG_DFL)
 
 
 @pytest.fixture
 def start_node(tmp_path: Path) -> Iterator[StartNode]:
-    """Starts a node with these arguments in a folder of its own, `name`."""
+    """Return a function that starts a node with the given arguments in the folder `name`."""
     started: list[NodeProcess] = []
 
     def start(*arguments: str, name: str = "node", **options: object) -> NodeProcess:
@@ -46,7 +47,7 @@ def start_node(tmp_path: Path) -> Iterator[StartNode]:
 
 @pytest.fixture
 def cluster_of(tmp_path: Path) -> Iterator[Callable[..., ClusterProcess]]:
-    """Makes clusters, not started, whose nodes end with the test."""
+    """Return a function that creates a cluster without starting it. Its nodes stop after the test."""
     made: list[ClusterProcess] = []
 
     def make(*arguments: str, **options: object) -> ClusterProcess:
@@ -67,12 +68,8 @@ def cluster_of(tmp_path: Path) -> Iterator[Callable[..., ClusterProcess]]:
 
 @pytest.fixture
 def separate(tmp_path: Path) -> Iterator[Callable[..., NamespaceCluster]]:
-    """Starts a cluster of nodes, with these arguments, that are separate machines to each other."""
-    reason = why_not()
-    if reason:
-        if os.environ.get("CI", "").lower() == "true" and os.geteuid() == 0:
-            pytest.fail(reason)
-        pytest.skip(f"partitions are not tested: {reason}")
+    """Return a function that starts a cluster with one network namespace per node, to simulate partitions."""
+    require_namespaces()
     made: list[NamespaceCluster] = []
 
     def start(*arguments: str, **options: int) -> NamespaceCluster:

@@ -1,6 +1,6 @@
-"""Authentication on: who has no identity gets nothing but health and login, however the request is spelt.
+"""With authentication on, requests without a valid identity reach only health checks and login.
 
-The weaknesses that this family of servers had are tried one by one; each test fails on the vulnerable behaviour.
+The tests cover known weaknesses of Nacos-compatible servers; each test fails on the vulnerable behaviour.
 """
 
 from __future__ import annotations
@@ -13,22 +13,25 @@ import re
 import statistics
 import threading
 import time
+from contextlib import closing
 from typing import TYPE_CHECKING, Any
 
 import pytest
 
-from nacos_core import commands, limits
+from nacos_core import limits
 from nacos_core._core import Log
-from nacos_core.commands import SetAdministrator
 from nacos_core.raft import entries
+from nacos_core.replication import commands
+from nacos_core.replication.commands import SetAdministrator
 from support.accounts import SCRYPT_WITHIN_S, Accounts
+from support.fork_server import FULL_COST
 from support.node_process import NodeProcess
 from support.patience import PATIENCE_S
 from wire import phrases
 from wire.client import GrpcConnection, HttpAnswer, ask_http, call_http
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Mapping
+    from collections.abc import Callable, Iterator, Mapping
 
     from support.node_process import StartNode
 
@@ -98,7 +101,7 @@ HISTORIC_KEYS = [
 
 @pytest.fixture(scope="module")
 def guarded(tmp_path_factory: pytest.TempPathFactory) -> Iterator[NodeProcess]:
-    """A node with authentication on and one secret in it."""
+    """Start a node with authentication on and one secret configuration."""
     folder = tmp_path_factory.mktemp("guarded")
     with NodeProcess(folder, "--auth", "on", environment={"NACOS_CORE_ADMIN_PASSWORD": PASSWORD}) as node:
         token = log_in(node)
@@ -120,13 +123,13 @@ def log_in(node: NodeProcess, password: str = PASSWORD, path: str = LOGINS[0]) -
 def ask(
     node: NodeProcess, method: str, path: str, fields: Mapping[str, str], headers: Mapping[str, str] | None = None
 ) -> HttpAnswer:
-    """GET and DELETE take their parameters from the query, the others from a form."""
+    """Send a request: GET and DELETE with a query, all other methods with a form."""
     where = {"query": fields} if method in ("GET", "DELETE") else {"form": fields}
     return call_http(node.port, method, path, headers=headers, **where)
 
 
 def reads_secret(node: NodeProcess, headers: Mapping[str, str], **more: str) -> bool:
-    """Whether a request with these headers gets through; anything but yes and the documented no is an error."""
+    """Return whether a request with these headers can read the secret. Any status but 200 and 403 is an error."""
     answer = ask(node, "GET", phrases.V1_CONFIG, CONFIG | more, headers)
     assert answer.status in (200, 403), answer
     assert (answer.status == 200) == ("secret" in answer.text)
@@ -142,29 +145,31 @@ def sign(header: Mapping[str, Any], claims: Mapping[str, Any], key: bytes, diges
     return f"{signed}.{part(hmac.digest(key, signed.encode(), digest))}"
 
 
-def lasting() -> dict[str, Any]:
+def valid_claims() -> dict[str, Any]:
     return {"sub": "nacos", "exp": int(time.time()) + 3600}
 
 
-# --- who has an identity
+# --- valid identities
 
 
 @pytest.mark.parametrize("path", LOGINS)
-def test_login_gives_a_token(guarded: NodeProcess, path: str) -> None:
+def test_login_returns_a_token(guarded: NodeProcess, path: str) -> None:
     answer = call_http(guarded.port, "POST", path, {"username": "nacos"}, {"password": PASSWORD})
-    told = answer.json
-    assert set(told) == {"accessToken", "tokenTtl", "globalAdmin", "username"}
-    assert (type(told["tokenTtl"]), told["globalAdmin"], told["username"]) == (int, True, "nacos")
-    assert answer.headers["authorization"] == f"Bearer {told['accessToken']}"
-    assert reads_secret(guarded, {"accessToken": told["accessToken"]})
+    login = answer.json
+    assert set(login) == {"accessToken", "tokenTtl", "globalAdmin", "username"}
+    assert (type(login["tokenTtl"]), login["globalAdmin"], login["username"]) == (int, True, "nacos")
+    assert answer.headers["authorization"] == f"Bearer {login['accessToken']}"
+    assert reads_secret(guarded, {"accessToken": login["accessToken"]})
 
 
-def test_an_identity_may_stand_in_any_of_its_places(guarded: NodeProcess) -> None:
+def test_credentials_are_accepted_in_all_documented_places(guarded: NodeProcess) -> None:
     token = log_in(guarded)
     for headers in ({"accessToken": token}, {"ACCESSTOKEN": token}, {"Authorization": f"Bearer {token}"}):
         assert reads_secret(guarded, headers)
     assert reads_secret(guarded, {}, accessToken=token)
-    assert reads_secret(guarded, {}, username="nacos", password=PASSWORD), "as the Node library does"
+    assert reads_secret(guarded, {}, username="nacos", password=PASSWORD), (
+        "the Node.js SDK sends the password with each request"
+    )
     with GrpcConnection(guarded.grpc_port) as connection:
         connection.set_up()
         for headers in ({"accessToken": token}, {"AccessToken": token}, {"Authorization": f"Bearer {token}"}):
@@ -172,7 +177,7 @@ def test_an_identity_may_stand_in_any_of_its_places(guarded: NodeProcess) -> Non
             assert answer.body["content"] == "secret"
 
 
-def test_basic_authentication_is_as_good_as_a_user_name_and_a_password(guarded: NodeProcess) -> None:
+def test_basic_authentication_is_accepted(guarded: NodeProcess) -> None:
     def basic(password: str) -> dict[str, str]:
         return {"Authorization": "Basic " + base64.b64encode(f"nacos:{password}".encode()).decode()}
 
@@ -180,11 +185,13 @@ def test_basic_authentication_is_as_good_as_a_user_name_and_a_password(guarded: 
     assert not reads_secret(guarded, basic("nacos"))
     for path in ("/nacos/actuator/prometheus", "/nacos/prometheus", "/nacos/v3/auth/user/list"):
         assert call_http(guarded.port, "GET", path, headers=basic(PASSWORD)).status == 200
-    assert reads_secret(guarded, basic("of a proxy"), accessToken=log_in(guarded)), "a proxy may hand on its own login"
+    assert reads_secret(guarded, basic("of a proxy"), accessToken=log_in(guarded)), (
+        "a proxy may forward its own credentials"
+    )
     assert reads_secret(guarded, basic("of a proxy"), username="nacos", password=PASSWORD)
 
 
-def test_everything_works_for_who_has_logged_in(guarded: NodeProcess) -> None:
+def test_authenticated_requests_succeed(guarded: NodeProcess) -> None:
     token = {"accessToken": log_in(guarded)}
     name = {"serviceName": "allowed"}
     assert ask(guarded, "POST", phrases.V1_INSTANCE, INSTANCE | name, token).text == "ok"
@@ -197,7 +204,7 @@ def test_everything_works_for_who_has_logged_in(guarded: NodeProcess) -> None:
                 assert connection.call(kind, body, token).body["success"] is True, kind
 
 
-def test_history_names_who_has_logged_in_whatever_a_request_says(guarded: NodeProcess) -> None:
+def test_history_contains_the_authenticated_user(guarded: NodeProcess) -> None:
     token = {"accessToken": log_in(guarded)}
     key = {"dataId": "signed", "groupName": phrases.GROUP}
     admin, history = "/nacos/v3/admin/cs/config", "/nacos/v3/admin/cs/history"
@@ -230,7 +237,7 @@ def test_history_names_who_has_logged_in_whatever_a_request_says(guarded: NodePr
     assert {event["srcUser"] for event in events()} == {"nacos"}
 
 
-def test_the_token_is_good_after_a_restart_and_nowhere_else(start_node: StartNode) -> None:
+def test_token_survives_a_restart_but_is_invalid_elsewhere(start_node: StartNode) -> None:
     environment = {"NACOS_CORE_ADMIN_PASSWORD": PASSWORD}
     node = start_node("--auth", "on", environment=environment)
     other = start_node("--auth", "on", name="other", environment=environment)
@@ -242,11 +249,11 @@ def test_the_token_is_good_after_a_restart_and_nowhere_else(start_node: StartNod
     assert call_http(node.port, "GET", phrases.V1_LIST, query).status == 200
 
 
-# --- who has none
+# --- missing or invalid identities
 
 
 @pytest.mark.parametrize(("method", "path", "fields"), GUARDED, ids=lambda value: str(value)[:40])
-def test_a_route_refuses_without_identity(
+def test_http_request_without_identity_is_refused(
     guarded: NodeProcess, method: str, path: str, fields: Mapping[str, str]
 ) -> None:
     plain = ask(guarded, method, path, fields)
@@ -267,10 +274,12 @@ def test_a_route_refuses_without_identity(
     for headers in tricks:
         answer = ask(guarded, method, path, fields, headers)
         assert answer.status == 403, headers
-    assert reads_secret(guarded, {"accessToken": log_in(guarded)}), "and it changed nothing"
+    assert reads_secret(guarded, {"accessToken": log_in(guarded)}), (
+        "the refused requests must not change the configuration"
+    )
 
 
-def test_the_refusal_is_the_error_page_that_clients_know(guarded: NodeProcess) -> None:
+def test_refusal_has_the_error_format_of_nacos(guarded: NodeProcess) -> None:
     answer = ask(guarded, "GET", phrases.V1_CONFIG, CONFIG)
     assert set(answer.json) == {"timestamp", "status", "error", "message", "path"}
     assert (answer.json["status"], answer.json["error"]) == (403, "Forbidden")
@@ -279,7 +288,7 @@ def test_the_refusal_is_the_error_page_that_clients_know(guarded: NodeProcess) -
 
 
 @pytest.mark.parametrize(("kind", "answers", "body"), GUARDED_GRPC, ids=lambda value: str(value)[:30])
-def test_a_request_over_grpc_refuses_in_its_own_type(
+def test_grpc_request_without_identity_is_refused(
     guarded: NodeProcess, kind: str, answers: str, body: dict[str, Any]
 ) -> None:
     with GrpcConnection(guarded.grpc_port) as connection:
@@ -290,7 +299,7 @@ def test_a_request_over_grpc_refuses_in_its_own_type(
             assert (answer.body["success"], "secret" in str(answer.body)) == (False, False)
 
 
-def test_health_and_login_ask_for_nobody(guarded: NodeProcess) -> None:
+def test_health_and_login_need_no_token(guarded: NodeProcess) -> None:
     for path in OPEN:
         assert call_http(guarded.port, "GET", path).status == 200
     with GrpcConnection(guarded.grpc_port) as connection:
@@ -326,7 +335,9 @@ SPELLINGS = [
 
 @pytest.mark.parametrize("path", SPELLINGS)
 @pytest.mark.parametrize("headers", [{}, {"User-Agent": "Nacos-Server"}], ids=["plain", "as a server"])
-def test_no_spelling_of_a_path_gets_around(guarded: NodeProcess, path: str, headers: Mapping[str, str]) -> None:
+def test_path_spellings_do_not_bypass_authentication(
+    guarded: NodeProcess, path: str, headers: Mapping[str, str]
+) -> None:
     query = "&".join(f"{name}={value}" for name, value in CONFIG.items())
     joint = "&" if "?" in path else "?"
     for method in ("GET", "HEAD", "POST", "DELETE"):
@@ -337,19 +348,19 @@ def test_no_spelling_of_a_path_gets_around(guarded: NodeProcess, path: str, head
 
 
 @pytest.mark.parametrize("key", HISTORIC_KEYS, ids=lambda key: repr(key[:12]))
-def test_a_token_signed_with_a_published_key_is_refused(guarded: NodeProcess, key: bytes) -> None:
+def test_token_signed_with_a_published_key_is_refused(guarded: NodeProcess, key: bytes) -> None:
     for header, digest in [({"alg": "HS256"}, "sha256"), ({"alg": "HS512"}, "sha512"), ({"alg": "HS384"}, "sha384")]:
-        for claims in (lasting(), lasting() | {"globalAdmin": True}):
+        for claims in (valid_claims(), valid_claims() | {"globalAdmin": True}):
             token = sign(header, claims, key, digest)
             assert not reads_secret(guarded, {"accessToken": token})
             assert not reads_secret(guarded, {"Authorization": f"Bearer {token}"})
 
 
-def test_a_token_with_another_header_claim_or_signature_is_refused(guarded: NodeProcess) -> None:
+def test_modified_token_is_refused(guarded: NodeProcess) -> None:
     good = log_in(guarded)
     head, claims, signature = good.split(".")
-    none = sign({"alg": "none"}, lasting(), b"").split(".")
-    later = sign({"alg": "HS256"}, lasting() | {"exp": 99999999999}, b"").split(".")[1]
+    none = sign({"alg": "none"}, valid_claims(), b"").split(".")
+    later = sign({"alg": "HS256"}, valid_claims() | {"exp": 99999999999}, b"").split(".")[1]
     forged = [
         f"{none[0]}.{none[1]}.",
         f"{none[0]}.{claims}.{signature}",
@@ -383,8 +394,8 @@ def token_key(node: NodeProcess) -> bytes:
     return key
 
 
-def test_not_even_the_own_key_signs_what_is_expired_or_of_another_kind(start_node: StartNode) -> None:
-    """Whoever has the data folder has everything; it serves here to make tokens that only time would make."""
+def test_expired_and_unusual_tokens_are_refused(start_node: StartNode) -> None:
+    """The tokens are signed with the key from the data folder, so only their claims and algorithms are wrong."""
     node = start_node("--auth", "on", environment={"NACOS_CORE_ADMIN_PASSWORD": PASSWORD})
     head, claims, signature = log_in(node).split(".")
     node.kill()
@@ -395,22 +406,22 @@ def test_not_even_the_own_key_signs_what_is_expired_or_of_another_kind(start_nod
     def passes(token: str) -> bool:
         return call_http(node.port, "GET", phrases.V1_LIST, {"serviceName": "a", "accessToken": token}).status == 200
 
-    assert passes(sign({"alg": "HS256"}, lasting(), key))
-    assert not passes(sign({"alg": "HS256"}, lasting() | {"exp": int(time.time()) - 1}, key))
-    assert not passes(sign({"alg": "HS512"}, lasting(), key, "sha512"))
-    assert not passes(sign({"alg": "none"}, lasting(), key))
+    assert passes(sign({"alg": "HS256"}, valid_claims(), key))
+    assert not passes(sign({"alg": "HS256"}, valid_claims() | {"exp": int(time.time()) - 1}, key))
+    assert not passes(sign({"alg": "HS512"}, valid_claims(), key, "sha512"))
+    assert not passes(sign({"alg": "none"}, valid_claims(), key))
     assert not passes(sign({"alg": "HS256"}, {"sub": "nacos"}, key))
     assert not passes(sign({"alg": "HS256"}, {"exp": int(time.time()) + 3600}, key))
-    assert not passes(sign({"alg": "HS256"}, lasting() | {"sub": "somebody"}, key))
-    assert not passes(sign({"alg": "HS256"}, lasting() | {"exp": "9999999999"}, key))
+    assert not passes(sign({"alg": "HS256"}, valid_claims() | {"sub": "somebody"}, key))
+    assert not passes(sign({"alg": "HS256"}, valid_claims() | {"exp": "9999999999"}, key))
 
 
 # --- passwords
 
 
 @pytest.mark.parametrize("path", LOGINS)
-def test_a_wrong_login_says_nothing_about_which_part_was_wrong(start_node: StartNode, path: str) -> None:
-    node = start_node("--auth", "on", environment={"NACOS_CORE_ADMIN_PASSWORD": PASSWORD})
+def test_failed_login_does_not_reveal_whether_the_user_exists(start_node: StartNode, path: str) -> None:
+    node = start_node("--auth", "on", environment={"NACOS_CORE_ADMIN_PASSWORD": PASSWORD} | FULL_COST)
     tried = [("nacos", "wrong"), ("nobody", "wrong"), ("nobody", PASSWORD), ("nacos", "nacos")]
     answers, took_s = [], []
     for user, password in tried:
@@ -420,15 +431,15 @@ def test_a_wrong_login_says_nothing_about_which_part_was_wrong(start_node: Start
     assert {answer.status for answer in answers} == {403}
     assert len({answer.content for answer in answers}) == 1
     assert "User not found! Please check user exist or password is right!" in answers[0].text
-    assert max(took_s) < 20 * min(took_s), f"an unknown user takes as long as a wrong password: {took_s}"
+    assert max(took_s) < 20 * min(took_s), f"an unknown user must take as long as a wrong password: {took_s}"
     for form in ({}, {"username": "nacos"}, {"password": PASSWORD}, {"username": "nacos", "password": "x" * 10_000}):
         assert call_http(node.port, "POST", path, form=form).status == 403
 
 
-def test_no_password_is_known_beforehand(start_node: StartNode) -> None:
+def test_initial_password_is_random_and_not_stored(start_node: StartNode) -> None:
     node = start_node("--auth", "on")
-    (told,) = [line for line in node.lines if "password of" in line]
-    password = told.rsplit(" ", 1)[1]
+    (line,) = [each for each in node.lines if "password of" in each]
+    password = line.rsplit(" ", 1)[1]
     assert re.fullmatch(r"\S{16,}", password)
     assert log_in(node, password)
     for known in ("nacos", "admin", "", "password"):
@@ -436,7 +447,7 @@ def test_no_password_is_known_beforehand(start_node: StartNode) -> None:
         assert call_http(node.port, "POST", LOGINS[0], form=form).status == 403
     node.end()
     node.start()
-    assert not any("password of" in line for line in node.lines), "it is told once"
+    assert not any("password of" in line for line in node.lines), "the password is logged only once"
     assert log_in(node, password)
     kept = [path for path in node.data.rglob("*") if path.is_file()]
     assert not any(password.encode() in path.read_bytes() for path in kept)
@@ -445,32 +456,45 @@ def test_no_password_is_known_beforehand(start_node: StartNode) -> None:
     assert not any(path.stat().st_mode & 0o077 for path in private)
 
 
-def test_with_authentication_off_login_welcomes_everybody(start_node: StartNode) -> None:
+def test_login_always_succeeds_with_authentication_off(start_node: StartNode) -> None:
     node = start_node()
     for path in LOGINS:
-        told = call_http(node.port, "POST", path, form={"username": "any", "password": "any"}).json
-        assert (told["accessToken"], type(told["tokenTtl"])) == ("AUTH_DISABLED", int)
+        login = call_http(node.port, "POST", path, form={"username": "any", "password": "any"}).json
+        assert (login["accessToken"], type(login["tokenTtl"])) == ("AUTH_DISABLED", int)
     query = {"serviceName": "a", "accessToken": "AUTH_DISABLED"}
     assert call_http(node.port, "GET", phrases.V1_LIST, query).status == 200
 
 
-def test_guessing_is_slowed_down_whatever_address_it_claims_to_come_from(start_node: StartNode) -> None:
-    node = start_node("--auth", "on", environment={"NACOS_CORE_ADMIN_PASSWORD": PASSWORD})
-    statuses = []
-    for attempt in range(40):
-        headers = {"X-Forwarded-For": f"10.0.0.{attempt}", "X-Real-IP": f"10.0.0.{attempt}"}
-        form = {"username": "nacos", "password": f"guess-{attempt}"}
-        answer = call_http(node.port, "POST", LOGINS[0], form=form, headers=headers)
-        statuses.append(answer.status)
+def guess_until_limited(guess: Callable[[int], HttpAnswer]) -> HttpAnswer:
+    """Send wrong passwords until the server limits them, and return its answer.
+
+    Hashing a password takes seconds on a busy machine, and only the guesses of the last minute count.
+    """
+    failed_at: list[float] = []
+    for number in range(40 * limits.LOGIN_FAILURES_MAX):
+        answer = guess(number)
         if answer.status == 429:
-            assert int(answer.headers["retry-after"]) >= 1
-            break
-    assert set(statuses) <= {403, 429}
-    assert 429 in statuses, "forty wrong passwords in a row"
+            return answer
+        assert answer.status == 403
+        failed_at.append(time.monotonic())
+        recent = [each for each in failed_at if each > failed_at[-1] - limits.LOGIN_FAILURE_WINDOW_SECONDS + 1]
+        assert len(recent) < 4 * limits.LOGIN_FAILURES_MAX, "many wrong passwords within a minute must reach the limit"
+    pytest.fail("no guess was limited")
 
 
-def test_wrong_passwords_do_not_affect_clients_with_the_right_one(start_node: StartNode) -> None:
-    """All of them have one address, as behind a proxy."""
+def test_password_guessing_is_limited_despite_forged_addresses(start_node: StartNode) -> None:
+    node = start_node("--auth", "on", environment={"NACOS_CORE_ADMIN_PASSWORD": PASSWORD})
+
+    def guess(number: int) -> HttpAnswer:
+        headers = {"X-Forwarded-For": f"10.0.0.{number}", "X-Real-IP": f"10.0.0.{number}"}
+        form = {"username": "nacos", "password": f"guess-{number}"}
+        return call_http(node.port, "POST", LOGINS[0], form=form, headers=headers)
+
+    assert int(guess_until_limited(guess).headers["retry-after"]) >= 1
+
+
+def test_wrong_passwords_do_not_block_valid_logins(start_node: StartNode) -> None:
+    """All clients have the same address, as behind a proxy."""
     node = start_node("--auth", "on", environment={"NACOS_CORE_ADMIN_PASSWORD": PASSWORD})
 
     def log_in_as(user: str, password: str) -> HttpAnswer:
@@ -480,9 +504,9 @@ def test_wrong_passwords_do_not_affect_clients_with_the_right_one(start_node: St
     accounts = Accounts(node.port, PASSWORD)
     accounts.do("POST", "user", username="ann", password="password of ann")
     assert {log_in_as("ann", "old password").status for _ in range(3 * limits.LOGIN_FAILURES_MAX)} == {403}
-    guesses = (log_in_as(user, f"guess-{guess}").status for guess in range(40) for user in ("ann", "nacos"))
-    assert 429 in guesses, "different passwords are guessed"
-    assert log_in_as("nacos", PASSWORD).status == 200, "it has logged in before"
+    guess_until_limited(lambda number: log_in_as("ann", f"guess-{number}"))
+    guess_until_limited(lambda number: log_in_as("nacos", f"guess-{number}"))
+    assert log_in_as("nacos", PASSWORD).status == 200, "clients that have logged in before are not limited"
     assert (
         call_http(node.port, "GET", phrases.V1_LIST, INSTANCE | {"username": "nacos", "password": PASSWORD}).status
         == 200
@@ -492,25 +516,24 @@ def test_wrong_passwords_do_not_affect_clients_with_the_right_one(start_node: St
         if answer.status != 429:
             break
         time.sleep(int(answer.headers["retry-after"]))
-    assert answer.status == 200, "it gets its turn although it is new"
+    assert answer.status == 200, "a new client must get its turn"
     assert log_in_as("ann", "old password").status == 403
 
 
-def test_a_flood_of_logins_does_not_slow_registration(start_node: StartNode) -> None:
-    node = start_node("--auth", "on", environment={"NACOS_CORE_ADMIN_PASSWORD": PASSWORD})
+def test_flood_of_logins_does_not_slow_registrations(start_node: StartNode) -> None:
+    node = start_node("--auth", "on", environment={"NACOS_CORE_ADMIN_PASSWORD": PASSWORD} | FULL_COST)
     token = log_in(node)
     quiet_s = registration_times(node, token)
     stop = threading.Event()
 
     def flood(number: int) -> None:
-        connection = http.client.HTTPConnection("127.0.0.1", node.port, timeout=PATIENCE_S)
         headers = {"X-Forwarded-For": f"10.1.0.{number}"}
-        for attempt in range(10_000):
-            if stop.is_set():
-                break
-            form = {"username": "nacos", "password": f"{number}-{attempt}"}
-            assert ask_http(connection, "POST", LOGINS[0], form=form, headers=headers).status in (403, 429)
-        connection.close()
+        with closing(http.client.HTTPConnection("127.0.0.1", node.port, timeout=PATIENCE_S)) as connection:
+            for attempt in range(10_000):
+                if stop.is_set():
+                    break
+                form = {"username": "nacos", "password": f"{number}-{attempt}"}
+                assert ask_http(connection, "POST", LOGINS[0], form=form, headers=headers).status in (403, 429)
 
     threads = [threading.Thread(target=flood, args=(number,)) for number in range(8)]
     for thread in threads:

@@ -1,4 +1,4 @@
-"""Three processes: what is registered at one is found at all, and stays while nodes are killed and come back."""
+"""Registrations in a cluster of three processes are listed by all nodes, even while nodes crash and restart."""
 
 from __future__ import annotations
 
@@ -6,10 +6,13 @@ import contextlib
 import time
 from typing import TYPE_CHECKING, Any
 
+import anyio
+import anyio.to_thread
 import pytest
 
+from nacos_core.client import open_client
 from support.cluster_process import ClusterProcess, wait_ready
-from support.discovery_clients import BeatingProvider, Consumer, Provider, listed, register
+from support.discovery_clients import SERVICE, Consumer, HttpProvider, Provider, Reader, listed, register
 from support.patience import PATIENCE_S
 from wire.client import GrpcConnection, call_http
 
@@ -20,26 +23,30 @@ if TYPE_CHECKING:
     from support.node_process import NodeProcess
 
 GRACE_MS = 12_000
+LONG_GRACE_MS = 600_000
+"""No test takes that long, so a client always returns in time, even on a busy machine."""
+with_long_grace = pytest.mark.parametrize("cluster", [LONG_GRACE_MS], indirect=True)
 
 
 @pytest.fixture
-def cluster(tmp_path: Path) -> Iterator[ClusterProcess]:
-    with ClusterProcess(tmp_path, "--distro-connection-grace-ms", str(GRACE_MS)) as cluster:
+def cluster(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[ClusterProcess]:
+    grace_ms = getattr(request, "param", GRACE_MS)
+    with ClusterProcess(tmp_path, "--distro-connection-grace-ms", str(grace_ms)) as cluster:
         cluster.start()
         until(lambda: all(len(consistency(node)["responsible"]) == 3 for node in cluster.nodes))
         yield cluster
 
 
-def until(is_so: Callable[[], bool], within_s: float = PATIENCE_S) -> None:
+def until(condition: Callable[[], bool], within_s: float = PATIENCE_S) -> None:
     ends_at = time.monotonic() + within_s
-    while not is_so():
-        assert time.monotonic() < ends_at, "it did not come about in time"
+    while not condition():
+        assert time.monotonic() < ends_at, "the condition was not met in time"
         time.sleep(0.01)
 
 
-def is_in_grace(gone_at: float, found: Any, wanted: Any) -> bool:
-    """Check the list that was just read, unless the grace was over before the answer came."""
-    if time.monotonic() - gone_at >= GRACE_MS / 1000 - 1.5:
+def check_in_grace(disconnected_at: float, found: Any, wanted: Any) -> bool:
+    """Check `found`, unless the grace period may have ended before the response. Return whether it still lasts."""
+    if time.monotonic() - disconnected_at >= GRACE_MS / 1000 - 1.5:
         return False
     assert found == wanted
     return True
@@ -49,7 +56,7 @@ def consistency(node: NodeProcess) -> Any:
     return call_http(node.port, "GET", "/nacos/v3/admin/core/distro/consistency").json["data"]
 
 
-def test_a_killed_nodes_instances_stay_for_the_grace_and_go_and_nobody_else_is_missed(cluster: ClusterProcess) -> None:
+def test_instances_of_a_crashed_node_stay_for_the_grace_period(cluster: ClusterProcess) -> None:
     first, second, third = cluster.nodes
     with GrpcConnection(first.port + 1000) as dying, GrpcConnection(second.port + 1000) as living:
         dying.set_up()
@@ -60,16 +67,15 @@ def test_a_killed_nodes_instances_stay_for_the_grace_and_go_and_nobody_else_is_m
         until(lambda: all(listed(node) == everything for node in cluster.nodes))
         killed_at = time.monotonic()
         first.kill()
-        while is_in_grace(killed_at, listed(third), everything):
+        while check_in_grace(killed_at, listed(third), everything):
             time.sleep(0.05)
         until(lambda: listed(third) == everything[1:])
         until(lambda: listed(second) == everything[1:])
 
 
-def test_every_node_is_killed_and_started_in_turn_and_a_client_that_moves_is_never_missing(
-    cluster: ClusterProcess,
-) -> None:
-    def look() -> None:
+@with_long_grace
+def test_client_that_changes_nodes_stays_listed(cluster: ClusterProcess) -> None:
+    def check_lists() -> None:
         for node in cluster.nodes:
             if node is not away:
                 assert listed(node) == ["10.0.0.1"], consistency(node)
@@ -83,24 +89,79 @@ def test_every_node_is_killed_and_started_in_turn_and_a_client_that_moves_is_nev
         away = node
         node.kill()
         connection.close()
-        look()
+        check_lists()
         connection = GrpcConnection(cluster.nodes[(number + 1) % 3].port + 1000)
         connection.set_up()
         register(connection, "10.0.0.1")
         for _ in range(20):
-            look()
+            check_lists()
             time.sleep(0.05)
         node.launch()
         wait_ready(node)
         away = None
         for _ in range(20):
-            look()
+            check_lists()
             time.sleep(0.05)
     connection.close()
 
 
-def test_a_node_that_stops_tells_nobody_less(cluster: ClusterProcess) -> None:
-    """Neither its own subscribers while it closes connections one after the other, nor the other nodes."""
+@pytest.mark.parametrize("moves_count", [5, pytest.param(300, marks=pytest.mark.slow)])
+def test_redirected_client_stays_listed(cluster: ClusterProcess, moves_count: int) -> None:
+    async def move_client(readers: list[Reader]) -> None:
+        servers = [f"http://{node.address}" for node in cluster.nodes]
+        async with open_client(servers) as client, client.config.watch("a") as contents:
+            await client.naming.register(SERVICE, "10.0.0.1", 80)
+            await anyio.to_thread.run_sync(until, lambda: all(reader.last == ("10.0.0.1",) for reader in readers))
+            for reader in readers:
+                reader.seen.clear()
+            for number in range(moves_count):
+                before = client.server
+                await anyio.to_thread.run_sync(redirect_clients, before)
+                with anyio.fail_after(PATIENCE_S):
+                    while client.server == before:  # noqa: ASYNC110 - seen from outside
+                        await anyio.sleep(0.001)
+                    await client.config.publish("a", str(number))
+                    while (content := await anext(contents)) is None or content.content != str(number):
+                        pass
+            assert [set(reader.seen) for reader in readers] == [{("10.0.0.1",)}] * 3
+            assert min(reader.seen.total() for reader in readers) > moves_count
+
+    with contextlib.ExitStack() as stack:
+        anyio.run(move_client, [stack.enter_context(Reader(node)) for node in cluster.nodes])
+
+
+@with_long_grace
+def test_redirected_nacos_client_stays_listed(cluster: ClusterProcess) -> None:
+    """Official clients close the old connection first, and some register again only 3 s later."""
+    with contextlib.ExitStack() as stack:
+        connection = GrpcConnection(cluster.nodes[0].grpc_port)
+        connection.set_up()
+        register(connection, "10.0.0.1")
+        until(lambda: all(listed(node) == ["10.0.0.1"] for node in cluster.nodes))
+        readers = [stack.enter_context(Reader(node)) for node in cluster.nodes]
+        for number in range(1, 4):
+            redirect_clients(f"http://{cluster.nodes[number - 1].address}")
+            connection.wait_push("ConnectResetRequest")
+            connection.close()
+            time.sleep(1.5)
+            connection = stack.enter_context(GrpcConnection(cluster.nodes[number % 3].grpc_port))
+            connection.set_up()
+            register(connection, "10.0.0.1")
+            time.sleep(1.5)
+        assert [set(reader.seen) for reader in readers] == [{("10.0.0.1",)}] * 3
+        connection.close()
+        until(lambda: all(listed(node) == [] for node in cluster.nodes))
+
+
+def redirect_clients(server: str | None) -> None:
+    assert server is not None
+    port = int(server.rpartition(":")[2])
+    answer = call_http(port, "POST", "/nacos/v3/admin/core/loader/reloadCurrent", form={"count": "0"})
+    assert answer.status == 200, answer
+
+
+def test_graceful_shutdown_keeps_all_instances_listed(cluster: ClusterProcess) -> None:
+    """The node closes its connections one by one, but neither its subscribers nor the other nodes may see that."""
     stopping, *others = cluster.nodes
     everything = [f"10.0.0.{number:02}" for number in range(20)]
     with contextlib.ExitStack() as stack:
@@ -114,22 +175,23 @@ def test_a_node_that_stops_tells_nobody_less(cluster: ClusterProcess) -> None:
         code, _ = stopping.end()
         assert code == 0
         until(lambda: consumers[0].has_ended and consumers[1].has_ended)
-        while is_in_grace(stopped_at, [listed(node) for node in others], [everything] * 2):
+        while check_in_grace(stopped_at, [listed(node) for node in others], [everything] * 2):
             time.sleep(0.1)
         assert [set(consumer.told) for consumer in consumers] == [{tuple(everything)}] * 4
         until(lambda: listed(others[0]) == [])
-        # They have not come back, so they go, all at once.
+        # The clients have not reconnected, so their instances are removed, all at once.
         until(lambda: consumers[2].told[-1] == ())
         assert set(consumers[2].told) == {tuple(everything), ()}
 
 
-def test_clients_with_a_list_of_servers_are_never_missing_while_one_is_down_for_longer_than_the_grace(
+def test_clients_with_several_servers_survive_a_node_failure(
     cluster: ClusterProcess,
 ) -> None:
+    """The node stays down for longer than the grace period, so the clients must move to other nodes in time."""
     with contextlib.ExitStack() as stack:
         providers = [
             stack.enter_context(kind(f"10.0.{at}.{number}", [*cluster.nodes[number:], *cluster.nodes[:number]]))
-            for at, kind in enumerate((Provider, BeatingProvider))
+            for at, kind in enumerate((Provider, HttpProvider))
             for number in range(3)
         ]
         everything = sorted(provider.ip for provider in providers)
@@ -143,7 +205,7 @@ def test_clients_with_a_list_of_servers_are_never_missing_while_one_is_down_for_
             time.sleep(0.1)
         away.launch()
         wait_ready(away)
-        assert listed(away) == everything, "it is complete as soon as it is ready"
+        assert listed(away) == everything, "a ready node must have all instances"
         time.sleep(3)
         for consumer in consumers:
             assert set(consumer.told) == {tuple(everything)}, consumer.told

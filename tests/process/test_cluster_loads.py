@@ -1,4 +1,4 @@
-"""A cluster counts the clients of its members, has them spread, and hands its leadership on when it is asked to."""
+"""Clients of a cluster are counted and redistributed, and the leadership can be transferred."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ def clients() -> Iterator[Clients]:
 
 
 class Clients:
-    """Clients that go where they are asked to go."""
+    """gRPC clients that can follow requests to connect to another node."""
 
     def __init__(self, stack: contextlib.ExitStack) -> None:
         self._stack = stack
@@ -42,21 +42,21 @@ class Clients:
             connection.set_up()
             self.connections.append(connection)
 
-    def asked(self) -> Counter[int]:
-        """HTTP ports that clients are asked to go to, and how many of them."""
+    def redirects(self) -> Counter[int]:
+        """Return how many clients each HTTP port is to receive."""
         found: Counter[int] = Counter()
         for connection in self.connections:
-            connection.settle(0.05)
+            connection.process_events(0.05)
             found.update(int(push.body["serverPort"]) for push in _resets(connection))
         return found
 
-    def wait_asked(self, wanted: dict[int, int]) -> None:
-        """As many as that are asked, and no more."""
-        wait_until(lambda: self.asked() == wanted, 5, lambda: f"{self.asked()}, and not {wanted}")
-        assert self.asked() == wanted
+    def wait_redirects(self, wanted: dict[int, int]) -> None:
+        """Wait until the redirects are exactly `wanted`."""
+        wait_until(lambda: self.redirects() == wanted, 5, lambda: f"{self.redirects()}, and not {wanted}")
+        assert self.redirects() == wanted
 
-    def follow(self) -> None:
-        """Those that are asked do what they are asked."""
+    def follow_redirects(self) -> None:
+        """Reconnect the clients that the server has redirected."""
         for connection in list(self.connections):
             if resets := _resets(connection):
                 connection.close()
@@ -68,32 +68,32 @@ def _resets(connection: GrpcConnection) -> list[Any]:
     return [push for push in connection.pushes if push.kind == "ConnectResetRequest"]
 
 
-def told(node: NodeProcess) -> dict[str, Any]:
+def cluster_load(node: NodeProcess) -> dict[str, Any]:
     answer = ask(node, "GET", f"{LOADER}/cluster")
     assert answer is not None
     assert answer.status == 200, answer
     return dict(answer.json["data"])
 
 
-def counts(node: NodeProcess) -> dict[str, int]:
-    return {each["address"]: each["sdkConCount"] for each in told(node)["detail"]}
+def client_counts(node: NodeProcess) -> dict[str, int]:
+    return {each["address"]: each["sdkConCount"] for each in cluster_load(node)["detail"]}
 
 
-def even_out(node: NodeProcess, **named: str) -> str:
+def rebalance(node: NodeProcess, **named: str) -> str:
     answer = ask(node, "POST", f"{LOADER}/smartReloadCluster", **named)
     assert answer is not None
     assert answer.status == 200, answer
     return str(answer.json["data"])
 
 
-def test_clients_of_all_members_are_counted_and_spread(cluster_of: MakeCluster, clients: Clients) -> None:
+def test_clients_of_all_members_are_counted_and_rebalanced(cluster_of: MakeCluster, clients: Clients) -> None:
     cluster = cluster_of()
     cluster.start()
     full, one, other = cluster.nodes
     clients.connect(9, full.port)
     clients.connect(1, one.port)
-    wait_until(lambda: told(other)["completed"], 5, lambda: f"{told(other)}")
-    summed = told(other)
+    wait_until(lambda: cluster_load(other)["completed"], 5, lambda: f"{cluster_load(other)}")
+    summed = cluster_load(other)
     assert [each["address"] for each in summed.pop("detail")] == sorted(node.address for node in cluster.nodes)
     assert summed == {"memberCount": 3, "metricsCount": 3, "completed": True} | {
         "max": 9,
@@ -102,32 +102,36 @@ def test_clients_of_all_members_are_counted_and_spread(cluster_of: MakeCluster, 
         "threshold": "3.3",
         "total": 10,
     }
-    assert counts(full) == {full.address: 9, one.address: 1, other.address: 0}
+    assert client_counts(full) == {full.address: 9, one.address: 1, other.address: 0}
 
-    assert even_out(other, loaderFactor="3") == "ignore", "each may have up to four times the average"
-    assert clients.asked() == Counter()
-    assert even_out(other) == "ok"
-    clients.wait_asked({one.port: 2, other.port: 3})
-    clients.follow()
-    wait_until(lambda: counts(one) == {full.address: 4, one.address: 3, other.address: 3}, 5, lambda: f"{counts(one)}")
-    assert even_out(full, loaderFactorStr="0.3") == "ignore"
-    assert clients.asked() == Counter()
+    assert rebalance(other, loaderFactor="3") == "ignore", "a factor of 3 allows four times the average"
+    assert clients.redirects() == Counter()
+    assert rebalance(other) == "ok"
+    clients.wait_redirects({one.port: 2, other.port: 3})
+    clients.follow_redirects()
+    wait_until(
+        lambda: client_counts(one) == {full.address: 4, one.address: 3, other.address: 3},
+        5,
+        lambda: f"{client_counts(one)}",
+    )
+    assert rebalance(full, loaderFactorStr="0.3") == "ignore"
+    assert clients.redirects() == Counter()
 
 
-def test_who_is_gone_is_neither_counted_nor_given_clients(cluster_of: MakeCluster, clients: Clients) -> None:
+def test_rebalance_ignores_unreachable_members(cluster_of: MakeCluster, clients: Clients) -> None:
     cluster = cluster_of()
     cluster.start()
-    full, one, gone = cluster.nodes
+    full, one, crashed = cluster.nodes
     clients.connect(4, full.port)
-    gone.kill()
-    assert gone.address not in counts(one), "it does not answer, whether it is known to be down or not"
-    summed = told(one)
+    crashed.kill()
+    assert crashed.address not in client_counts(one), "the crashed node is left out even before its failure is detected"
+    summed = cluster_load(one)
     assert (summed["memberCount"], summed["metricsCount"], summed["completed"]) == (3, 2, False)
-    assert even_out(full) == "ok", "who is asked may give some itself"
-    clients.wait_asked({one.port: 2})
+    assert rebalance(full) == "ok", "the node that gets the request can redirect its own clients"
+    clients.wait_redirects({one.port: 2})
 
 
-def test_the_log_is_administered_as_in_the_existing_server(cluster_of: MakeCluster) -> None:
+def test_raft_operations_work_as_in_nacos(cluster_of: MakeCluster) -> None:
     cluster = cluster_of()
     cluster.start()
     target, other = cluster.followers()
@@ -141,12 +145,12 @@ def test_the_log_is_administered_as_in_the_existing_server(cluster_of: MakeClust
     wait_until(
         lambda: operate(other, "transferLeader", f"127.0.0.1:{port_of_raft}") == (200, "None"),
         10,
-        lambda: "it knows no leader",
+        lambda: "the node knows no leader",
     )
-    wait_until(lambda: cluster.leader() is target, 10, lambda: "it does not lead")
+    wait_until(lambda: cluster.leader() is target, 10, lambda: "the target does not lead")
     assert is_published(publish(other, "d", "x"))
     status, text = operate(other, "doSnapshot", target.address)
-    assert (status, f"ask {target.address} itself" in text) == (400, True)
+    assert (status, f"snapshot of {target.address}: send the request to that node" in text) == (400, True)
     assert operate(target, "doSnapshot", target.address) == (200, "None")
     [removed] = [node for node in cluster.nodes if node not in (target, other)]
     assert operate(other, "removePeer", removed.address) == (200, "None")

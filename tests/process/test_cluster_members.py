@@ -1,4 +1,4 @@
-"""How processes become a cluster, and who gets in later: lists, joining, lost folders, moved addresses, secrets."""
+"""How clusters form and how nodes join later: member lists, lost data folders, changed addresses and secrets."""
 
 from __future__ import annotations
 
@@ -14,9 +14,9 @@ from support.cluster_process import (
     is_published,
     is_ready,
     publish,
+    wait_for_log,
     wait_published,
     wait_ready,
-    wait_said,
     wait_until,
 )
 from support.patience import PATIENCE_S
@@ -38,8 +38,8 @@ def node_id(node: NodeProcess) -> str:
 
 
 def known_cluster_id(node: NodeProcess) -> str:
-    """A node is ready as soon as its cluster has begun, and remembers it once its log is synced."""
-    wait_until(lambda: cluster_id(node) != "", 10.0, lambda: f"{node.address} remembers no cluster")
+    """Wait until the node has stored its cluster id, which happens after it becomes ready, and return the id."""
+    wait_until(lambda: cluster_id(node) != "", 10.0, lambda: f"{node.address} has not stored a cluster id")
     return cluster_id(node)
 
 
@@ -47,25 +47,29 @@ def cluster_id(node: NodeProcess) -> str:
     return str(json.loads((node.data / "node.json").read_bytes())["cluster_id"])
 
 
-def parts(node: NodeProcess) -> dict[str, str]:
-    """What each member is, by address, as this node knows it."""
+def roles_by_address(node: NodeProcess) -> dict[str, str]:
+    """Return the role of each member, by address, as this node knows it."""
     answer = ask(node, "GET", MEMBERS)
     assert answer is not None
     return {member["address"]: member["extendInfo"]["part"] for member in answer.json["data"]}
 
 
-def ids(node: NodeProcess) -> dict[str, str]:
-    """What each member is, by its id, as this node knows it."""
+def roles_by_id(node: NodeProcess) -> dict[str, str]:
+    """Return the role of each member, by node id, as this node knows it."""
     answer = ask(node, "GET", MEMBERS)
     assert answer is not None
     return {member["extendInfo"]["nodeId"]: member["extendInfo"]["part"] for member in answer.json["data"]}
 
 
-def wait_part(node: NodeProcess, address: str, part: str) -> None:
-    wait_until(lambda: parts(node).get(address) == part, 10, lambda: f"{parts(node)}, and not {address} a {part}")
+def wait_role(node: NodeProcess, address: str, role: str) -> None:
+    wait_until(
+        lambda: roles_by_address(node).get(address) == role,
+        10,
+        lambda: f"{roles_by_address(node)}: {address} is not a {role}",
+    )
 
 
-def test_lists_in_any_order_and_nodes_started_one_after_the_other(cluster_of: MakeCluster) -> None:
+def test_cluster_forms_with_member_lists_in_any_order(cluster_of: MakeCluster) -> None:
     cluster = cluster_of()
     choice = random.Random(4)
     listed = cluster.members.split(",")
@@ -74,8 +78,8 @@ def test_lists_in_any_order_and_nodes_started_one_after_the_other(cluster_of: Ma
         node.arguments[:2] = ["--cluster", ",".join(listed)]
         node.launch()
         if number < 2:
-            wait_said(node, "waiting for")
-            assert not is_ready(node), "a cluster begins when all of its list are there"
+            wait_for_log(node, "waiting for")
+            assert not is_ready(node), "a cluster forms only when all listed nodes are connected"
     for node in cluster.nodes:
         wait_ready(node)
         wait_published(node, f"through-{node.port}", "x")
@@ -84,7 +88,7 @@ def test_lists_in_any_order_and_nodes_started_one_after_the_other(cluster_of: Ma
     assert len({node_id(node) for node in cluster.nodes}) == 3
 
 
-def test_lists_that_differ_are_named_and_nothing_begins(cluster_of: MakeCluster) -> None:
+def test_different_member_lists_are_reported(cluster_of: MakeCluster) -> None:
     cluster = cluster_of()
     first, second, third = (node.address for node in cluster.nodes)
     for node in cluster.nodes[:2]:
@@ -93,19 +97,19 @@ def test_lists_that_differ_are_named_and_nothing_begins(cluster_of: MakeCluster)
         node.arguments[:2] = ["--cluster", f"{first},{second},{third}"]
     cluster.nodes[0].launch()
     cluster.nodes[2].launch()
-    wait_said(cluster.nodes[2], f"{first} was started with another list of members: ")
+    wait_for_log(cluster.nodes[2], f"{first} was started with another list of members: ")
     time.sleep(0.5)
     for node in (cluster.nodes[0], cluster.nodes[2]):
         assert not is_ready(node)
         assert cluster_id(node) == ""
-    # The two that hold the same list may begin; the third is none of theirs, so it comes in like any other.
+    # The two nodes with the same list form a cluster. The third node is not in their list, so it joins as a learner.
     cluster.nodes[1].launch()
     for node in cluster.nodes[:2]:
         wait_ready(node)
-    wait_part(cluster.nodes[0], third, "learner")
+    wait_role(cluster.nodes[0], third, "learner")
 
 
-def test_a_fourth_node_joins_and_gets_a_vote(cluster_of: MakeCluster) -> None:
+def test_joining_node_gets_a_vote(cluster_of: MakeCluster) -> None:
     cluster = cluster_of()
     cluster.start()
     for number in range(20):
@@ -114,18 +118,18 @@ def test_a_fourth_node_joins_and_gets_a_vote(cluster_of: MakeCluster) -> None:
     cluster.nodes.append(fourth)
     fourth.launch()
     wait_ready(fourth)
-    wait_part(cluster.nodes[0], fourth.address, "voter")
+    wait_role(cluster.nodes[0], fourth.address, "voter")
     wait_published(fourth, "through-the-fourth", "x")
     cluster.wait_same([f"before-{number}" for number in range(20)] + ["through-the-fourth"])
     listed = ask(fourth, "GET", "/nacos/serverlist")
     assert listed is not None
     assert sorted(listed.text.split()) == sorted(node.address for node in cluster.nodes)
-    # Its vote counts: three of four are a majority, and without the leader it takes the fourth.
+    # Three of four nodes are a majority, so without the leader the vote of the fourth node is needed.
     cluster.leader().kill()
     wait_published(fourth, "after", "x")
 
 
-def test_an_empty_folder_comes_back_as_a_learner_under_a_new_id(cluster_of: MakeCluster) -> None:
+def test_node_with_a_lost_data_folder_rejoins_as_learner(cluster_of: MakeCluster) -> None:
     cluster = cluster_of()
     cluster.start()
     wait_published(cluster.nodes[0], "kept", "x")
@@ -138,15 +142,17 @@ def test_an_empty_folder_comes_back_as_a_learner_under_a_new_id(cluster_of: Make
     new_id = node_id(lost)
     assert new_id != old_id
     cluster.wait_same(["kept"])
-    assert ids(cluster.leader())[new_id] == "learner", "who has forgotten what it promised has no vote"
-    assert old_id not in ids(cluster.leader()), "the one whose place it takes does not come back"
+    assert roles_by_id(cluster.leader())[new_id] == "learner", (
+        "a node that has lost its log may have voted before, so it must not vote again"
+    )
+    assert old_id not in roles_by_id(cluster.leader()), "the new id replaces the old one"
     answer = ask(cluster.leader(), "POST", MEMBER, address=lost.address)
     assert answer is not None
     assert answer.status == 200, answer
-    wait_until(lambda: ids(lost).get(new_id) == "voter", 10, lambda: f"{ids(lost)}")
+    wait_until(lambda: roles_by_id(lost).get(new_id) == "voter", 10, lambda: f"{roles_by_id(lost)}")
 
 
-def test_a_removed_log_with_a_kept_identity_does_not_start(cluster_of: MakeCluster) -> None:
+def test_node_with_a_lost_log_does_not_start(cluster_of: MakeCluster) -> None:
     cluster = cluster_of()
     cluster.start()
     node = cluster.followers()[0]
@@ -158,7 +164,7 @@ def test_a_removed_log_with_a_kept_identity_does_not_start(cluster_of: MakeClust
     assert "its log is gone" in node.errors
 
 
-def test_a_member_that_is_not_told_of_its_cluster_does_not_start_alone(cluster_of: MakeCluster) -> None:
+def test_member_without_cluster_settings_does_not_start(cluster_of: MakeCluster) -> None:
     cluster = cluster_of()
     cluster.start()
     node = cluster.followers()[0]
@@ -171,7 +177,7 @@ def test_a_member_that_is_not_told_of_its_cluster_does_not_start_alone(cluster_o
     assert "--advertise" in node.errors
 
 
-def test_a_member_that_comes_back_on_other_ports_is_the_same_member(cluster_of: MakeCluster) -> None:
+def test_member_keeps_its_identity_on_other_ports(cluster_of: MakeCluster) -> None:
     cluster = cluster_of()
     cluster.start()
     moved = cluster.followers()[0]
@@ -182,15 +188,15 @@ def test_a_member_that_comes_back_on_other_ports_is_the_same_member(cluster_of: 
     moved.arguments[:2] = ["--advertise", moved.address]
     moved.launch()
     wait_ready(moved)
-    wait_part(cluster.leader(), moved.address, "voter")
-    assert old_address not in parts(cluster.leader())
+    wait_role(cluster.leader(), moved.address, "voter")
+    assert old_address not in roles_by_address(cluster.leader())
     assert node_id(moved) == old_id
     cluster.wait_same(["meanwhile"])
     cluster.leader(but_not=[moved]).kill()
     wait_published(moved, "its-vote-counts", "x")
 
 
-def test_two_clusters_do_not_merge(cluster_of: MakeCluster) -> None:
+def test_clusters_do_not_merge(cluster_of: MakeCluster) -> None:
     ours, theirs = cluster_of(), cluster_of()
     ours.start()
     theirs.start()
@@ -205,16 +211,16 @@ def test_two_clusters_do_not_merge(cluster_of: MakeCluster) -> None:
     stray.arguments[:2] = ["--join", ours.nodes[0].address]
     stray.launch()
     wait_ready(stray)
-    wait_said(stray, f"the dialling side belongs to cluster {their_id}, the accepting side to cluster {our_id}")
-    assert len(parts(ours.leader())) == 3
-    assert sorted(parts(stray)) == sorted(node.address for node in theirs.nodes)
+    wait_for_log(stray, f"the dialling side belongs to cluster {their_id}, the accepting side to cluster {our_id}")
+    assert len(roles_by_address(ours.leader())) == 3
+    assert sorted(roles_by_address(stray)) == sorted(node.address for node in theirs.nodes)
     wait_published(stray, "where", "theirs")
     wait_published(ours.nodes[0], "where", "ours")
     assert theirs.wait_same(["where"]) == ["theirs"]
     assert ours.wait_same(["where"]) == ["ours"]
 
 
-def test_ports_that_meet_are_refused_and_both_are_named(cluster_of: MakeCluster) -> None:
+def test_overlapping_ports_are_refused(cluster_of: MakeCluster) -> None:
     cluster = cluster_of(count=1)
     (node,) = cluster.nodes
     node.arguments[:2] = ["--cluster", f"{node.address},127.0.0.1:{node.port + 1}"]
@@ -223,7 +229,7 @@ def test_ports_that_meet_are_refused_and_both_are_named(cluster_of: MakeCluster)
     assert f"by {node.address} for peers, by 127.0.0.1:{node.port + 1} for gRPC" in node.errors
 
 
-def test_members_elsewhere_need_a_secret(cluster_of: MakeCluster) -> None:
+def test_remote_members_need_a_cluster_secret(cluster_of: MakeCluster) -> None:
     cluster = cluster_of(count=1)
     (node,) = cluster.nodes
     node.arguments[:2] = ["--cluster", f"{node.address},10.0.0.2:8848"]
@@ -232,20 +238,20 @@ def test_members_elsewhere_need_a_secret(cluster_of: MakeCluster) -> None:
     assert "the member 10.0.0.2:8848 is not on a loopback address and there is no cluster secret" in node.errors
 
 
-def test_a_node_with_another_secret_or_none_stays_outside(cluster_of: MakeCluster) -> None:
+def test_node_with_a_wrong_cluster_secret_cannot_join(cluster_of: MakeCluster) -> None:
     cluster = cluster_of()
     first, second, third = cluster.nodes
     first.environment["NACOS_CORE_CLUSTER_SECRET"] = "a secret of sixteen"
     second.environment["NACOS_CORE_CLUSTER_SECRET"] = "another of sixteen"
     for node in cluster.nodes:
         node.launch()
-    wait_said(second, "the cluster secret differs")
-    wait_said(third, "has a cluster secret and")
+    wait_for_log(second, "the cluster secret differs")
+    wait_for_log(third, "has a cluster secret and")
     time.sleep(0.3)
     for node in cluster.nodes:
         assert not is_ready(node)
         assert cluster_id(node) == ""
-        assert "of sixteen" not in node.errors, "a secret is not told"
+        assert "of sixteen" not in node.errors, "secrets must not be logged"
         node.kill()
     for node in cluster.nodes:
         node.environment["NACOS_CORE_CLUSTER_SECRET"] = "a secret of sixteen"

@@ -1,4 +1,4 @@
-"""Nodes in network namespaces, whose wires are pulled: the majority goes on, the rest acknowledges nothing."""
+"""Network partitions between nodes in network namespaces: only a majority acknowledges writes."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 RAFT_STATE = "/nacos/v3/admin/core/raft/state"
 
 
-def check(cluster: NamespaceCluster, writers: Writers) -> None:
+def check_consistency(cluster: NamespaceCluster, writers: Writers) -> None:
     held = cluster.wait_same(writers.data_ids)
     assert writers.complaints(held) == []
 
@@ -38,7 +38,7 @@ def read_linearizable(node: NodeProcess, data_id: str) -> int:
     return answer.status
 
 
-def test_a_leader_that_is_cut_off_acknowledges_nothing_and_the_others_go_on(separate: Separate) -> None:
+def test_isolated_leader_acknowledges_no_writes(separate: Separate) -> None:
     cluster = separate()
     with Writers(cluster.nodes) as writers:
         for round_number in range(2):
@@ -52,18 +52,18 @@ def test_a_leader_that_is_cut_off_acknowledges_nothing_and_the_others_go_on(sepa
             assert not is_published(answer)
             wait_published(others[0], "known", f"after {round_number}")
             writers.wait_acknowledged(50)
-            assert read(alone, "known") == f"before {round_number}", "a local read needs no leader"
-            assert read_linearizable(alone, "known") != 200, "what it holds is not what was acknowledged last"
+            assert read(alone, "known") == f"before {round_number}", "a default read is local and needs no leader"
+            assert read_linearizable(alone, "known") != 200, "an isolated node cannot guarantee the latest content"
             assert read_linearizable(others[1], "known") == 200
             assert is_ready(alone)
             assert not is_published(publish(alone, "alone", f"alone later {round_number}"))
             cluster.heal()
             wait_published(alone, "healed", f"{round_number}")
             assert cluster.wait_same(["known"]) == [f"after {round_number}"]
-    check(cluster, writers)
+    check_consistency(cluster, writers)
 
 
-def test_a_follower_that_is_cut_off_deposes_nobody_when_it_comes_back(separate: Separate) -> None:
+def test_isolated_follower_does_not_depose_the_leader(separate: Separate) -> None:
     cluster = separate()
     leader, (alone, _other) = cluster.leader(), cluster.followers()
     before = term(leader)
@@ -71,17 +71,17 @@ def test_a_follower_that_is_cut_off_deposes_nobody_when_it_comes_back(separate: 
         writers.wait_acknowledged(20)
         cluster.cut(alone)
         writers.wait_acknowledged(50)
-        time.sleep(2)  # it asks whether it would be elected, again and again
+        time.sleep(2)  # the follower sends pre-votes repeatedly
         assert not is_published(publish(alone, "alone", "x"))
         cluster.heal()
         wait_published(alone, "healed", "x")
         writers.wait_acknowledged(50)
     assert cluster.leader() is leader
     assert term(leader) == before
-    check(cluster, writers)
+    check_consistency(cluster, writers)
 
 
-def test_two_of_five_with_the_old_leader_against_three(separate: Separate) -> None:
+def test_only_the_majority_of_five_nodes_accepts_writes(separate: Separate) -> None:
     cluster = separate(count=5)
     with Writers(cluster.nodes) as writers:
         writers.wait_acknowledged(50)
@@ -96,11 +96,11 @@ def test_two_of_five_with_the_old_leader_against_three(separate: Separate) -> No
         cluster.heal()
         for node in few:
             wait_published(node, "healed", "x")
-    check(cluster, writers)
+    check_consistency(cluster, writers)
     assert cluster.wait_same(["many"]) == ["x"]
 
 
-def test_when_nobody_reaches_anybody_all_can_be_read_and_nothing_is_written(separate: Separate) -> None:
+def test_fully_partitioned_cluster_is_read_only(separate: Separate) -> None:
     cluster = separate()
     wait_published(cluster.nodes[0], "known", "before")
     cluster.wait_same(["known"])
@@ -117,8 +117,8 @@ def test_when_nobody_reaches_anybody_all_can_be_read_and_nothing_is_written(sepa
     assert cluster.wait_same(["known", "alone-0", "alone-1", "alone-2"]) == ["after", None, None, None]
 
 
-def test_two_that_do_not_reach_each_other_and_a_third_that_reaches_both(separate: Separate) -> None:
-    """The leader keeps the lead: whoever hears it helps nobody else."""
+def test_partial_partition_does_not_change_the_leader(separate: Separate) -> None:
+    """Leader and one follower cannot connect, but the other follower reaches both and stays with the leader."""
     cluster = separate()
     leader, (apart, between) = cluster.leader(), cluster.followers()
     with Writers([leader, between]) as writers:
@@ -129,8 +129,8 @@ def test_two_that_do_not_reach_each_other_and_a_third_that_reaches_both(separate
         writers.wait_acknowledged(100)
         time.sleep(1)
         writers.wait_acknowledged(50)
-        assert term(between) == before, "leaders must not take turns"
+        assert term(between) == before, "the leader must not change"
         cluster.heal()
         wait_published(apart, "healed", "x")
-    check(cluster, writers)
-    wait_until(lambda: read(apart, "healed") == "x", 10, lambda: "the one apart does not catch up")
+    check_consistency(cluster, writers)
+    wait_until(lambda: read(apart, "healed") == "x", 10, lambda: "the separated follower does not catch up")

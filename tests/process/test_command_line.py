@@ -1,4 +1,4 @@
-"""The command line, as other software builds on it: options and their sources, what is printed, signals, exit codes."""
+"""The command line as other software uses it: options and their sources, output, signals and exit codes."""
 
 from __future__ import annotations
 
@@ -15,10 +15,10 @@ from typing import TYPE_CHECKING
 import msgspec
 import pytest
 
-from nacos_core import commands
 from nacos_core._core import Log
 from nacos_core.raft import entries
 from nacos_core.raft.entries import Entry
+from nacos_core.replication import commands
 from support.node_process import NodeProcess, clean_environment
 from support.patience import PATIENCE_S
 from support.ports import free_ports
@@ -32,12 +32,12 @@ if TYPE_CHECKING:
 
 COMMAND = [sys.executable, "-m", "nacos_core"]
 READINESS = ["/nacos/v3/admin/core/state/readiness", "/nacos/v1/console/health/readiness"]
-ENDS_WITHIN_S = 25.0
-"""What a node could wait for takes longer: a long poll, and the replay of a long log."""
+SHUTDOWN_TIMEOUT_S = 25.0
+"""Shorter than the operations that a shutdown must interrupt: a long poll and the replay of a long log."""
 
 
 def run(*arguments: str, folder: Path, **environment: str) -> subprocess.CompletedProcess[str]:
-    """A run that ends by itself."""
+    """Run a command that ends by itself."""
     return subprocess.run(
         [*COMMAND, *arguments],
         cwd=folder,
@@ -49,25 +49,25 @@ def run(*arguments: str, folder: Path, **environment: str) -> subprocess.Complet
     )
 
 
-def refused(done: subprocess.CompletedProcess[str]) -> str:
-    """The message of a run that ended because of what it was told."""
+def refusal(done: subprocess.CompletedProcess[str]) -> str:
+    """Check that a run failed because of its settings, and return the message."""
     assert done.returncode != 0
     assert "Traceback" not in done.stderr
     assert "ready" not in done.stdout
     return done.stderr
 
 
-def test_version_and_help(tmp_path: Path) -> None:
+def test_version_and_help_are_printed(tmp_path: Path) -> None:
     version = run("--version", folder=tmp_path)
     assert (version.returncode, version.stdout.strip()) == (0, f"nacos-core {metadata.version('nacos-core')}")
-    told = run("--help", folder=tmp_path)
-    assert told.returncode == 0
+    usage = run("--help", folder=tmp_path)
+    assert usage.returncode == 0
     for option in ("host", "port", "data", "auth", "insecure", "log-level", "config", "version"):
-        assert f"--{option}" in told.stdout
-    assert list(tmp_path.iterdir()) == [], "asking writes nothing"
+        assert f"--{option}" in usage.stdout
+    assert list(tmp_path.iterdir()) == [], "these options must not create files"
 
 
-def test_the_first_lines_say_what_runs_where(start_node: StartNode) -> None:
+def test_startup_output_shows_version_addresses_and_folder(start_node: StartNode) -> None:
     node = start_node()
     *banner, ready = node.lines
     text = "\n".join(banner)
@@ -77,10 +77,14 @@ def test_the_first_lines_say_what_runs_where(start_node: StartNode) -> None:
     assert str(node.data) in text
     assert "authentication off" in text
     assert re.fullmatch(r"ready in \d+ ms", ready)
-    assert node.errors == "", "nothing is logged where nothing is wrong"
+    (line,) = node.errors.splitlines()
+    assert (
+        f"INFO nacos_core: nacos-core {metadata.version('nacos-core')} starts: HTTP http://127.0.0.1:{node.port}/"
+        in line
+    )
 
 
-def test_ready_means_that_both_ports_answer(start_node: StartNode) -> None:
+def test_ready_node_answers_on_both_ports(start_node: StartNode) -> None:
     node = start_node()
     for path in READINESS:
         assert call_http(node.port, "GET", path).status == 200
@@ -89,7 +93,7 @@ def test_ready_means_that_both_ports_answer(start_node: StartNode) -> None:
         assert connection.call("ConfigPublishRequest", phrases.config("a", content="a")).body["success"] is True
 
 
-def test_a_line_of_the_log_is_what_the_node_made_it(start_node: StartNode) -> None:
+def test_line_breaks_from_clients_are_escaped_in_the_log(start_node: StartNode) -> None:
     node = start_node("--log-level", "debug")
     with GrpcConnection(node.grpc_port) as connection:
         connection.set_up(version="x\n2026-01-01 ERROR nacos_core: forged")
@@ -98,19 +102,19 @@ def test_a_line_of_the_log_is_what_the_node_made_it(start_node: StartNode) -> No
     assert "\n2026-01-01 ERROR" not in node.errors
 
 
-def test_serve_is_what_no_command_means(start_node: StartNode) -> None:
+def test_serve_is_the_default_command(start_node: StartNode) -> None:
     node = start_node("serve")
     assert call_http(node.port, "GET", READINESS[0]).status == 200
 
 
-def test_nodes_with_port_0_do_not_meet(start_node: StartNode) -> None:
+def test_nodes_with_port_0_use_different_ports(start_node: StartNode) -> None:
     nodes = [start_node(name=f"node-{number}") for number in range(3)]
     assert len({node.port for node in nodes}) == 3
 
 
 @pytest.mark.parametrize("by", [signal.SIGTERM, signal.SIGINT], ids=lambda by: by.name)
-def test_a_signal_ends_it_cleanly_and_waits_for_nobody(start_node: StartNode, by: signal.Signals) -> None:
-    """With connections open, a stream, a long poll and a request half sent: none of them may hold it up."""
+def test_signal_stops_a_node_with_open_requests(start_node: StartNode, by: signal.Signals) -> None:
+    """Neither open connections nor a push stream, a long poll or an incomplete request may delay the shutdown."""
     node = start_node()
     with GrpcConnection(node.grpc_port) as connection, socket.create_connection(("127.0.0.1", node.port)) as half:
         connection.set_up()
@@ -125,13 +129,13 @@ def test_a_signal_ends_it_cleanly_and_waits_for_nobody(start_node: StartNode, by
             time.sleep(0.1)
             code, took_s = node.end(by)
         assert connection.stream_ended()
-    assert (code, took_s <= ENDS_WITHIN_S) == (0, True), took_s
-    assert node.errors == ""
+    assert (code, took_s <= SHUTDOWN_TIMEOUT_S) == (0, True), took_s
+    assert len(node.errors.splitlines()) == 1, "only the start is logged"
     node.start()
     assert call_http(node.port, "GET", phrases.V1_CONFIG, {"dataId": "kept", "group": phrases.GROUP}).text == "a"
 
 
-def test_a_node_goes_on_when_nobody_reads_what_it_says(tmp_path: Path) -> None:
+def test_node_runs_with_a_closed_output_pipe(tmp_path: Path) -> None:
     (port,) = free_ports(1)
     command = [*COMMAND, "--port", str(port), "--data", str(tmp_path / "data")]
     unread, output = os.pipe()
@@ -145,7 +149,7 @@ def test_a_node_goes_on_when_nobody_reads_what_it_says(tmp_path: Path) -> None:
             time.sleep(0.05)
         process.send_signal(signal.SIGTERM)
         assert process.stderr is not None
-        assert process.stderr.read() == b""
+        assert process.stderr.read().count(b"\n") == 1, "only the start is logged"
     assert process.returncode == 0
 
 
@@ -156,16 +160,17 @@ def answers(port: int) -> bool:
         return False
 
 
-def test_two_signals_in_a_row_are_as_good_as_one(start_node: StartNode) -> None:
+def test_second_signal_does_not_disturb_the_shutdown(start_node: StartNode) -> None:
     node = start_node()
     node.process.send_signal(signal.SIGTERM)
     code, took_s = node.end(signal.SIGTERM)
-    assert (code, took_s <= ENDS_WITHIN_S) == (0, True)
+    assert (code, took_s <= SHUTDOWN_TIMEOUT_S) == (0, True)
 
 
 SLOW_REPLAY = """
 import sys, time
-from nacos_core import cli, state_machine
+from nacos_core import cli
+from nacos_core.replication import state_machine
 apply = state_machine.StateMachine.apply
 def apply_slowly(machine, batch):
     time.sleep(0.001 * len(batch))
@@ -176,7 +181,7 @@ sys.exit(cli.main(sys.argv[1:]))
 
 
 @pytest.mark.parametrize("by", [signal.SIGTERM, signal.SIGINT], ids=lambda by: by.name)
-def test_a_signal_ends_the_replay_of_a_long_log_too(tmp_path: Path, by: signal.Signals) -> None:
+def test_signal_interrupts_the_replay_of_a_long_log(tmp_path: Path, by: signal.Signals) -> None:
     node = NodeProcess(tmp_path / "node", command=[sys.executable, "-c", SLOW_REPLAY])
     node.launch()
     while not any("ready" in line for line in node.lines):
@@ -194,12 +199,12 @@ def test_a_signal_ends_the_replay_of_a_long_log_too(tmp_path: Path, by: signal.S
         time.sleep(0.01)
     time.sleep(0.5)
     code, took_s = node.end(by)
-    assert (code, took_s <= ENDS_WITHIN_S) == (0, True), (took_s, node.errors)
+    assert (code, took_s <= SHUTDOWN_TIMEOUT_S) == (0, True), (took_s, node.errors)
     assert not any("ready" in line for line in node.lines), "the replay takes 100 s"
     assert "Traceback" not in node.errors
 
 
-def test_flag_beats_environment_beats_file_beats_default(tmp_path: Path) -> None:
+def test_settings_precedence_is_option_environment_file(tmp_path: Path) -> None:
     ports = free_ports(3)
     settings = tmp_path / "settings.toml"
     settings.write_text(f'port = {ports[0]}\ndata = "{tmp_path / "from-file"}"\nlog_level = "debug"\nauth = "on"\n')
@@ -218,16 +223,16 @@ def test_flag_beats_environment_beats_file_beats_default(tmp_path: Path) -> None
 
 
 class NodeWithoutOptions(NodeProcess):
-    """The command line holds only what the test says."""
+    """A node whose command line contains only the arguments of the test."""
 
     def command_line(self) -> list[str]:
         return [*COMMAND, *self.arguments]
 
 
-def test_the_default_folder_is_in_the_working_folder(tmp_path: Path) -> None:
+def test_default_data_folder_is_in_the_working_folder(tmp_path: Path) -> None:
     with NodeWithoutOptions(tmp_path, "--port", "0") as node:
         assert str(tmp_path / "nacos-data") in "\n".join(node.lines)
-    assert {path.name for path in tmp_path.iterdir()} == {"nacos-data", "stderr"}, "nothing is written elsewhere"
+    assert {path.name for path in tmp_path.iterdir()} == {"nacos-data", "stderr"}, "the node must not write elsewhere"
 
 
 WRONG = {
@@ -242,10 +247,10 @@ WRONG = {
 
 
 @pytest.mark.parametrize(("content", "named"), WRONG.items())
-def test_a_wrong_settings_file_is_refused_by_name(tmp_path: Path, content: str, named: str) -> None:
+def test_error_in_a_settings_file_is_named(tmp_path: Path, content: str, named: str) -> None:
     settings = tmp_path / "settings.toml"
     settings.write_text(content)
-    message = refused(run("--config", str(settings), folder=tmp_path))
+    message = refusal(run("--config", str(settings), folder=tmp_path))
     assert named in message
     assert str(settings) in message
 
@@ -259,18 +264,16 @@ def test_a_wrong_settings_file_is_refused_by_name(tmp_path: Path, content: str, 
         ([], {"NACOS_CORE_PORT": "x"}, "NACOS_CORE_PORT"),
         (["--auth", "maybe"], {}, "--auth"),
         (["--config", "not-there.toml"], {}, "not-there.toml"),
-        (["--host", "no.such.host.invalid"], {}, "no.such.host.invalid"),
+        (["--host", "no host"], {}, "no host"),
         (["no-such-command"], {}, "no-such-command"),
     ],
 )
-def test_a_wrong_option_is_refused_by_name(
-    tmp_path: Path, arguments: list[str], environment: dict[str, str], named: str
-) -> None:
-    assert named in refused(run(*arguments, folder=tmp_path, **environment))
+def test_invalid_option_is_named(tmp_path: Path, arguments: list[str], environment: dict[str, str], named: str) -> None:
+    assert named in refusal(run(*arguments, folder=tmp_path, **environment))
 
 
-def test_an_open_address_needs_authentication_or_a_flag(tmp_path: Path, start_node: StartNode) -> None:
-    message = refused(run("--host", "0.0.0.0", "--port", "0", folder=tmp_path))
+def test_public_address_needs_authentication_or_insecure(tmp_path: Path, start_node: StartNode) -> None:
+    message = refusal(run("--host", "0.0.0.0", "--port", "0", folder=tmp_path))
     assert "--auth on" in message
     assert "--insecure" in message
     for name, arguments in [("insecure", ["--insecure"]), ("auth", ["--auth", "on"])]:
@@ -278,48 +281,48 @@ def test_an_open_address_needs_authentication_or_a_flag(tmp_path: Path, start_no
         assert call_http(node.port, "GET", READINESS[0]).status == 200
 
 
-def test_a_second_process_on_the_same_folder_is_refused(tmp_path: Path, start_node: StartNode) -> None:
+def test_data_folder_is_locked_by_its_node(tmp_path: Path, start_node: StartNode) -> None:
     node = start_node()
-    message = refused(run("--port", "0", "--data", str(node.data), folder=tmp_path))
+    message = refusal(run("--port", "0", "--data", str(node.data), folder=tmp_path))
     assert str(node.data) in message
     assert re.search(r"in use|another process|locked", message)
-    assert call_http(node.port, "GET", READINESS[0]).status == 200, "the first one goes on"
+    assert call_http(node.port, "GET", READINESS[0]).status == 200, "the first node must keep running"
     node.kill()
     node.start()
 
 
 @pytest.mark.parametrize("offset", [0, 1000])
-def test_a_port_that_is_taken_is_named(tmp_path: Path, offset: int) -> None:
+def test_port_in_use_is_named(tmp_path: Path, offset: int) -> None:
     (port,) = free_ports(1)
     with socket.socket() as taken:
         taken.bind(("127.0.0.1", port + offset))
         taken.listen()
-        message = refused(run("--port", str(port), "--data", str(tmp_path / "data"), folder=tmp_path))
+        message = refusal(run("--port", str(port), "--data", str(tmp_path / "data"), folder=tmp_path))
     assert str(port + offset) in message
 
 
-def test_a_folder_that_cannot_be_written_is_named(tmp_path: Path) -> None:
+def test_unusable_data_folder_is_named(tmp_path: Path) -> None:
     (tmp_path / "file").write_text("")
-    message = refused(run("--port", "0", "--data", str(tmp_path / "file" / "data"), folder=tmp_path))
+    message = refusal(run("--port", "0", "--data", str(tmp_path / "file" / "data"), folder=tmp_path))
     assert str(tmp_path / "file") in message
 
 
-def test_a_log_whose_node_is_not_known_any_more_is_refused(start_node: StartNode, tmp_path: Path) -> None:
+def test_log_without_a_node_identity_is_refused(start_node: StartNode, tmp_path: Path) -> None:
     node = start_node()
     node.end()
     identity = node.data / "node.json"
     kept = identity.read_bytes()
     identity.unlink()
     for _ in range(2):
-        message = refused(run("--port", "0", "--data", str(node.data), folder=tmp_path))
+        message = refusal(run("--port", "0", "--data", str(node.data), folder=tmp_path))
         assert f"{node.data} holds a log, but node.json" in message
     identity.write_bytes(b"{")
-    assert f"{identity} cannot be read" in refused(run("--port", "0", "--data", str(node.data), folder=tmp_path))
+    assert f"{identity} cannot be read" in refusal(run("--port", "0", "--data", str(node.data), folder=tmp_path))
     identity.write_bytes(kept)
     node.start()
 
 
-def test_a_damaged_log_is_refused_by_file_and_offset(start_node: StartNode, tmp_path: Path) -> None:
+def test_damaged_log_is_refused_with_file_and_offset(start_node: StartNode, tmp_path: Path) -> None:
     node = start_node()
     for number in range(50):
         form = {"dataId": f"key-{number}", "group": phrases.GROUP, "content": "x" * 200}
@@ -332,9 +335,17 @@ def test_a_damaged_log_is_refused_by_file_and_offset(start_node: StartNode, tmp_
     place = content.index(b"key-10")
     content[place] ^= 0xFF
     segment.write_bytes(content)
-    message = refused(run("--port", "0", "--data", str(node.data), folder=tmp_path))
+    message = refusal(run("--port", "0", "--data", str(node.data), folder=tmp_path))
     assert segment.name in message
     assert re.search(r"offset|byte|\d{3,}", message)
     content[place] ^= 0xFF
     segment.write_bytes(content)
     node.start()
+
+
+def test_reason_of_a_failed_start_is_json_in_a_json_log(tmp_path: Path) -> None:
+    (tmp_path / "file").touch()
+    command = [sys.executable, "-m", "nacos_core", "--log-format=json", "--port=0", f"--data={tmp_path / 'file'}"]
+    done = subprocess.run(command, capture_output=True, timeout=PATIENCE_S, check=False)
+    assert done.returncode != 0
+    assert str(tmp_path / "file") in msgspec.json.decode(done.stderr.splitlines()[-1])["message"]

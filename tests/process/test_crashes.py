@@ -1,9 +1,9 @@
-"""Fifty times `kill -9` in the middle of writes: what was acknowledged is there, and what was removed stays away.
+"""A node is killed (`kill -9`) repeatedly during writes. No acknowledged write is lost, and no removed data returns.
 
-A writer has its own keys and one request under way at a time. So after a crash each key holds either what was last
-acknowledged, or what the one unanswered request asked for: nothing older, nothing else. What is then seen counts as
-acknowledged for the next round. The seed replays the writers' choices and the moments of the kills:
-NACOS_TEST_SEED=... repeats a run as far as the system's own timing allows.
+Each writer has its own keys and sends one request at a time. After a crash, a key therefore has either the last
+acknowledged value or the value of the one unanswered request. The value that is then read counts as acknowledged in the
+next round. The seed determines the choices of the writers and the times of the crashes: NACOS_TEST_SEED=... repeats a
+run as far as the timing of the system allows.
 """
 
 from __future__ import annotations
@@ -32,12 +32,13 @@ WRITERS = 4
 KEYS_PER_WRITER = 8
 LOAD_MS = (5, 500)
 CONTENT_CHARACTERS = (100, 4_000, 200_000)
-"""Small ones for many writes a sync, large ones for torn writes and so much log that snapshots are taken."""
+"""Small contents give many writes per sync. Large ones give torn writes, and a log that is long enough for snapshots.
+"""
 
 
 @dataclass
 class Key:
-    """What one key of one writer may hold."""
+    """The values that one key of a writer may have."""
 
     acknowledged: str | None = None
     unanswered: list[str | None] = field(default_factory=list)
@@ -47,7 +48,7 @@ class Key:
 
 
 class Writer:
-    """Publishes and removes configurations, registers and deregisters persistent instances, one after the other."""
+    """A client that changes configurations and persistent instances, one request at a time."""
 
     def __init__(self, number: int, seed: int) -> None:
         self.number = number
@@ -65,7 +66,7 @@ class Writer:
     def service(self) -> str:
         return f"writer-{self.number}"
 
-    def write_until_it_dies(self, node: NodeProcess) -> None:
+    def write_until_crash(self, node: NodeProcess) -> None:
         connection = http.client.HTTPConnection("127.0.0.1", node.port, timeout=PATIENCE_S)
         try:
             while self.refused is None:
@@ -86,7 +87,11 @@ class Writer:
         if not is_config and wanted is not None:
             wanted = wanted[:100]
         key.unanswered.append(wanted)
-        answer = self._ask_config(connection, number, wanted) if is_config else self._ask(connection, number, wanted)
+        answer = (
+            self._send_config(connection, number, wanted)
+            if is_config
+            else self._send_instance(connection, number, wanted)
+        )
         if answer.status != 200 or answer.text not in ("true", "ok"):
             self.refused = answer
             return
@@ -94,37 +99,39 @@ class Writer:
         key.unanswered.clear()
         self.acknowledged_count += 1
 
-    def _ask_config(self, connection: http.client.HTTPConnection, key: int, wanted: str | None) -> HttpAnswer:
+    def _send_config(self, connection: http.client.HTTPConnection, key: int, wanted: str | None) -> HttpAnswer:
         named = {"dataId": self.data_id(key), "group": phrases.GROUP}
         if wanted is None:
             return ask_http(connection, "DELETE", phrases.V1_CONFIG, named)
         return ask_http(connection, "POST", phrases.V1_CONFIG, form=named | {"content": wanted})
 
-    def _ask(self, connection: http.client.HTTPConnection, port: int, wanted: str | None) -> HttpAnswer:
+    def _send_instance(self, connection: http.client.HTTPConnection, port: int, wanted: str | None) -> HttpAnswer:
         named = {"serviceName": self.service, "ip": "10.5.0.1", "port": str(port + 1), "ephemeral": "false"}
         if wanted is None:
             return ask_http(connection, "DELETE", phrases.V1_INSTANCE, named)
         return ask_http(connection, "POST", phrases.V1_INSTANCE, form=named | {"metadata": f"version={wanted}"})
 
     def compare(self, connection: http.client.HTTPConnection) -> list[str]:
-        """What the node holds against what it may hold; then what it holds is what it has to keep."""
+        """Return differences from the allowed values. The values that were read become the expected ones."""
         found = []
         for number, key in enumerate(self.configs):
             named = {"dataId": self.data_id(number), "group": phrases.GROUP}
             answer = ask_http(connection, "GET", phrases.V1_CONFIG, named)
             assert answer.status in (200, 404), answer
-            found += self.settle(self.data_id(number), key, answer.text if answer.status == 200 else None)
+            found += self.check_value(self.data_id(number), key, answer.text if answer.status == 200 else None)
         hosts = ask_http(connection, "GET", phrases.V1_LIST, {"serviceName": self.service}).json["hosts"]
         held = {host["port"]: host["metadata"]["version"] for host in hosts}
         for number, key in enumerate(self.instances):
-            found += self.settle(f"{self.service} port {number + 1}", key, held.get(number + 1))
+            found += self.check_value(f"{self.service} port {number + 1}", key, held.get(number + 1))
         return found
 
-    def settle(self, name: str, key: Key, held: str | None) -> list[str]:
+    def check_value(self, name: str, key: Key, held: str | None) -> list[str]:
         allowed = key.allowed()
         key.acknowledged = held
         key.unanswered.clear()
-        return [] if held in allowed else [f"{name}: {_short(held)}, and not one of {[_short(one) for one in allowed]}"]
+        return (
+            [] if held in allowed else [f"{name}: {_short(held)}, expected one of {[_short(one) for one in allowed]}"]
+        )
 
 
 def _short(content: str | None) -> str:
@@ -132,12 +139,12 @@ def _short(content: str | None) -> str:
 
 
 @pytest.mark.parametrize("rounds_count", slow_after(1, [15, 50]))
-def test_nothing_acknowledged_is_lost_and_nothing_removed_comes_back(start_node: StartNode, rounds_count: int) -> None:
+def test_crashes_lose_no_writes_and_restore_no_removed_data(start_node: StartNode, rounds_count: int) -> None:
     seed = int(os.environ.get("NACOS_TEST_SEED") or random.SystemRandom().randrange(2**32))
     print(f"NACOS_TEST_SEED={seed}")
     choice = random.Random(seed)
     writers = [Writer(number, seed) for number in range(WRITERS)]
-    node = start_node("--log-level", "warning")
+    node = start_node("--threads", "4", "--log-level", "warning")
     for round_number in range(rounds_count):
         load_until(node.kill, node, writers, choice.uniform(*LOAD_MS) / 1000)
         assert [writer.refused for writer in writers] == [None] * len(writers)
@@ -150,11 +157,11 @@ def test_nothing_acknowledged_is_lost_and_nothing_removed_comes_back(start_node:
         assert found == [], f"round {round_number}, NACOS_TEST_SEED={seed}"
     total = sum(writer.acknowledged_count for writer in writers)
     print(f"{total} writes were acknowledged over {rounds_count} kills")
-    assert total > rounds_count * WRITERS, "a load too light to prove anything"
+    assert total > rounds_count * WRITERS, "too few writes for a meaningful test"
 
 
-def test_the_comparison_sees_what_is_lost_and_what_comes_back() -> None:
-    """The judge has to be judged: it passes what a crash may leave, and nothing else."""
+def test_comparison_detects_lost_and_restored_values() -> None:
+    """Check the checker: it must accept every value that a crash may leave, and no other."""
     cases: list[tuple[str | None, list[str | None], str | None, bool]] = [
         ("2", [], "2", True),
         ("2", ["3"], "2", True),
@@ -169,32 +176,34 @@ def test_the_comparison_sees_what_is_lost_and_what_comes_back() -> None:
     ]
     for acknowledged, unanswered, held, is_right in cases:
         key = Key(acknowledged, list(unanswered))
-        found = Writer(0, 0).settle("key", key, held)
+        found = Writer(0, 0).check_value("key", key, held)
         assert (found == []) == is_right, (acknowledged, unanswered, held)
-        assert key.allowed() == [held], "what was seen has to stay"
+        assert key.allowed() == [held], "a value that was read becomes the expected one"
 
 
-def test_a_signal_under_load_ends_it_in_time_and_loses_nothing_either(start_node: StartNode) -> None:
+def test_shutdown_under_load_loses_no_acknowledged_write(start_node: StartNode) -> None:
     writers = [Writer(number, 0) for number in range(WRITERS)]
-    node = start_node("--log-level", "warning")
+    node = start_node("--threads", "4", "--log-level", "warning")
     for _ in range(3):
         ended: list[tuple[int, float]] = []
         load_until(lambda ended=ended: ended.append(node.end()), node, writers, 0.3)
         ((code, _),) = ended
         assert code == 0
         for writer in writers:
-            assert writer.refused is None or writer.refused.status >= 500, "told that the outcome is unknown"
+            assert writer.refused is None or writer.refused.status >= 500, (
+                "only an unknown result may be reported as an error"
+            )
             writer.refused = None
         node.start()
         assert compare(node, writers) == []
 
 
-def load_until(ending: Callable[[], None], node: NodeProcess, writers: list[Writer], seconds: float) -> None:
-    threads = [threading.Thread(target=writer.write_until_it_dies, args=(node,)) for writer in writers]
+def load_until(stop_node: Callable[[], None], node: NodeProcess, writers: list[Writer], seconds: float) -> None:
+    threads = [threading.Thread(target=writer.write_until_crash, args=(node,)) for writer in writers]
     for thread in threads:
         thread.start()
     time.sleep(seconds)
-    ending()
+    stop_node()
     for thread in threads:
         thread.join(PATIENCE_S)
 

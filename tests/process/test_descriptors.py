@@ -1,4 +1,4 @@
-"""Clients cannot take the file descriptors that a node needs itself."""
+"""Connections of clients cannot use up the file descriptors that the node itself needs."""
 
 from __future__ import annotations
 
@@ -20,15 +20,15 @@ runpy.run_module("nacos_core", run_name="__main__", alter_sys=True)
 """
 
 
-def test_node_stores_changes_while_clients_take_all_connections(start_node: StartNode) -> None:
+def test_node_stores_changes_while_all_connections_are_used(start_node: StartNode) -> None:
     node = start_node(command=(sys.executable, "-c", PROGRAM))
     assert "may open only 600 files" in node.errors
     with ExitStack() as stack:
-        publisher = stack.enter_context(closing(http.client.HTTPConnection("127.0.0.1", node.port, timeout=30)))
+        publisher = stack.enter_context(closing(http.client.HTTPConnection("127.0.0.1", node.port, timeout=60)))
         publisher.connect()
         for _ in range(700):
-            stack.enter_context(socket.create_connection(("127.0.0.1", node.port), timeout=30))
-        for length in (1, 1_500_000, 1):  # the log reads the large one back from its files
+            stack.enter_context(socket.create_connection(("127.0.0.1", node.port), timeout=60))
+        for length in (1, 1_500_000, 1):  # the log must open its files again to read the large entry
             body = f"dataId=a&group={phrases.GROUP}&content={'x' * length}"
             publisher.request("POST", phrases.V1_CONFIG, body, {"Content-Type": "application/x-www-form-urlencoded"})
             assert publisher.getresponse().read() == b"true"

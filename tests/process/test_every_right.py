@@ -1,4 +1,4 @@
-"""Users against all routes and all requests of gRPC, so that none can be forgotten: who has no right gets nothing."""
+"""Users without permission get nothing from any HTTP route or gRPC request. New routes are covered automatically."""
 
 from __future__ import annotations
 
@@ -8,41 +8,56 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from nacos_core.server.core_routes import CORE_ROUTES
-from nacos_core.server.description import description_of
-from nacos_core.server.grpc_answers import RESPONSE_TYPES
-from nacos_core.server.http_api import ROUTES
-from nacos_core.server.openapi import version_of, wire_names
-from support.accounts import ADMINISTRATOR_PASSWORD, Accounts
+from nacos_core.server.routes import RESPONSE_TYPES
+from support import api
+from support.accounts import ADMINISTRATOR_PASSWORD, Accounts, log_in
 from support.node_process import NodeProcess
 from support.patience import PATIENCE_S
 from wire import phrases
-from wire.client import GrpcConnection, HttpAnswer, ask_http
+from wire.client import GrpcConnection, HttpAnswer, ask_http, call_http
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-FOR_EVERY_USER = {
+FOR_ALL_USERS = {
     ("GET", "/nacos/actuator/prometheus"),
     *(("GET", f"/nacos/{path}/metrics") for path in ("v1/ns/ops", "v2/ns/operator", "v2/ns/ops")),
     ("GET", "/nacos/v3/admin/ns/ops/metrics"),
     ("GET", "/nacos/v1/ns/health/server"),
     *(("GET", f"/nacos/{path}/health/checkers") for path in ("v1/ns", "v3/admin/ns")),
     *(("GET", f"/nacos/{path}/service/selector/types") for path in ("v1/ns", "v3/admin/ns", "v3/console/ns")),
-    # Of namespaces, those are shown in which a user may do anything.
+    # Lists of namespaces contain only those in which the user has a permission.
     ("GET", "/nacos/v1/console/namespaces"),
     ("GET", "/nacos/v2/console/namespace/list"),
     ("GET", "/nacos/v3/admin/core/namespace/list"),
     ("GET", "/nacos/v3/console/core/namespace/list"),
+    # These contain only what the user may read, in all namespaces.
+    ("GET", "/nacos/v3/console/session"),
+    *(
+        ("GET", f"/nacos/v3/console/cs/{path}")
+        for path in ("config/search", "config/contents", "config/delivery/list", "config/gray/all", "history/changes")
+    ),
 }
 BY_IDS = {
-    *(("POST", f"/nacos/v3/{who}/cs/config/{what}") for who in ("admin", "console") for what in ("clone", "import")),
+    *(
+        ("POST", f"/nacos/v3/{api}/cs/config/{operation}")
+        for api in ("admin", "console")
+        for operation in ("clone", "import")
+    ),
+    ("POST", "/nacos/v3/console/cs/config/import/preview"),
     ("DELETE", "/nacos/v3/admin/cs/config/batch"),
     ("DELETE", "/nacos/v3/console/cs/config/batchDelete"),
 }
-"""What is asked for stands in the body or behind ids: test_rights.py tries these."""
+"""Routes whose permission depends on the body or on ids; test_rights.py tests them."""
+NOT_FOR_READERS = {
+    ("GET", "/nacos/v3/admin/core/backup"),  # has the key of the tokens
+    ("GET", "/nacos/v3/console/ai/mcp/importToolsFromMcp"),  # sends requests to other servers
+    *(("GET", f"/nacos/v2/core/loader/{name}") for name in ("reloadClient", "reloadCurrent", "smartReloadCluster")),
+}
+"""Routes of administrators that change something or return secrets."""
 VALUES = {
-    **dict.fromkeys(("pageNo", "pageSize", "nid", "id", "from", "port", "checkPort", "udpPort"), "1"),
+    **dict.fromkeys(("pageNo", "pageSize", "port", "checkPort", "udpPort"), "1"),
+    **dict.fromkeys(("nid", "id", "from", "to"), "99"),  # of no event
     **dict.fromkeys(("group", "groupName"), "g"),
     **dict.fromkeys(("tenant", "namespaceId", "namespace", "customNamespaceId", "targetNamespaceId"), "dev"),
     "ip": "10.0.0.1",
@@ -57,8 +72,7 @@ VALUES = {
     "resource": "dev:*:*",
 }
 KEYS = ("tenant", "namespaceId", "group", "groupName", "dataId", "content")
-DESCRIPTIONS = {route: description_of(each.handler) for route, each in ROUTES.items() if not each.is_open}
-DESCRIPTIONS |= CORE_ROUTES
+GUARDED = [route for route in api.ROUTES if route not in api.OPEN]
 
 
 @pytest.fixture(scope="module")
@@ -74,46 +88,87 @@ def accounts(node: NodeProcess) -> Accounts:
     return Accounts(node.port)
 
 
-def ask_all(node: NodeProcess, token: str) -> dict[tuple[str, str], HttpAnswer]:
-    """What each route answers to a request that makes sense."""
+def request_all(node: NodeProcess, token: str) -> dict[tuple[str, str], HttpAnswer]:
+    """Send a valid request to each route and return the responses."""
     connection = http.client.HTTPConnection("127.0.0.1", node.port, timeout=PATIENCE_S)
     answers = {}
-    for (method, path), description in DESCRIPTIONS.items():
-        version = version_of(path)
-        wanted = wire_names(description.required_names(version.number), version)
-        named = [name for name in wire_names(description.names(version.number), version) if name in KEYS]
-        query = {name: VALUES.get(name, "a") for name in (*wanted, *named)}
+    for method, path in GUARDED:
+        names = api.parameters(method, path).items()
+        query = {name: VALUES.get(name, "a") for name, is_required in names if is_required or name in KEYS}
         sent = re.sub(r"\{(\w+)\}", lambda name: VALUES.get(name[1], "a"), path)
         answers[method, path] = ask_http(connection, method, sent, query, headers={"accessToken": token})
     connection.close()
     return answers
 
 
-def test_who_has_no_right_gets_nothing_from_any_route(node: NodeProcess, accounts: Accounts) -> None:
-    answers = ask_all(node, accounts.add("nobody"))
+def test_user_without_permissions_is_refused_by_all_routes(node: NodeProcess, accounts: Accounts) -> None:
+    for content in ("hidden content", "hidden content, changed"):
+        hidden = {"namespaceId": "dev", "groupName": "hidden-group", "dataId": "hidden-name", "content": content}
+        beta = {"betaIps": "10.0.0.1"} if "changed" in content else {}
+        headers = {"accessToken": accounts.token} | beta
+        assert call_http(node.port, "POST", "/nacos/v3/admin/cs/config", form=hidden, headers=headers).status == 200
+    answers = request_all(node, accounts.add("nobody"))
     passed = {route for route, answer in answers.items() if answer.status != 403}
-    assert passed - BY_IDS == FOR_EVERY_USER
-    for route in FOR_EVERY_USER:
+    assert passed - BY_IDS == FOR_ALL_USERS
+    for route in FOR_ALL_USERS:
         assert "public" not in answers[route].text, route
+        assert "hidden" not in answers[route].text, route
     refusal = answers["GET", "/nacos/v3/client/cs/config"].json
     assert "User 'nobody' needs the right 'r' on dev:g:config/a" in refusal["message"]
 
 
 @pytest.mark.parametrize("action", ["r", "w"])
-def test_who_may_all_of_one_action_may_nothing_of_the_other(node: NodeProcess, accounts: Accounts, action: str) -> None:
-    answers = ask_all(node, accounts.add(f"all-{action}", all=action))
+def test_read_and_write_permissions_are_separate(node: NodeProcess, accounts: Accounts, action: str) -> None:
+    answers = request_all(node, accounts.add(f"all-{action}", all=action))
     for (method, path), answer in answers.items():
         is_read = method == "GET" or path == phrases.V1_LISTEN
-        is_for_users = DESCRIPTIONS[method, path].needs == "right" and is_read == (action == "r")
+        is_for_users = api.ACCESS[method, path] == "permission" and is_read == (action == "r")
         is_of_namespaces = method == "GET" and "/namespace" in path and "prometheus" not in path
-        if (method, path) not in FOR_EVERY_USER | BY_IDS and not is_of_namespaces:
+        if (method, path) not in FOR_ALL_USERS | BY_IDS and not is_of_namespaces:
             assert (answer.status != 403) == is_for_users, (method, path, answer)
 
 
-def test_what_is_not_about_services_or_configurations_is_the_administrator_s(
-    node: NodeProcess, accounts: Accounts
-) -> None:
-    answers = ask_all(node, accounts.add("everything", all="rw"))
+def test_reader_role_reads_everything_and_changes_nothing(node: NodeProcess, accounts: Accounts) -> None:
+    accounts.do("POST", "user", username="support", password="password of support")
+    accounts.do("POST", "role", role="ROLE_READ_ALL", username="support")
+    token = log_in(node.port, "support", "password of support")
+    answers = request_all(node, token)
+    refused = {route for route, answer in answers.items() if answer.status == 403}
+    changes = {(method, path) for method, path in answers if method != "GET" and path != phrases.V1_LISTEN}
+    assert refused - changes == NOT_FOR_READERS
+    assert changes - refused - BY_IDS == set()
+    with GrpcConnection(node.grpc_port) as connection:
+        connection.set_up()
+        lock = {"key": "of-support", "lockType": "NACOS_LOCK", "expiredTime": 1000}
+        for operation in ("ACQUIRE", "RELEASE"):
+            asked = {"lockInstance": lock, "lockOperationEnum": operation}
+            answer = connection.call("LockOperationRequest", asked, {"accessToken": token})
+            assert answer.body["errorCode"] == 403
+
+
+def test_further_administrators_can_use_all_routes(node: NodeProcess, accounts: Accounts) -> None:
+    accounts.do("POST", "user", username="second", password="password of second")
+    accounts.do("POST", "role", role="ROLE_ADMIN", username="second")
+    form = {"username": "second", "password": "password of second"}
+    login = call_http(node.port, "POST", "/nacos/v3/auth/user/login", form=form, within_s=PATIENCE_S).json
+    assert login["globalAdmin"] is True
+    headers = {"accessToken": login["accessToken"]}
+    assert call_http(node.port, "GET", "/nacos/v3/auth/user/list", headers=headers).status == 200
+    other = {"username": "third", "password": "password of third"}
+    assert call_http(node.port, "POST", "/nacos/v3/auth/user", form=other, headers=headers).status == 200
+    for user, refusal in (("nacos", "is not permitted to delete!"), ("", "is not permitted to delete!")):
+        query = {"role": "ROLE_ADMIN", "username": user}
+        answer = call_http(node.port, "DELETE", "/nacos/v3/auth/role", query, headers=headers)
+        assert (answer.status, refusal in answer.json["data"]) == (400, True)
+    accounts.do("PUT", "user", username="second", newPassword="another")
+    assert call_http(node.port, "GET", "/nacos/v3/auth/user/list", headers=headers).status == 403
+    headers = {"accessToken": log_in(node.port, "second", "another")}
+    accounts.do("DELETE", "role", role="ROLE_ADMIN", username="second")
+    assert call_http(node.port, "GET", "/nacos/v3/auth/user/list", headers=headers).status == 403
+
+
+def test_administrator_routes_refuse_users_with_all_permissions(node: NodeProcess, accounts: Accounts) -> None:
+    answers = request_all(node, accounts.add("everything", all="rw"))
     for route in [
         ("POST", "/nacos/v3/auth/user"),
         ("GET", "/nacos/v1/auth/users"),
@@ -131,7 +186,7 @@ def test_what_is_not_about_services_or_configurations_is_the_administrator_s(
         assert "is for the administrator" in answers[route].json["message"]
 
 
-def test_who_has_no_right_gets_nothing_over_grpc_but_locks(node: NodeProcess, accounts: Accounts) -> None:
+def test_user_without_permissions_can_only_use_locks_over_grpc(node: NodeProcess, accounts: Accounts) -> None:
     token = {"accessToken": accounts.add("silent")}
     key = {"dataId": "a", "group": "g", "tenant": "dev", "namespace": "dev", "groupName": "g", "serviceName": "a"}
     kinds = {"InstanceRequest": "registerInstance", "PersistentInstanceRequest": "registerInstance"}

@@ -1,6 +1,6 @@
-"""Authentication on: every route there is, in whatever spelling, and every request of gRPC refuses who has no identity.
+"""With authentication on, every HTTP route, in every spelling, and every gRPC request refuses unknown clients.
 
-`test_authentication.py` tries the known ways around at a few routes; here no route can be forgotten.
+`test_authentication.py` tests known attacks on a few routes; this file covers all routes, including new ones.
 """
 
 from __future__ import annotations
@@ -11,13 +11,12 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from nacos_core.server.grpc_answers import RESPONSE_TYPES
-from nacos_core.server.http_api import ALL_ROUTES, ROUTES
-from nacos_core.server.parameters import PARAMETERS
+from nacos_core.server.routes import RESPONSE_TYPES
+from support import api
 from support.node_process import NodeProcess
 from support.patience import PATIENCE_S
 from support.slow import slow_after
-from wire.client import GrpcConnection, ask_http, call_http
+from wire.client import GrpcConnection, ask_http, ask_many, call_http
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -27,7 +26,7 @@ LOGINS = {
     ("POST", path) for path in ("/nacos/v1/auth/login", "/nacos/v1/auth/users/login", "/nacos/v3/auth/user/login")
 }
 FIRST_ADMINISTRATOR = {("POST", f"/nacos/{path}/admin") for path in ("v1/auth/users", "v3/auth/user")}
-"""Open because nobody can log in before; refuses as long as there is one."""
+"""These create the first administrator, so they need no login. They refuse requests once an administrator exists."""
 OPEN = (
     LOGINS
     | FIRST_ADMINISTRATOR
@@ -52,15 +51,21 @@ OPEN = (
             "v3/admin/core/state/liveness",
             "v3/admin/core/state/readiness",
             "v3/api-docs",
+            "v3/auth/oidc/callback",
+            "v3/auth/oidc/config",
+            "v3/auth/oidc/login",
             "v3/console/health/liveness",
             "v3/console/health/readiness",
         )
     }
-    | {("GET", "/"), ("GET", "/nacos")}
+    | {("POST", "/nacos/v3/auth/oidc/token")}
+    | {("GET", path) for path in ("/health", "/health/live", "/health/ready")}
+    | {("GET", "/"), ("GET", "/nacos"), ("GET", "/nacos/ui"), ("GET", "/nacos/ui/{name}")}
 )
-"""Health, state, login, the first page, the document of the sources, and the addresses that clients ask for before they
-log in."""
-GUARDED = sorted({(method, re.sub(r"\{\w+\}", "x", path)) for method, path in ALL_ROUTES} - OPEN)
+"""Routes without authentication: health, state, login, start page, API document, and the server list that clients
+request before they log in.
+"""
+GUARDED = sorted((method, re.sub(r"\{\w+\}", "x", path)) for method, path in set(api.ROUTES) - OPEN)
 OTHER_TYPES = [
     "ServerLoaderInfoRequest",
     "ServerReloadRequest",
@@ -80,7 +85,7 @@ def guarded(tmp_path_factory: pytest.TempPathFactory) -> Iterator[NodeProcess]:
 
 
 def spellings(path: str) -> list[str]:
-    """As filters that compare texts were got around, and as other versions and clients have it."""
+    """Return variants of a path that have bypassed text comparisons in other servers, and paths of other versions."""
     behind = path.removeprefix("/nacos")
     ends = [
         "",
@@ -110,30 +115,29 @@ def spellings(path: str) -> list[str]:
 
 
 def is_open(method: str, spelling: str) -> bool:
-    """Slashes do not matter, HEAD is like GET, and OPTIONS tells the methods of a path where one of them is open."""
+    """Return whether a request is public. HEAD is public with GET, and OPTIONS if any method of the path is."""
     path = re.sub("/+", "/", spelling.partition("?")[0]).rstrip("/") or "/"
     methods = {"HEAD": ["GET"], "OPTIONS": ["GET", "POST"]}.get(method, [method])
     return any((each, path) in OPEN for each in methods)
 
 
-def test_nothing_is_open_but_what_must_be() -> None:
-    assert {route for route, each in ROUTES.items() if each.is_open} == OPEN
+def test_only_expected_routes_are_public() -> None:
+    assert api.OPEN == OPEN
     assert len(GUARDED) > 200
 
 
-def test_every_route_refuses_without_identity_however_it_is_spelt(guarded: NodeProcess) -> None:
-    connection = http.client.HTTPConnection("127.0.0.1", guarded.port, timeout=PATIENCE_S)
-    answered = []
-    for method, path in GUARDED:
-        for spelling in spellings(path):
-            for each in (method, "HEAD", "OPTIONS"):
-                if is_open(each, spelling):
-                    continue
-                answer = ask_http(connection, each, spelling)
-                if answer.status not in (400, 403):
-                    answered.append((each, spelling, answer.status))
-    connection.close()
-    assert answered == []
+def test_every_route_refuses_requests_without_identity(guarded: NodeProcess) -> None:
+    requests = [
+        (each, spelling)
+        for method, path in GUARDED
+        for spelling in spellings(path)
+        for each in (method, "HEAD", "OPTIONS")
+        if not is_open(each, spelling)
+    ]
+    statuses = ask_many(guarded.port, requests)
+    assert len(statuses) == len(requests) > 20_000
+    refused = (400, 403)
+    assert [(*each, status) for each, status in zip(requests, statuses, strict=True) if status not in refused] == []
 
 
 @pytest.fixture(scope="module")
@@ -143,7 +147,7 @@ def token(guarded: NodeProcess) -> str:
     return given
 
 
-def test_every_route_is_there_for_who_has_logged_in(guarded: NodeProcess, token: str) -> None:
+def test_every_route_accepts_the_administrator(guarded: NodeProcess, token: str) -> None:
     connection = http.client.HTTPConnection("127.0.0.1", guarded.port, timeout=PATIENCE_S)
     for method, path in GUARDED:
         answer = ask_http(connection, method, path, headers={"accessToken": token})
@@ -151,9 +155,9 @@ def test_every_route_is_there_for_who_has_logged_in(guarded: NodeProcess, token:
     connection.close()
 
 
-def test_no_answer_can_be_taken_for_a_page(guarded: NodeProcess, token: str) -> None:
+def test_no_response_can_be_interpreted_as_html(guarded: NodeProcess, token: str) -> None:
     page = "<script>alert(1)</script>"
-    everything = dict.fromkeys([*PARAMETERS, "Listening-Configs"], page)
+    everything = dict.fromkeys(api.ALL_PARAMETERS, page)
     named = everything | {"pageNo": "1", "pageSize": "1", "dataId": "a", "group": "b", "groupName": "b", "type": "html"}
     connection = http.client.HTTPConnection("127.0.0.1", guarded.port, timeout=PATIENCE_S)
     for method, path in GUARDED:
@@ -178,7 +182,7 @@ def test_no_answer_can_be_taken_for_a_page(guarded: NodeProcess, token: str) -> 
     ),
     ids=str,
 )
-def test_every_request_of_grpc_refuses_without_identity(guarded: NodeProcess, headers: dict[str, str]) -> None:
+def test_every_grpc_request_refuses_missing_identity(guarded: NodeProcess, headers: dict[str, str]) -> None:
     with GrpcConnection(guarded.grpc_port) as connection:
         connection.set_up()
         for kind in [*RESPONSE_TYPES, *OTHER_TYPES]:

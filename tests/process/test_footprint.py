@@ -1,4 +1,4 @@
-"""What a node costs that does nothing: time until it is ready, memory, and memory of a connection that is idle."""
+"""Resources of an idle node: processor time of the start, memory, and memory per idle connection."""
 
 from __future__ import annotations
 
@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING
 
 import pytest
 
+from support.node_process import COMMAND
 from wire import phrases
 from wire.client import Closed, GrpcConnection, call_http
 
@@ -25,13 +26,13 @@ OUTPUT_BYTES_MAX = 64 * 1024 * 1024
 CONNECTIONS = 400
 TRIES = 5
 IMPORTS = "import asyncio, email.message, http.client, msgspec, trio"
-"""What a start takes at least, on this machine and as busy as it is."""
+"""The imports that every start needs; they measure the current speed of the machine."""
 
 
-def test_a_start_takes_little_more_work_than_its_imports(start_node: StartNode) -> None:
-    """The benches measure how long a user waits for a node."""
+def test_startup_takes_less_than_three_times_its_imports(start_node: StartNode) -> None:
+    """This measures processor time; the benchmarks measure the time until a node is ready."""
 
-    def worked_s(run: Callable[[], object]) -> float:
+    def processor_time_s(run: Callable[[], object]) -> float:
         before = resource.getrusage(resource.RUSAGE_CHILDREN)
         run()
         after = resource.getrusage(resource.RUSAGE_CHILDREN)
@@ -39,14 +40,14 @@ def test_a_start_takes_little_more_work_than_its_imports(start_node: StartNode) 
 
     starts, imports = [], []
     for number in range(TRIES):
-        imports.append(worked_s(lambda: subprocess.run([sys.executable, "-c", IMPORTS], check=True)))
-        starts.append(worked_s(lambda number=number: start_node(name=f"node-{number}").kill()))
+        imports.append(processor_time_s(lambda: subprocess.run([sys.executable, "-c", IMPORTS], check=True)))
+        starts.append(processor_time_s(lambda number=number: start_node(name=f"node-{number}", command=COMMAND).kill()))
     print(f"{min(starts):.3f} s of processor time, imports alone {min(imports):.3f} s")
     assert min(starts) < 3 * min(imports)
 
 
-def test_an_idle_node_is_small(start_node: StartNode) -> None:
-    node = start_node()
+def test_idle_node_uses_little_memory(start_node: StartNode) -> None:
+    node = start_node(command=COMMAND)
     assert call_http(node.port, "GET", "/nacos/v1/ns/operator/metrics").status == 200
     time.sleep(0.5)
     used = node.memory_bytes()
@@ -54,9 +55,9 @@ def test_an_idle_node_is_small(start_node: StartNode) -> None:
     assert used < IDLE_BYTES_MAX
 
 
-def test_an_idle_connection_is_small(start_node: StartNode) -> None:
-    """Each is set up as an SDK does it and has asked, subscribed and listened once."""
-    node = start_node()
+def test_idle_connection_uses_little_memory(start_node: StartNode) -> None:
+    """Each connection is set up like that of an SDK, with one subscription and one listener."""
+    node = start_node(command=COMMAND)
     with ExitStack() as stack:
 
         def connect(count: int) -> None:
@@ -76,9 +77,9 @@ def test_an_idle_connection_is_small(start_node: StartNode) -> None:
     assert each < CONNECTION_BYTES_MAX
 
 
-def test_a_client_that_asks_and_never_reads_is_cut_off(start_node: StartNode) -> None:
-    """What waits for it is bounded, the memory comes back, and nobody else notices."""
-    node = start_node()
+def test_client_that_never_reads_is_disconnected(start_node: StartNode) -> None:
+    """Its pending output is limited and then freed, and other clients are not affected."""
+    node = start_node(command=COMMAND)
     content = "x" * (1024 * 1024)
     with GrpcConnection(node.grpc_port) as greedy, GrpcConnection(node.grpc_port) as other:
         greedy.set_up()
@@ -90,8 +91,9 @@ def test_a_client_that_asks_and_never_reads_is_cut_off(start_node: StartNode) ->
             greedy.start("ConfigQueryRequest", phrases.config("large"))
             most = max(most, node.memory_bytes())
             assert other.call("HealthCheckRequest", {}).body["success"] is True
+        greedy.wait_hang_up()
         with pytest.raises(Closed):
-            greedy.settle(5)
+            greedy.process_events(5)
         time.sleep(0.5)
         left = node.memory_bytes()
     print(f"{(most - before) / 1024 / 1024:.0f} MiB at most, {(left - before) / 1024 / 1024:.0f} MiB afterwards")

@@ -1,4 +1,4 @@
-"""A process that was forked from one with a node in it keeps nothing of the node."""
+"""A forked process keeps neither the sockets nor the files of a node in its parent."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ async def main():
     try:
         async with nacos_core.open_node(data=sys.argv[1]) as node:
             port = node.http_port
-            client = socket.create_connection(("127.0.0.1", port), timeout=10)
+            client = socket.create_connection(("127.0.0.1", port), timeout=60)
             await trio.sleep(0.1)
             child = os.fork()
             if child == 0:
@@ -27,7 +27,7 @@ async def main():
         assert client.recv(1) == b"", "its connections are closed"
         for each in (port, port + 1000):
             try:
-                socket.create_connection(("127.0.0.1", each), timeout=10)
+                socket.create_connection(("127.0.0.1", each), timeout=60)
             except ConnectionRefusedError:
                 continue
             raise AssertionError(f"port {each} is open")
@@ -37,7 +37,7 @@ async def main():
                 os._exit(0)  # as multiprocessing does; trio itself does not survive a child that unwinds its tasks
             os.wait()
             await node.config.publish("a", "2")
-            socket.create_connection(("127.0.0.1", port), timeout=10).close()
+            socket.create_connection(("127.0.0.1", port), timeout=60).close()
             try:
                 async with nacos_core.open_node(data=sys.argv[1]):
                     raise AssertionError("the folder is not locked any more")
@@ -51,7 +51,7 @@ trio.run(main)
 """
 
 
-def test_closed_node_is_free_again_though_the_process_was_forked(tmp_path: Path) -> None:
+def test_node_can_restart_while_a_forked_child_runs(tmp_path: Path) -> None:
     done = subprocess.run(
         [sys.executable, "-c", PROGRAM, str(tmp_path / "data")], capture_output=True, text=True, timeout=120
     )

@@ -1,5 +1,6 @@
-"""A node with a full disk goes on; one whose disk fails otherwise stops with a clear message. Neither acknowledges what
-is not durable."""
+"""A node with a full disk keeps running; after any other disk error it stops with a clear message. In both cases it
+acknowledges only durable writes.
+"""
 
 from __future__ import annotations
 
@@ -11,6 +12,7 @@ from typing import TYPE_CHECKING
 
 import pytest
 
+from support.cluster_process import wait_for_log
 from support.patience import PATIENCE_S
 from wire import phrases
 from wire.client import call_http
@@ -22,8 +24,8 @@ if TYPE_CHECKING:
     from support.node_process import StartNode
 
 
-@pytest.mark.skipif(sys.platform != "linux", reason="only Linux limits the files of a process that runs")
-def test_a_failed_write_stops_the_node_and_nothing_of_it_is_acknowledged(start_node: StartNode) -> None:
+@pytest.mark.skipif(sys.platform != "linux", reason="only Linux can limit the file size of a running process")
+def test_failed_write_stops_the_node_without_acknowledgement(start_node: StartNode) -> None:
     node = start_node()
     form = {"group": phrases.GROUP, "content": "x" * 100_000}
     assert call_http(node.port, "POST", phrases.V1_CONFIG, form=form | {"dataId": "before"}).text == "true"
@@ -36,11 +38,11 @@ def test_a_failed_write_stops_the_node_and_nothing_of_it_is_acknowledged(start_n
         try:
             answer = call_http(node.port, "POST", phrases.V1_CONFIG, form=form | {"dataId": f"after-{number}"})
         except (OSError, http.client.HTTPException):
-            break  # the node has gone
+            break  # the node has stopped
         if answer.status != 200:
             break
         acknowledged.append(f"after-{number}")
-    assert len(acknowledged) < 20, "the limit was not met"
+    assert len(acknowledged) < 20, "the log did not reach the file size limit"
     assert node.process.wait(PATIENCE_S) == 1
     assert "the log cannot be used any more" in node.errors
     assert "Traceback" not in node.errors
@@ -53,18 +55,18 @@ def test_a_failed_write_stops_the_node_and_nothing_of_it_is_acknowledged(start_n
 
 @pytest.fixture
 def small_disk(tmp_path: Path) -> Iterator[Path]:
-    """A file system of 24 MiB."""
+    """Mount a file system of 24 MiB as the data folder."""
     place = tmp_path / "node" / "data"
     place.mkdir(parents=True)
     mounted = subprocess.run(["mount", "-t", "tmpfs", "-o", "size=24m", "tmpfs", place], capture_output=True, text=True)
     if mounted.returncode:
-        pytest.skip(f"needs the right to mount a file system: {mounted.stderr.strip()}")
+        pytest.skip(f"cannot mount a file system: {mounted.stderr.strip()}")
     yield place
     subprocess.run(["umount", "--lazy", place], check=True)
 
 
-@pytest.mark.skipif(sys.platform != "linux", reason="mounts a file system of Linux")
-def test_full_disk_refuses_changes_until_there_is_room(small_disk: Path, start_node: StartNode) -> None:
+@pytest.mark.skipif(sys.platform != "linux", reason="tmpfs exists only on Linux")
+def test_full_disk_refuses_changes_until_there_is_space(small_disk: Path, start_node: StartNode) -> None:
     ballast = small_disk / "ballast"
     ballast.write_bytes(bytes(8 << 20))
     node = start_node()
@@ -96,3 +98,16 @@ def test_full_disk_refuses_changes_until_there_is_room(small_disk: Path, start_n
         query = {"dataId": data_id, "group": phrases.GROUP}
         assert call_http(node.port, "GET", phrases.V1_CONFIG, query).status == 200, data_id
     assert call_http(node.port, "GET", phrases.V1_CONFIG, {"dataId": "refused", "group": phrases.GROUP}).status == 404
+
+
+@pytest.mark.skipif(sys.platform != "linux", reason="tmpfs exists only on Linux")
+def test_scheduled_backup_leaves_space_for_the_log(small_disk: Path, start_node: StartNode) -> None:
+    folder = small_disk / "backups"
+    node = start_node("--backup-every", "1s", "--backup-folder", str(folder))
+    wait_for_log(node, "must stay free")
+    assert list(folder.iterdir()) == []
+    form = {"group": phrases.GROUP, "dataId": "a", "content": "x" * 2_000_000}
+    assert call_http(node.port, "POST", phrases.V1_CONFIG, form=form).text == "true"
+    metrics = call_http(node.port, "GET", "/nacos/actuator/prometheus").text
+    assert "nacos_core_disk_full 0" in metrics
+    assert 'nacos_core_backups_total{result="saved"} 0' in metrics

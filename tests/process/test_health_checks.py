@@ -1,4 +1,4 @@
-"""Three processes check what they were given, each its share, and all show the same health."""
+"""A cluster of three processes shares the health checks, and all nodes show the same results."""
 
 from __future__ import annotations
 
@@ -38,10 +38,10 @@ def cluster(tmp_path: Path) -> Iterator[ClusterProcess]:
         yield cluster
 
 
-def until(is_so: Callable[[], bool], within_s: float = PATIENCE_S) -> None:
+def until(condition: Callable[[], bool], within_s: float = PATIENCE_S) -> None:
     ends_at = time.monotonic() + within_s
-    while not is_so():
-        assert time.monotonic() < ends_at, "it did not come about in time"
+    while not condition():
+        assert time.monotonic() < ends_at, "the condition was not met in time"
         time.sleep(0.05)
 
 
@@ -55,7 +55,7 @@ def register(node: NodeProcess, port: int, ip: str = "127.0.0.1", name: str = "c
 
 
 def health(node: NodeProcess, name: str = "checked") -> dict[int, bool]:
-    """As operators see it: what clients are shown may be protected."""
+    """Return the health from the admin API, because the protection threshold can change it in lists for clients."""
     hosts = get(node, f"{ADMIN}/ns/instance/list", serviceName=name)
     return {host["port"]: host["healthy"] for host in hosts}
 
@@ -65,7 +65,7 @@ def checked_counts(nodes: list[NodeProcess]) -> list[int]:
     return [int(count) for text in texts for count in re.findall(r"^nacos_core_health_checked (\d+)$", text, re.M)]
 
 
-def test_each_instance_is_checked_by_one_node_and_all_show_the_same(cluster: ClusterProcess) -> None:
+def test_each_instance_is_checked_by_one_node(cluster: ClusterProcess) -> None:
     listeners = [socket.create_server(("127.0.0.1", 0)) for _ in range(9)]
     ports = [listener.getsockname()[1] for listener in listeners]
     for port in ports:
@@ -87,20 +87,20 @@ def test_each_instance_is_checked_by_one_node_and_all_show_the_same(cluster: Clu
         listener.close()
 
 
-class Page(http.server.BaseHTTPRequestHandler):
-    """Answers with the status that its path names."""
+class StatusHandler(http.server.BaseHTTPRequestHandler):
+    """Returns the status that the test has set on the server."""
 
     def do_GET(self) -> None:
         self.send_response(self.server.status)  # type: ignore[attr-defined]
         self.end_headers()
 
     def log_message(self, *_arguments: object) -> None:
-        """Says nothing."""
+        """Suppress the request log."""
 
 
-def test_an_http_check_follows_what_is_answered(start_node: StartNode) -> None:
+def test_http_check_follows_the_response_status(start_node: StartNode) -> None:
     node = start_node(*LOOPBACK)
-    with http.server.ThreadingHTTPServer(("127.0.0.1", 0), Page) as server:
+    with http.server.ThreadingHTTPServer(("127.0.0.1", 0), StatusHandler) as server:
         server.status = 200  # type: ignore[attr-defined]
         threading.Thread(target=server.serve_forever, daemon=True).start()
         port = server.server_address[1]
@@ -119,7 +119,7 @@ def test_an_http_check_follows_what_is_answered(start_node: StartNode) -> None:
         server.shutdown()
 
 
-def test_a_node_that_was_told_nothing_checks_nothing(start_node: StartNode) -> None:
+def test_health_checks_are_off_by_default(start_node: StartNode) -> None:
     node = start_node()
     with socket.create_server(("127.0.0.1", 0)) as listener:
         listener.settimeout(9)
@@ -128,7 +128,7 @@ def test_a_node_that_was_told_nothing_checks_nothing(start_node: StartNode) -> N
             listener.accept()
 
 
-def test_clients_of_all_nodes_are_shown_by_each(cluster: ClusterProcess) -> None:
+def test_all_nodes_show_the_clients_of_the_cluster(cluster: ClusterProcess) -> None:
     key = {"serviceName": "watched", "groupName": "DEFAULT_GROUP"}
     config = {"dataId": "watched", "group": "DEFAULT_GROUP", "tenant": "", "md5": "x"}
     connections = [GrpcConnection(node.grpc_port) for node in cluster.nodes]
@@ -143,19 +143,22 @@ def test_clients_of_all_nodes_are_shown_by_each(cluster: ClusterProcess) -> None
         assert {each["agent"] for each in alone} == {f"client-{number}"}
         listening = {"dataId": "watched", "groupName": "DEFAULT_GROUP"}
         assert get(node, f"{ADMIN}/cs/config/listener", **listening)["listenersStatus"] == {"127.0.0.1": "x"}
+        console = "/nacos/v3/console/cs/config/delivery"
+        assert [each["md5"] for each in get(node, console, **listening)["clients"]] == ["x"] * 3
+        assert [each["clientCount"] for each in get(node, f"{console}/list")["items"]] == [3]
     connections[0].close()
     connections[1].close()
     listening = {"ip": "127.0.0.1"}
     for node in cluster.nodes[:2]:
         until(lambda node=node: len(get(node, f"{ADMIN}/ns/service/subscribers", **key)["pageItems"]) == 1)  # type: ignore[misc]
         held = get(node, f"{ADMIN}/cs/listener", **listening)["listenersStatus"]
-        assert held == {"watched+DEFAULT_GROUP+public": "x"}, "it is a client of the third node"
+        assert held == {"watched+DEFAULT_GROUP+public": "x"}, "the remaining client is connected to the third node"
         assert get(node, f"{ADMIN}/cs/listener", aggregation="false", **listening)["listenersStatus"] == {}
     connections[2].close()
 
 
-def test_any_node_tells_of_a_client_of_another(cluster: ClusterProcess) -> None:
-    """Whoever asks through a load balancer does not know which node a client is connected to."""
+def test_client_details_are_available_from_every_node(cluster: ClusterProcess) -> None:
+    """Behind a load balancer, an operator does not know which node a client is connected to."""
     key = {"serviceName": "known", "groupName": "DEFAULT_GROUP"}
     publishers = f"{ADMIN}/ns/client/service/publisher/list"
     instance = {"ip": "10.0.0.1", "port": 80}
@@ -175,7 +178,7 @@ def test_any_node_tells_of_a_client_of_another(cluster: ClusterProcess) -> None:
             assert call_http(node.port, "GET", f"{ADMIN}/ns/client", {"clientId": "nobody"}).status == 404
 
 
-def test_a_switch_that_one_node_was_told_holds_for_all_and_for_a_restarted_one(cluster: ClusterProcess) -> None:
+def test_switch_applies_to_all_nodes(cluster: ClusterProcess) -> None:
     path = f"{ADMIN}/ns/ops/switches"
     form = {"entry": "healthCheckTimes", "value": "7"}
     assert call_http(cluster.nodes[0].port, "PUT", path, form=form).json["code"] == 0

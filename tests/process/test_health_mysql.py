@@ -1,4 +1,4 @@
-"""A MySQL server is checked with a real client library against a real server, MariaDB's as Debian packages it."""
+"""MySQL health checks with a real client library and a real MariaDB server from the Debian package."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from nacos_core.drivers.health_mysql import ask_mysql
+from nacos_core.drivers.health_mysql import check_mysql
 from nacos_core.naming.changes import HealthChecker
 from nacos_core.naming.health import Verdict
 from support.patience import PATIENCE_S
@@ -29,18 +29,18 @@ pytestmark = [
     pytest.mark.process,
     pytest.mark.skipif(
         SERVER is None and os.environ.get("CI", "").lower() != "true",
-        reason="no MariaDB here: apt-get install mariadb-server-core",
+        reason="MariaDB is not installed: apt-get install mariadb-server-core",
     ),
 ]
 
 
-async def inline(call: Callable[..., Verdict], *arguments: object, abandon_on_cancel: bool = False) -> Verdict:
-    """Nothing else is going on that it could hold up."""
+async def run_inline(call: Callable[..., Verdict], *arguments: object, abandon_on_cancel: bool = False) -> Verdict:
+    """Call the function without a thread, because no other task runs in these tests."""
     return call(*arguments)
 
 
 class Database:
-    """A server in a folder of its own, with one account."""
+    """A MariaDB server with its own data folder and one account."""
 
     def __init__(self, folder: Path) -> None:
         (self.port,) = free_ports(1)
@@ -83,6 +83,7 @@ class Database:
             connection.cursor() as cursor,
         ):
             cursor.execute(statement)
+            connection.commit()
 
     def stop(self) -> None:
         self.process.terminate()
@@ -98,30 +99,30 @@ def database(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Database]:
         running.stop()
 
 
-async def ask(database: Database, **fields: str) -> Verdict:
+async def check_database(database: Database, **fields: str) -> Verdict:
     checker = HealthChecker("MYSQL", **{"user": "checker", "pwd": "secret", "cmd": "select 1"} | fields)
-    return await ask_mysql(inline, checker, "127.0.0.1", database.port)
+    return await check_mysql(run_inline, checker, "127.0.0.1", database.port)
 
 
-async def test_a_server_that_answers_is_up(database: Database) -> None:
-    assert await ask(database) is Verdict.PASSED
-    assert await ask(database, cmd="select user, host from mysql.global_priv") is Verdict.PASSED
+async def test_responding_server_is_healthy(database: Database) -> None:
+    assert await check_database(database) is Verdict.PASSED
+    assert await check_database(database, cmd="select user, host from mysql.global_priv") is Verdict.PASSED
 
 
-async def test_one_that_does_not_let_in_or_does_not_know_the_statement_fails(database: Database) -> None:
-    assert await ask(database, pwd="wrong") is Verdict.FAILED
-    assert await ask(database, cmd="select nothing from nowhere") is Verdict.FAILED
-    assert await ask(database, cmd="") is Verdict.PASSED
+async def test_wrong_password_or_statement_fails_the_check(database: Database) -> None:
+    assert await check_database(database, pwd="wrong") is Verdict.FAILED
+    assert await check_database(database, cmd="select nothing from nowhere") is Verdict.FAILED
+    assert await check_database(database, cmd="") is Verdict.PASSED
 
 
-async def test_a_replica_counts_as_down_if_a_writer_is_asked_for(database: Database) -> None:
-    assert await ask(database, cmd=MASTER_COMMAND) is Verdict.PASSED
+async def test_read_only_replica_fails_the_check_for_a_writer(database: Database) -> None:
+    assert await check_database(database, cmd=MASTER_COMMAND) is Verdict.PASSED
     database.execute("set global read_only = 1")
-    assert await ask(database, cmd=MASTER_COMMAND) is Verdict.FAILED_SURELY
-    assert await ask(database) is Verdict.PASSED, "nobody asked for a writer"
+    assert await check_database(database, cmd=MASTER_COMMAND) is Verdict.FAILED_DEFINITELY
+    assert await check_database(database) is Verdict.PASSED, "this check does not require a writer"
     database.execute("set global read_only = 0")
 
 
-async def test_one_that_has_stopped_is_down_at_once(database: Database) -> None:
+async def test_stopped_server_is_unhealthy_at_once(database: Database) -> None:
     database.stop()
-    assert await ask(database) is Verdict.FAILED_SURELY
+    assert await check_database(database) is Verdict.FAILED_DEFINITELY

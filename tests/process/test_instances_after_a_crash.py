@@ -1,4 +1,4 @@
-"""A single node that was killed lists its ephemeral instances as soon as it answers again."""
+"""A single node lists its ephemeral instances immediately after a crash."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ def test_instances_are_listed_after_kill_9(start_node: StartNode) -> None:
         form = {"serviceName": "orders", "ip": "10.0.0.1", "port": port}
         assert call_http(node.port, "POST", phrases.V1_INSTANCE, form=form).text == "ok"
     saved, end = node.data / INSTANCES_FILE, time.monotonic() + 60
-    # Each record names its address three times.
+    # Each record contains its address three times.
     while not saved.exists() or saved.read_bytes().count(b"10.0.0.1") < 6:
         assert time.monotonic() < end, "the instances were not saved"
         time.sleep(0.01)

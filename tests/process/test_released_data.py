@@ -1,33 +1,48 @@
-"""A data folder of the released version opens whole: `released/content.py` says what is in it and how it was made."""
+"""Every version can open a data folder of the released version; `released/content.py` describes and creates it."""
 
 from __future__ import annotations
 
 import json
+import os
 from pathlib import Path
 
 import trio
 
+from nacos_core.backup.content import BackupContent
+from nacos_core.backup.restoration import restore
 from nacos_core.node import run_node
+from nacos_core.runtime import Runtime
 from nacos_core.settings import Settings
-from nacos_core.surroundings import Surroundings
 from released import content
 from support.accounts import ADMINISTRATOR_PASSWORD
 
 FOLDER = Path(content.__file__).parent
 
 
-async def test_released_data_folder_opens_whole(tmp_path: Path) -> None:
+async def test_released_data_folder_is_readable(tmp_path: Path) -> None:
     recorded = json.loads((FOLDER / "found.json").read_text())
-    # At the time of the recording, so that locks are held and no history has become old.
+    # Use the time of the recording, so that no lock or history entry has expired.
     then_ms = recorded.pop("now_ms")
     settings = Settings(port=0, data=content.unpack(FOLDER / "data.tar.xz", tmp_path), auth=True)
-    async with run_node(settings, surroundings=Surroundings(wall_clock=lambda: then_ms)) as node:
+    async with run_node(settings, runtime=Runtime(wall_clock=lambda: then_ms)) as node:
         found = await trio.to_thread.run_sync(content.read, node.http_port, ADMINISTRATOR_PASSWORD)
     assert content.differences(recorded, found) == []
 
 
-async def test_current_data_folder_holds_the_same_kinds(tmp_path: Path, start_node) -> None:
-    """`write` works with the current version, too, and `read` finds as much as in the released one."""
+async def test_released_backup_is_restored(tmp_path: Path) -> None:
+    """Every version can restore backups of format 1. This one was made of the released data folder."""
+    recorded = json.loads((FOLDER / "found.json").read_text())
+    then_ms = recorded.pop("now_ms")
+    with (FOLDER / "format-1.backup").open("rb") as file:
+        restore(BackupContent(file).snapshot, tmp_path / "data", os.urandom)
+    settings = Settings(port=0, data=tmp_path / "data", auth=True)
+    async with run_node(settings, runtime=Runtime(wall_clock=lambda: then_ms)) as node:
+        found = await trio.to_thread.run_sync(content.read, node.http_port, ADMINISTRATOR_PASSWORD)
+    assert content.differences(recorded, found) == []
+
+
+async def test_current_version_writes_the_same_kinds_of_data(tmp_path: Path, start_node) -> None:
+    """`write` works with the current version, and `read` finds the same kinds of data as in the released folder."""
     recorded = json.loads((FOLDER / "found.json").read_text())
     node = start_node("--auth", "on", environment={"NACOS_CORE_ADMIN_PASSWORD": ADMINISTRATOR_PASSWORD})
     await trio.to_thread.run_sync(content.write, node.port)

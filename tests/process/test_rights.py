@@ -1,4 +1,4 @@
-"""What users may with authentication on: exactly what their roles say, at once, and never more than that."""
+"""Permissions of users: exactly those of their roles, effective at once, in every API."""
 
 from __future__ import annotations
 
@@ -14,6 +14,7 @@ import pytest
 
 from nacos_core import limits
 from support.accounts import ADMINISTRATOR_PASSWORD, AUTH, SCRYPT_WITHIN_S, Accounts, log_in
+from support.fork_server import FULL_COST
 from support.node_process import NodeProcess
 from wire import phrases
 from wire.client import GrpcConnection, HttpAnswer, call_http
@@ -26,18 +27,19 @@ if TYPE_CHECKING:
 
 ENVIRONMENT = {"NACOS_CORE_ADMIN_PASSWORD": ADMINISTRATOR_PASSWORD}
 ADMIN = "/nacos/v3/admin/cs/config"
-SILENCE_S = 1.0
-"""So long nothing may be pushed; what is pushed comes within a tenth of it."""
+QUIET_S = 1.0
+"""Time without a push that proves that none will come; a push takes less than a tenth of it."""
 
 
 @pytest.fixture(scope="module")
 def node(tmp_path_factory: pytest.TempPathFactory) -> Iterator[NodeProcess]:
-    """With a configuration `a` and a service `a` in the namespaces dev and prod."""
+    """Start a node with a configuration `a` and a service `a` in each of the namespaces dev and prod."""
     with NodeProcess(tmp_path_factory.mktemp("rights"), "--auth", "on", environment=ENVIRONMENT) as running:
         token = log_in(running.port, "nacos", ADMINISTRATOR_PASSWORD)
         for namespace in ("dev", "prod"):
             assert publish(running, token, namespace, "a").text == "true"
             instance = {"serviceName": "a", "ip": "10.0.0.1", "port": "80", "namespaceId": namespace}
+            instance["metadata"] = json.dumps({"preserved.ip.delete.timeout": "3600000"})  # it gets no heartbeats
             assert ask(running, token, "POST", phrases.V1_INSTANCE, **instance).text == "ok"
         yield running
     assert "Traceback" not in running.errors
@@ -59,7 +61,7 @@ def publish(node: NodeProcess, token: str, namespace: str, data_id: str, content
 
 
 def read(node: NodeProcess, token: str, namespace: str, data_id: str = "a") -> int:
-    """The status that a query for a configuration gets."""
+    """Return the status of a query for a configuration."""
     query = {"tenant": namespace, "group": phrases.GROUP, "dataId": data_id}
     answer = ask(node, token, "GET", phrases.V1_CONFIG, **query)
     assert ("secret" in answer.text) == (answer.status == 200)
@@ -77,10 +79,10 @@ def make_namespace(node: NodeProcess, accounts: Accounts, name: str) -> None:
     assert ask(node, accounts.token, "POST", "/nacos/v3/admin/core/namespace", **form).status == 200
 
 
-# --- rights
+# --- permissions
 
 
-def test_who_may_read_one_namespace_reads_that_and_writes_nothing(node: NodeProcess, accounts: Accounts) -> None:
+def test_read_permission_is_limited_to_its_namespace(node: NodeProcess, accounts: Accounts) -> None:
     token = accounts.add("ann", dev="r")
     form = {"username": "ann", "password": "password of ann"}
     assert call_http(node.port, "POST", f"{AUTH}/user/login", form=form).json["globalAdmin"] is False
@@ -102,7 +104,7 @@ def test_who_may_read_one_namespace_reads_that_and_writes_nothing(node: NodeProc
         assert (refused.kind, refused.body["errorCode"]) == ("InstanceResponse", 403)
 
 
-def test_the_parameter_that_is_checked_is_the_one_that_is_used(node: NodeProcess, accounts: Accounts) -> None:
+def test_checked_parameter_is_the_one_that_is_used(node: NodeProcess, accounts: Accounts) -> None:
     token = accounts.add("eve", dev="rw")
     query = f"group={phrases.GROUP}&dataId=a&accessToken={token}"
     for path in (
@@ -124,10 +126,12 @@ def test_the_parameter_that_is_checked_is_the_one_that_is_used(node: NodeProcess
     grouped = {"serviceName": "other@@a", "groupName": phrases.GROUP, "namespaceId": "dev"}
     accounts.forbid("eve", "dev:*:*", "rw")
     accounts.permit("eve", f"dev:{phrases.GROUP}:*", "r")
-    assert ask(node, token, "GET", phrases.V1_LIST, **grouped).status == 403, "the group in the name counts"
+    assert ask(node, token, "GET", phrases.V1_LIST, **grouped).status == 403, (
+        "the group in the service name takes precedence"
+    )
 
 
-def test_of_many_keys_those_are_listened_to_that_may_be_read(node: NodeProcess, accounts: Accounts) -> None:
+def test_listen_skips_unreadable_keys(node: NodeProcess, accounts: Accounts) -> None:
     token = accounts.add("lea", dev="r")
     both = phrases.listening(("a", phrases.GROUP, "", "dev"), ("a", phrases.GROUP, "", "prod"))
     answer = ask(node, token, "POST", phrases.V1_LISTEN, **both)
@@ -138,16 +142,16 @@ def test_of_many_keys_those_are_listened_to_that_may_be_read(node: NodeProcess, 
     with GrpcConnection(node.grpc_port) as connection:
         connection.set_up()
         asked = {"listen": True, "configListenContexts": keys}
-        told = connection.call("ConfigBatchListenRequest", asked, {"accessToken": token}).body["changedConfigs"]
-        assert [each["tenant"] for each in told] == ["dev"]
+        changed = connection.call("ConfigBatchListenRequest", asked, {"accessToken": token}).body["changedConfigs"]
+        assert [each["tenant"] for each in changed] == ["dev"]
         publish(node, accounts.token, "prod", "a", "secret 2")
         publish(node, accounts.token, "dev", "a", "secret 2")
         assert connection.wait_push("ConfigChangeNotifyRequest").body["tenant"] == "dev"
-        connection.settle(SILENCE_S)
+        connection.process_events(QUIET_S)
         assert connection.pushes == []
 
 
-def test_a_pattern_is_watched_by_who_may_read_all_that_is_like_it(node: NodeProcess, accounts: Accounts) -> None:
+def test_fuzzy_watch_needs_permission_for_the_whole_pattern(node: NodeProcess, accounts: Accounts) -> None:
     token = {"accessToken": accounts.add("pat")}
     accounts.permit("pat", "dev:pay*:*", "r")
     with GrpcConnection(node.grpc_port) as connection:
@@ -164,10 +168,59 @@ def test_a_pattern_is_watched_by_who_may_read_all_that_is_like_it(node: NodeProc
                 assert connection.call(kind, asked, token).body["errorCode"] == code, (kind, pattern)
 
 
-# --- what is named by ids, and whole archives
+def test_lock_is_released_only_by_its_user_or_an_administrator(node: NodeProcess, accounts: Accounts) -> None:
+    owner, other = accounts.add("owner"), accounts.add("thief")
+    with GrpcConnection(node.grpc_port) as connection, GrpcConnection(node.grpc_port) as second:
+        connection.set_up()
+        second.set_up()
+
+        def operate(operation: str, token: str, through: GrpcConnection = connection) -> bool:
+            lock = {"key": "nightly", "lockType": "NACOS_LOCK", "expiredTime": 60_000}
+            asked = {"lockInstance": lock, "lockOperationEnum": operation}
+            body = through.call("LockOperationRequest", asked, {"accessToken": token}).body
+            assert body["success"] is True, "clients expect a result, not an error"
+            return bool(body["result"])
+
+        for releaser in (owner, accounts.token):
+            assert operate("ACQUIRE", owner)
+            assert not operate("RELEASE", other)
+            assert not operate("ACQUIRE", other), "the lock is still held"
+            assert operate("RELEASE", releaser, second)
+            assert not operate("RELEASE", releaser)
 
 
-def test_ids_lead_nobody_to_what_he_may_not_read_or_write(node: NodeProcess, accounts: Accounts) -> None:
+def test_password_of_a_health_check_is_shown_only_to_users_who_may_change_it(
+    node: NodeProcess, accounts: Accounts
+) -> None:
+    checker = {"type": "MYSQL", "user": "monitor", "pwd": "hidden-password", "cmd": "select 1"}
+    cluster = {"clusterName": "DEFAULT", "checkPort": "3306", "useInstancePort4Check": "true"}
+    service = {"serviceName": "database", "namespaceId": "dev"}
+    path = "/nacos/v3/admin/ns/service"
+    assert ask(node, accounts.token, "POST", path, ephemeral="false", **service).status == 200
+    form = service | cluster | {"healthChecker": json.dumps(checker)}
+    assert ask(node, accounts.token, "PUT", "/nacos/v3/admin/ns/cluster", **form).status == 200
+    reader, writer = accounts.add("check-reader", dev="r"), accounts.add("check-writer", dev="rw")
+    old = {"serviceName": f"{phrases.GROUP}@@database", "namespaceId": "dev"}
+    page = {"pageNo": "1", "pageSize": "9", "namespaceId": "dev", "withInstances": "true"}
+    for path, query in [
+        ("/nacos/v3/admin/ns/service", service),
+        ("/nacos/v3/console/ns/service", service),
+        ("/nacos/v2/ns/service", service),
+        ("/nacos/v1/ns/service", old),
+        ("/nacos/v1/ns/catalog/service", old),
+        ("/nacos/v1/ns/catalog/services", page),
+        ("/nacos/v3/admin/ns/service/list", page),
+    ]:
+        for token, is_shown in ((reader, False), (writer, True), (accounts.token, True)):
+            answer = ask(node, token, "GET", path, **query)
+            assert (answer.status, "monitor" in answer.text) == (200, True), (path, answer)
+            assert ("hidden-password" in answer.text) == is_shown, path
+
+
+# --- access by id, and archives
+
+
+def test_access_by_id_needs_permission_for_the_config(node: NodeProcess, accounts: Accounts) -> None:
     token = accounts.add("ida", dev="r", readonly="r", sandbox="rw")
     for namespace in ("readonly", "sandbox"):
         make_namespace(node, accounts, namespace)
@@ -188,14 +241,14 @@ def test_ids_lead_nobody_to_what_he_may_not_read_or_write(node: NodeProcess, acc
         clone(dev, "readonly"),
     ):
         assert refused.status == 403, refused
-        assert "prod" not in refused.text, "ids can be tried: what they stand for is not said"
+        assert "prod" not in refused.text, "a user who guesses ids must not learn their namespaces"
     assert ask(node, token, "GET", f"{ADMIN}/export", namespaceId="prod").status == 403
     assert ask(node, token, "GET", f"{ADMIN}/export", ids=dev).content.startswith(b"PK")
     assert clone(dev, "sandbox").json["data"]["succCount"] == 1
     assert (read(node, accounts.token, "dev"), read(node, accounts.token, "prod")) == (200, 200)
 
 
-def test_nobody_learns_which_namespaces_there_are_by_copying_there(node: NodeProcess, accounts: Accounts) -> None:
+def test_copy_does_not_reveal_whether_a_namespace_exists(node: NodeProcess, accounts: Accounts) -> None:
     token = accounts.add("lou", dev="rw")
     make_namespace(node, accounts, "hidden")
     for way in ("clone", "import"):
@@ -203,7 +256,7 @@ def test_nobody_learns_which_namespaces_there_are_by_copying_there(node: NodePro
         assert [answer.status for answer in answers] == [403, 403], answers
 
 
-def test_an_archive_is_imported_only_where_one_may_write(node: NodeProcess, accounts: Accounts) -> None:
+def test_import_needs_write_permission(node: NodeProcess, accounts: Accounts) -> None:
     token = accounts.add("ivo", dev="r", looks="r", imports="rw")
     for namespace in ("looks", "imports"):
         make_namespace(node, accounts, namespace)
@@ -225,12 +278,10 @@ def test_an_archive_is_imported_only_where_one_may_write(node: NodeProcess, acco
     assert read(node, accounts.token, "imports", "imported") == 200
 
 
-# --- changes count at once
+# --- changes take effect at once
 
 
-def test_a_right_that_is_taken_away_is_gone_for_tokens_connections_and_pushes(
-    node: NodeProcess, accounts: Accounts
-) -> None:
+def test_revoked_permission_ends_access_of_tokens_and_pushes(node: NodeProcess, accounts: Accounts) -> None:
     token = accounts.add("rex", dev="r")
     headers = {"accessToken": token}
     service = {"namespace": "dev"}
@@ -248,7 +299,7 @@ def test_a_right_that_is_taken_away_is_gone_for_tokens_connections_and_pushes(
         connection.call("ConfigFuzzyWatchRequest", watched, headers)
         change(1)
         connection.wait_push("NotifySubscriberRequest", where=lambda body: bool(body["serviceInfo"]["hosts"]))
-        connection.settle(SILENCE_S)
+        connection.process_events(QUIET_S)
         connection.pushes.clear()
         accounts.forbid("rex", "dev:*:*", "r")
         assert read(node, token, "dev") == 403
@@ -257,7 +308,7 @@ def test_a_right_that_is_taken_away_is_gone_for_tokens_connections_and_pushes(
         change(2)
         publish(node, accounts.token, "dev", "a", "secret 3")
         publish(node, accounts.token, "dev", phrases.unique("new"), "secret")
-        connection.settle(SILENCE_S)
+        connection.process_events(QUIET_S)
         assert connection.pushes == []
         accounts.permit("rex", "dev:*:*", "r")
         change(3)
@@ -265,7 +316,7 @@ def test_a_right_that_is_taken_away_is_gone_for_tokens_connections_and_pushes(
         assert len(pushed) == 3
 
 
-def test_who_is_removed_is_nobody_whatever_he_still_has(node: NodeProcess, accounts: Accounts) -> None:
+def test_removed_user_loses_access_at_once(node: NodeProcess, accounts: Accounts) -> None:
     token = accounts.add("old", dev="r")
     query = {"serviceName": "a", "namespaceId": "dev"}
     password = {"username": "old", "password": "password of old"}
@@ -274,10 +325,12 @@ def test_who_is_removed_is_nobody_whatever_he_still_has(node: NodeProcess, accou
     assert read(node, token, "dev") == 403
     assert call_http(node.port, "GET", phrases.V1_LIST, query | password, within_s=SCRYPT_WITHIN_S).status == 403
     again = accounts.add("old", dev="r")
-    assert (read(node, token, "dev"), read(node, again, "dev")) == (403, 200), "another one of the same name"
+    assert (read(node, token, "dev"), read(node, again, "dev")) == (403, 200), (
+        "old tokens are invalid for a new user with the same name"
+    )
 
 
-def test_connections_end_with_their_user_and_pushes_with_his_password(node: NodeProcess, accounts: Accounts) -> None:
+def test_connection_ends_when_its_user_is_removed(node: NodeProcess, accounts: Accounts) -> None:
     token = accounts.add("tom", dev="rw")
     in_dev, mine = {"namespace": "dev"}, {"serviceName": "of-tom", "namespaceId": "dev"}
 
@@ -302,8 +355,10 @@ def test_connections_end_with_their_user_and_pushes_with_his_password(node: Node
         accounts.do("PUT", "user", username="tom", newPassword="another")
         connection.pushes.clear()
         publish_next("secret 2")
-        connection.settle(SILENCE_S)
-        assert (connection.pushes, hosts()) == ([], 1), "applications run on while they are given the new password"
+        connection.process_events(QUIET_S)
+        assert (connection.pushes, hosts()) == ([], 1), (
+            "a password change stops pushes, but keeps the connection and its instances"
+        )
         listen(connection, log_in(node.port, "tom", "another"))
         publish_next("secret 3")
         connection.wait_push("ConfigChangeNotifyRequest")
@@ -312,7 +367,7 @@ def test_connections_end_with_their_user_and_pushes_with_his_password(node: Node
     assert hosts() == 0
 
 
-def test_a_password_is_changed_by_its_user_or_the_administrator(node: NodeProcess, accounts: Accounts) -> None:
+def test_password_change_needs_the_user_or_the_administrator(node: NodeProcess, accounts: Accounts) -> None:
     token, other = accounts.add("pia", dev="r"), accounts.add("pol", all="rw")
 
     def change(by: str, user: str, to: str) -> HttpAnswer:
@@ -322,17 +377,19 @@ def test_a_password_is_changed_by_its_user_or_the_administrator(node: NodeProces
         assert change(other, user, "stolen").status == 403
     assert log_in(node.port, "pia", "password of pia")
     assert change(token, "pia", "mine").json["data"] == "update user ok!"
-    assert read(node, token, "dev") == 403, "the token was given for the old password"
+    assert read(node, token, "dev") == 403, "a new password invalidates old tokens"
     assert read(node, log_in(node.port, "pia", "mine"), "dev") == 200
     assert change(accounts.token, "pia", "given").status == 200
     form = {"username": "pia", "password": "mine"}
     assert call_http(node.port, "POST", f"{AUTH}/user/login", form=form, within_s=SCRYPT_WITHIN_S).status == 403
     refused = change(accounts.token, "nacos", "x")
-    assert (refused.status, "NACOS_CORE_ADMIN_PASSWORD" in refused.text) == (400, True), "it would not last"
+    assert (refused.status, "NACOS_CORE_ADMIN_PASSWORD" in refused.text) == (400, True), (
+        "the next start would restore the password from the environment"
+    )
 
 
-def test_a_wrong_password_and_an_unknown_user_are_told_alike(start_node: StartNode) -> None:
-    node = start_node("--auth", "on", environment=ENVIRONMENT)
+def test_unknown_user_and_wrong_password_look_the_same(start_node: StartNode) -> None:
+    node = start_node("--auth", "on", environment=ENVIRONMENT | FULL_COST)
     accounts = Accounts(node.port)
     accounts.add("ann", dev="r")
     answers, took_s = {}, {}
@@ -349,25 +406,25 @@ def test_a_wrong_password_and_an_unknown_user_are_told_alike(start_node: StartNo
     assert max(took_s.values()) < 10 * min(took_s.values()), took_s
 
 
-def test_many_requests_with_one_password_wait_for_one_hash(node: NodeProcess, accounts: Accounts) -> None:
-    """As the Node.js library sends them, for all its services at once."""
+def test_simultaneous_logins_share_one_password_hash(start_node: StartNode) -> None:
+    """The Node.js SDK sends the password with the requests for all its services at once."""
+    node = start_node("--auth", "on", environment=ENVIRONMENT | FULL_COST)
+    accounts = Accounts(node.port)
     accounts.add("nora", dev="r")
     query = {"serviceName": "a", "namespaceId": "dev", "username": "nora", "password": "password of nora"}
 
-    def look(_number: int) -> int:
+    def query_status(_number: int) -> int:
         return call_http(node.port, "GET", phrases.V1_LIST, query, within_s=SCRYPT_WITHIN_S).status
 
-    accounts.do(
-        "PUT", "user", username="nora", newPassword=query["password"]
-    )  # what was found right before is forgotten
+    accounts.do("PUT", "user", username="nora", newPassword=query["password"])  # clears the cached result
     with ThreadPoolExecutor(2 * limits.LOGINS_WAITING_MAX) as clients:
-        assert set(clients.map(look, range(2 * limits.LOGINS_WAITING_MAX))) == {200}
+        assert set(clients.map(query_status, range(2 * limits.LOGINS_WAITING_MAX))) == {200}
 
 
-# --- the API
+# --- account API
 
 
-def test_accounts_are_listed_and_no_password_is_shown(node: NodeProcess, accounts: Accounts) -> None:
+def test_account_lists_contain_no_passwords(node: NodeProcess, accounts: Accounts) -> None:
     accounts.add("lister-1", dev="r")
     accounts.add("lister-2")
     page = accounts.do("GET", "user/list", pageNo="1", pageSize="9", username="lister-*", search="blur")
@@ -385,19 +442,19 @@ def test_accounts_are_listed_and_no_password_is_shown(node: NodeProcess, account
     assert accounts.do("GET", "permission", **permission | {"action": "w"}) is False
 
 
-def test_version_1_says_the_same_in_its_own_way(node: NodeProcess, accounts: Accounts) -> None:
+def test_v1_account_api_has_its_own_format(node: NodeProcess, accounts: Accounts) -> None:
     def do(method: str, path: str, **fields: str) -> Any:
         answer = ask(node, accounts.token, method, f"/nacos/v1/auth/{path}", **fields)
         assert answer.status == 200, answer
         return answer.json
 
-    def done(text: str) -> dict[str, Any]:
+    def success(text: str) -> dict[str, Any]:
         return {"code": 200, "message": None, "data": text}
 
     permission = {"role": "r1", "resource": ":*:*", "action": "rw"}
-    assert do("POST", "users", username="v1", password="x") == done("create user ok!")
-    assert do("POST", "roles", role="r1", username="v1") == done("add role ok!")
-    assert do("POST", "permissions", **permission) == done("add permission ok!")
+    assert do("POST", "users", username="v1", password="x") == success("create user ok!")
+    assert do("POST", "roles", role="r1", username="v1") == success("add role ok!")
+    assert do("POST", "permissions", **permission) == success("add permission ok!")
     page = {"pageNo": "1", "pageSize": "9"}
     assert do("GET", "users", search="accurate", username="v1", **page)["pageItems"][0]["username"] == "v1"
     assert do("GET", "roles", search="blur", role="r*1", username="v*", **page)["pageItems"] == [
@@ -405,16 +462,16 @@ def test_version_1_says_the_same_in_its_own_way(node: NodeProcess, accounts: Acc
     ]
     assert do("GET", "permissions", search="accurate", role="r1", **page)["pageItems"] == [permission]
     assert do("GET", "permissions", **permission | {"action": "r"})["data"] is True
-    assert do("PUT", "users", username="v1", newPassword="y") == done("update user ok!")
+    assert do("PUT", "users", username="v1", newPassword="y") == success("update user ok!")
     assert do("GET", "users/search", username="v1") == ["v1"]
     assert do("GET", "roles/search", role="r1") == ["r1"]
     assert publish(node, log_in(node.port, "v1", "y"), "", "of-v1").text == "true"
-    assert do("DELETE", "permissions", **permission) == done("delete permission ok!")
-    assert do("DELETE", "roles", role="r1", username="v1") == done("delete role of user v1 ok!")
-    assert do("DELETE", "users", username="v1") == done("delete user ok!")
+    assert do("DELETE", "permissions", **permission) == success("delete permission ok!")
+    assert do("DELETE", "roles", role="r1", username="v1") == success("delete role of user v1 ok!")
+    assert do("DELETE", "users", username="v1") == success("delete user ok!")
 
 
-def test_what_makes_no_sense_is_refused_in_words(node: NodeProcess, accounts: Accounts) -> None:
+def test_invalid_account_requests_are_explained(node: NodeProcess, accounts: Accounts) -> None:
     accounts.add("twice")
     for method, path, fields, text in [
         ("POST", "user", {"username": "twice", "password": "x"}, "user 'twice' already exist!"),
@@ -422,7 +479,7 @@ def test_what_makes_no_sense_is_refused_in_words(node: NodeProcess, accounts: Ac
         ("POST", "user", {"username": "x"}, "'password'"),
         ("DELETE", "user", {"username": "nacos"}, "cannot delete admin: nacos"),
         ("PUT", "user", {"username": "unknown", "newPassword": "x"}, "user unknown not exist!"),
-        ("POST", "role", {"role": "ROLE_ADMIN", "username": "twice"}, "is not permitted to create!"),
+        ("POST", "permission", {"role": "ROLE_ADMIN", "resource": "*:*", "action": "r"}, "cannot be changed"),
         ("POST", "role", {"role": "x", "username": "unknown"}, "user 'unknown' not found!"),
         ("DELETE", "role", {"role": "ROLE_ADMIN"}, "is not permitted to delete!"),
         ("POST", "permission", {"role": "x", "resource": "dev:*:*", "action": "r"}, "role x not found!"),
@@ -433,7 +490,7 @@ def test_what_makes_no_sense_is_refused_in_words(node: NodeProcess, accounts: Ac
         assert (answer.status, text in answer.json["data"]) == (400, True), answer
 
 
-def test_there_is_one_first_administrator(start_node: StartNode) -> None:
+def test_first_administrator_is_created_once(start_node: StartNode) -> None:
     node = start_node()
     path = f"{AUTH}/user/admin"
     made = call_http(node.port, "POST", path, within_s=SCRYPT_WITHIN_S).json["data"]
@@ -452,10 +509,10 @@ def test_there_is_one_first_administrator(start_node: StartNode) -> None:
     assert Accounts(node.port, "another").do("GET", "user/list")["totalCount"] == 1
 
 
-# --- several nodes
+# --- clusters
 
 
-def test_each_member_of_a_cluster_knows_what_was_said_at_another(cluster_of: Callable[..., ClusterProcess]) -> None:
+def test_permissions_apply_to_all_members_of_a_cluster(cluster_of: Callable[..., ClusterProcess]) -> None:
     cluster = cluster_of("--auth", "on")
     for node in cluster.nodes:
         node.environment |= ENVIRONMENT
@@ -465,42 +522,42 @@ def test_each_member_of_a_cluster_knows_what_was_said_at_another(cluster_of: Cal
     while (
         call_http(first.port, "POST", f"{AUTH}/user/login", form={"username": "nacos", "password": "x"}).status == 429
     ):
-        assert time.monotonic() < deadline, "the leader sets the password"
+        assert time.monotonic() < deadline, "the leader did not set the password in time"
         time.sleep(0.1)
     accounts = Accounts(first.port)
     token = accounts.add("ann", dev="rw")
 
     def register(node: NodeProcess, namespace: str, port: int) -> int:
-        """Some addresses are handled by another member than the one that is asked."""
+        """Register an instance. Depending on the port, the request is forwarded to another member."""
         instance = {"serviceName": "a", "ip": "10.0.0.1", "port": str(port), "namespaceId": namespace}
         return ask(node, token, "POST", phrases.V1_INSTANCE, **instance).status
 
-    def agree(status: int) -> None:
+    def wait_for_status(status: int) -> None:
         until = time.monotonic() + 5
         while {register(node, "dev", 1) for node in cluster.nodes} != {status}:
-            assert time.monotonic() < until, f"not all say {status}"
+            assert time.monotonic() < until, f"not all nodes return {status}"
             time.sleep(0.05)
 
-    agree(200)
+    wait_for_status(200)
     for port in range(1, 9):
         assert [register(node, "dev", port) for node in (second, third)] == [200, 200]
         assert [register(node, "prod", port) for node in (second, third)] == [403, 403]
     accounts.forbid("ann", "dev:*:*", "rw")
-    agree(403)
+    wait_for_status(403)
 
 
-def test_nobody_comes_before_the_administrator_whose_password_is_given(
+def test_configured_administrator_cannot_be_preempted(
     cluster_of: Callable[..., ClusterProcess],
 ) -> None:
     cluster = cluster_of("--auth", "on")
     for node in cluster.nodes:
-        node.environment |= ENVIRONMENT
+        node.environment |= ENVIRONMENT | FULL_COST
     cluster.start()
     node = cluster.nodes[0]
     login = {"username": "nacos", "password": ADMINISTRATOR_PASSWORD}
-    deadline, told = time.monotonic() + 20, set()
+    deadline, codes = time.monotonic() + 20, set()
     while call_http(node.port, "POST", f"{AUTH}/user/login", form=login, within_s=SCRYPT_WITHIN_S).status != 200:
-        assert time.monotonic() < deadline, "the leader sets the password"
-        told.add(call_http(node.port, "POST", f"{AUTH}/user/admin", within_s=SCRYPT_WITHIN_S).json["code"])
+        assert time.monotonic() < deadline, "the leader did not set the password in time"
+        codes.add(call_http(node.port, "POST", f"{AUTH}/user/admin", within_s=SCRYPT_WITHIN_S).json["code"])
         time.sleep(0.05)
-    assert told <= {409}
+    assert codes <= {409}

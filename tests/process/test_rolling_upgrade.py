@@ -1,19 +1,22 @@
-"""A cluster is upgraded member by member from the released version, and back, while clients write.
+"""Rolling upgrade of a cluster from the released version, and back, while clients write.
 
-NACOS_CORE_RELEASED names an interpreter that has the released version: `.venv/bin/python` of a checkout of 8c2211f,
-after `make build` there.
+NACOS_CORE_RELEASED is the path of an interpreter with the released version: `.venv/bin/python` of a checkout of
+8c2211f, after `make build` there.
 """
 
 from __future__ import annotations
 
 import os
 import sys
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 import pytest
 
-from support.cluster_process import wait_ready
+from released.content import differences, read, write
+from support.accounts import ADMINISTRATOR_PASSWORD
+from support.cluster_process import wait_ready, wait_until
 from support.cluster_writers import Writers
+from wire.client import call_http
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -21,13 +24,19 @@ if TYPE_CHECKING:
     from support.cluster_process import ClusterProcess
 
 RELEASED = os.environ.get("NACOS_CORE_RELEASED", "")
-WRITTEN_BETWEEN = 50
-"""Acknowledged writes before the next member is replaced."""
+WRITES_BETWEEN_RESTARTS = 50
+"""Number of acknowledged writes before the next member is replaced."""
 WITHIN_S = 60.0
 
 
-@pytest.mark.skipif(not RELEASED, reason="NACOS_CORE_RELEASED names no interpreter with the released version")
-@pytest.mark.timeout(900)
+pytestmark = [
+    pytest.mark.skipif(
+        not RELEASED, reason="NACOS_CORE_RELEASED is not set to an interpreter with the released version"
+    ),
+    pytest.mark.timeout(900),
+]
+
+
 def test_rolling_upgrade_and_downgrade_lose_no_acknowledged_write(cluster_of: Callable[..., ClusterProcess]) -> None:
     cluster = cluster_of()
     for node in cluster.nodes:
@@ -36,10 +45,45 @@ def test_rolling_upgrade_and_downgrade_lose_no_acknowledged_write(cluster_of: Ca
     with Writers(cluster.nodes, count=2) as writers:
         for interpreter in (sys.executable, RELEASED):
             for node in cluster.nodes:
-                writers.wait_acknowledged(WRITTEN_BETWEEN, WITHIN_S)
+                writers.wait_acknowledged(WRITES_BETWEEN_RESTARTS, WITHIN_S)
                 node.end(within_s=WITHIN_S)
                 node.use(interpreter)
                 node.launch()
                 wait_ready(node, WITHIN_S)
-            writers.wait_acknowledged(WRITTEN_BETWEEN, WITHIN_S)
+            writers.wait_acknowledged(WRITES_BETWEEN_RESTARTS, WITHIN_S)
     assert writers.complaints(cluster.wait_same(writers.data_ids, WITHIN_S)) == []
+
+
+def wait_for_data(port: int, written: dict[str, Any]) -> None:
+    found: list[str] = []
+
+    def is_same() -> bool:
+        found[:] = differences(written, read(port))
+        return not found
+
+    wait_until(is_same, WITHIN_S, lambda: "\n".join(found))
+
+
+def test_members_of_both_versions_share_all_kinds_of_data(cluster_of: Callable[..., ClusterProcess]) -> None:
+    """Write through an upgraded member of a released cluster, restart all members in turn, and read it everywhere."""
+    cluster = cluster_of("--auth", "on")
+    first, *others = cluster.nodes
+    for node in cluster.nodes:
+        node.environment = node.environment | {"NACOS_CORE_ADMIN_PASSWORD": ADMINISTRATOR_PASSWORD}
+    for node in others:
+        node.use(RELEASED)
+    cluster.start()
+    login = {"username": "nacos", "password": ADMINISTRATOR_PASSWORD}
+    path = "/nacos/v1/auth/login"
+    wait_until(lambda: call_http(first.port, "POST", path, form=login).status == 200, WITHIN_S, lambda: "no login")
+    write(first.port)
+    written = read(others[0].port)
+    for interpreter in (sys.executable, RELEASED):
+        for node in cluster.nodes:
+            node.end(within_s=WITHIN_S)
+            node.use(interpreter)
+            node.launch()
+            wait_ready(node, WITHIN_S)
+            cluster.leader()
+            for member in cluster.nodes:
+                wait_for_data(member.port, written)

@@ -1,6 +1,6 @@
-"""A slice of `make scale`: that every question of it is answered, and that long requests are cut into turns.
+"""A small run of `make scale`: all its requests succeed, and long requests are split into slices.
 
-How long turns are is for the bench to say; here it is counted what is done in one.
+The benchmark measures the duration of a slice; these tests count the work in it.
 """
 
 from __future__ import annotations
@@ -19,10 +19,10 @@ if TYPE_CHECKING:
 
 BENCHES = Path(__file__).resolve().parents[2] / "benches"
 COUNT = 5_000
-LOOKED_AT_BYTES = 256 * 1024
-"""What one piece of a search reads (limits.rs, SEARCH_PIECE_BYTES)."""
-LOOKED_AT_COUNT = 1024
-"""Services, likewise (SERVICE_LOOKS_COUNT)."""
+SLICE_BYTES = 256 * 1024
+"""Bytes that one slice of a search reads (limits.rs, SEARCH_PIECE_BYTES)."""
+SLICE_SERVICES_COUNT = 1024
+"""Services that one slice scans (SERVICE_LOOKS_COUNT)."""
 
 
 def module(name: str) -> ModuleType:
@@ -44,19 +44,17 @@ def hub() -> _core.Hub:
     ("pattern", "read_bytes_at_least"),
     [("nowhere at all", 1000), ("*a*a*a*b", 0), ("*e*e*e*e*e*e*e*e*e*e*e*e*e*zz*", 1000), ("number", 0)],
 )
-def test_a_search_by_content_is_cut_whatever_the_pattern(
-    hub: _core.Hub, pattern: str, read_bytes_at_least: int
-) -> None:
+def test_content_search_is_sliced_for_every_pattern(hub: _core.Hub, pattern: str, read_bytes_at_least: int) -> None:
     search = _core.ConfigSearch("public", content=pattern, count=100)
     pieces_count = 1
     while not hub.configs.search(search):
         pieces_count += 1
-    # 512 are counted for each beside its content.
-    assert pieces_count >= COUNT * (512 + read_bytes_at_least) // LOOKED_AT_BYTES
-    assert pieces_count <= COUNT * 6000 // LOOKED_AT_BYTES, "it comes to an end"
+    # Each configuration counts 512 bytes in addition to its content.
+    assert pieces_count >= COUNT * (512 + read_bytes_at_least) // SLICE_BYTES
+    assert pieces_count <= COUNT * 6000 // SLICE_BYTES, "the number of slices must be limited"
 
 
-def test_a_list_of_services_is_cut() -> None:
+def test_service_list_is_sliced() -> None:
     hub = _core.Hub(digest_key=bytes(16), abilities={}, require_tokens=False)
     publisher = hub.naming.open_publisher()
     for number in range(COUNT):
@@ -65,11 +63,11 @@ def test_a_list_of_services_is_cut() -> None:
     pieces_count = 1
     while not hub.naming.search(search):
         pieces_count += 1
-    assert pieces_count == COUNT // LOOKED_AT_COUNT + 1
+    assert pieces_count == COUNT // SLICE_SERVICES_COUNT + 1
 
 
 @pytest.mark.slow
-def test_the_bench_asks_what_the_node_answers(
+def test_scale_benchmark_runs_against_a_node(
     monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     scale = module("scale")
@@ -78,7 +76,7 @@ def test_the_bench_asks_what_the_node_answers(
     some = "--only", "hostile,with instances,history,fuzzy,all c,export of,import,clone,removal,command"
     monkeypatch.setattr(sys, "argv", ["scale.py", *small, *some])
     assert scale.main() == 0
-    said = capsys.readouterr().out
-    for line in ("hostile pattern, v1", "all clients, v3", "3,000 published through the log", "3,000 removed"):
-        assert line in said
-    assert "memory of a configuration of 1 KB" in said
+    output = capsys.readouterr().out
+    for line in ("hostile pattern, v1", "all clients, v3", "3,000 published", "3,000 removed"):
+        assert line in output
+    assert "memory per configuration of 1 KB" in output

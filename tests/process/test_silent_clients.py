@@ -1,4 +1,4 @@
-"""Clients that fall silent without closing their connection are found out, and what they published goes with them."""
+"""The server disconnects clients that stop responding and removes their instances."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ if TYPE_CHECKING:
 IDLE_S = 20.0
 
 
-def test_a_silent_client_is_ejected_and_one_that_answers_stays(start_node: StartNode) -> None:
+def test_unresponsive_client_is_disconnected(start_node: StartNode) -> None:
     node = start_node()
     with GrpcConnection(node.grpc_port) as silent, GrpcConnection(node.grpc_port) as watching:
         silent.acknowledges = False
@@ -35,4 +35,4 @@ def test_a_silent_client_is_ejected_and_one_that_answers_stays(start_node: Start
         assert time.monotonic() - began >= IDLE_S
         assert silent.stream_ended()
         hosts = watching.call("ServiceQueryRequest", phrases.query("stays")).body["serviceInfo"]["hosts"]
-        assert len(hosts) == 1, "who answers the question is not silent"
+        assert len(hosts) == 1, "a client that answers the detection request stays connected"

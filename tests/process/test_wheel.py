@@ -1,4 +1,4 @@
-"""The package as users get it: its sources, and a wheel that needs no Rust where it is installed."""
+"""The source distribution and the wheel, which needs no Rust on the target machine."""
 
 from __future__ import annotations
 
@@ -12,19 +12,21 @@ from pathlib import Path
 
 import pytest
 
+from harness import run
+from support.examples import copy, path_with_command, require
 from support.node_process import NodeProcess, clean_environment
 from wire import phrases
 from wire.client import call_http
 
 ROOT = Path(__file__).parents[2]
 WHEEL_BYTES_MAX = 3_000_000
-MAKES_METADATA = ("-m", "pip", "install", "--dry-run", "--no-deps", "--no-build-isolation", "--ignore-installed")
-"""Options for pip that read the sources as an installation does, but compile and install nothing."""
+METADATA_OPTIONS = ("-m", "pip", "install", "--dry-run", "--no-deps", "--no-build-isolation", "--ignore-installed")
+"""Options with which pip reads the sources like an installation, but compiles and installs nothing."""
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(3600)]  # for the compiler on a busy machine
 
 
 def run_with_maturin(*command: str | Path) -> None:
-    """Run a command that finds maturin and shares what the compiler has built already."""
+    """Run a command with maturin on its PATH and with the shared build cache of the compiler."""
     path = os.pathsep.join((str(Path(sys.executable).parent), os.environ["PATH"]))
     environment = clean_environment() | {"PATH": path, "CARGO_TARGET_DIR": str(ROOT / "target")}
     subprocess.run(command, cwd=ROOT, env=environment, check=True, timeout=3500)
@@ -40,9 +42,9 @@ def sdist(tmp_path_factory: pytest.TempPathFactory) -> Path:
 
 @pytest.fixture(scope="module")
 def wheel(sdist: Path, tmp_path_factory: pytest.TempPathFactory) -> Path:
-    """The optimized wheel, built from the source distribution: the compiler runs once to test both."""
+    """Build the optimized wheel from the source distribution, so that one compilation tests both."""
     folder = tmp_path_factory.mktemp("wheel")
-    # Files of a source distribution are dated long ago. With their own dates, the compiler would take them for built.
+    # Files in a source distribution have old dates, and the compiler would treat them as already built.
     subprocess.run(["tar", "-xzmf", sdist, "--strip-components=1", "-C", folder], check=True, timeout=60)
     run_with_maturin(
         sys.executable, "-m", "pip", "wheel", "--no-deps", "--no-build-isolation", "--wheel-dir", folder, folder
@@ -52,21 +54,21 @@ def wheel(sdist: Path, tmp_path_factory: pytest.TempPathFactory) -> Path:
 
 
 def path_without_rust() -> str:
-    """PATH without any folder that holds a Rust tool."""
+    """Return PATH without the folders that contain Rust tools."""
     tools = ("cargo", "rustc", "maturin")
     folders = [Path(folder) for folder in os.environ["PATH"].split(os.pathsep) if folder]
     return os.pathsep.join(str(folder) for folder in folders if not any((folder / tool).exists() for tool in tools))
 
 
-def test_it_serves_every_python_from_3_11_and_holds_nothing_strange(wheel: Path) -> None:
+def test_wheel_supports_python_3_11_and_has_no_extra_files(wheel: Path) -> None:
     assert "-cp311-abi3-" in wheel.name
     with zipfile.ZipFile(wheel) as archive:
         held = {Path(name) for name in archive.namelist()}
     modules = {path.relative_to(ROOT / "python") for path in (ROOT / "python").rglob("*.py")}
     assert modules <= held
     assert {path.name for path in held} >= {"py.typed", "_core.pyi", "_core.abi3.so", "LICENSE"}
-    strange = [path for path in held if path.parts[0] != "nacos_core" and ".dist-info" not in path.parts[0]]
-    assert strange == []
+    unexpected = [path for path in held if path.parts[0] != "nacos_core" and ".dist-info" not in path.parts[0]]
+    assert unexpected == []
 
 
 def test_wheel_is_small_and_has_all_licences(wheel: Path) -> None:
@@ -77,7 +79,7 @@ def test_wheel_is_small_and_has_all_licences(wheel: Path) -> None:
 
 
 def test_description_has_no_links_to_files(wheel: Path) -> None:
-    """A package index shows it without the files."""
+    """Package indexes show the description without the files."""
     with zipfile.ZipFile(wheel) as archive:
         (name,) = (name for name in archive.namelist() if name.endswith("/METADATA"))
         description = archive.read(name).decode().partition("\n\n")[2]
@@ -87,17 +89,26 @@ def test_description_has_no_links_to_files(wheel: Path) -> None:
 
 def test_checkout_and_git_address_are_installable() -> None:
     for source in (str(ROOT), f"git+file://{ROOT}"):
-        run_with_maturin(sys.executable, *MAKES_METADATA, source)
+        run_with_maturin(sys.executable, *METADATA_OPTIONS, source)
 
 
-def test_it_installs_and_serves_without_rust(wheel: Path, tmp_path: Path) -> None:
-    installed = tmp_path / "venv"
-    venv.create(installed, with_pip=True)
-    python = installed / "bin" / "python"
+@pytest.fixture(scope="module")
+def installed(wheel: Path, tmp_path_factory: pytest.TempPathFactory) -> Path:
+    """Return a virtual environment with the wheel, installed without Rust."""
+    folder = tmp_path_factory.mktemp("venv")
+    venv.create(folder)
     environment = clean_environment() | {"PATH": path_without_rust()}
     assert shutil.which("cargo", path=environment["PATH"]) is None
-    # Isolated from the guard of the tests, as pip fetches the dependencies from a package index.
-    subprocess.run([python, "-I", "-m", "pip", "install", "--quiet", wheel], env=environment, check=True, timeout=300)
+    # Without this variable, the network guard of the tests lets pip download the dependencies from a package index.
+    del environment["PYTHONPATH"]
+    pip = [sys.executable, "-m", "pip", "--python", folder / "bin" / "python"]
+    install = [*pip, "install", "--quiet", f"{wheel}[testing]"]
+    subprocess.run([*install, "flask", "fastapi"], env=environment, check=True, timeout=300)
+    return folder
+
+
+def test_wheel_serves_without_rust(installed: Path, tmp_path: Path) -> None:
+    python, environment = installed / "bin" / "python", clean_environment() | {"PATH": path_without_rust()}
     where = subprocess.check_output([python, "-c", "import nacos_core; print(nacos_core.__file__)"], text=True)
     assert Path(where.strip()).is_relative_to(installed)
     commands = {"module": (str(python), "-m", "nacos_core"), "script": (str(installed / "bin" / "nacos-core"),)}
@@ -107,3 +118,31 @@ def test_it_installs_and_serves_without_rust(wheel: Path, tmp_path: Path) -> Non
             published = call_http(node.port, "POST", phrases.V1_CONFIG, form=named | {"content": "a"})
             assert published.text == "true"
             assert call_http(node.port, "GET", phrases.V1_CONFIG, named).text == "a"
+            assert '<div id="app">' in call_http(node.port, "GET", "/nacos/ui/").text
+
+
+@pytest.mark.parametrize("name", ["flask", "fastapi"])
+def test_python_example_passes_with_the_wheel(name: str, installed: Path, tmp_path: Path) -> None:
+    run([str(installed / "bin" / "python"), "-m", "pytest", "-q"], copy(name, tmp_path))
+
+
+@pytest.fixture
+def command_path(installed: Path, tmp_path: Path) -> str:
+    return path_with_command(installed / "bin" / "nacos-core", tmp_path)
+
+
+def test_node_example_passes_with_the_wheel(tmp_path: Path, command_path: str) -> None:
+    require("node", "npm")
+    folder = copy("node", tmp_path)
+    run(["npm", "ci", "--ignore-scripts", "--no-audit", "--no-fund"], folder)
+    run(["npm", "test"], folder, PATH=command_path, HOME=str(tmp_path))
+
+
+def test_go_example_passes_with_the_wheel(tmp_path: Path, command_path: str) -> None:
+    require("go")
+    run(["go", "test", "-count=2", "./..."], copy("go", tmp_path), PATH=command_path, CGO_ENABLED="0", GOWORK="off")
+
+
+def test_spring_boot_example_passes_with_the_wheel(tmp_path: Path, command_path: str) -> None:
+    require("javac", "mvn")
+    run(["mvn", "--batch-mode", "test"], copy("spring-boot", tmp_path), PATH=command_path)

@@ -1,4 +1,4 @@
-"""A hub driven by hand over bytes, and what clients say to it: for properties of both engines through Python."""
+"""Hubs that tests feed with bytes, and requests of clients. Property tests use them to test both protocol engines."""
 
 from __future__ import annotations
 
@@ -25,7 +25,9 @@ def new_hub() -> Hub:
 
 
 class Session:
-    """One connection to a hub of its own. What comes up is answered with its own name, so that nothing waits."""
+    """A connection to its own hub. It answers all requests that the hub passes to Python, so that no response is
+    missing.
+    """
 
     def __init__(self, *, grpc: bool) -> None:
         self.hub = new_hub()
@@ -34,12 +36,12 @@ class Session:
         self.seen: list[str] = []
 
     def feed(self, data: bytes) -> None:
-        self._take(self.hub.connections.feed(self.connection, data, NOW_MS))
+        self._handle_events(self.hub.connections.feed(self.connection, data, NOW_MS))
 
     def end(self) -> None:
-        self._take(self.hub.connections.end_of_input(self.connection, NOW_MS))
+        self._handle_events(self.hub.connections.end_of_input(self.connection, NOW_MS))
 
-    def _take(self, events: list[Any]) -> None:
+    def _handle_events(self, events: list[Any]) -> None:
         while events:
             for event in events:
                 self._answer(event)
@@ -67,7 +69,7 @@ ports = st.integers(-1, 70_000)
 
 @st.composite
 def http_requests(draw: st.DrawFn) -> bytes:
-    """One request of a 1.x or 3.x client, in one of the shapes that HTTP allows."""
+    """Return a request of a 1.x or 3.x client, with its parameters in the query, a form or a chunked form."""
     method, path = draw(
         st.sampled_from(
             [
@@ -130,7 +132,7 @@ FIELDS += ["groupKeyPattern", "receivedGroupKeys", "watchType", "initializing", 
 
 @st.composite
 def grpc_requests(draw: st.DrawFn) -> tuple[str, bytes]:
-    """A type and a body: mostly right, sometimes with a value of any type in any place, sometimes no JSON."""
+    """Return a type and a body. Most are valid, some have a random value in a field, and some are not JSON."""
     kind = draw(st.sampled_from(KINDS))
     name = draw(names)
     instance = {"ip": "10.0.0.1", "port": draw(ports), "healthy": True, "ephemeral": True, "metadata": {"a": name}}
@@ -150,7 +152,7 @@ def grpc_requests(draw: st.DrawFn) -> tuple[str, bytes]:
 
 
 class GrpcClient:
-    """Makes the bytes of a whole connection without hearing anything, and reads the answers afterwards."""
+    """Generates all bytes of a connection without reading responses, and parses the responses afterwards."""
 
     def __init__(self) -> None:
         self._h2 = h2.connection.H2Connection(h2.config.H2Configuration(client_side=True, header_encoding="utf-8"))
@@ -176,7 +178,7 @@ class GrpcClient:
         return data
 
     def answers(self, output: bytes) -> dict[int, bytes]:
-        """Everything that came for each stream, trailers included."""
+        """Return the data and trailers of each stream."""
         found: dict[int, bytes] = {}
         for event in self._h2.receive_data(output):
             if isinstance(event, h2.events.DataReceived):
@@ -192,14 +194,14 @@ def framed(message: bytes) -> bytes:
 
 
 def pieces(data: bytes, cuts: list[int]) -> list[bytes]:
-    """`data` cut at these places, wherever they fall."""
-    places = sorted({cut % (len(data) + 1) for cut in cuts})
-    return [data[start:end] for start, end in zip([0, *places], [*places, len(data)], strict=True)]
+    """Split `data` at these positions, modulo its length."""
+    positions = sorted({cut % (len(data) + 1) for cut in cuts})
+    return [data[start:end] for start, end in zip([0, *positions], [*positions, len(data)], strict=True)]
 
 
 def changed(data: bytes, changes: list[tuple[int, int]]) -> bytes:
-    """`data` with these bytes changed, wherever they fall."""
-    made = bytearray(data)
-    for place, value in changes:
-        made[place % len(made)] = value
-    return bytes(made)
+    """Replace bytes in `data`. The positions are taken modulo its length."""
+    result = bytearray(data)
+    for position, value in changes:
+        result[position % len(result)] = value
+    return bytes(result)

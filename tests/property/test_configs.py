@@ -1,4 +1,4 @@
-"""The config store against a dictionary, and the rules of the config service against their own words."""
+"""The configuration store compared with a dictionary, and the validation rules of the configuration service."""
 
 from __future__ import annotations
 
@@ -12,18 +12,18 @@ from hypothesis import strategies as st
 from hypothesis.stateful import RuleBasedStateMachine, invariant, rule
 
 from nacos_core.config import rules
-from nacos_core.config.service import ConfigService
+from nacos_core.config.service import ConfigCommands
 from nacos_core.errors import InvalidParameter
 from property.sessions import NOW_MS, new_hub
 
 namespaces = st.sampled_from(["public", "other"])
 words = st.sampled_from(["a", "b", "a.b"])
 contents = st.text(min_size=1, max_size=50)
-strange = st.text(max_size=300) | st.sampled_from(["..", "a/b", "\0", " ", "", "a" * 256, "a" * 257])
+unusual_names = st.text(max_size=300) | st.sampled_from(["..", "a/b", "\0", " ", "", "a" * 256, "a" * 257])
 
 
 class ConfigStore(RuleBasedStateMachine):
-    """Any history of writes leaves what a dictionary would hold, also through a snapshot."""
+    """Random writes leave the same contents as in a dictionary, also after a snapshot."""
 
     def __init__(self) -> None:
         super().__init__()
@@ -42,24 +42,24 @@ class ConfigStore(RuleBasedStateMachine):
         assert self.hub.configs.remove(*key, now_ms=NOW_MS) == (self.model.pop(key, None) is not None)
 
     @rule()
-    def pass_through_a_snapshot(self) -> None:
+    def restore_own_snapshot(self) -> None:
         data = self.hub.freeze().encode()
         self.hub = new_hub()
         self.hub.restore_snapshot(data, NOW_MS)
         assert self.hub.freeze().encode() == data
 
     @rule(place=st.integers(0, 2**20), value=st.integers(0, 255))
-    def refuse_a_damaged_snapshot_or_take_it_whole(self, place: int, value: int) -> None:
+    def restore_damaged_snapshot(self, place: int, value: int) -> None:
         data = bytearray(self.hub.freeze().encode())
         data[place % len(data)] = value
         other = new_hub()
         try:
             other.restore_snapshot(bytes(data), NOW_MS)
         except ValueError:
-            assert other.configs.count() == 0, "nothing is left behind by a refusal"
+            assert other.configs.count() == 0, "a refused snapshot leaves nothing behind"
 
     @invariant()
-    def holds_what_was_written(self) -> None:
+    def matches_model(self) -> None:
         assert self.hub.configs.count() == len(self.model)
         for key, content in self.model.items():
             view = self.hub.configs.get(*key)
@@ -73,21 +73,21 @@ TestConfigStore = ConfigStore.TestCase
 TestConfigStore.settings = settings(max_examples=30, stateful_step_count=30)
 
 
-def service() -> ConfigService:
-    return ConfigService()
+def service() -> ConfigCommands:
+    return ConfigCommands()
 
 
-@given(strange, strange, strange, st.text(max_size=5))
+@given(unusual_names, unusual_names, unusual_names, st.text(max_size=5))
 @example("", "0", ".", "0")
-def test_a_name_is_taken_as_it_is_or_refused(tenant: str, group: str, data_id: str, content: str) -> None:
+def test_publish_keeps_valid_names_and_refuses_others(tenant: str, group: str, data_id: str, content: str) -> None:
     def publish() -> Any:
-        return service().publication(tenant, group, data_id, content, None)
+        return service().build_publish(tenant, group, data_id, content, None, {})
 
-    key_right = all(re.fullmatch(r"[a-zA-Z0-9\-_:.]+", name) for name in (group, data_id))
-    key_right = key_right and len(data_id) <= 256 and len(group) <= 128 and not rules.is_path(group, data_id)
+    is_key_valid = all(re.fullmatch(r"[a-zA-Z0-9\-_:.]+", name) for name in (group, data_id))
+    is_key_valid = is_key_valid and len(data_id) <= 256 and len(group) <= 128 and not rules.is_path(group, data_id)
     namespace = tenant.strip() or "public"
-    space_right = re.fullmatch(r"[\w\-]+", namespace) is not None and len(namespace) <= 64
-    if key_right and space_right and content.strip():
+    is_namespace_valid = re.fullmatch(r"[\w\-]+", namespace) is not None and len(namespace) <= 64
+    if is_key_valid and is_namespace_valid and content.strip():
         command = publish()
         assert (command.group, command.data_id, command.content) == (group, data_id, content.encode())
         assert command.namespace == namespace
@@ -97,7 +97,7 @@ def test_a_name_is_taken_as_it_is_or_refused(tenant: str, group: str, data_id: s
 
 
 @given(st.none() | st.text(max_size=40))
-def test_an_unknown_type_is_text(given_type: str | None) -> None:
+def test_unknown_type_becomes_text(given_type: str | None) -> None:
     if given_type is not None and len(given_type) > 32:
         with pytest.raises(InvalidParameter):
             rules.known_type(given_type)

@@ -1,4 +1,4 @@
-"""Digests of instance lists: equal for equal lists in any order, different for lists that differ in anything."""
+"""Digests of instance lists. Equal lists have the same digest in any order; all other lists have different digests."""
 
 from __future__ import annotations
 
@@ -29,12 +29,12 @@ publications = st.lists(st.lists(instances, min_size=1, max_size=4), min_size=1,
 Publications = list[list[dict[str, Any]]]
 
 
-def published(several: Publications, hub: Hub | None = None) -> tuple[Hub, list[int]]:
+def published(lists: Publications, hub: Hub | None = None) -> tuple[Hub, list[int]]:
     hub = hub or new_hub()
     publishers = []
-    for some in several:
+    for publication in lists:
         publishers.append(hub.naming.open_publisher())
-        hub.naming.register(publishers[-1], *KEY, json.dumps(some).encode(), NOW_MS)
+        hub.naming.register(publishers[-1], *KEY, json.dumps(publication).encode(), NOW_MS)
     return hub, publishers
 
 
@@ -42,54 +42,54 @@ def digest(hub: Hub) -> bytes | None:
     return hub.naming.service_digest(*KEY)
 
 
-def canonical(several: Publications) -> list[str]:
-    return sorted(json.dumps(one, sort_keys=True) for some in several for one in some)
+def canonical(lists: Publications) -> list[str]:
+    return sorted(json.dumps(one, sort_keys=True) for publication in lists for one in publication)
 
 
 @given(publications, st.randoms(use_true_random=False))
-def test_order_does_not_matter(several: Publications, shuffle: Any) -> None:
-    shuffled = [list(some) for some in several]
+def test_digest_does_not_depend_on_order(lists: Publications, shuffle: Any) -> None:
+    shuffled = [list(publication) for publication in lists]
     shuffle.shuffle(shuffled)
-    for some in shuffled:
-        shuffle.shuffle(some)
-    assert digest(published(several)[0]) == digest(published(shuffled)[0])
+    for publication in shuffled:
+        shuffle.shuffle(publication)
+    assert digest(published(lists)[0]) == digest(published(shuffled)[0])
 
 
 @given(publications, publications)
-def test_lists_that_differ_have_different_digests(one: Publications, other: Publications) -> None:
+def test_different_lists_have_different_digests(one: Publications, other: Publications) -> None:
     same = canonical(one) == canonical(other)
     assert (digest(published(one)[0]) == digest(published(other)[0])) == same
 
 
 @given(publications, st.integers(2, 4))
-def test_duplicates_do_not_cancel(several: Publications, times: int) -> None:
-    once, often = digest(published(several)[0]), digest(published(several * times)[0])
+def test_duplicate_lists_change_digest(lists: Publications, times: int) -> None:
+    once, often = digest(published(lists)[0]), digest(published(lists * times)[0])
     assert often != once
     assert often != digest(published([])[0])
 
 
 @given(publications, publications)
-def test_what_came_and_went_leaves_no_trace(stays: Publications, goes: Publications) -> None:
-    hub, _ = published(stays)
+def test_removed_instances_leave_no_trace_in_digest(kept: Publications, removed: Publications) -> None:
+    hub, _ = published(kept)
     before = digest(hub)
-    _, publishers = published(goes, hub)
+    _, publishers = published(removed, hub)
     for publisher in publishers:
         hub.naming.deregister(publisher, *KEY, NOW_MS + 1)
     assert digest(hub) == before
-    assert digest(hub) == digest(published(stays)[0]), "kept up to date is the same as computed afresh"
+    assert digest(hub) == digest(published(kept)[0]), "the updated digest equals a newly computed one"
 
 
 @given(publications, publications)
-def test_replacing_is_the_same_as_never_having_said_otherwise(first: Publications, then: Publications) -> None:
+def test_replaced_instances_leave_no_trace_in_digest(first: Publications, then: Publications) -> None:
     count = min(len(first), len(then))
     hub, publishers = published(first[:count])
-    for publisher, some in zip(publishers, then, strict=False):
-        hub.naming.register(publisher, *KEY, json.dumps(some).encode(), NOW_MS + 1)
+    for publisher, publication in zip(publishers, then, strict=False):
+        hub.naming.register(publisher, *KEY, json.dumps(publication).encode(), NOW_MS + 1)
     assert digest(hub) == digest(published(then[:count])[0])
 
 
 @given(publications, st.binary(min_size=16, max_size=16))
-def test_the_key_decides(several: Publications, key: bytes) -> None:
+def test_digest_depends_on_key(lists: Publications, key: bytes) -> None:
     other = Hub(digest_key=key, abilities={}, require_tokens=False)
-    published(several, other)
-    assert (digest(other) == digest(published(several)[0])) == (key == DIGEST_KEY)
+    published(lists, other)
+    assert (digest(other) == digest(published(lists)[0])) == (key == DIGEST_KEY)

@@ -1,6 +1,7 @@
-"""Locks against their words: at any position of the log one holds a lock at most, and tokens only rise.
+"""Locks compared with a model: at any log position, a lock has at most one owner, and its tokens only increase.
 
-The leader's timer has expired locks dropped whenever it likes: the twin knows nothing of that, so nobody can notice it.
+The leader may remove expired locks at any time. The model does not know about these removals, so they must not be
+visible.
 """
 
 from __future__ import annotations
@@ -10,9 +11,9 @@ from hypothesis import settings
 from hypothesis import strategies as st
 from hypothesis.stateful import RuleBasedStateMachine, invariant, rule
 
-from nacos_core import commands
-from nacos_core.commands import AcquireLock, Command, ExpireLocks, ReleaseLock
-from nacos_core.state_machine import StateMachine, read_outcome
+from nacos_core.replication import commands
+from nacos_core.replication.commands import AcquireLock, Command, ExpireLocks, ReleaseLock
+from nacos_core.replication.state_machine import StateMachine, read_outcome
 from property.sessions import new_hub
 
 keys = st.sampled_from(["a", "b", "c"])
@@ -20,24 +21,24 @@ times_ms = st.integers(1, 20)
 
 
 class Locks(RuleBasedStateMachine):
-    """Two nodes apply the same log, one of them in batches and through snapshots."""
+    """Two nodes that apply the same log. The second one applies it in batches and through snapshots."""
 
     def __init__(self) -> None:
         super().__init__()
         self.first = StateMachine(new_hub(), lambda: 1)
         self.second = StateMachine(new_hub(), lambda: 1)
-        self.untold: list[tuple[int, int, msgspec.Raw]] = []
+        self.unapplied: list[tuple[int, int, msgspec.Raw]] = []
         self.index = 0
         self.now_ms = 0
         self.held: dict[str, tuple[int, int]] = {}
-        """Key: token, and when its time is over."""
+        """For each key: the token and the time when the lock expires."""
         self.last_token: dict[str, int] = {}
 
     def apply(self, command: Command, pause_ms: int) -> object:
         self.index += 1
         self.now_ms += pause_ms
         entry = (self.index, self.now_ms, msgspec.Raw(commands.encode(command)))
-        self.untold.append(entry)
+        self.unapplied.append(entry)
         (raw,) = self.first.apply([entry])
         return read_outcome(raw)
 
@@ -67,9 +68,9 @@ class Locks(RuleBasedStateMachine):
 
     @rule(through_snapshot=st.booleans())
     def catch_up(self, through_snapshot: bool) -> None:
-        """The second node has applied the same, and is the same."""
-        self.second.apply(self.untold)
-        self.untold = []
+        """Apply the missing entries on the second node. Then both nodes must be equal."""
+        self.second.apply(self.unapplied)
+        self.unapplied = []
         if through_snapshot:
             self.second = StateMachine(new_hub(), lambda: 1)
             self.second.restore(self.first.freeze().encode())
@@ -77,13 +78,13 @@ class Locks(RuleBasedStateMachine):
         assert self.second.locks.next_expiry_ms() == self.first.locks.next_expiry_ms()
 
     @invariant()
-    def whoever_holds_is_the_only_one(self) -> None:
+    def locks_match_model(self) -> None:
         keys = [lock.key for lock in self.first.locks]
         assert len(keys) == len(set(keys))
         for key in ("a", "b", "c"):
-            holder = self.first.locks.holder(key, self.now_ms)
-            assert (holder is not None) == self.is_held(key)
-            assert holder is None or (holder.token, holder.expires_ms) == self.held[key]
+            owner = self.first.locks.holder(key, self.now_ms)
+            assert (owner is not None) == self.is_held(key)
+            assert owner is None or (owner.token, owner.expires_ms) == self.held[key]
 
 
 TestLocks = Locks.TestCase

@@ -1,4 +1,4 @@
-"""Counts and quotas of configurations against a model that knows nothing but a dictionary, over any history."""
+"""Counts and quotas of configurations compared with a simple model."""
 
 from __future__ import annotations
 
@@ -10,14 +10,14 @@ from hypothesis import settings
 from hypothesis import strategies as st
 from hypothesis.stateful import RuleBasedStateMachine, invariant, rule
 
-from nacos_core import commands
-from nacos_core.commands import Command, PublishConfig, RemoveConfig, SetConfigQuota, SetQuotaDefaults
 from nacos_core.config import copies
 from nacos_core.config.copies import Policy
 from nacos_core.errors import AlreadyExists, OverQuota, QuotaLevel
-from nacos_core.state_machine import Outcome, StateMachine, read_outcome
+from nacos_core.replication import commands
+from nacos_core.replication.commands import Command, PublishConfig, RemoveConfig, SetConfigQuota, SetQuotaDefaults
+from nacos_core.replication.state_machine import Outcome, StateMachine, read_outcome
 from property.sessions import NOW_MS, new_hub
-from support.pieces import PiecesAtOnce
+from support.pieces import ImmediateRunner
 
 Key = tuple[str, str, str]
 
@@ -29,14 +29,14 @@ quotas = st.integers(0, 4)
 
 
 class Quotas(RuleBasedStateMachine):
-    """What is over a quota is refused, and nothing else; usage is what there is."""
+    """Requests above a quota are refused, all others succeed, and the reported usage is correct."""
 
     def __init__(self) -> None:
         super().__init__()
         self.hub = new_hub()
         self.machine = StateMachine(self.hub, lambda: NOW_MS)
-        self.there: dict[Key, bytes] = {}
-        self.own: dict[tuple[str, str], tuple[int, int]] = {}
+        self.configs: dict[Key, bytes] = {}
+        self.quotas_set: dict[tuple[str, str], tuple[int, int]] = {}
         self.defaults = (False, 100_000, 200, 100 * 1024)
 
     def apply(self, *run: Command) -> list[Outcome]:
@@ -48,20 +48,20 @@ class Quotas(RuleBasedStateMachine):
     def quota(self, namespace: str, group: str) -> tuple[int, int]:
         _, _, count_max, bytes_max = self.defaults
         for at in ((namespace, ""), (namespace, group)):
-            count, size = self.own.get(at, (0, 0))
+            count, size = self.quotas_set.get(at, (0, 0))
             count_max, bytes_max = count or count_max, size or bytes_max
         return count_max, bytes_max
 
     def usage(self, namespace: str, group: str) -> int:
-        return sum(key[0] == namespace and group in ("", key[1]) for key in self.there)
+        return sum(key[0] == namespace and group in ("", key[1]) for key in self.configs)
 
     def refusal(self, key: Key, content: bytes) -> QuotaLevel | None:
         is_enforced, cluster_max, *_ = self.defaults
         if not is_enforced:
             return None
         namespace, group, _ = key
-        if key not in self.there:
-            if len(self.there) >= cluster_max:
+        if key not in self.configs:
+            if len(self.configs) >= cluster_max:
                 return QuotaLevel.CLUSTER
             if self.usage(namespace, "") >= self.quota(namespace, "")[0]:
                 return QuotaLevel.NAMESPACE
@@ -72,16 +72,16 @@ class Quotas(RuleBasedStateMachine):
     def expect(self, command: PublishConfig, outcome: Outcome | Any) -> None:
         key = (command.namespace, command.group, command.data_id)
         refusal = self.refusal(key, command.content)
-        if command.create_only and key in self.there:
+        if command.create_only and key in self.configs:
             assert isinstance(outcome, AlreadyExists)
         elif refusal is not None:
             assert isinstance(outcome, OverQuota)
             assert outcome.level is refusal
         else:
             assert isinstance(outcome, str)
-            self.there[key] = command.content
+            self.configs[key] = command.content
 
-    # --- what may happen
+    # --- operations
 
     @rule(run=st.lists(st.tuples(keys, sizes, st.booleans()), min_size=1, max_size=6))
     def publish(self, run: list[tuple[Key, int, bool]]) -> None:
@@ -91,7 +91,7 @@ class Quotas(RuleBasedStateMachine):
 
     @rule(key=keys)
     def remove(self, key: Key) -> None:
-        assert self.apply(RemoveConfig(*key)) == [self.there.pop(key, None) is not None]
+        assert self.apply(RemoveConfig(*key)) == [self.configs.pop(key, None) is not None]
 
     @rule(run=st.lists(st.tuples(keys, sizes), min_size=1, max_size=6), policy=st.sampled_from(Policy))
     def clone_or_import(self, run: list[tuple[Key, int]], policy: Policy) -> None:
@@ -104,15 +104,15 @@ class Quotas(RuleBasedStateMachine):
             return [result]
 
         batch = [PublishConfig(*key, b"x" * size, "text") for key, size in run]
-        copied = trio.run(copies.write, batch, policy, PiecesAtOnce(apply))
+        copied = trio.run(copies.write, batch, policy, ImmediateRunner(apply))
         assert copied.succ_count == sum(expected)
         assert copied.succ_count + len(copied.fail_data) + copied.skip_count == len(run)
 
     @rule(namespace=namespaces, group=groups | st.just(""), count=st.none() | quotas, size=st.none() | sizes)
     def set_quota(self, namespace: str, group: str, count: int | None, size: int | None) -> None:
         assert self.apply(SetConfigQuota(namespace, group, count, size)) == [None]
-        count_before, size_before = self.own.get((namespace, group), (0, 0))
-        self.own[namespace, group] = (
+        count_before, size_before = self.quotas_set.get((namespace, group), (0, 0))
+        self.quotas_set[namespace, group] = (
             count_before if count is None else count,
             size_before if size is None else size,
         )
@@ -123,19 +123,19 @@ class Quotas(RuleBasedStateMachine):
         assert self.apply(SetQuotaDefaults(*self.defaults)) == [None]
 
     @rule()
-    def pass_through_a_snapshot(self) -> None:
+    def restore_own_snapshot(self) -> None:
         data = self.machine.freeze().encode()
         self.hub = new_hub()
         self.machine = StateMachine(self.hub, lambda: NOW_MS)
         self.machine.restore(data)
 
     @invariant()
-    def counts_are_true(self) -> None:
-        assert self.hub.configs.count() == len(self.there)
+    def usage_matches_model(self) -> None:
+        assert self.hub.configs.count() == len(self.configs)
         for namespace in ("a", "b"):
             for group in ("", "G", "H"):
-                told = self.hub.configs.quota(namespace, group or None)
-                assert told == (self.usage(namespace, group), *self.quota(namespace, group))
+                reported = self.hub.configs.quota(namespace, group or None)
+                assert reported == (self.usage(namespace, group), *self.quota(namespace, group))
 
 
 TestQuotas = Quotas.TestCase

@@ -1,7 +1,7 @@
-"""Servers of Raft under any order of messages, with loss, repetition, crashes and power cuts: figure 3 of the paper.
+"""A Raft cluster with messages in random order, message loss, duplicates, crashes and power failures.
 
-Each server is a replica over a log on a simulated disk, which forgets what was not synced. After every step the five
-properties that Raft promises are looked at, and that no server forgets a vote.
+Each server is a replica with a log on a simulated disk, which loses unsynced data. After every step, the tests check
+the five properties in figure 3 of the Raft paper, and that no server forgets a vote.
 """
 
 from __future__ import annotations
@@ -23,28 +23,28 @@ picks = st.integers(0, 1 << 16)
 
 
 class WatchedCluster(Cluster):
-    """Notes each vote as it leaves a server, and each message that a server refused as nonsense."""
+    """Records each vote that a server sends, and each message that a server refuses as invalid."""
 
     def __init__(self) -> None:
         super().__init__(is_synced_by_hand=True)
         self.votes: dict[tuple[str, int], str] = {}
         self.refusals: list[str] = []
-        self.said = self._notice
+        self.said = self._record_refusal
 
-    def _notice(self, line: str) -> None:
+    def _record_refusal(self, line: str) -> None:
         if "refuses that" in line:
             self.refusals.append(line)
 
     def send(self, sender: str, to: str, message: object) -> None:
         match message:
             case RequestVote(is_pre_vote=False):
-                self._voted(sender, message.term, sender)
+                self._record_vote(sender, message.term, sender)
             case VoteResponse(is_granted=True, is_pre_vote=False):
-                self._voted(sender, message.term, to)
+                self._record_vote(sender, message.term, to)
         super().send(sender, to, message)  # type: ignore[arg-type]
 
-    def _voted(self, node_id: str, term: int, candidate_id: str) -> None:
-        assert self.votes.setdefault((node_id, term), candidate_id) == candidate_id, "one vote a term"
+    def _record_vote(self, node_id: str, term: int, candidate_id: str) -> None:
+        assert self.votes.setdefault((node_id, term), candidate_id) == candidate_id, "one vote per term"
 
 
 class RaftMachine(RuleBasedStateMachine):
@@ -56,7 +56,7 @@ class RaftMachine(RuleBasedStateMachine):
         self.disks: dict[str, SimulatedDisk] = {}
         for number, node_id in enumerate((*NODES, "d")):
             self.disks[node_id] = SimulatedDisk(seed * 10 + number)
-            log = self.opened(node_id)
+            log = self.open_log(node_id)
             if node_id in NODES:
                 bootstrap(log, members(*NODES))
                 log.sync()
@@ -64,15 +64,15 @@ class RaftMachine(RuleBasedStateMachine):
         self.cluster.start()
         self.leader_of_term: dict[int, str] = {}
         self.entries: dict[tuple[int, int], tuple[int, bytes]] = {}
-        """Index and term of every entry ever seen: the term before it, and its content."""
+        """For the index and term of each entry that was seen: the term of the entry before it, and its payload."""
         self.committed: dict[int, int] = {}
-        """Index and term of every entry that ever was called committed."""
+        """For the index of each entry that was committed: its term."""
         self.words: list[str] = []
         self.commit_indexes: dict[tuple[str, int], int] = {}
         self.word_count = 0
-        self.one_wins("a")
+        self.node_campaigns("a")
 
-    def opened(self, node_id: str) -> Log:
+    def open_log(self, node_id: str) -> Log:
         return Log.open_simulated(self.disks[node_id], salt=ord(node_id))
 
     def node(self, node_id: str) -> Node:
@@ -87,7 +87,7 @@ class RaftMachine(RuleBasedStateMachine):
     @rule(node_id=nodes, share=st.floats(0, 1))
     def timer_ends(self, node_id: str, share: float) -> None:
         if self.node(node_id).is_up:
-            self.node(node_id).chance = share
+            self.node(node_id).rng = share
             self.cluster.tick(node_id)
 
     @rule(milliseconds=st.integers(1, 200))
@@ -106,7 +106,7 @@ class RaftMachine(RuleBasedStateMachine):
             self.disks[node_id].cut_power()
         else:
             self.disks[node_id].kill_process()
-        self.node(node_id).log = self.opened(node_id)
+        self.node(node_id).log = self.open_log(node_id)
         self.node(node_id).start()
 
     # --- messages --------------------------------------------------------------------------------------------------
@@ -124,7 +124,7 @@ class RaftMachine(RuleBasedStateMachine):
 
     @precondition(lambda self: self.cluster.flights)
     @rule(pick=picks)
-    def message_comes_twice(self, pick: int) -> None:
+    def message_is_duplicated(self, pick: int) -> None:
         self.cluster.hand_over(self.cluster.flights[pick % len(self.cluster.flights)])
 
     @precondition(lambda self: self.cluster.flights)
@@ -133,18 +133,20 @@ class RaftMachine(RuleBasedStateMachine):
         del self.cluster.flights[pick % len(self.cluster.flights)]
 
     @rule(node_id=nodes)
-    def messages_to_one_are_lost(self, node_id: str) -> None:
+    def messages_to_node_are_lost(self, node_id: str) -> None:
         self.cluster.flights = [flight for flight in self.cluster.flights if flight.to != node_id]
 
     @rule(node_id=nodes)
-    def one_wins(self, node_id: str) -> None:
-        """As far as it can: leases may have passed."""
+    def node_campaigns(self, node_id: str) -> None:
+        """Let a node start an election and run the cluster without faults. The node usually wins, unless leases prevent
+        it.
+        """
         self.cluster.now += 0.2
         self.timer_ends(node_id, 0.0)
-        self.all_goes_well()
+        self.run_without_faults()
 
     @rule()
-    def all_goes_well(self) -> None:
+    def run_without_faults(self) -> None:
         for _ in range(30):
             for node in self.cluster.nodes.values():
                 node.sync()
@@ -162,17 +164,17 @@ class RaftMachine(RuleBasedStateMachine):
         self.cluster.write(node_id, f"w{self.word_count}")
 
     @rule(node_id=nodes)
-    def client_writes_and_all_goes_well(self, node_id: str) -> None:
+    def client_writes_without_faults(self, node_id: str) -> None:
         self.client_writes(node_id)
-        self.all_goes_well()
+        self.run_without_faults()
 
     @rule(node_id=nodes)
     def client_reads(self, node_id: str) -> None:
-        """Sees at least what anybody had applied when it asked."""
+        """Read through a node. The result must include everything that any node had applied when the read started."""
         seen_count, node = len(self.words), self.node(node_id)
 
         def confirmed(error: object) -> None:
-            assert error is not None or len(node.words.words) >= seen_count, "a linearizable read went back"
+            assert error is not None or len(node.words.words) >= seen_count, "a linearizable read returned old data"
 
         self.cluster.read(node_id, confirmed)
 
@@ -190,23 +192,23 @@ class RaftMachine(RuleBasedStateMachine):
 
     @precondition(lambda self: self.leaders)
     @rule(pick=picks, target_id=nodes)
-    def leader_hands_over(self, pick: int, target_id: str) -> None:
+    def leader_transfers_leadership(self, pick: int, target_id: str) -> None:
         leader = self.leaders[pick % len(self.leaders)]
         leader.replica.transfer(target_id, self.cluster.now)
         leader.work()
 
-    # --- what must hold --------------------------------------------------------------------------------------------
+    # --- invariants --------------------------------------------------------------------------------------------
 
     @invariant()
     def election_safety(self) -> None:
-        """Section 5.2: at most one leader a term."""
+        """Check section 5.2: there is at most one leader per term."""
         for leader in self.leaders:
             term = leader.replica.machine.current_term
             assert self.leader_of_term.setdefault(term, leader.node_id) == leader.node_id, f"two leaders of term {term}"
 
     @invariant()
     def log_matching(self) -> None:
-        """Section 5.3: entries of one index and term are the same, and so is all before them. Leaders only append."""
+        """Check section 5.3: entries with the same index and term are equal, and so are all entries before them."""
         for node in self.cluster.nodes.values():
             log = node.log
             if log.last_index < log.first_index:
@@ -218,12 +220,14 @@ class RaftMachine(RuleBasedStateMachine):
 
     @invariant()
     def committed_entries_stay(self) -> None:
-        """Sections 5.4 and 5.4.3: what is committed is in the log of each later leader, and the same everywhere."""
+        """Check sections 5.4 and 5.4.3: committed entries are in the logs of all later leaders and are equal on all
+        servers.
+        """
         for node in self.cluster.nodes.values():
             commit_index = node.replica.commit_index
-            boot = (node.node_id, node.boot)
-            assert commit_index >= self.commit_indexes.get(boot, 0), "the commit index never goes back"
-            self.commit_indexes[boot] = commit_index
+            incarnation = (node.node_id, node.incarnation)
+            assert commit_index >= self.commit_indexes.get(incarnation, 0), "the commit index never goes back"
+            self.commit_indexes[incarnation] = commit_index
             for index in range(node.log.first_index, commit_index + 1):
                 term = node.log.term_at(index)
                 assert term is not None
@@ -231,11 +235,13 @@ class RaftMachine(RuleBasedStateMachine):
         newest = max(self.leaders, key=lambda node: node.replica.machine.current_term, default=None)
         if newest is not None and newest.replica.machine.current_term >= max(self.leader_of_term, default=0):
             for index, term in self.committed.items():
-                assert newest.log.term_at(index) == term or index < newest.log.first_index, f"{index} is gone"
+                assert newest.log.term_at(index) == term or index < newest.log.first_index, (
+                    f"committed entry {index} is missing"
+                )
 
     @invariant()
     def state_machine_safety(self) -> None:
-        """Section 5.4.3: all apply the same in the same order, each write once."""
+        """Check section 5.4.3: all servers apply the same writes in the same order, and each write once."""
         for node in self.cluster.nodes.values():
             words = node.words.words
             assert words == self.words[: len(words)] or words[: len(self.words)] == self.words
@@ -244,11 +250,11 @@ class RaftMachine(RuleBasedStateMachine):
         assert len(set(self.words)) == len(self.words), "a write was applied twice"
 
     @invariant()
-    def nobody_talks_nonsense(self) -> None:
+    def no_message_is_refused(self) -> None:
         assert not self.cluster.refusals
 
     @invariant()
-    def outcomes_can_be_told(self) -> None:
+    def sessions_can_be_encoded(self) -> None:
         for node in self.cluster.nodes.values():
             msgspec.msgpack.encode(node.replica.sessions.to_data())
 

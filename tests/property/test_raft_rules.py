@@ -1,4 +1,4 @@
-"""Rules of Raft for any input: changes of members, sessions, messages, and machines that are told nonsense."""
+"""Rules of Raft for random input: membership changes, sessions, messages, and machines with invalid input."""
 
 from __future__ import annotations
 
@@ -14,10 +14,10 @@ from nacos_core._core import Log, LogError
 from nacos_core.raft import messages
 from nacos_core.raft.configuration import (
     AddMember,
-    ChangeRefused,
     Configuration,
     EnrolMember,
     Member,
+    MetadataChangeError,
     MoveMember,
     PromoteMember,
     RemoveMember,
@@ -46,38 +46,40 @@ def majorities(configuration: Configuration) -> list[set[str]]:
 
 
 @given(st.lists(changes, max_size=12))
-def test_any_majorities_before_and_after_a_change_have_a_server_in_common(wanted: list[Any]) -> None:
-    """Section 4.1 of the thesis: it follows from moving one vote at most."""
+def test_majorities_before_and_after_change_overlap(wanted: list[Any]) -> None:
+    """See section 4.1 of Ongaro's thesis. This holds because a change moves at most one vote."""
     configuration = Configuration.make("c", [Member("a", "a:1", 2), Member("b", "b:1", 2), Member("c", "c:1", 2)])
     for change in wanted:
         try:
             after = configuration.changed(change)
-        except ChangeRefused:
+        except MetadataChangeError:
             continue
         assert len(set(after.voters) ^ set(configuration.voters)) <= 1
         assert after.voters
         assert all(old & new for old in majorities(configuration) for new in majorities(after))
-        assert len(set(after.node_ids)) == len(after.members), "an id stands for one member"
-        assert len({member.address for member in after.members}) == len(after.members), "and so does an address"
+        assert len(set(after.node_ids)) == len(after.members), "each id belongs to one member"
+        assert len({member.address for member in after.members}) == len(after.members), (
+            "each address belongs to one member"
+        )
         assert after.cluster_id == "c"
         configuration = after
 
 
-class Twin:
-    """Sessions, too simple to be wrong: it remembers everything for ever."""
+class SessionModel:
+    """A simple model of sessions that never forgets a request."""
 
     def __init__(self) -> None:
         self.applied: set[Request] = set()
-        self.given_up: dict[tuple[str, int], int] = {}
-        self.newest_boot: dict[str, int] = {}
+        self.oldest_open: dict[tuple[str, int], int] = {}
+        self.newest_incarnation: dict[str, int] = {}
 
     def begin(self, request: Request) -> bool:
-        origin, boot, sequence, oldest_open = request
-        if boot < self.newest_boot.get(origin, 0):
+        origin, incarnation, sequence, oldest_open = msgspec.structs.astuple(request)
+        if incarnation < self.newest_incarnation.get(origin, 0):
             return False
-        self.newest_boot[origin] = boot
-        bound = self.given_up[origin, boot] = max(oldest_open, self.given_up.get((origin, boot), 0))
-        known = request._replace(oldest_open=0)
+        self.newest_incarnation[origin] = incarnation
+        bound = self.oldest_open[origin, incarnation] = max(oldest_open, self.oldest_open.get((origin, incarnation), 0))
+        known = msgspec.structs.replace(request, oldest_open=0)
         is_new = sequence >= bound and known not in self.applied
         self.applied.add(known)
         return is_new
@@ -87,17 +89,17 @@ requests = st.builds(Request, names, st.integers(1, 3), st.integers(1, 8), st.in
 
 
 @given(st.lists(requests, max_size=40), st.integers(0, 40))
-def test_sessions_decide_as_if_they_forgot_nothing(history: list[Request], cut: int) -> None:
-    sessions, twin = Sessions(), Twin()
+def test_sessions_decide_like_model_that_forgets_nothing(history: list[Request], snapshot_at: int) -> None:
+    sessions, model = Sessions(), SessionModel()
     for at, request in enumerate(history):
-        if at == cut:  # through a snapshot
+        if at == snapshot_at:  # restore a snapshot
             data = msgspec.msgpack.encode(sessions.to_data())
             sessions = Sessions.from_data(msgspec.msgpack.decode(data, type=dict[str, tuple[int, int, dict[int, Any]]]))
         is_new = sessions.begin(request) is Verdict.APPLY
-        assert is_new == twin.begin(request)
+        assert is_new == model.begin(request)
         if is_new:
             sessions.remember(request, at)
-            assert sessions.results(request.origin_id, request.boot)[request.sequence] == at
+            assert sessions.results(request.origin_id, request.incarnation)[request.sequence] == at
 
 
 numbers = st.integers(0, 6) | st.integers(0, 2**62)
@@ -108,7 +110,7 @@ blobs = st.binary(max_size=20)
 
 @st.composite
 def packed(draw: st.DrawFn) -> bytes:
-    """Entries as a leader sends them, of terms that rise."""
+    """Return packed entries with increasing terms, as a leader sends them."""
     log = Log.in_memory()
     for term in sorted(draw(st.lists(st.integers(1, 6), max_size=4))):
         log.append(term, [draw(blobs)])
@@ -144,35 +146,35 @@ DECODER = msgspec.msgpack.Decoder(messages.ReplicaMessage)
 
 
 @given(all_messages(numbers) | forwards)
-def test_messages_are_read_as_they_were_written(message: messages.ReplicaMessage) -> None:
+def test_messages_round_trip(message: messages.ReplicaMessage) -> None:
     assert DECODER.decode(msgspec.msgpack.encode(message)) == message
 
 
 @given(st.binary(max_size=60), all_messages(numbers), st.integers(0, 100), st.integers(0, 255))
-def test_other_bytes_are_refused(noise: bytes, message: messages.Message, at: int, byte: int) -> None:
+def test_invalid_message_bytes_are_refused(noise: bytes, message: messages.Message, at: int, byte: int) -> None:
     encoded = bytearray(msgspec.msgpack.encode(message))
     encoded[at % len(encoded)] = byte
     for data in (noise, bytes(encoded), bytes(encoded[: at % len(encoded)])):
         try:
             decoded = DECODER.decode(data)
-        except (msgspec.DecodeError, UnicodeDecodeError):  # all that peers/frames.py expects, and less
+        except (msgspec.DecodeError, UnicodeDecodeError):  # peers/frames.py handles these errors
             continue
         assert DECODER.decode(msgspec.msgpack.encode(decoded)) == decoded
 
 
 @pytest.mark.parametrize("number", [-1, 2**62 + 1])
-def test_numbers_stay_in_the_range_of_the_log(number: int) -> None:
+def test_numbers_outside_log_range_are_refused(number: int) -> None:
     with pytest.raises(msgspec.DecodeError):
         DECODER.decode(msgspec.msgpack.encode(["beat", number, 0, 0]))
 
 
 def makers() -> list[Any]:
-    everybody = ("a", "b", "c")
+    all_nodes = ("a", "b", "c")
     return [
-        lambda: a_server(*everybody, terms=[1, 2, 3]),
+        lambda: a_server(*all_nodes, terms=[1, 2, 3]),
         lambda: a_server("a", is_empty=True),
-        lambda: a_follower("a", of="b", members=everybody, terms=[1, 2, 3], term=4),
-        lambda: a_leader(*everybody, learners=["d"], terms=[1, 2, 3]),
+        lambda: a_follower("a", of="b", members=all_nodes, terms=[1, 2, 3], term=4),
+        lambda: a_leader(*all_nodes, learners=["d"], terms=[1, 2, 3]),
     ]
 
 
@@ -185,10 +187,14 @@ def a_leader_of_three() -> Any:
 
 @example(a_leader_of_three, [("b", messages.AppendEntries(5, 0, 0, 0, 0, b"\x00"))], False)
 @given(st.sampled_from(makers()), st.lists(received, min_size=1, max_size=8), st.booleans())
-def test_a_machine_that_is_told_nonsense_stays_in_order(make: Any, told: list[tuple[str, Any]], is_timed: bool) -> None:
-    """Any valid message of any term: it is taken, or refused with ValueError or LogError and changes no entry."""
+def test_machine_stays_consistent_after_random_messages(
+    make: Any, received_messages: list[tuple[str, Any]], is_timed: bool
+) -> None:
+    """Send valid messages with random terms. Each is accepted, or refused with ValueError or LogError without changing
+    entries.
+    """
     server = make()
-    for sender, message in told:
+    for sender, message in received_messages:
         state, log = server.state, server.log
         before = (log.last_index, log.last_term, state.commit_index, state.configurations, log.term, log.vote)
         server.now += 0.01
@@ -197,8 +203,8 @@ def test_a_machine_that_is_told_nonsense_stays_in_order(make: Any, told: list[tu
         except (ValueError, LogError):
             after = (log.last_index, log.last_term, state.commit_index, state.configurations)
             assert after == before[:4]
-        assert log.term >= before[4], "a term never goes back"
-        assert log.term > before[4] or before[5] in ("", log.vote), "nor is a vote changed"
+        assert log.term >= before[4], "a term never decreases"
+        assert log.term > before[4] or before[5] in ("", log.vote), "a vote never changes within a term"
         assert before[2] <= state.commit_index <= max(log.last_index, before[2])
         assert (server.machine.leading is not None) == (state.role is Role.LEADER)
     if is_timed:

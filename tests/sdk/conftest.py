@@ -1,4 +1,4 @@
-"""Fixtures for the tests with real client libraries: the server, and client programs that end with their test class."""
+"""Fixtures for the tests with real SDKs: the server, and client programs that stop after their test class."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from support.node_process import NodeProcess  # noqa: E402
 
 MISSING = pytest.StashKey[dict[str, str]]()
 Start = Callable[..., Client]
-"""Takes what the program is to have in its environment beside the usual."""
+"""Starts a client; keyword arguments are added to its environment."""
 
 
 def pytest_configure(config: pytest.Config) -> None:
@@ -27,8 +27,8 @@ def pytest_terminal_summary(terminalreporter: pytest.TerminalReporter, config: p
         terminalreporter.line(why)
 
 
-def not_tested(config: pytest.Config, what: str, why: str) -> None:
-    """Skips, and says so at the end of the run where nobody overlooks it; in continuous integration it is a failure."""
+def report_missing(config: pytest.Config, what: str, why: str) -> None:
+    """Skip a test and list it in the summary of the run. In continuous integration, fail instead."""
     if os.environ.get("CI", "").lower() == "true":
         pytest.fail(f"{what}: {why}")
     config.stash[MISSING][what] = why
@@ -37,12 +37,12 @@ def not_tested(config: pytest.Config, what: str, why: str) -> None:
 
 @pytest.fixture(scope="session")
 def server(tmp_path_factory: pytest.TempPathFactory) -> Iterator[str]:
-    """Address of one server that all tests share."""
+    """Return the address of the server that all tests share."""
     external = os.environ.get("NACOS_TEST_SERVER")
     if external:
         yield external
         return
-    node = NodeProcess(tmp_path_factory.mktemp("node"))
+    node = NodeProcess(tmp_path_factory.mktemp("node"), "--threads", "4")
     try:
         node.start()
         yield node.address
@@ -52,10 +52,12 @@ def server(tmp_path_factory: pytest.TempPathFactory) -> Iterator[str]:
 
 @pytest.fixture(scope="module")
 def own_node(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory) -> Iterator[NodeProcess]:
-    """A node of the module's own, to kill and restart."""
+    """Start a node for one module, which may kill and restart it."""
     if os.environ.get("NACOS_TEST_SERVER"):
-        not_tested(request.config, "kill and restart", "NACOS_TEST_SERVER names a server that is not ours to kill")
-    node = NodeProcess(tmp_path_factory.mktemp("own-node"))
+        report_missing(
+            request.config, "kill and restart", "NACOS_TEST_SERVER is an external server, which the tests must not kill"
+        )
+    node = NodeProcess(tmp_path_factory.mktemp("own-node"), "--threads", "4")
     try:
         node.start()
         yield node
@@ -65,12 +67,12 @@ def own_node(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFa
 
 @pytest.fixture(scope="session")
 def command_of(request: pytest.FixtureRequest) -> Callable[[ClientKind], list[str]]:
-    """Finds or builds the client program of a kind; skips loudly where its toolchain is missing."""
+    """Return a function that finds or builds the client program of a kind. It skips the test if a tool is missing."""
 
     def find(kind: ClientKind) -> list[str]:
         missing = kind.missing_tools()
         if missing:
-            not_tested(request.config, f"client {kind.name}", f"not on PATH: {', '.join(missing)}")
+            report_missing(request.config, f"client {kind.name}", f"not on PATH: {', '.join(missing)}")
         return kind.build()
 
     return find
@@ -85,7 +87,7 @@ def command(request: pytest.FixtureRequest, command_of: Callable[[ClientKind], l
 def start(
     request: pytest.FixtureRequest, command: list[str], server: str, tmp_path_factory: pytest.TempPathFactory
 ) -> Iterator[Start]:
-    """Starts one more client of the class's kind at the shared server; `wait_ready` before it is used."""
+    """Return a function that starts a client of the kind of the class. Call `wait_ready` before using the client."""
     clients: list[Client] = []
 
     def start_one(**environment: str) -> Client:
@@ -100,7 +102,7 @@ def start(
 
 @pytest.fixture(scope="class")
 def pair(start: Start) -> tuple[Client, Client]:
-    """Two clients, started side by side."""
+    """Start two clients at the same time."""
     clients = start(), start()
     for client in clients:
         client.wait_ready()
@@ -109,11 +111,11 @@ def pair(start: Start) -> tuple[Client, Client]:
 
 @pytest.fixture(scope="class")
 def alice(pair: tuple[Client, Client]) -> Client:
-    """The one that registers and publishes."""
+    """Return the client that registers and publishes."""
     return pair[0]
 
 
 @pytest.fixture(scope="class")
 def bob(pair: tuple[Client, Client]) -> Client:
-    """The one that subscribes and listens."""
+    """Return the client that subscribes and listens."""
     return pair[1]

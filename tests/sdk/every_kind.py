@@ -1,4 +1,4 @@
-"""All client libraries that are tested, those that recover soonest first."""
+"""All tested SDKs, sorted by the time that they need to recover from a server failure."""
 
 from __future__ import annotations
 
@@ -24,5 +24,5 @@ KINDS: list[ClientKind] = sorted(
         test_python.TestPython3.kind,
         test_rust.TestRust.kind,
     ],
-    key=lambda kind: kind.recovers.seconds,
+    key=lambda kind: kind.recovery_time.seconds,
 )

@@ -1,39 +1,40 @@
-"""Drives the real client libraries: one small program a language, spoken to in lines of JSON.
+"""Runs real SDKs: one small client program per SDK, controlled with lines of JSON.
 
-A client program is started as `program host:port folder`; it keeps its logs and caches in that folder, nowhere else.
-It prints `{"event": "ready"}` when its naming and configuration clients stand. Then it reads one command a line from
-its standard input and answers each by one line on its standard output; commands may be answered in any order:
+A client program is started as `program host:port folder` and stores its logs and caches only in that folder. It prints
+`{"event": "ready"}` when its naming and configuration clients are connected. Then it reads one command per line from
+standard input and replies to each with one line on standard output, in any order:
 
     {"id": 7, "op": "register", "service": "s", "group": "g", "instance": {...}}
-    {"id": 7, "ok": true, "result": true}         or         {"id": 7, "ok": false, "error": "what the library said"}
+    {"id": 7, "ok": true, "result": true}         or         {"id": 7, "ok": false, "error": "message of the SDK"}
 
-It ends when its standard input ends. Nothing else may be printed on standard output; what it wrote to standard error
-is shown on failures. An instance is always whole, in both directions: `{"ip", "port", "weight", "healthy", "enabled",
-"ephemeral", "cluster", "metadata"}`.
+It ends when its standard input ends. Standard output is only for replies and events; the harness shows standard error
+if a test fails. Instances always have all fields: `{"ip", "port", "weight", "healthy", "enabled", "ephemeral",
+"cluster", "metadata"}`.
 
-Go's, Java's and Node's log in as `CLIENT_USERNAME` with `CLIENT_PASSWORD` and work in `CLIENT_NAMESPACE`, if these are
-in their environment.
+The programs for Go, Java and Node.js log in with `CLIENT_USERNAME` and `CLIENT_PASSWORD` and use the namespace
+`CLIENT_NAMESPACE`, if these environment variables are set. All except Java 1.x use TLS with a certificate of their own
+if `CLIENT_TLS` names a folder with `ca.pem`, `client.pem` and `client-key.pem`.
 
 | op | fields | result |
 |---|---|---|
-| register | service, group, instance | true, or false if the library reports failure |
+| register | service, group, instance | true, or false if the SDK reports a failure |
 | batch_register | service, group, instances | the same |
-| update | service, group, instance | the same; by registering it again if the library has no call for it |
+| update | service, group, instance | the same; registers again if the SDK has no function for updates |
 | deregister | service, group, instance | the same |
 | batch_deregister | service, group, instances | the same |
-| instances | service, group | all that the library lists, by a call to the server if it leaves the choice |
-| select_healthy | service, group | the healthy ones, by the library's own selection if it has one |
-| of_cluster | service, group, cluster | all of that cluster that the library lists |
-| select_one | service, group | a healthy one, chosen by the library |
+| instances | service, group | all listed instances, from the server and not from a cache if the SDK has a choice |
+| select_healthy | service, group | the healthy instances, selected by the SDK if it can |
+| of_cluster | service, group, cluster | all listed instances of the cluster |
+| select_one | service, group | a healthy instance, chosen by the SDK |
 | services | group, page, page_size | {"count": n, "names": [...]} |
 | subscribe | service, group | true; then `{"event": "instances", "service", "group", "instances"}` for every change |
 | unsubscribe | service, group | true |
-| server_is_up | | whether the library says so |
+| server_is_up | | whether the SDK reports that the server is available |
 | publish | data_id, group, content | true or false |
 | publish_as | data_id, group, content, type | the same |
 | publish_beta | data_id, group, content, ips | the same |
-| publish_cas | data_id, group, content, md5 | the same; false (or an error) when the md5 is not the stored one |
-| get | data_id, group | the content, or null where there is none |
+| publish_cas | data_id, group, content, md5 | the same; false (or an error) if the stored content has another MD5 |
+| get | data_id, group | the content, or null if there is none |
 | remove | data_id, group | true or false |
 | listen | data_id, group | true; then `{"event": "config", "data_id", "group", "content"}`, content null when removed |
 | get_and_listen | data_id, group | the content, or null; then as for listen |
@@ -42,8 +43,8 @@ in their environment.
 | watch_services | pattern, group | keys of services; then `{"event": "watch", "name", "group", "change"}` for each |
 | watch_configs | pattern, group | keys of configurations, `data_id+group+namespace`; then the same |
 | unwatch_services, unwatch_configs | pattern, group | true |
-| lock | key, held_ms | whether it was free |
-| unlock | key | whether it was held |
+| lock | key, held_ms | whether the lock was free |
+| unlock | key | whether the lock was held |
 """
 
 from __future__ import annotations
@@ -62,28 +63,33 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
+from support.processor_waits import ProcessorWaits
+
 if TYPE_CHECKING:
-    from collections.abc import Callable, Mapping
+    from collections.abc import Callable, Iterator, Mapping
 
 HERE = Path(__file__).parent
 GROUP = "DEFAULT_GROUP"
-HEAR_WITHIN_S = 2.0
-CALL_WITHIN_S = 20.0
-START_WITHIN_S = 60.0
+NOTIFY_TIMEOUT_S = 2.0
+CALL_TIMEOUT_S = 20.0
+START_TIMEOUT_S = 60.0
+RECHECK_S = 0.2
 PAUSE_S = 0.3
-"""Between two changes of one configuration: the Go library drops one that comes while it handles the one before."""
+"""Pause between two changes of a configuration: the Go SDK drops a change while it handles the previous one."""
+
+WAITS = ProcessorWaits()
 
 Instance = dict[str, Any]
 Event = dict[str, Any]
 
 
 class ClientError(Exception):
-    """The library raised or reported an error; the text is its own."""
+    """The SDK raised or reported an error; the message is that of the SDK."""
 
 
 @dataclass(frozen=True)
 class Allowance:
-    """A wait longer than the usual one, which the client library itself causes."""
+    """A longer timeout than usual, with the reason in the SDK."""
 
     seconds: float
     reason: str
@@ -91,32 +97,33 @@ class Allowance:
 
 @dataclass(frozen=True)
 class ClientKind:
-    """One released client library and what can be asked of it."""
+    """A released SDK and its capabilities."""
 
     name: str
-    """Shown in test names, for example `python-3`."""
+    """Name in test ids, for example `python-3`."""
     toolchain: tuple[str, ...]
-    """Commands that have to be on PATH to build and run the program."""
+    """Commands that must be on PATH to build and run the client program."""
     build: Callable[[], list[str]]
-    """Builds the client program, or finds it built, and returns its command line."""
+    """Builds the client program if necessary and returns its command line."""
     lacks: Mapping[str, str] = field(default_factory=dict)
-    """Operation → why this library cannot do it. Operations are those of the table above and `persistent`;
-    `underscores` in a cluster's name; to be told of a list that became empty (`hears_empty`), of the first content of a
-    configuration that was absent (`hears_creation`), of a removed configuration (`hears_removal`)."""
-    listens_after: Allowance = Allowance(0.5, "")
-    """From the library's answer to `listen` to the moment when the server surely knows of the listener."""
-    leaves_after: Allowance = Allowance(0.5, "")
-    """From the library's answer to `unsubscribe`, `unlisten` or `unwatch` to the moment when it tells nothing more."""
-    vanishes: Allowance = Allowance(3.0, "")
-    """From the kill of a client to the moment when subscribers are told."""
-    recovers: Allowance = Allowance(20.0, "")
-    """From the server's return to the moment when everything is as it was."""
+    """Unsupported operation → reason. Operations are those of the table above and these: `persistent` instances;
+    `underscores` in cluster names; `empty_notifications` of an empty instance list; `creation_notifications` of the
+    first content of an absent configuration; `removal_notifications` of a removed configuration.
+    """
+    listen_delay: Allowance = Allowance(0.5, "")
+    """Time from the reply to `listen` until the server has certainly registered the listener."""
+    unlisten_delay: Allowance = Allowance(0.5, "")
+    """Time from the reply to `unsubscribe`, `unlisten` or `unwatch` until no more events arrive."""
+    removal_delay: Allowance = Allowance(3.0, "")
+    """Time from the kill of a client until subscribers are notified."""
+    recovery_time: Allowance = Allowance(20.0, "")
+    """Time from the restart of the server until all registrations and listeners are restored."""
     victim_metadata: Mapping[str, str] = field(default_factory=dict)
-    """Metadata of the instance whose client is killed: shorter times than usual, if the library sends heart-beats."""
+    """Metadata for the instance of a client that a test kills: shorter timeouts, if the SDK sends beats."""
 
     @property
-    def beats(self) -> bool:
-        """Its instances live by heart-beats, which also heal one that was registered as unhealthy."""
+    def sends_beats(self) -> bool:
+        """Whether the SDK sends beats, which also make an instance healthy that was registered as unhealthy."""
         return bool(self.victim_metadata)
 
     def missing_tools(self) -> list[str]:
@@ -124,7 +131,7 @@ class ClientKind:
 
 
 def instance(port: int, **changes: Any) -> Instance:
-    """An instance with every field said; 127.0.0.1 as its address."""
+    """Build an instance with all fields and the address 127.0.0.1."""
     whole: Instance = {
         "ip": "127.0.0.1",
         "port": port,
@@ -166,6 +173,7 @@ class Client:
         self._started = time.monotonic()
         self._folder = folder
         folder.mkdir(parents=True, exist_ok=True)
+        WAITS.record()
         with (folder / "stderr").open("wb") as stderr:
             self._process = subprocess.Popen(
                 [*command, server, str(folder)],
@@ -179,8 +187,8 @@ class Client:
         self._reader.start()
 
     def wait_ready(self) -> Client:
-        """Returns the client itself when its program has said that it is ready."""
-        self.wait_event(lambda event: event["event"] == "ready", self._started, START_WITHIN_S)
+        """Wait until the program is ready and return the client."""
+        self.wait_event(lambda event: event["event"] == "ready", self._started, START_TIMEOUT_S)
         return self
 
     def _read(self) -> None:
@@ -202,7 +210,8 @@ class Client:
             self._changed.notify_all()
 
     def send(self, op: str, **fields: Any) -> int:
-        """Gives a command without waiting for its answer: `answer` of the number returned waits."""
+        """Send a command without waiting, and return its id; `answer` waits for the reply."""
+        WAITS.record()
         self._next_id += 1
         line = json.dumps({"id": self._next_id, "op": op, **fields}) + "\n"
         assert self._process.stdin is not None
@@ -213,7 +222,7 @@ class Client:
             raise ClientError(f"the program has ended: {self.describe()}") from error
         return self._next_id
 
-    def answer(self, number: int, within_s: float = CALL_WITHIN_S) -> Any:
+    def answer(self, number: int, within_s: float = CALL_TIMEOUT_S) -> Any:
         with self._changed:
             self._changed.wait_for(lambda: number in self._replies or self._ended, within_s)
             reply = self._replies.pop(number, None)
@@ -227,25 +236,35 @@ class Client:
         return self.answer(self.send(op, **fields))
 
     def wait_event(self, matches: Callable[[Event], bool], since: float, within_s: float) -> float:
-        """When (monotonic) the first matching event came, at `since` or up to `within_s` later; else AssertionError."""
-        deadline = since + within_s
+        """Return the time (monotonic) of the first matching event from `since` to `within_s` seconds later.
+
+        The time in which the programs waited for a processor does not count. Raise AssertionError if there is no event.
+        """
+        WAITS.record()
+
+        def is_late(at: float) -> bool:
+            return at - since > within_s and at - since > within_s + WAITS.delay_s(since)
+
         seen = 0
         with self._changed:
             while True:
                 while seen < len(self._events):
                     received, event = self._events[seen]
                     seen += 1
-                    if since <= received <= deadline and matches(event):
+                    if since <= received and matches(event) and not is_late(received):
                         return received
-                rest_s = deadline - time.monotonic()
-                if rest_s <= 0 or (self._ended and seen == len(self._events)):
+                now = time.monotonic()
+                if is_late(now) or self._ended:
                     break
-                self._changed.wait(rest_s)
-            told = [f"{received - since:+.3f} s: {event}" for received, event in self._events[-8:]]
-        raise AssertionError(f"not heard within {within_s} s; last events: {told}; {self.describe()}")
+                self._changed.wait(max(RECHECK_S, since + within_s - now))
+            received_events = [f"{received - since:+.3f} s: {event}" for received, event in self._events[-8:]]
+        raise AssertionError(
+            f"no matching event within {within_s} s, apart from {WAITS.delay_s(since):.1f} s without a free processor; "
+            f"last events: {received_events}; {self.describe()}"
+        )
 
     def events(self, kind: str, since: float) -> list[Event]:
-        """What it was told of that kind from then on."""
+        """Return the events of this kind since `since`."""
         with self._changed:
             return [event for received, event in self._events if received >= since and event["event"] == kind]
 
@@ -254,12 +273,12 @@ class Client:
         return f"{self.kind.name}, exit code {self._process.poll()}, standard error ends: {errors!r}"
 
     def kill(self) -> None:
-        """SIGKILL: the program can say good-bye to nobody."""
+        """Kill the program with SIGKILL, so that it cannot deregister anything."""
         self._process.kill()
         self._reap()
 
     def close(self) -> None:
-        """Ends the program in its own way, or by force after 5 s."""
+        """End the program by closing its standard input; kill it after 5 s."""
         assert self._process.stdin is not None
         with contextlib.suppress(BrokenPipeError):
             self._process.stdin.close()
@@ -343,7 +362,7 @@ class Client:
         return self.call("unlisten", data_id=data_id, group=group)
 
     def watch(self, what: str, pattern: str, group: str = GROUP) -> PatternWatch:
-        """``what``: services or configs."""
+        """Watch a pattern; `what` is services or configs."""
         keys = self.call(f"watch_{what}", pattern=pattern, group=group)
         return PatternWatch(self, sorted(keys))
 
@@ -359,14 +378,14 @@ class Client:
 
 @dataclass(frozen=True)
 class Subscription:
-    """What a client was told of one service."""
+    """Events of a client about one service."""
 
     client: Client
     service: str
     group: str
 
-    def hears(self, wanted: list[int], since: float, within_s: float = HEAR_WITHIN_S) -> float:
-        """Waits for a list with exactly these ports, told in time after `since`; returns how many seconds it took."""
+    def wait_for(self, wanted: list[int], since: float, within_s: float = NOTIFY_TIMEOUT_S) -> float:
+        """Wait for a list with exactly these ports within `within_s` seconds of `since`; return the seconds it took."""
 
         def matches(event: Event) -> bool:
             mine = event["event"] == "instances" and (event["service"], event["group"]) == (self.service, self.group)
@@ -377,14 +396,14 @@ class Subscription:
 
 @dataclass(frozen=True)
 class PatternWatch:
-    """What a client was told of what is like a pattern."""
+    """Events of a client about a pattern."""
 
     client: Client
     keys: list[str]
-    """What there was when it began."""
+    """Matching keys at the start of the watch."""
 
-    def hears(self, change: str, name: str, since: float, within_s: float = HEAR_WITHIN_S) -> float:
-        """Waits until it is told of this change, in time after `since`; returns how many seconds it took."""
+    def wait_for(self, change: str, name: str, since: float, within_s: float = NOTIFY_TIMEOUT_S) -> float:
+        """Wait for this change within `within_s` seconds of `since`; return the seconds it took."""
 
         def matches(event: Event) -> bool:
             return event["event"] == "watch" and (event["name"], event["change"]) == (name, change)
@@ -394,14 +413,14 @@ class PatternWatch:
 
 @dataclass(frozen=True)
 class Listener:
-    """What a client was told of one configuration."""
+    """Events of a client about one configuration."""
 
     client: Client
     data_id: str
     group: str
 
-    def hears(self, content: str | None, since: float, within_s: float = HEAR_WITHIN_S) -> float:
-        """Waits for this content, told in time after `since`; returns how many seconds it took."""
+    def wait_for(self, content: str | None, since: float, within_s: float = NOTIFY_TIMEOUT_S) -> float:
+        """Wait for this content within `within_s` seconds of `since`; return the seconds it took."""
 
         def matches(event: Event) -> bool:
             mine = event["event"] == "config" and (event["data_id"], event["group"]) == (self.data_id, self.group)
@@ -411,7 +430,7 @@ class Listener:
 
 
 def client_environment(folder: Path) -> dict[str, str]:
-    """The caller's environment without proxies and Python settings, and with `folder` for a home."""
+    """Return the environment without proxies and settings of Python, Java and Node.js, and with `folder` as home."""
     dropped = ("PYTHONPATH", "PYTHONHOME", "VIRTUAL_ENV", "NODE_OPTIONS", "JAVA_TOOL_OPTIONS")
     kept = {
         name: value
@@ -421,15 +440,22 @@ def client_environment(folder: Path) -> dict[str, str]:
     return kept | {"HOME": str(folder), "TMPDIR": str(folder), "NO_PROXY": "127.0.0.1,localhost,::1"}
 
 
-def built(folder: Path, sources: list[Path], build: Callable[[], None]) -> None:
-    """Calls `build` unless it succeeded before with the same contents of `sources`; the note of that is in `folder`."""
+def build_if_changed(folder: Path, sources: list[Path], build: Callable[[], None]) -> None:
+    """Call `build` unless it has succeeded with the same `sources`; their digest is stored in `folder`."""
+    with locked(folder):
+        _build_locked(folder, sources, build)
+
+
+@contextlib.contextmanager
+def locked(folder: Path) -> Iterator[None]:
+    """Let only one process build in a folder: several pytest workers may need the same program."""
     folder.parent.mkdir(parents=True, exist_ok=True)
     with folder.with_name(f"{folder.name}.lock").open("w") as lock:
-        fcntl.flock(lock, fcntl.LOCK_EX)  # other workers of pytest want it, too
-        _build_once(folder, sources, build)
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        yield
 
 
-def _build_once(folder: Path, sources: list[Path], build: Callable[[], None]) -> None:
+def _build_locked(folder: Path, sources: list[Path], build: Callable[[], None]) -> None:
     digest = hashlib.sha256()
     for source in sources:
         digest.update(source.name.encode() + b"\0" + source.read_bytes() + b"\0")
@@ -442,8 +468,8 @@ def _build_once(folder: Path, sources: list[Path], build: Callable[[], None]) ->
     note.write_text(digest.hexdigest())
 
 
-def run(command: list[str], folder: Path, **environment: str) -> None:
-    """A build step; its whole output is in the error if it fails."""
+def run(command: list[str], folder: Path, *, within_s: float = 480, **environment: str) -> None:
+    """Run a build step; raise an error with its output if it fails."""
     done = subprocess.run(
         command,
         cwd=folder,
@@ -451,7 +477,7 @@ def run(command: list[str], folder: Path, **environment: str) -> None:
         stdin=subprocess.DEVNULL,
         stdout=subprocess.PIPE,
         stderr=subprocess.STDOUT,
-        timeout=480,
+        timeout=within_s,
         check=False,
     )
     if done.returncode:

@@ -1,10 +1,10 @@
-"""Builds the Java programs: Maven resolves the libraries, javac compiles, neither is needed to run them."""
+"""Build of the Java client programs. Maven and javac are needed only for the build, not to run the programs."""
 
 from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from harness import HERE, built, run
+from harness import HERE, build_if_changed, run
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -17,26 +17,29 @@ TOOLCHAIN = ("java", "javac", "mvn")
 
 
 def build(module: str, program: str, *shared: Path) -> list[str]:
-    """The command line of a program: a class made of a module's sources and of those that modules share."""
+    """Build a program from the sources of its module and the shared sources; return its command line."""
     folder = FOLDER / module
     sources = [*shared, *sorted(folder.glob("*.java"))]
-    class_path = resolved(["--projects", module], [POM, folder / "pom.xml"], sources, folder / "target", release=11)
+    class_path = compile_sources(
+        ["--projects", module], [POM, folder / "pom.xml"], sources, folder / "target", release=11
+    )
     return ["java", *SMALL_JVM, "-classpath", class_path, program]
 
 
 def build_spring(line: str) -> list[str]:
-    """The command line of the application, on a line of Spring Boot: a profile of its project."""
+    """Build the application with a profile, which is a version of Spring Boot; return its command line."""
     target = SPRING / "target" / line
     sources = [SPRING / "Application.java"]
-    class_path = resolved(["--activate-profiles", line], [SPRING / "pom.xml"], sources, target, release=17)
+    class_path = compile_sources(["--activate-profiles", line], [SPRING / "pom.xml"], sources, target, release=17)
     return ["java", *SMALL_JVM, "-classpath", class_path, "application.Application"]
 
 
-def resolved(choice: list[str], poms: list[Path], sources: list[Path], target: Path, release: int) -> str:
-    """The class path of what the sources are compiled to for that release of Java, and of the libraries of a project.
+def compile_sources(choice: list[str], poms: list[Path], sources: list[Path], target: Path, release: int) -> str:
+    """Compile the sources for a release of Java and return the class path with all libraries.
 
-    Maven is asked only when a version or the program has changed; the program is run without it. `choice`: what it
-    is asked to resolve of the project, whose files `poms` are, the root's first."""
+    Maven runs only if one of `poms` (that of the root first) or a source has changed. `choice` are the options that
+    select a module or profile.
+    """
     root = poms[0].parent
     jars = str(target / "lib" / "*")
     classes = target / "classes"
@@ -46,5 +49,5 @@ def resolved(choice: list[str], poms: list[Path], sources: list[Path], target: P
         javac = ["javac", "--release", str(release), "-encoding", "UTF-8", "-classpath", jars, "-d", str(classes)]
         run([*javac, *map(str, sources)], root)
 
-    built(target, [*poms, *sources], resolve_and_compile)
+    build_if_changed(target, [*poms, *sources], resolve_and_compile)
     return f"{classes}:{jars}"

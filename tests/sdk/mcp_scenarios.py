@@ -1,4 +1,4 @@
-"""What clients that know of MCP servers do with them: a class of tests, beside those that all clients share."""
+"""Tests of the MCP registry, for the SDKs that support it."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any, ClassVar
 import pytest
 
 from harness import Allowance, Client, ClientError, unique
-from scenarios import eventually
+from scenarios import wait_until
 
 if TYPE_CHECKING:
     from harness import ClientKind
@@ -22,11 +22,11 @@ def specification(name: str, version: str, protocol: str = "stdio", *, latest: b
 
 
 class McpServers:
-    """To be one of the bases of a class of scenarios."""
+    """Base class for scenarios of SDKs with an MCP registry."""
 
     kind: ClassVar[ClientKind]
-    mcp_told_after: ClassVar[Allowance]
-    """How long a change may take until a subscriber is told: clients ask again and again."""
+    mcp_notify_delay: ClassVar[Allowance]
+    """Time until a subscriber is notified of a change; the SDKs poll."""
 
     @staticmethod
     def release(client: Client, server: dict[str, Any], tools: Any = None, endpoint: Any = None) -> str:
@@ -36,7 +36,7 @@ class McpServers:
     def shown(client: Client, name: str, version: str | None = None) -> dict[str, Any]:
         return dict(client.call("mcp_get", name=name, version=version))
 
-    def test_a_release_of_one_is_found_by_another(self, alice: Client, bob: Client) -> None:
+    def test_released_mcp_server_is_found_by_others(self, alice: Client, bob: Client) -> None:
         name = unique("mcp")
         tools = {"tools": [ADD], "toolsMeta": {"add": {"enabled": False}}}
         server_id = self.release(alice, specification(name, "1.0.0"), tools)
@@ -52,7 +52,7 @@ class McpServers:
         with pytest.raises(ClientError, match="not found"):
             self.shown(alice, unique("none"))
 
-    def test_an_address_is_released_with_its_server(self, alice: Client, bob: Client) -> None:
+    def test_mcp_server_is_released_with_its_address(self, alice: Client, bob: Client) -> None:
         name = unique("mcp")
         endpoint = {"type": "DIRECT", "data": {"address": "10.0.0.7", "port": "8080"}}
         server = specification(name, "1.0.0", "mcp-sse") | {"remoteServerConfig": {"exportPath": "/sse"}}
@@ -60,25 +60,25 @@ class McpServers:
         [found] = self.shown(bob, name)["backendEndpoints"]
         assert (found["address"], found["port"], found["path"]) == ("10.0.0.7", 8080, "/sse")
 
-    def test_who_subscribes_hears_of_endpoints_and_versions(self, alice: Client, bob: Client) -> None:
+    def test_mcp_subscriber_is_notified_of_endpoints_and_versions(self, alice: Client, bob: Client) -> None:
         name = unique("mcp")
         self.release(alice, specification(name, "1.0.0", "mcp-streamable"))
         assert not bob.call("mcp_subscribe", name=name, version=None).get("backendEndpoints")
 
-        def hears(version: str, ports: list[int], since: float) -> None:
+        def wait_for(version: str, ports: list[int], since: float) -> None:
             def matches(event: dict[str, Any]) -> bool:
                 server = event.get("server", {})
-                told = (server.get("name"), server.get("version"))
-                return told == (name, version) and [each["port"] for each in server["backendEndpoints"]] == ports
+                received = (server.get("name"), server.get("version"))
+                return received == (name, version) and [each["port"] for each in server["backendEndpoints"]] == ports
 
-            bob.wait_event(matches, since, self.mcp_told_after.seconds)
+            bob.wait_event(matches, since, self.mcp_notify_delay.seconds)
 
         began = time.monotonic()
         alice.call("mcp_register", name=name, address="10.0.0.7", port=7001, version="1.0.0")
-        hears("1.0.0", [7001], began)
+        wait_for("1.0.0", [7001], began)
         began = time.monotonic()
         self.release(alice, specification(name, "2.0.0", "mcp-streamable", latest=True))
-        hears("2.0.0", [], began)
+        wait_for("2.0.0", [], began)
         if "mcp_deregister" not in self.kind.lacks:
             alice.call("mcp_deregister", name=name, address="10.0.0.7", port=7001)
-            eventually(lambda: not self.shown(bob, name, "1.0.0").get("backendEndpoints"), 5, "it is taken back")
+            wait_until(lambda: not self.shown(bob, name, "1.0.0").get("backendEndpoints"), 5, "the endpoint is removed")

@@ -1,4 +1,4 @@
-"""Runs the application of `spring/`: a process that is asked over HTTP, and ends by a signal."""
+"""Runs the application in `spring/` as a process. Tests query it over HTTP and end it with a signal."""
 
 from __future__ import annotations
 
@@ -9,9 +9,9 @@ import subprocess
 from typing import TYPE_CHECKING, Any, Self
 from urllib.request import urlopen
 
-from harness import START_WITHIN_S, ClientError, client_environment
+from harness import START_TIMEOUT_S, ClientError, client_environment
 from java_build import SPRING
-from scenarios import eventually
+from scenarios import wait_until
 from support.patience import PATIENCE_S
 
 if TYPE_CHECKING:
@@ -19,24 +19,22 @@ if TYPE_CHECKING:
     from pathlib import Path
 
 FOLDERS = ("user.home", "java.io.tmpdir", "JM.LOG.PATH", "JM.SNAPSHOT.PATH")
-"""Properties that name the folders which Java and the client library write to."""
+"""Properties for the folders that Java and the SDK write to."""
 END_WITHIN_S = 15.0
 ENDED_BY_SIGTERM = 128 + signal.SIGTERM
-"""The exit code of a virtual machine that was asked to end, and did in its own way."""
+"""Exit code of a JVM that shuts down after SIGTERM."""
 
 
 class SpringApplication:
-    """One application, started with `settings` as its arguments; all that it writes stays in `folder`."""
+    """One application with `settings` as its arguments; all files that it writes are in `folder`."""
 
     def __init__(self, command: list[str], folder: Path, settings: Mapping[str, str]) -> None:
         self.port = 0
         folder.mkdir(parents=True)
         self._log = folder / "log"
         java, *program = command
-        # The client library reads the last two when its classes are loaded.
-        kept_here = [
-            f"-D{name}={folder}" for name in ("user.home", "java.io.tmpdir", "JM.LOG.PATH", "JM.SNAPSHOT.PATH")
-        ]
+        # The SDK reads the last two properties when its classes are loaded.
+        kept_here = [f"-D{name}={folder}" for name in FOLDERS]
         given = {"spring.config.location": str(SPRING / "application.yaml")} | dict(settings)
         with self._log.open("wb") as log:
             self._process = subprocess.Popen(
@@ -49,22 +47,22 @@ class SpringApplication:
             )
 
     def wait_ready(self) -> Self:
-        """Returns the application itself when it has said that it is ready, and where."""
+        """Wait until the application has printed its port, and return the application."""
 
-        def said() -> bool:
+        def has_port() -> bool:
             found = re.search(r"^ready on port (\d+)$", self.log(), re.MULTILINE)
             self.port = int(found[1]) if found else 0
-            assert self._process.poll() is None, f"it ended: {self.log()[-3000:]}"
+            assert self._process.poll() is None, f"the application ended: {self.log()[-3000:]}"
             return bool(found)
 
-        eventually(said, START_WITHIN_S, "the application is ready")
+        wait_until(has_port, START_TIMEOUT_S, "the application is ready")
         return self
 
     def log(self) -> str:
         return self._log.read_text(errors="replace")
 
     def ask(self, path: str) -> Any:
-        """The answer to a GET, from JSON; ClientError if there is none, or an error."""
+        """Return the JSON response to a GET request; raise ClientError if it fails."""
         try:
             with urlopen(f"http://127.0.0.1:{self.port}{path}", timeout=PATIENCE_S) as answer:
                 return json.loads(answer.read())
@@ -72,12 +70,12 @@ class SpringApplication:
             raise ClientError(f"{path}: {error}; the log ends: {self.log()[-3000:]}") from error
 
     def end(self) -> int:
-        """Asks it to end, as an operator does; the exit code."""
+        """End the application with SIGTERM, as an operator does, and return its exit code."""
         self._process.terminate()
         return self._process.wait(END_WITHIN_S)
 
     def close(self) -> None:
-        """Ends it whatever state it is in."""
+        """Kill the application if it is still running."""
         if self._process.poll() is None:
             self._process.kill()
         self._process.wait()

@@ -1,4 +1,4 @@
-"""Three nodes, clients of several languages each at a node of its own, and every node killed in turn."""
+"""A cluster of three nodes, each with a client of another SDK, while each node crashes once."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ import test_go
 import test_java
 import test_node
 from harness import GROUP, Client, instance, ports, unique
-from scenarios import eventually
+from scenarios import wait_until
 from support.cluster_process import ClusterProcess, ask, is_running, wait_ready
 
 if TYPE_CHECKING:
@@ -24,19 +24,20 @@ if TYPE_CHECKING:
     from support.node_process import NodeProcess
 
 PROVIDERS = {7001: test_go.TestGo.kind, 7002: test_node.TestNode.kind, 7003: test_java.V2}
-"""Libraries that register again within the grace. That of Python does so only every 30 s: whoever uses it sets
-``--distro-connection-grace-ms`` higher."""
+"""SDKs that register again within the grace period. The Python SDK does so only every 30 s, so its users need a higher
+``--distro-connection-grace-ms``.
+"""
 CONSISTENCY = "/nacos/v3/admin/core/distro/consistency"
-BACK_WITHIN_S = 40.0
-"""A client's library takes its time to find that its server is there again."""
+RECONNECT_TIMEOUT_S = 40.0
+"""SDKs need time to notice that their server is available again."""
 
 
-class Watch:
-    """Asks every node for the list of a service, all the time, and keeps what was not whole."""
+class ListMonitor:
+    """A thread that lists a service at every node all the time and records incomplete lists."""
 
     def __init__(self, cluster: ClusterProcess, service: str) -> None:
         self.broken: list[str] = []
-        self.asked_count = 0
+        self.requests_count = 0
         self._began = time.monotonic()
         self._cluster = cluster
         self._path = f"/nacos/v1/ns/instance/list?{urlencode({'serviceName': service, 'groupName': GROUP})}"
@@ -55,15 +56,15 @@ class Watch:
         while not self._is_over.wait(0.02):
             for number, node in enumerate(self._cluster.nodes):
                 answer = ask(node, "GET", self._path, within_s=2.0) if is_running(node) else None
-                if answer is not None and answer.status == 200:  # until it has loaded it says that it is starting
-                    self.asked_count += 1
+                if answer is not None and answer.status == 200:  # a node that is still loading returns another status
+                    self.requests_count += 1
                     found = ports(answer.json["hosts"])
                     if found != sorted(PROVIDERS):
                         self.broken.append(f"{time.monotonic() - self._began:.2f} s: node {number} listed {found}")
 
 
-def is_held_by_the_living(node: NodeProcess, service: str) -> bool:
-    """Every instance is published through a node that is there, in that node's present run."""
+def has_live_publishers(node: NodeProcess, service: str) -> bool:
+    """Return whether every instance is published by a running node, and not only kept from before its crash."""
     answer = ask(node, "GET", CONSISTENCY, serviceName=service, groupName=GROUP)
     if answer is None or answer.status != 200:
         return False
@@ -74,9 +75,7 @@ def is_held_by_the_living(node: NodeProcess, service: str) -> bool:
 @pytest.mark.sdk
 @pytest.mark.slow
 @pytest.mark.timeout(600)  # the client programs may have to be built
-def test_no_consumer_sees_a_live_provider_vanish_while_every_node_is_killed_in_turn(
-    command_of: Callable[[ClientKind], list[str]], tmp_path: Path
-) -> None:
+def test_crash_of_each_node_hides_no_provider(command_of: Callable[[ClientKind], list[str]], tmp_path: Path) -> None:
     commands = {port: command_of(kind) for port, kind in PROVIDERS.items()}
     service = unique("cluster")
     clients: list[Client] = []
@@ -90,22 +89,24 @@ def test_no_consumer_sees_a_live_provider_vanish_while_every_node_is_killed_in_t
             began = time.monotonic()
             subscriptions = [client.subscribe(service) for client in clients]
             for subscription in subscriptions:
-                subscription.hears(sorted(PROVIDERS), began, 10)
-            settled = time.monotonic()
-            with Watch(cluster, service) as watch:
+                subscription.wait_for(sorted(PROVIDERS), began, 10)
+            ready_at = time.monotonic()
+            with ListMonitor(cluster, service) as watch:
                 for node in cluster.nodes:
                     node.kill()
                     time.sleep(1.0)
                     node.launch()
                     wait_ready(node)
-                    eventually(
-                        lambda node=node: is_held_by_the_living(node, service), BACK_WITHIN_S, "everybody is back"
+                    wait_until(
+                        lambda node=node: has_live_publishers(node, service),
+                        RECONNECT_TIMEOUT_S,
+                        "all providers have reconnected",
                     )
-            assert watch.asked_count > 100
+            assert watch.requests_count > 100
             assert watch.broken == []
             for client in clients:
-                told = [ports(event["instances"]) for event in client.events("instances", settled)]
-                assert all(each == sorted(PROVIDERS) for each in told), f"{client.kind.name} was told {told}"
+                received = [ports(event["instances"]) for event in client.events("instances", ready_at)]
+                assert all(each == sorted(PROVIDERS) for each in received), f"{client.kind.name} received {received}"
                 assert ports(client.instances(service)) == sorted(PROVIDERS)
         finally:
             for client in clients:

@@ -1,4 +1,4 @@
-"""`nacos-sdk-go/v2`."""
+"""The Go SDK, `nacos-sdk-go/v2`."""
 
 from __future__ import annotations
 
@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING, ClassVar
 
 import pytest
 
-from harness import GROUP, HERE, Allowance, ClientKind, built, run, unique
+from harness import GROUP, HERE, Allowance, ClientKind, build_if_changed, run, unique
 from scenarios import Scenarios
 
 if TYPE_CHECKING:
@@ -17,13 +17,18 @@ PROGRAM = FOLDER / ".build" / "client"
 
 
 def build() -> list[str]:
-    """Compiles the program with the locked modules and returns its command."""
+    """Compile the client program with the locked modules and return its command line."""
 
     def compile_it() -> None:
-        quickly = "-gcflags=all=-N -l"  # without optimisation
-        run(["go", "build", quickly, "-trimpath", "-o", str(PROGRAM), "."], FOLDER, CGO_ENABLED="0", GOWORK="off")
+        no_optimization = "-gcflags=all=-N -l"
+        run(
+            ["go", "build", no_optimization, "-trimpath", "-o", str(PROGRAM), "."],
+            FOLDER,
+            CGO_ENABLED="0",
+            GOWORK="off",
+        )
 
-    built(PROGRAM.parent, [FOLDER / "go.mod", FOLDER / "go.sum", FOLDER / "main.go"], compile_it)
+    build_if_changed(PROGRAM.parent, [FOLDER / "go.mod", FOLDER / "go.sum", FOLDER / "main.go"], compile_it)
     return [str(PROGRAM)]
 
 
@@ -33,8 +38,8 @@ class TestGo(Scenarios):
         "go",
         ("go",),
         build,
-        lacks={"batch_deregister": "it has no such call"},
-        listens_after=Allowance(5.5, "a new listener is told to the server by a timer of 5 s, executorErrDelay"),
+        lacks={"batch_deregister": "the SDK has no such function"},
+        listen_delay=Allowance(5.5, "a timer of 5 s registers new listeners (executorErrDelay)"),
     )
 
     def test_configurations_are_searched(self, alice: Client, bob: Client) -> None:

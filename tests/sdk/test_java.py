@@ -1,4 +1,4 @@
-"""The released lines of the Java client, nacos-client: 1.x over HTTP and UDP, 2.x and 3.x over gRPC."""
+"""The Java SDK, nacos-client: 1.x uses HTTP and UDP, 2.x and 3.x use gRPC."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ import pytest
 from harness import GROUP, Allowance, Client, ClientKind, Listener, instance, unique
 from java_build import FOLDER, TOOLCHAIN, build
 from mcp_scenarios import McpServers
-from scenarios import PatternsAndLocks, Scenarios, eventually
+from scenarios import FuzzyWatchesAndLocks, Scenarios, wait_until
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -23,8 +23,8 @@ def sdk_client(line: str) -> list[str]:
     return build(line, "SdkClient", FOLDER / "SdkClient.java")
 
 
-NO_METHOD = "its interface has no such method"
-OWN_CHECK = "the client itself refuses the name: only letters, digits and '-'"
+NO_METHOD = "the SDK has no such method"
+OWN_CHECK = "the SDK refuses the name: it allows only letters, digits and '-'"
 LACKS = {"underscores": OWN_CHECK, "publish_beta": NO_METHOD}
 BEATS = {
     "preserved.heart.beat.interval": "1000",
@@ -40,7 +40,7 @@ V1 = ClientKind(
         "publish_cas": NO_METHOD,
         "publish_beta": NO_METHOD,
     },
-    vanishes=Allowance(9.0, "it beats: 3 s without a beat, as the instance's metadata say, found by a check every 5 s"),
+    removal_delay=Allowance(9.0, "the instance expires 3 s after its last beat, and the server checks every 5 s"),
     victim_metadata=BEATS,
 )
 V2 = ClientKind(name="java-2", toolchain=TOOLCHAIN, build=partial(sdk_client, "v2"), lacks=LACKS)
@@ -48,19 +48,17 @@ V3 = ClientKind(name="java-3", toolchain=TOOLCHAIN, build=partial(sdk_client, "v
 
 
 class JavaScenarios(Scenarios):
-    """What the interfaces of all lines have, and other languages do not."""
+    """Scenarios for operations that only the Java SDKs have."""
 
-    def test_a_content_is_read_and_listened_to_in_one_call(
-        self, start: Callable[[], Client], alice: Client, bob: Client
-    ) -> None:
-        carol = self.with_no_poll(start, bob)
+    def test_get_and_listen_in_one_call(self, start: Callable[[], Client], alice: Client, bob: Client) -> None:
+        carol = self.client_without_poll(start, bob)
         data_id = unique("signed")
         assert alice.publish(data_id, "first")
         assert carol.call("get_and_listen", data_id=data_id, group=GROUP) == "first"
-        time.sleep(self.kind.listens_after.seconds)
+        time.sleep(self.kind.listen_delay.seconds)
         began = time.monotonic()
         assert alice.publish(data_id, "second")
-        Listener(carol, data_id, GROUP).hears("second", began)
+        Listener(carol, data_id, GROUP).wait_for("second", began)
 
 
 @pytest.mark.slow
@@ -73,14 +71,14 @@ class TestJava2(JavaScenarios):
     kind = V2
 
 
-class TestJava3(JavaScenarios, PatternsAndLocks, McpServers):
+class TestJava3(JavaScenarios, FuzzyWatchesAndLocks, McpServers):
     kind = V3
-    mcp_told_after = Allowance(3.0, "it asks every 500 ms, as it is told to")
+    mcp_notify_delay = Allowance(3.0, "the SDK polls every 500 ms, as configured")
 
 
 @pytest.mark.sdk
 @pytest.mark.timeout(600)
-def test_watches_and_locks_outlive_a_killed_server(
+def test_fuzzy_watches_and_locks_survive_a_server_crash(
     own_node: NodeProcess,
     command_of: Callable[[ClientKind], list[str]],
     tmp_path_factory: pytest.TempPathFactory,
@@ -93,11 +91,11 @@ def test_watches_and_locks_outlive_a_killed_server(
         services, configs = bob.watch("services", f"{stem}*"), bob.watch("configs", f"{stem}*")
         own_node.kill()
         own_node.start()
-        began, limit_s = time.monotonic(), V3.recovers.seconds
-        eventually(lambda: bool(alice.register(f"{stem}-a", instance(7001))), limit_s, "registering again")
-        eventually(lambda: bool(alice.publish(f"{stem}-b", "1")), limit_s, "publishing again")
-        services.hears("ADD_SERVICE", f"{stem}-a", began, 2 * limit_s)
-        configs.hears("ADD_CONFIG", f"{stem}-b", began, 2 * limit_s)
+        began, limit_s = time.monotonic(), V3.recovery_time.seconds
+        wait_until(lambda: bool(alice.register(f"{stem}-a", instance(7001))), limit_s, "registering again")
+        wait_until(lambda: bool(alice.publish(f"{stem}-b", "1")), limit_s, "publishing again")
+        services.wait_for("ADD_SERVICE", f"{stem}-a", began, 2 * limit_s)
+        configs.wait_for("ADD_CONFIG", f"{stem}-b", began, 2 * limit_s)
         assert not bob.lock(stem)
         assert bob.unlock(stem)
     finally:

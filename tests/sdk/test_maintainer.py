@@ -1,6 +1,6 @@
-"""The maintainer client of the Java 3.x line, nacos-maintainer-client, against the API for administrators.
+"""The Java 3.x maintainer client, nacos-maintainer-client, with the admin API.
 
-Everything that its interfaces offer is either asked for here, by name, or in `LACKS` with the reason why not.
+The tests call each operation of the client. `LACKS` contains the unsupported operations with a reason.
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ import pytest
 
 from harness import Client, ClientError, ClientKind, instance, unique
 from java_build import TOOLCHAIN, build
-from scenarios import eventually, md5
+from scenarios import md5, wait_until
 from support.node_process import NodeProcess
 from test_java import V3
 
@@ -32,8 +32,8 @@ ABSENT, CONFLICT, NOT_EMPTY, NO_SERVICE, NO_NAMESPACE, NOT_OFFERED, NO_SUCH_PATH
 )
 NO_MCP_SERVER, NO_MCP_VERSION, TAKEN = "50000", "50001", "20005"
 UNREADABLE = "NacosDeserializationException"
-"""The client looks for the bare value where servers of its own version, as this one, answer with a Result."""
-NO_AGENTS = "the registry of agents is not built"
+"""The SDK expects a bare value, but Nacos servers of the same version, like this one, return a Result."""
+NO_AGENTS = "the agent registry is not implemented"
 LACKS: dict[str, tuple[list[Any], str, str]] = {
     "ai.deleteAgent": (["a", "public", ""], NO_SUCH_PATH, NO_AGENTS),
     "ai.getAgentCard": (["a", "public", ""], NO_SUCH_PATH, NO_AGENTS),
@@ -42,20 +42,20 @@ LACKS: dict[str, tuple[list[Any], str, str]] = {
     "ai.registerAgent": ([{"name": "a"}, "public", "URL"], NO_SUCH_PATH, NO_AGENTS),
     "ai.searchAgentCardsByName": (["public", "a", 1, 10], NO_SUCH_PATH, NO_AGENTS),
     "ai.updateAgentCard": ([{"name": "a"}, "public", True, "URL"], NO_SUCH_PATH, NO_AGENTS),
-    "config.updateLocalCacheFromStore": ([], NO_SUCH_PATH, "there is one store and no cache beside it"),
-    "core.updateLookupMode": (["file"], NOT_OFFERED, "members are agreed on by Raft, not looked up"),
-    "naming.getClientList": ([], UNREADABLE, "an error of the client"),
-    "naming.getHealthCheckers": ([], UNREADABLE, "an error of the client"),
-    "naming.listSelectorTypes": ([], UNREADABLE, "an error of the client"),
+    "config.updateLocalCacheFromStore": ([], NO_SUCH_PATH, "the server has no separate cache"),
+    "core.updateLookupMode": (["file"], NOT_OFFERED, "Raft manages the members, so there is no lookup"),
+    "naming.getClientList": ([], UNREADABLE, "a bug in the SDK"),
+    "naming.getHealthCheckers": ([], UNREADABLE, "a bug in the SDK"),
+    "naming.listSelectorTypes": ([], UNREADABLE, "a bug in the SDK"),
 }
-"""Operation → arguments, what the client says of the answer, and why."""
+"""Operation → arguments, expected error of the client, and reason."""
 
 pytestmark = [pytest.mark.sdk, pytest.mark.timeout(600)]  # the first test builds the program
 
 
 class Ask(Protocol):
     def __call__(self, operation: str, *arguments: Any) -> Any:
-        """Calls `interface.method` of the library."""
+        """Call `interface.method` of the maintainer client."""
 
 
 @pytest.fixture(scope="module")
@@ -72,7 +72,7 @@ def ask(
 
 @pytest.fixture
 def namespace(ask: Ask) -> str:
-    """A namespace of the test's own."""
+    """Create a namespace for one test."""
     name = unique("ns")
     assert ask("core.createNamespace", name, name, "")
     return name
@@ -82,7 +82,7 @@ def namespace(ask: Ask) -> str:
 def application(
     server: str, command_of: Callable[[ClientKind], list[str]], tmp_path_factory: pytest.TempPathFactory
 ) -> Iterator[Client]:
-    """A client of the other kind, for administrators to look at."""
+    """Start a normal client that the maintainer client can inspect."""
     client = Client(V3, command_of(V3), server, tmp_path_factory.mktemp(V3.name))
     try:
         yield client.wait_ready()
@@ -95,7 +95,7 @@ def refused(code: str, ask: Ask, operation: str, *arguments: Any) -> None:
         ask(operation, *arguments)
 
 
-def test_every_operation_of_the_library_is_asked_for_or_known_to_be_lacking(ask: Ask) -> None:
+def test_every_operation_is_tested_or_declared_unsupported(ask: Ask) -> None:
     offered = set(ask("operations"))
     source = Path(__file__).read_text()
     asked = {operation for operation in offered - LACKS.keys() if f'"{operation}"' in source}
@@ -103,7 +103,7 @@ def test_every_operation_of_the_library_is_asked_for_or_known_to_be_lacking(ask:
 
 
 @pytest.mark.parametrize("operation", LACKS)
-def test_what_is_lacking_is_still_lacking(ask: Ask, operation: str) -> None:
+def test_unsupported_operations_still_fail(ask: Ask, operation: str) -> None:
     arguments, error, _ = LACKS[operation]
     refused(error, ask, operation, *arguments)
 
@@ -111,7 +111,7 @@ def test_what_is_lacking_is_still_lacking(ask: Ask, operation: str) -> None:
 # namespaces and the node
 
 
-def test_namespaces_are_made_changed_listed_and_removed(ask: Ask) -> None:
+def test_namespaces_are_created_changed_listed_and_removed(ask: Ask) -> None:
     name = unique("ns")
     assert not ask("core.checkNamespaceIdExist", name)
     assert ask("core.createNamespace", name, "First", "one")
@@ -124,7 +124,7 @@ def test_namespaces_are_made_changed_listed_and_removed(ask: Ask) -> None:
     refused(NO_NAMESPACE, ask, "core.getNamespace", name)
 
 
-def test_the_node_tells_of_itself(ask: Ask, server: str) -> None:
+def test_state_and_metrics_of_the_node_are_shown(ask: Ask, server: str) -> None:
     assert ask("core.liveness")
     assert ask("core.readiness")
     state = ask("core.getServerState")
@@ -136,14 +136,14 @@ def test_the_node_tells_of_itself(ask: Ask, server: str) -> None:
     assert ask("naming.getMetrics", False).keys() > {"serviceCount", "instanceCount", "connectionBasedClientCount"}
 
 
-def test_loggers_of_the_node_get_their_levels(ask: Ask) -> None:
+def test_log_levels_are_set(ask: Ask) -> None:
     for operation in ("core.updateLogLevel", "config.setLogLevel", "naming.setLogLevel"):
         assert ask(operation, "core-raft", "DEBUG") == (None if operation == "core.updateLogLevel" else "ok")
         refused("there is no logger 'naming-main'", ask, operation, "naming-main", "DEBUG")
         ask(operation, "nacos_core", "INFO")
 
 
-def test_the_log_of_the_node_is_administered(ask: Ask, namespace: str) -> None:
+def test_raft_operations_and_id_generators(ask: Ask, namespace: str) -> None:
     assert ask("core.raftOps", "doSnapshot", "", "naming_persistent_service") is None
     refused("stands alone", ask, "core.raftOps", "transferLeader", "127.0.0.1:1", "")
     refused("changePeers is not offered", ask, "core.raftOps", "changePeers", "127.0.0.1:1", "")
@@ -152,17 +152,17 @@ def test_the_log_of_the_node_is_administered(ask: Ask, namespace: str) -> None:
     assert counter == {"resource": "config", "info": {"currentId": id_of(ask, namespace, "d"), "workerId": 0}}
 
 
-def test_clients_are_counted_member_by_member(ask: Ask, server: str, application: Client) -> None:
+def test_clients_are_counted_for_each_member(ask: Ask, server: str, application: Client) -> None:
     assert application.register(unique("counted"), instance(7001))
-    told = ask("core.getClusterLoaderMetrics")
-    [member] = told["detail"]
-    assert (member["address"], member["sdkConCount"]) == (server, told["total"])
-    assert told["total"] >= 1
-    assert (told["completed"], told["memberCount"]) == (True, 1)
+    metrics = ask("core.getClusterLoaderMetrics")
+    [member] = metrics["detail"]
+    assert (member["address"], member["sdkConCount"]) == (server, metrics["total"])
+    assert metrics["total"] >= 1
+    assert (metrics["completed"], metrics["memberCount"]) == (True, 1)
     assert ask("core.smartReloadCluster", "0.1") == "ignore", "there is no other member"
 
 
-def test_who_logs_in_administers_a_guarded_node_and_nobody_else(
+def test_maintainer_needs_valid_credentials(
     command_of: Callable[[ClientKind], list[str]], tmp_path_factory: pytest.TempPathFactory
 ) -> None:
     java, *rest = command_of(KIND)
@@ -170,9 +170,9 @@ def test_who_logs_in_administers_a_guarded_node_and_nobody_else(
     environment = {"NACOS_CORE_ADMIN_PASSWORD": password}
     with NodeProcess(folder / "node", "--auth", "on", environment=environment) as node, contextlib.ExitStack() as stack:
 
-        def namespaces(who: str, secret: str) -> list[str]:
+        def namespaces(user: str, secret: str) -> list[str]:
             command = [java, "-Dusername=nacos", f"-Dpassword={secret}", *rest]
-            client = Client(KIND, command, node.address, folder / who)
+            client = Client(KIND, command, node.address, folder / user)
             stack.callback(client.close)
             return [one["namespace"] for one in client.wait_ready().call("core.getNamespaceList", arguments=[])]
 
@@ -193,7 +193,7 @@ def id_of(ask: Ask, namespace: str, data_id: str) -> int:
     return int(ask("config.getConfig", data_id, GROUP, namespace)["id"])
 
 
-def test_a_configuration_is_read_with_the_attributes_it_was_published_with(ask: Ask, namespace: str) -> None:
+def test_configuration_is_read_with_its_attributes(ask: Ask, namespace: str) -> None:
     began_ms = time.time() * 1000
     publish(ask, namespace, "d", "a: ü=&%", "t1,t2", "yaml")
     shown = ask("config.getConfig", "d", GROUP, namespace)
@@ -216,7 +216,7 @@ def test_a_configuration_is_read_with_the_attributes_it_was_published_with(ask: 
     refused(ABSENT, ask, "config.getConfig", "d", GROUP, namespace)
 
 
-def test_description_and_tags_are_changed_without_the_content(ask: Ask, namespace: str) -> None:
+def test_metadata_update_keeps_the_content(ask: Ask, namespace: str) -> None:
     publish(ask, namespace, "d", "a: 1", "t1", "yaml")
     before = ask("config.getConfig", "d", GROUP, namespace)
     assert ask("config.updateConfigMetadata", "d", GROUP, namespace, "in other words", "t2,t3")
@@ -227,7 +227,7 @@ def test_description_and_tags_are_changed_without_the_content(ask: Ask, namespac
     refused(ABSENT, ask, "config.updateConfigMetadata", "absent", GROUP, namespace, "words", "t1")
 
 
-def test_configurations_are_found_by_name_content_kind_tag_and_application(ask: Ask, namespace: str) -> None:
+def test_configurations_are_searched_by_all_attributes(ask: Ask, namespace: str) -> None:
     publish(ask, namespace, "alpha-1", "content: one", "t1", "yaml")
     publish(ask, namespace, "alpha-2", "content: two", "t2", "yaml")
     publish(ask, namespace, "beta", "content one", "t1", "text")
@@ -249,7 +249,7 @@ def test_configurations_are_found_by_name_content_kind_tag_and_application(ask: 
     assert [each["dataId"] for each in ask("config.getConfigListByNamespace", namespace)] == found("*", "blur")
 
 
-def test_a_search_is_told_page_by_page(ask: Ask, namespace: str) -> None:
+def test_search_results_are_paged(ask: Ask, namespace: str) -> None:
     for number in range(3):
         publish(ask, namespace, f"d{number}", "x")
     pages = [
@@ -262,7 +262,7 @@ def test_a_search_is_told_page_by_page(ask: Ask, namespace: str) -> None:
     assert [item["dataId"] for page in pages for item in page["pageItems"]] == ["d0", "d1", "d2"]
 
 
-def test_the_history_tells_what_was_there_before_each_change(ask: Ask, namespace: str) -> None:
+def test_history_shows_the_content_before_each_change(ask: Ask, namespace: str) -> None:
     for content in ("one", "two"):
         publish(ask, namespace, "d", content)
     assert ask("config.deleteConfig", "d", GROUP, namespace)
@@ -275,7 +275,7 @@ def test_the_history_tells_what_was_there_before_each_change(ask: Ask, namespace
     assert (int(before["id"]), before["content"], before["srcUser"]) == (changed, "one", USER)
 
 
-def test_a_beta_is_shown_and_stopped_and_leaves_the_content_as_it_was(ask: Ask, namespace: str) -> None:
+def test_beta_is_shown_and_stopped(ask: Ask, namespace: str) -> None:
     publish(ask, namespace, "d", "for all")
     attributes = (APPLICATION, USER, "", DESCRIPTION, "text", "10.0.0.1,10.0.0.2")
     assert ask("config.publishBetaConfig", "d", GROUP, namespace, "for some", *attributes)
@@ -287,7 +287,7 @@ def test_a_beta_is_shown_and_stopped_and_leaves_the_content_as_it_was(ask: Ask, 
     refused(ABSENT, ask, "config.queryBeta", "d", GROUP, namespace)
 
 
-def test_a_configuration_is_cloned_by_its_id_under_another_name(ask: Ask, namespace: str) -> None:
+def test_configuration_is_cloned_under_another_name(ask: Ask, namespace: str) -> None:
     publish(ask, namespace, "d", "cloned", "t1", "yaml")
     one = {"configId": id_of(ask, namespace, "d"), "targetDataId": "copy", "targetGroupName": "other"}
     assert ask("config.cloneConfig", namespace, [one], USER, "ABORT")["succCount"] == 1
@@ -298,7 +298,7 @@ def test_a_configuration_is_cloned_by_its_id_under_another_name(ask: Ask, namesp
     }
 
 
-def test_many_are_removed_by_their_ids(ask: Ask, namespace: str) -> None:
+def test_configurations_are_removed_by_ids(ask: Ask, namespace: str) -> None:
     for number in range(3):
         publish(ask, namespace, f"d{number}", "x")
     assert ask("config.deleteConfigs", [id_of(ask, namespace, "d0"), id_of(ask, namespace, "d2")])
@@ -308,12 +308,12 @@ def test_many_are_removed_by_their_ids(ask: Ask, namespace: str) -> None:
 # services and instances
 
 
-def a_service(namespace: str, **changes: Any) -> dict[str, Any]:
+def build_service(namespace: str, **changes: Any) -> dict[str, Any]:
     whole = {"namespaceId": namespace, "groupName": GROUP, "name": "s", "ephemeral": False, "protectThreshold": 0.5}
     return whole | {"metadata": {"a": "b"}, "selector": {"type": "none"}} | changes
 
 
-def an_instance(port: int, **changes: Any) -> dict[str, Any]:
+def build_instance(port: int, **changes: Any) -> dict[str, Any]:
     whole = {"ip": "10.0.0.1", "port": port, "ephemeral": False, "weight": 2.0, "enabled": True, "healthy": True}
     return whole | {"clusterName": "east", "metadata": {"k": "v"}} | changes
 
@@ -322,25 +322,25 @@ def listed(ask: Ask, service: dict[str, Any], *, healthy_only: bool = False) -> 
     return {each["port"]: each for each in ask("naming.listInstances", service, "east", healthy_only)}
 
 
-def test_the_life_of_a_service(ask: Ask, namespace: str) -> None:
-    service = a_service(namespace)
+def test_service_is_created_changed_and_removed(ask: Ask, namespace: str) -> None:
+    service = build_service(namespace)
     assert ask("naming.createService", service) == "ok"
     refused(CONFLICT, ask, "naming.createService", service)
     detail = ask("naming.getServiceDetail", service)
     assert (detail["serviceName"], detail["groupName"], detail["ephemeral"]) == ("s", GROUP, False)
     assert (detail["metadata"], detail["protectThreshold"], detail["selector"]["type"]) == ({"a": "b"}, 0.5, "none")
-    assert ask("naming.updateService", a_service(namespace, metadata={"c": "d"}, protectThreshold=0.25)) == "ok"
+    assert ask("naming.updateService", build_service(namespace, metadata={"c": "d"}, protectThreshold=0.25)) == "ok"
     detail = ask("naming.getServiceDetail", service)
     assert (detail["metadata"], detail["protectThreshold"]) == ({"c": "d"}, 0.25)
     assert ask("naming.removeService", service) == "ok"
     refused(NO_SERVICE, ask, "naming.getServiceDetail", service)
 
 
-def test_services_are_listed_with_counts_or_with_their_instances(ask: Ask, namespace: str) -> None:
-    full, empty = a_service(namespace), a_service(namespace, name="empty")
+def test_services_are_listed_with_counts_or_instances(ask: Ask, namespace: str) -> None:
+    full, empty = build_service(namespace), build_service(namespace, name="empty")
     for service in (full, empty):
         assert ask("naming.createService", service) == "ok"
-    assert ask("naming.registerInstance", full, an_instance(80)) == "ok"
+    assert ask("naming.registerInstance", full, build_instance(80)) == "ok"
     page = ask("naming.listServices", namespace, "", "", False, 1, 10)
     assert sorted(item["name"] for item in page["pageItems"]) == ["empty", "s"]
     [view] = ask("naming.listServices", namespace, "", "", True, 1, 10)["pageItems"]
@@ -353,23 +353,25 @@ def test_services_are_listed_with_counts_or_with_their_instances(ask: Ask, names
 
 
 def test_instances_are_registered_changed_and_deregistered(ask: Ask, namespace: str) -> None:
-    service = a_service(namespace)
-    assert ask("naming.registerInstance", service, an_instance(80)) == "ok"
-    shown = ask("naming.getInstanceDetail", service, an_instance(80))
-    assert shown.items() >= an_instance(80).items()
+    service = build_service(namespace)
+    assert ask("naming.registerInstance", service, build_instance(80)) == "ok"
+    shown = ask("naming.getInstanceDetail", service, build_instance(80))
+    assert shown.items() >= build_instance(80).items()
     assert listed(ask, service) == {80: shown}
-    assert ask("naming.updateInstance", service, an_instance(80, weight=3.0, metadata={"k": "w"})) == "ok"
+    assert ask("naming.updateInstance", service, build_instance(80, weight=3.0, metadata={"k": "w"})) == "ok"
     shown = listed(ask, service)[80]
     assert (shown["weight"], shown["metadata"]) == (3.0, {"k": "w"})
-    assert ask("naming.partialUpdateInstance", service, an_instance(80, enabled=False, metadata={"p": "q"})) == "ok"
-    shown = ask("naming.getInstanceDetail", service, an_instance(80))
-    assert (shown["enabled"], shown["metadata"]) == (False, {"k": "v", "p": "q"}), "in place of what was said before"
-    assert ask("naming.deregisterInstance", service, an_instance(80)) == "ok"
+    assert ask("naming.partialUpdateInstance", service, build_instance(80, enabled=False, metadata={"p": "q"})) == "ok"
+    shown = ask("naming.getInstanceDetail", service, build_instance(80))
+    assert (shown["enabled"], shown["metadata"]) == (False, {"k": "v", "p": "q"}), (
+        "a partial update replaces the previous overrides"
+    )
+    assert ask("naming.deregisterInstance", service, build_instance(80)) == "ok"
     assert listed(ask, service) == {}
 
 
-def test_metadata_of_several_instances_are_added_and_taken_out(ask: Ask, namespace: str) -> None:
-    service, both = a_service(namespace), [an_instance(80), an_instance(81)]
+def test_instance_metadata_is_changed_in_batches(ask: Ask, namespace: str) -> None:
+    service, both = build_service(namespace), [build_instance(80), build_instance(81)]
     for one in both:
         assert ask("naming.registerInstance", service, one) == "ok"
     assert len(ask("naming.batchUpdateInstanceMetadata", service, both, {"m": "n"})["updated"]) == 2
@@ -379,15 +381,15 @@ def test_metadata_of_several_instances_are_added_and_taken_out(ask: Ask, namespa
     assert metadata == {80: {"k": "v"}, 81: {"k": "v", "m": "n"}}
 
 
-def test_health_is_set_by_hand_where_a_cluster_is_not_checked(ask: Ask, namespace: str) -> None:
-    service = a_service(namespace)
-    assert ask("naming.registerInstance", service, an_instance(80)) == "ok"
+def test_health_is_set_in_clusters_without_checks(ask: Ask, namespace: str) -> None:
+    service = build_service(namespace)
+    assert ask("naming.registerInstance", service, build_instance(80)) == "ok"
     cluster = {"clusterName": "east", "healthChecker": {"type": "NONE"}, "healthyCheckPort": 8080}
     cluster |= {"useInstancePortForCheck": False, "metadata": {"c": "m"}}
     assert ask("naming.updateCluster", service, cluster) == "ok"
     shown = ask("naming.getServiceDetail", service)["clusterMap"]["east"]
     assert shown == cluster
-    assert ask("naming.updateInstanceHealthStatus", service, an_instance(80, healthy=False)) == "ok"
+    assert ask("naming.updateInstanceHealthStatus", service, build_instance(80, healthy=False)) == "ok"
     assert not listed(ask, service)[80]["healthy"]
     assert listed(ask, service, healthy_only=True) == {}
 
@@ -395,9 +397,9 @@ def test_health_is_set_by_hand_where_a_cluster_is_not_checked(ask: Ask, namespac
 # clients
 
 
-def test_what_a_client_publishes_and_subscribes_to_is_told(ask: Ask, application: Client) -> None:
+def test_publications_and_subscriptions_of_a_client_are_shown(ask: Ask, application: Client) -> None:
     name, mine = unique("seen"), ("public", "DEFAULT_GROUP")
-    service = a_service("public", name=name, groupName="DEFAULT_GROUP", ephemeral=True)
+    service = build_service("public", name=name, groupName="DEFAULT_GROUP", ephemeral=True)
     assert application.register(name, instance(7001))
     application.subscribe(name)
     [publisher] = ask("naming.getPublishedClientList", *mine, name, "127.0.0.1", 7001)
@@ -413,11 +415,11 @@ def test_what_a_client_publishes_and_subscribes_to_is_told(ask: Ask, application
     [subscriber] = ask("naming.getSubscribeClientList", *mine, name, *own)
     assert subscriber == subscribed["subscriberInfo"]
     [shown] = ask("naming.getSubscribers", service, 1, 10, True)["pageItems"]
-    # As Nacos does, the list shows a client's address without its port.
+    # As in Nacos, the list contains the address of a client without its port.
     assert (shown["serviceName"], shown["ip"], shown["port"]) == (name, own[0], 0)
 
 
-def test_who_listens_to_a_configuration_is_told(ask: Ask, application: Client) -> None:
+def test_listeners_of_a_configuration_are_shown(ask: Ask, application: Client) -> None:
     data_id = unique("listened")
     assert application.publish(data_id, "heard")
     application.listen(data_id)
@@ -425,64 +427,64 @@ def test_who_listens_to_a_configuration_is_told(ask: Ask, application: Client) -
     def listeners() -> dict[str, str]:
         return dict(ask("config.getListeners", data_id, "DEFAULT_GROUP", "public", True)["listenersStatus"])
 
-    eventually(lambda: list(listeners().values()) == [md5("heard")], 5, "the listener is known with what it holds")
+    wait_until(lambda: list(listeners().values()) == [md5("heard")], 5, "the listener is shown with its MD5")
     [address] = listeners()
-    told = ask("config.getAllSubClientConfigByIp", address, True, "public", True)["listenersStatus"]
-    assert [held for key, held in told.items() if data_id in key] == [md5("heard")]
+    listened = ask("config.getAllSubClientConfigByIp", address, True, "public", True)["listenersStatus"]
+    assert [held for key, held in listened.items() if data_id in key] == [md5("heard")]
 
 
-def test_a_client_tells_what_it_holds_itself(ask: Ask, server: str, application: Client) -> None:
+def test_client_reports_its_cached_configuration(ask: Ask, server: str, application: Client) -> None:
     data_id = unique("held")
     assert application.publish(data_id, "held")
     application.listen(data_id)
 
-    def is_told() -> bool:
+    def is_reported() -> bool:
         addresses = ask("config.getListeners", data_id, "DEFAULT_GROUP", "public", True)["listenersStatus"]
         if not addresses:
             return False
         query = f"ip={min(addresses)}&dataId={data_id}&groupName=DEFAULT_GROUP"
-        with urlopen(f"http://{server}/nacos/v3/admin/cs/metrics/cluster?{query}", timeout=10) as answer:
+        with urlopen(f"http://{server}/nacos/v3/admin/cs/metrics/cluster?{query}", timeout=60) as answer:
             return f"held:{md5('held')}" in answer.read().decode()
 
-    eventually(is_told, 10, "the content and its md5 are told")
+    wait_until(is_reported, 10, "the client reports content and MD5")
 
 
-def test_connections_are_shown_and_asked_to_come_anew(ask: Ask, application: Client) -> None:
+def test_connections_are_shown_and_reset(ask: Ask, application: Client) -> None:
     name = unique("moved")
     assert application.register(name, instance(7001))
 
     def connections() -> list[str]:
-        told = ask("naming.getPublishedClientList", "public", "DEFAULT_GROUP", name, "127.0.0.1", 7001)
-        return [each["clientId"] for each in told]
+        publishers = ask("naming.getPublishedClientList", "public", "DEFAULT_GROUP", name, "127.0.0.1", 7001)
+        return [each["clientId"] for each in publishers]
 
-    def is_another(former: list[str]) -> bool:
-        return len(connections()) == 1 and connections() != former
+    def has_reconnected(previous: list[str]) -> bool:
+        return len(connections()) == 1 and connections() != previous
 
     first = connections()
     meta = ask("core.getCurrentClients")[first[0]]["metaInfo"]
     assert (meta["connectionId"], meta["connectType"]) == (first[0], "GRPC")
     assert meta["version"].startswith("Nacos-Java-Client")
     assert ask("core.reloadSingleClient", first[0], "") == "ok"
-    eventually(lambda: is_another(first), 20, "registered over another connection")
+    wait_until(lambda: has_reconnected(first), 20, "registered over another connection")
     second = connections()
     assert ask("core.reloadConnectionCount", 0, "") == "ok"
-    eventually(lambda: is_another(second), 20, "registered over a third connection")
+    wait_until(lambda: has_reconnected(second), 20, "registered over a third connection")
 
 
 # MCP servers
 
 
-def an_mcp_server(name: str, version: str, protocol: str = "stdio", **more: Any) -> dict[str, Any]:
+def build_mcp_server(name: str, version: str, protocol: str = "stdio", **more: Any) -> dict[str, Any]:
     return {"name": name, "protocol": protocol, "versionDetail": {"version": version}, "description": version} | more
 
 
-def test_the_life_of_an_mcp_server(ask: Ask, namespace: str) -> None:
+def test_mcp_server_is_created_changed_and_deleted(ask: Ask, namespace: str) -> None:
     tools = {"tools": [{"name": "t", "description": "d", "inputSchema": {"type": "object"}}]}
-    server_id = ask("ai.createMcpServer", namespace, "a", an_mcp_server("a", "1"), tools, None)
-    refused(TAKEN, ask, "ai.createMcpServer", namespace, "a", an_mcp_server("a", "2"), None, None)
+    server_id = ask("ai.createMcpServer", namespace, "a", build_mcp_server("a", "1"), tools, None)
+    refused(TAKEN, ask, "ai.createMcpServer", namespace, "a", build_mcp_server("a", "2"), None, None)
     shown = ask("ai.getMcpServerDetail", namespace, "a", None, None)
     assert (shown["id"], shown["version"], shown["toolSpec"]["tools"]) == (server_id, "1", tools["tools"])
-    assert ask("ai.updateMcpServer", namespace, "a", False, an_mcp_server("a", "2"), None, None)
+    assert ask("ai.updateMcpServer", namespace, "a", False, build_mcp_server("a", "2"), None, None)
     assert ask("ai.getMcpServerDetail", namespace, None, server_id, None)["version"] == "1"
     assert ask("ai.getMcpServerDetail", namespace, "a", None, "2")["description"] == "2"
     assert ask("ai.deleteMcpServer", namespace, "a", None, "2")
@@ -494,7 +496,7 @@ def test_the_life_of_an_mcp_server(ask: Ask, namespace: str) -> None:
 def test_mcp_servers_are_listed_and_searched(ask: Ask, namespace: str) -> None:
     endpoint = {"type": "DIRECT", "data": {"address": "10.0.0.7", "port": "8080"}}
     for name in ("orders-b", "orders-a"):
-        server = an_mcp_server(name, "1", "mcp-sse", remoteServerConfig={"exportPath": "/sse"})
+        server = build_mcp_server(name, "1", "mcp-sse", remoteServerConfig={"exportPath": "/sse"})
         assert ask("ai.createMcpServer", namespace, name, server, None, endpoint)
     page = ask("ai.listMcpServer", namespace, "", 1, 1)
     assert (page["totalCount"], page["pagesAvailable"]) == (2, 2)

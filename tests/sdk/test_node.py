@@ -1,22 +1,22 @@
-"""The npm package `nacos`, which speaks HTTP: beats, long polling, and changes pushed to it in datagrams."""
+"""The Node.js SDK, npm package `nacos`, which uses HTTP: beats, long polls, and pushes over UDP."""
 
 from __future__ import annotations
 
 from typing import ClassVar
 
-from harness import HERE, Allowance, ClientKind, built, run
+from harness import HERE, Allowance, ClientKind, build_if_changed, run
 from scenarios import Scenarios
 
 FOLDER = HERE / "node"
 
 
 def build() -> list[str]:
-    """Installs the locked packages and returns the program's command."""
+    """Install the locked packages and return the command line of the client program."""
 
     def install() -> None:
         run(["npm", "ci", "--ignore-scripts", "--no-audit", "--no-fund"], FOLDER)
 
-    built(FOLDER / "node_modules", [FOLDER / "package.json", FOLDER / "package-lock.json"], install)
+    build_if_changed(FOLDER / "node_modules", [FOLDER / "package.json", FOLDER / "package-lock.json"], install)
     return ["node", str(FOLDER / "client.js")]
 
 
@@ -26,14 +26,14 @@ class TestNode(Scenarios):
         ("node", "npm"),
         build,
         lacks={
-            "batch_register": "it has no such call",
-            "select_one": "it has no such call",
-            "publish_beta": "it has no such call",
-            "services": "it has no such call",
-            "publish_cas": "it has no such call",
-            "hears_empty": "it ignores every list without instances, ServiceInfo.isValid",
+            "batch_register": "the SDK has no such function",
+            "select_one": "the SDK has no such function",
+            "publish_beta": "the SDK has no such function",
+            "services": "the SDK has no such function",
+            "publish_cas": "the SDK has no such function",
+            "empty_notifications": "the SDK ignores lists without instances (ServiceInfo.isValid)",
         },
-        vanishes=Allowance(9.0, "it beats: 3 s without a beat, as its metadata say, found by a check every 5 s"),
+        removal_delay=Allowance(9.0, "the instance expires 3 s after its last beat, and the server checks every 5 s"),
         victim_metadata={
             "preserved.heart.beat.interval": "1000",
             "preserved.heart.beat.timeout": "2000",

@@ -1,4 +1,4 @@
-"""`nacos-sdk-python`, the present and the previous major version, each in an environment of its own."""
+"""The Python SDK, `nacos-sdk-python`: the current and the previous major version, each in its own environment."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from typing import ClassVar
 
 import pytest
 
-from harness import HERE, Allowance, ClientKind, built, run
+from harness import HERE, Allowance, ClientKind, build_if_changed, run
 from mcp_scenarios import McpServers
 from scenarios import Scenarios
 
@@ -16,16 +16,17 @@ FOLDER = HERE / "python"
 
 
 def build(major: int) -> list[str]:
-    """Makes the environment of this major version, from pinned versions only, and returns the program's command."""
+    """Create the environment of this major version from pinned packages and return the command line of the program."""
     requirements = FOLDER / f"requirements-{major}.txt"
     environment = FOLDER / f".venv-{major}"
     python = environment / "bin" / "python"
 
     def install() -> None:
-        run([sys.executable, "-m", "venv", "--clear", str(environment)], FOLDER)
-        run([str(python), "-m", "pip", "install", "--no-deps", "--no-compile", "-r", str(requirements)], FOLDER)
+        run([sys.executable, "-m", "venv", "--clear", "--without-pip", str(environment)], FOLDER)
+        pip = [sys.executable, "-m", "pip", "--python", str(python)]
+        run([*pip, "install", "--no-deps", "--no-compile", "-r", str(requirements)], FOLDER)
 
-    built(environment, [requirements, Path(sys.executable)], install)
+    build_if_changed(environment, [requirements, Path(sys.executable)], install)
     return [str(python), str(FOLDER / "client.py")]
 
 
@@ -34,15 +35,17 @@ def kind_of(major: int) -> ClientKind:
         f"python-{major}",
         (),
         lambda: build(major),
-        lacks=dict.fromkeys(("select_one", "mcp_deregister"), "it has no such call"),
-        listens_after=Allowance(5.5, "a new listener is told to the server every 5 s, _execute_config_listen_task"),
-        recovers=Allowance(45.0, "it registers again every 30 s, _execute_redo_task, and not while disconnected"),
+        lacks=dict.fromkeys(("select_one", "mcp_deregister"), "the SDK has no such function"),
+        listen_delay=Allowance(5.5, "the SDK registers new listeners every 5 s (_execute_config_listen_task)"),
+        recovery_time=Allowance(
+            45.0, "the SDK registers again every 30 s (_execute_redo_task), but not while disconnected"
+        ),
     )
 
 
 class TestPython3(Scenarios, McpServers):
     kind: ClassVar[ClientKind] = kind_of(3)
-    mcp_told_after = Allowance(12.0, "it asks every 10 s, update_mcp_server")
+    mcp_notify_delay = Allowance(12.0, "the SDK polls every 10 s (update_mcp_server)")
 
 
 @pytest.mark.slow

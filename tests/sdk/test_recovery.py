@@ -1,4 +1,4 @@
-"""The server is killed under clients of every language and comes back: each recovers by itself, and nothing is lost."""
+"""The server crashes and restarts: the clients of every SDK recover, and no data is lost."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ import pytest
 
 from every_kind import KINDS
 from harness import Client, ClientKind, Listener, Subscription, instance, ports, unique
-from scenarios import eventually
+from scenarios import wait_until
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
@@ -19,12 +19,12 @@ if TYPE_CHECKING:
 
 
 pytestmark = pytest.mark.slow
-SETTLE_WITHIN_S = 10.0  # the machine is busy with many clients; how soon they hear is tested elsewhere
+SETTLE_WITHIN_S = 10.0  # many clients run at the same time; other tests check the usual delay
 
 
 @dataclass
 class Survivors:
-    """Two clients of one kind, and what they did before the kill."""
+    """Two clients of one SDK, with their data from before the crash."""
 
     alice: Client
     bob: Client
@@ -35,8 +35,8 @@ class Survivors:
     listener: Listener
 
 
-def settle(alice: Client, bob: Client) -> Survivors:
-    """One registers and publishes, the other subscribes and listens."""
+def set_up_clients(alice: Client, bob: Client) -> Survivors:
+    """Let `alice` register and publish, and `bob` subscribe and listen."""
     alice.wait_ready()
     bob.wait_ready()
     service, kept, changed = unique("service"), unique("kept"), unique("changed")
@@ -45,12 +45,12 @@ def settle(alice: Client, bob: Client) -> Survivors:
     assert alice.publish(changed, "before")
     began = time.monotonic()
     subscription = bob.subscribe(service)
-    subscription.hears([7001], began, SETTLE_WITHIN_S)
+    subscription.wait_for([7001], began, SETTLE_WITHIN_S)
     return Survivors(alice, bob, service, kept, changed, subscription, bob.listen(changed))
 
 
-def asked_for(request: pytest.FixtureRequest) -> list[ClientKind]:
-    """The kinds whose tests were selected and whose toolchains are there."""
+def selected_kinds(request: pytest.FixtureRequest) -> list[ClientKind]:
+    """Return the SDKs whose tests were selected and whose tools are installed."""
     mine = [item for item in request.session.items if item.path == request.path and isinstance(item, pytest.Function)]
     kinds = [item.callspec.params["kind"] for item in mine]
     return [kind for kind in KINDS if kind in kinds and not kind.missing_tools()]
@@ -63,21 +63,21 @@ def survivors(
     command_of: Callable[[ClientKind], list[str]],
     tmp_path_factory: pytest.TempPathFactory,
 ) -> Iterator[dict[str, Survivors]]:
-    """Clients of all kinds, the server having been killed and restarted under them."""
-    kinds = asked_for(request)
-    commands = [command_of(kind) for kind in kinds]  # all are built before the first runs
+    """Start clients of all SDKs, then kill and restart the server."""
+    kinds = selected_kinds(request)
+    commands = [command_of(kind) for kind in kinds]  # build all programs before starting the first
     folder = tmp_path_factory.mktemp("survivors")
     clients: list[Client] = []
-    settled: dict[str, Survivors] = {}
+    survivors: dict[str, Survivors] = {}
     try:
         for kind, command in zip(kinds, commands, strict=True):
             pair = [Client(kind, command, own_node.address, folder / f"{kind.name}-{who}") for who in ("alice", "bob")]
             clients += pair
-            settled[kind.name] = settle(*pair)
-        time.sleep(max((kind.listens_after.seconds for kind in kinds), default=0.0))
+            survivors[kind.name] = set_up_clients(*pair)
+        time.sleep(max((kind.listen_delay.seconds for kind in kinds), default=0.0))
         own_node.kill()
         own_node.start()
-        yield settled
+        yield survivors
     finally:
         for client in clients:
             client.close()
@@ -98,15 +98,15 @@ def test_clients_recover_from_a_killed_server(
     newcomer = Client(kind, command, own_node.address, tmp_path_factory.mktemp(kind.name))
     try:
         newcomer.wait_ready()
-        assert newcomer.get(now.kept) == "kept"  # no cache can have told this one
+        assert newcomer.get(now.kept) == "kept"  # a new client has no cache
         assert newcomer.get(now.changed) == "before"
-        limit_s = kind.recovers.seconds
-        eventually(lambda: ports(newcomer.instances(now.service)) == [7001], limit_s, "registered again")
-        eventually(lambda: bool(now.alice.publish(now.changed, "after")), limit_s, "publishing again")
+        limit_s = kind.recovery_time.seconds
+        wait_until(lambda: ports(newcomer.instances(now.service)) == [7001], limit_s, "registered again")
+        wait_until(lambda: bool(now.alice.publish(now.changed, "after")), limit_s, "publishing again")
         began = time.monotonic()
-        now.listener.hears("after", began - limit_s, 2 * limit_s)
-        eventually(lambda: bool(now.bob.register(now.service, instance(7002))), limit_s, "registering again")
+        now.listener.wait_for("after", began - limit_s, 2 * limit_s)
+        wait_until(lambda: bool(now.bob.register(now.service, instance(7002))), limit_s, "registering again")
         began = time.monotonic()
-        now.subscription.hears([7001, 7002], began - limit_s, 2 * limit_s)
+        now.subscription.wait_for([7001, 7002], began - limit_s, 2 * limit_s)
     finally:
         newcomer.close()

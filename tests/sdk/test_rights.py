@@ -1,4 +1,4 @@
-"""Clients that log in as a user: each may do what that user's roles allow, and hears why where it may not."""
+"""Clients that log in as a user have the permissions of that user."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ def node(tmp_path_factory: pytest.TempPathFactory) -> Iterator[NodeProcess]:
 
 @pytest.fixture(scope="module")
 def accounts(node: NodeProcess) -> Accounts:
-    """Of a reader and a writer of one namespace."""
+    """Create a reader and a writer of one namespace."""
     made = Accounts(node.port)
     made.add("reader", dev="r")
     made.add("writer", dev="rw")
@@ -45,7 +45,7 @@ def accounts(node: NodeProcess) -> Accounts:
     slow_after(2, [test_java.V3, test_node.TestNode.kind, test_go.TestGo.kind]),
     ids=lambda kind: kind.name,
 )
-def test_a_reader_reads_and_hears_and_changes_nothing(
+def test_reader_can_read_and_listen_but_not_write(
     node: NodeProcess,
     accounts: Accounts,
     command_of: Callable[[ClientKind], list[str]],
@@ -67,12 +67,12 @@ def test_a_reader_reads_and_hears_and_changes_nothing(
         assert reader.get(data_id) == "first"
         assert ports(reader.instances(service)) == [7001]
         listener = reader.listen(data_id)
-        time.sleep(kind.listens_after.seconds)
+        time.sleep(kind.listen_delay.seconds)
         assert not succeeds(lambda: reader.publish(data_id, "stolen"))
         assert not succeeds(lambda: reader.register(service, instance(7002)))
         began = time.monotonic()
         assert writer.publish(data_id, "second")
-        listener.hears("second", began)
+        listener.wait_for("second", began)
         assert reader.get(data_id) == "second"
         assert ports(writer.instances(service)) == [7001]
     finally:
@@ -81,7 +81,7 @@ def test_a_reader_reads_and_hears_and_changes_nothing(
 
 
 def succeeds(call: Callable[[], object]) -> bool:
-    """Some libraries raise what others report."""
+    """Return False if the SDK reports a failure, as a result or as an error."""
     try:
         return bool(call())
     except ClientError:

@@ -1,32 +1,50 @@
-"""The released Rust client, nacos-sdk."""
+"""The Rust SDK, nacos-sdk."""
 
 from __future__ import annotations
 
+import shutil
+from dataclasses import replace
+from functools import partial
+from pathlib import Path
+
 import pytest
 
-from harness import HERE, Allowance, ClientKind, run
+from harness import HERE, Allowance, ClientKind, locked, run
 from scenarios import Scenarios
 
 FOLDER = HERE / "rust"
 
 
-def build() -> list[str]:
-    """Cargo itself sees that there is nothing to do."""
-    run(["cargo", "build", "--quiet", "--locked"], FOLDER, CARGO_TARGET_DIR=str(FOLDER / "target"))
-    return [str(FOLDER / "target" / "debug" / "sdk-client")]
+def build(name: str = "plain", *options: str) -> list[str]:
+    """Build the client program; Cargo skips the work if nothing has changed.
+
+    The variants have a common folder, because most of their libraries are the same.
+    """
+    target = FOLDER / "target"
+    program = target / name / "sdk-client"
+    with locked(target):
+        command = ["cargo", "build", "--quiet", "--locked", *options]
+        run(command, FOLDER, within_s=1500, CARGO_TARGET_DIR=str(target))
+        program.parent.mkdir(exist_ok=True)
+        copy = shutil.copy(target / "debug" / program.name, program.with_suffix(".new"))
+        Path(copy).replace(program)  # the old one may be running
+    return [str(program)]
 
 
 @pytest.mark.slow  # compiling the client takes minutes
+@pytest.mark.timeout(1800)
 class TestRust(Scenarios):
     kind = ClientKind(
         name="rust",
         toolchain=("cargo",),
         build=build,
         lacks={
-            "batch_deregister": "it has no such call",
-            "server_is_up": "it has no such call",
-            "hears_creation": "it takes the first content that it sees for the one before the listener came",
-            "hears_removal": "it logs that the content cannot be read and tells no listener",
+            "batch_deregister": "the SDK has no such function",
+            "server_is_up": "the SDK has no such function",
+            "creation_notifications": "the SDK assumes that the first content is older than the listener",
+            "removal_notifications": "the SDK logs a read error and does not call the listener",
         },
-        recovers=Allowance(70.0, "its configuration client says what it listens to again only once a minute"),
+        recovery_time=Allowance(70.0, "the SDK registers its configuration listeners again only once a minute"),
     )
+    with_tls = replace(kind, name="rust-tls", build=partial(build, "tls", "--features=tls"))
+    """The SDK speaks either TLS or plain text, depending on how it was compiled."""

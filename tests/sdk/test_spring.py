@@ -1,5 +1,6 @@
-"""Applications on Spring Boot with Spring Cloud Alibaba: they register, call each other by name and follow their
-configuration, with nothing of them changed for this server."""
+"""Unmodified Spring Boot applications with Spring Cloud Alibaba register, call each other by name and follow changes of
+their configuration.
+"""
 
 from __future__ import annotations
 
@@ -15,7 +16,7 @@ import pytest
 
 from harness import ClientKind, unique
 from java_build import TOOLCHAIN, build_spring
-from scenarios import eventually
+from scenarios import wait_until
 from spring_application import ENDED_BY_SIGTERM, SpringApplication
 from support.node_process import NodeProcess
 
@@ -24,7 +25,7 @@ if TYPE_CHECKING:
     from pathlib import Path
 
 PASSWORD = "correct horse"
-HEAR_WITHIN_S = 5.0
+NOTIFY_TIMEOUT_S = 5.0
 RECOVER_WITHIN_S = 30.0
 PROVIDER, CONSUMER = "provider", "consumer"
 
@@ -32,8 +33,8 @@ pytestmark = [pytest.mark.sdk, pytest.mark.slow, pytest.mark.timeout(600)]  # th
 
 
 @dataclass(frozen=True)
-class Place:
-    """Where applications live: on which line of Spring Boot, and what they have to say to be let in and to be found."""
+class Environment:
+    """The version of Spring Boot, and the login, namespace and group of the applications."""
 
     line: str
     guarded: bool
@@ -56,17 +57,17 @@ class Place:
 
 
 PLACES = [
-    Place("boot3", guarded=False),
-    Place("boot3", guarded=True, namespace="shop", group="fruit"),
-    Place("boot4", guarded=True),
+    Environment("boot3", guarded=False),
+    Environment("boot3", guarded=True, namespace="shop", group="fruit"),
+    Environment("boot4", guarded=True),
 ]
 
 
 @dataclass
 class Shop:
-    """A node, and applications that were started at it."""
+    """A node and the applications that use it."""
 
-    place: Place
+    place: Environment
     command: list[str]
     node: NodeProcess
     folder: Path
@@ -74,15 +75,15 @@ class Shop:
     token: str = ""
 
     def ask(self, method: str, path: str, **fields: str) -> Any:
-        """What an administrator is answered."""
+        """Send a request as administrator and return the response."""
         query = urlencode({"groupName": self.place.group, "accessToken": self.token} | fields)
         in_body = method == "POST"
         url = f"http://{self.node.address}/nacos/v3/{path}" + ("" if in_body else f"?{query}")
-        with urlopen(Request(url, query.encode() if in_body else None, method=method), timeout=5) as answer:
+        with urlopen(Request(url, query.encode() if in_body else None, method=method), timeout=60) as answer:
             return json.loads(answer.read())
 
     def open(self) -> None:
-        """Does what an administrator does before the first application is started."""
+        """Log in and create the namespace and the configurations that the applications need."""
         if self.place.guarded:
             self.token = self.ask("POST", "auth/user/login", username="nacos", password=PASSWORD)["accessToken"]
         if self.place.namespace:
@@ -97,7 +98,7 @@ class Shop:
         assert published["data"] is True
 
     def start(self, name: str, greeting: str) -> SpringApplication:
-        """Starts an application; `wait_ready` before it is asked."""
+        """Start an application; call `wait_ready` before using it."""
         settings = {"spring.application.name": name, "greeting": greeting}
         settings |= {"spring.cloud.nacos.server-addr": self.node.address} | self.place.settings
         started = SpringApplication(self.command, self.folder / greeting, settings)
@@ -105,7 +106,7 @@ class Shop:
         return started
 
     def listed(self, name: str) -> dict[int, Any]:
-        """The instances of a service, by their ports."""
+        """Return the instances of a service by port."""
         named = {"namespaceId": self.place.namespace, "serviceName": name}
         return {one["port"]: one for one in self.ask("GET", "admin/ns/instance/list", **named)["data"]}
 
@@ -117,15 +118,15 @@ class Shop:
 
 
 @dataclass(frozen=True)
-class Opened:
-    """The shop with an application that greets, and another that asks it to."""
+class RunningShop:
+    """A shop with a provider of greetings and a consumer that calls it."""
 
     shop: Shop
     provider: SpringApplication
     consumer: SpringApplication
 
     def greetings(self, times: int = 4) -> set[str]:
-        """What the consumer is told when it calls the provider by its name that many times."""
+        """Let the consumer call the provider by name `times` times, and return the different greetings."""
         return {self.consumer.ask(f"/call/{PROVIDER}")["greeting"] for _ in range(times)}
 
 
@@ -134,8 +135,8 @@ def opened(
     request: pytest.FixtureRequest,
     command_of: Callable[[ClientKind], list[str]],
     tmp_path_factory: pytest.TempPathFactory,
-) -> Iterator[Opened]:
-    place: Place = request.param
+) -> Iterator[RunningShop]:
+    place: Environment = request.param
     command, folder = command_of(place.kind), tmp_path_factory.mktemp(str(place))
     guard = ("--auth", "on") if place.guarded else ()
     with NodeProcess(folder / "node", *guard, environment={"NACOS_CORE_ADMIN_PASSWORD": PASSWORD}) as node:
@@ -143,13 +144,13 @@ def opened(
         try:
             shop.open()
             started = shop.start(PROVIDER, "hello"), shop.start(CONSUMER, "nobody asks me")
-            yield Opened(shop, *(one.wait_ready() for one in started))
+            yield RunningShop(shop, *(one.wait_ready() for one in started))
         finally:
             for application in shop.applications:
                 application.close()
 
 
-def test_applications_are_listed_with_what_they_say_of_themselves(opened: Opened) -> None:
+def test_applications_are_registered_with_their_metadata(opened: RunningShop) -> None:
     for name, application, greeting in (
         (PROVIDER, opened.provider, "hello"),
         (CONSUMER, opened.consumer, "nobody asks me"),
@@ -160,47 +161,51 @@ def test_applications_are_listed_with_what_they_say_of_themselves(opened: Opened
         assert instance["metadata"] == {"preserved.register.source": "SPRING_CLOUD", "greeting": greeting}
 
 
-def test_a_service_is_called_by_its_name(opened: Opened) -> None:
+def test_service_is_called_by_name(opened: RunningShop) -> None:
     assert opened.greetings() == {"hello"}
     assert opened.consumer.ask(f"/found/{PROVIDER}") == [opened.provider.port]
 
 
-def seen(application: SpringApplication, setting: str) -> bool:
-    """Both ways to take a setting have it: a bean that is made anew, and one that is filled again."""
+def has_setting(application: SpringApplication, setting: str) -> bool:
+    """Return whether both beans have the setting: the one that is created again and the one that is updated."""
     return bool(application.ask("/settings") == {"refreshed": setting, "bound": setting})
 
 
-def test_a_change_of_configuration_is_seen_without_a_restart(opened: Opened) -> None:
+def test_configuration_change_needs_no_restart(opened: RunningShop) -> None:
     application = opened.consumer
     life, setting = application.ask("/life"), unique("changed")
     opened.shop.publish(CONSUMER, setting)
-    eventually(lambda: seen(application, setting), HEAR_WITHIN_S, "the new setting")
+    wait_until(lambda: has_setting(application, setting), NOTIFY_TIMEOUT_S, "the new setting")
     assert application.ask("/life") == life
-    assert seen(opened.provider, "first"), "that of another application"
+    assert has_setting(opened.provider, "first"), "other applications keep their setting"
 
 
-def test_a_second_instance_is_called_too_until_it_ends(opened: Opened) -> None:
+def test_second_instance_is_called_until_it_ends(opened: RunningShop) -> None:
     first, consumer, found = opened.provider, opened.consumer, f"/found/{PROVIDER}"
     second = opened.shop.start(PROVIDER, "good day").wait_ready()
     both = sorted([first.port, second.port])
-    eventually(lambda: consumer.ask(found) == both, HEAR_WITHIN_S, "the second is found")
+    wait_until(lambda: consumer.ask(found) == both, NOTIFY_TIMEOUT_S, "the consumer finds the second instance")
     assert opened.greetings() == {"hello", "good day"}
     assert second.end() == ENDED_BY_SIGTERM
     assert opened.shop.listed(PROVIDER).keys() == {first.port}
     assert "De-registration finished" in second.log()
-    assert "ERR_NACOS" not in second.log(), "what it writes when the server refuses"
-    eventually(lambda: consumer.ask(found) == [first.port], HEAR_WITHIN_S, "the consumer knows that it is gone")
+    assert "ERR_NACOS" not in second.log(), "the SDK logs this if the server refuses a request"
+    wait_until(
+        lambda: consumer.ask(found) == [first.port],
+        NOTIFY_TIMEOUT_S,
+        "the consumer no longer finds the second instance",
+    )
     assert opened.greetings() == {"hello"}
 
 
-def test_applications_have_nothing_to_complain_of(opened: Opened) -> None:
+def test_applications_log_no_errors(opened: RunningShop) -> None:
     for application in (opened.provider, opened.consumer):
         logged = application.log()
-        assert "register finished" in logged, "the log is there"
+        assert "register finished" in logged, "the log must not be empty"
         assert re.findall(r"^.* ERROR .*| WARN .* (?:com\.alibaba|c\.a)\..*", logged, re.MULTILINE) == []
 
 
-def test_applications_are_there_again_after_the_server_was_killed(opened: Opened) -> None:
+def test_applications_recover_from_a_server_crash(opened: RunningShop) -> None:
     shop, provider, consumer = opened.shop, opened.provider, opened.consumer
     lives = provider.ask("/life"), consumer.ask("/life")
     shop.node.kill()
@@ -208,18 +213,18 @@ def test_applications_are_there_again_after_the_server_was_killed(opened: Opened
 
     assert [list(shop.listed(name)) for name in (PROVIDER, CONSUMER)] == [[provider.port], [consumer.port]]
     for name in (PROVIDER, CONSUMER):
-        eventually(lambda name=name: shop.is_registered_anew(name), RECOVER_WITHIN_S, f"{name} is registered again")
-    eventually(lambda: opened.greetings() == {"hello"}, RECOVER_WITHIN_S, "the provider is called by its name")
+        wait_until(lambda name=name: shop.is_registered_anew(name), RECOVER_WITHIN_S, f"{name} is registered again")
+    wait_until(lambda: opened.greetings() == {"hello"}, RECOVER_WITHIN_S, "the provider is called by its name")
     setting = unique("later")
     shop.publish(PROVIDER, setting)
-    eventually(lambda: seen(provider, setting), RECOVER_WITHIN_S, "the new setting")
+    wait_until(lambda: has_setting(provider, setting), RECOVER_WITHIN_S, "the new setting")
     assert (provider.ask("/life"), consumer.ask("/life")) == lives
 
 
-def test_who_ends_after_a_change_of_configuration_leaves_the_list_too(opened: Opened) -> None:
-    """On Spring Boot 4 it has forgotten its name by then and deregisters nothing: its connection ends, that is all."""
+def test_application_is_removed_even_after_a_config_change(opened: RunningShop) -> None:
+    """With Spring Boot 4, the application then skips the deregistration, so only the closed connection removes it."""
     application, setting = opened.consumer, unique("last")
     opened.shop.publish(CONSUMER, setting)
-    eventually(lambda: seen(application, setting), HEAR_WITHIN_S, "the new setting")
+    wait_until(lambda: has_setting(application, setting), NOTIFY_TIMEOUT_S, "the new setting")
     assert application.end() == ENDED_BY_SIGTERM
-    eventually(lambda: opened.shop.listed(CONSUMER) == {}, HEAR_WITHIN_S, "it has left the list")
+    wait_until(lambda: opened.shop.listed(CONSUMER) == {}, NOTIFY_TIMEOUT_S, "the instance is removed")

@@ -1,4 +1,4 @@
-"""Clients of every language at one server at once: each finds the others, and all hear of one change."""
+"""Clients of all SDKs use one server at the same time: they find each other and receive the same changes."""
 
 from __future__ import annotations
 
@@ -34,7 +34,7 @@ def everyone(
 
 @pytest.mark.sdk
 @pytest.mark.timeout(600)  # the client programs may have to be built
-def test_each_finds_the_others_and_hears_of_one_that_leaves(everyone: list[Client]) -> None:
+def test_all_sdks_find_each_other_and_see_a_removal(everyone: list[Client]) -> None:
     service = unique("together")
     ports = [7001 + number for number in range(len(everyone))]
     for client, port in zip(everyone, ports, strict=True):
@@ -43,16 +43,16 @@ def test_each_finds_the_others_and_hears_of_one_that_leaves(everyone: list[Clien
     for client in everyone:
         began = time.monotonic()
         subscriptions.append(client.subscribe(service))
-        subscriptions[-1].hears(ports, began)
+        subscriptions[-1].wait_for(ports, began)
     began = time.monotonic()
     assert everyone[-1].deregister(service, instance(ports[-1]))
     for subscription in subscriptions:
-        subscription.hears(ports[:-1], began)
+        subscription.wait_for(ports[:-1], began)
 
 
 @pytest.mark.sdk
 @pytest.mark.timeout(600)
-def test_what_one_publishes_all_get_and_hear_of(everyone: list[Client]) -> None:
+def test_configurations_of_each_sdk_reach_all_others(everyone: list[Client]) -> None:
     watched = unique("watched")
     assert everyone[0].publish(watched, "first")
     listeners = [client.listen(watched) for client in everyone]
@@ -61,10 +61,10 @@ def test_what_one_publishes_all_get_and_hear_of(everyone: list[Client]) -> None:
         assert publisher.publish(data_id, f"grüße from {publisher.kind.name}")
         for reader in everyone:
             assert reader.get(data_id) == f"grüße from {publisher.kind.name}"
-    time.sleep(max(client.kind.listens_after.seconds for client in everyone))
+    time.sleep(max(client.kind.listen_delay.seconds for client in everyone))
     for publisher in everyone:
         began = time.monotonic()
         assert publisher.publish(watched, publisher.kind.name)
         for listener in listeners:
-            listener.hears(publisher.kind.name, began)
+            listener.wait_for(publisher.kind.name, began)
         time.sleep(PAUSE_S)

@@ -1,4 +1,4 @@
-"""Makes users of a node that runs, over its API, as an administrator does with curl."""
+"""Manage the users of a running node over its API, as an administrator."""
 
 from __future__ import annotations
 
@@ -13,11 +13,11 @@ if TYPE_CHECKING:
 ADMINISTRATOR_PASSWORD = "correct horse battery staple"
 AUTH = "/nacos/v3/auth"
 SCRYPT_WITHIN_S = PATIENCE_S
-"""Hashing a password takes a while on a busy machine."""
+"""Hashing a password takes long on a busy machine."""
 
 
 def log_in(port: int, user: str, password: str) -> str:
-    """The token of a user."""
+    """Log in and return the token of the user."""
     form = {"username": user, "password": password}
     answer = call_http(port, "POST", f"{AUTH}/user/login", form=form, within_s=SCRYPT_WITHIN_S)
     assert answer.status == 200, answer
@@ -26,14 +26,14 @@ def log_in(port: int, user: str, password: str) -> str:
 
 
 class Accounts:
-    """The administrator of a node."""
+    """An administrator session at a node."""
 
     def __init__(self, port: int, password: str = ADMINISTRATOR_PASSWORD) -> None:
         self.port = port
         self.token = log_in(port, "nacos", password)
 
     def do(self, method: str, path: str, **fields: str) -> Any:
-        """Asks for something below the API of version 3, and gives the data of what must be a success."""
+        """Send a request below ``AUTH`` and return its data. Fail unless it succeeds."""
         where: Mapping[str, Any] = {"form": fields} if method in ("POST", "PUT") else {"query": fields}
         headers = {"accessToken": self.token}
         answer = call_http(self.port, method, f"{AUTH}/{path}", headers=headers, within_s=SCRYPT_WITHIN_S, **where)
@@ -41,7 +41,7 @@ class Accounts:
         return answer.json["data"]
 
     def add(self, user: str, **actions: str) -> str:
-        """Makes a user with a role of its own; ``actions``: r, w or rw by namespace, or ``all``. Its token."""
+        """Create a user with its own role. Return its token. ``actions``: r, w or rw per namespace, or for ``all``."""
         self.do("POST", "user", username=user, password=f"password of {user}")
         self.do("POST", "role", role=f"role-{user}", username=user)
         for namespace, action in actions.items():
@@ -49,9 +49,9 @@ class Accounts:
         return log_in(self.port, user, f"password of {user}")
 
     def permit(self, user: str, resource: str, action: str) -> None:
-        """Lets a user made by ``add`` do something more."""
+        """Grant a permission to a user created by ``add``."""
         self.do("POST", "permission", role=f"role-{user}", resource=resource, action=action)
 
     def forbid(self, user: str, resource: str, action: str) -> None:
-        """Takes that away again."""
+        """Revoke a permission."""
         self.do("DELETE", "permission", role=f"role-{user}", resource=resource, action=action)

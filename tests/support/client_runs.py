@@ -1,4 +1,4 @@
-"""Runs what a test does with a client, on either loop, and waits for what it is to hear."""
+"""Run test coroutines under trio or asyncio, and wait for updates of clients."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from support.patience import PATIENCE_S
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable
 
-    from nacos_core.client import States
+    from nacos_core.latest_value import LatestValue
 
 
 def run(backend: str, work: Callable[..., Awaitable[Any]], *arguments: object) -> Any:
@@ -22,12 +22,12 @@ def run(backend: str, work: Callable[..., Awaitable[Any]], *arguments: object) -
     return anyio.run(limited, backend=backend)
 
 
-async def the_next(states: States[Any], within_s: float = PATIENCE_S) -> Any:
+async def next_state(states: LatestValue[Any], within_s: float = PATIENCE_S) -> Any:
     with anyio.fail_after(within_s):
         return await states.__anext__()
 
 
-async def until(states: States[Any], holds: Callable[[Any], bool], within_s: float = PATIENCE_S) -> Any:
+async def until(states: LatestValue[Any], holds: Callable[[Any], bool], within_s: float = PATIENCE_S) -> Any:
     with anyio.fail_after(within_s):
         while not holds(state := await states.__anext__()):
             pass

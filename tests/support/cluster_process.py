@@ -1,4 +1,4 @@
-"""A cluster as its users have it: several processes, each with its folder, on loopback or wherever ``hosts`` says."""
+"""A cluster of real processes. Each has its own folder, and listens on loopback or on ``hosts``."""
 
 from __future__ import annotations
 
@@ -18,13 +18,13 @@ if TYPE_CHECKING:
     from pathlib import Path
 
 ANSWER_WITHIN_S = 20.0
-"""A node that is halted or cut off gives no answer, and tests go on."""
+"""Timeout for a node that is stopped or isolated."""
 READINESS = "/nacos/v3/admin/core/state/readiness"
-_LEADS = re.compile(r"(this node|node \S+ \(\w+\)) leads in term (\d+)")
+_LEADS = re.compile(r"(this node leads in term |new leader: .*term=)(\d+)")
 
 
 class ClusterProcess:
-    """Nodes 0, 1, 2 ... of one list. Nothing runs before ``start``."""
+    """Nodes 0, 1, 2 ... of one member list. They are started by ``start``."""
 
     def __init__(self, folder: Path, *arguments: str, count: int = 3) -> None:
         self.folder = folder
@@ -34,7 +34,7 @@ class ClusterProcess:
         self.nodes = [self.make_node(port, "--cluster", self.members) for port in ports]
 
     def make_node(self, port: int, *arguments: str) -> NodeProcess:
-        """One more process that this cluster does not know of."""
+        """Create another node that is not in the member list."""
         node = NodeProcess(self.folder / f"node-{port}", *arguments, *self.arguments)
         node.port = port
         return node
@@ -47,7 +47,7 @@ class ClusterProcess:
             node.stop()
 
     def start(self) -> None:
-        """Starts all at once and waits until all are ready and one leads."""
+        """Start all nodes, and wait until they are ready and there is a leader."""
         for node in self.nodes:
             node.launch()
         for node in self.nodes:
@@ -55,7 +55,7 @@ class ClusterProcess:
         self.leader()
 
     def leader(self, but_not: Sequence[NodeProcess] = (), within_s: float = PATIENCE_S) -> NodeProcess:
-        """The node that said last, of those that run, that it leads."""
+        """Wait for a leader and return it. The latest leader according to the logs of the running nodes counts."""
         found: list[NodeProcess] = []
 
         def leads() -> bool:
@@ -72,7 +72,7 @@ class ClusterProcess:
         return [node for node in self.nodes if node is not leader]
 
     def wait_same(self, data_ids: Sequence[str], within_s: float = PATIENCE_S) -> list[str | None]:
-        """Waits until every node that runs holds the same configurations, and gives these."""
+        """Wait until all running nodes have the same configurations, and return these."""
         held: list[list[str | None]] = []
 
         def are_same() -> bool:
@@ -81,6 +81,12 @@ class ClusterProcess:
 
         wait_until(are_same, within_s, lambda: f"the nodes differ: {held}")
         return held[0]
+
+
+def follows(node: NodeProcess) -> bool:
+    """Return whether another node was the leader when this node last logged one."""
+    term, is_leader = _newest_term(node)
+    return term > 0 and not is_leader
 
 
 def is_running(node: NodeProcess) -> bool:
@@ -102,7 +108,7 @@ def is_ready(node: NodeProcess) -> bool:
 def ask(
     node: NodeProcess, method: str, path: str, within_s: float = ANSWER_WITHIN_S, **named: str
 ) -> HttpAnswer | None:
-    """None: there is no answer."""
+    """Send a request. Return None if there is no response."""
     try:
         form, query = (named, None) if method == "POST" else (None, named)
         return call_http(node.port, method, path, query, form, host=node.host, within_s=within_s)
@@ -129,7 +135,7 @@ def is_published(answer: HttpAnswer | None) -> bool:
 
 
 def wait_published(node: NodeProcess, data_id: str, content: str, within_s: float = PATIENCE_S) -> float:
-    """Publishes again and again until it is acknowledged; gives how many seconds that took."""
+    """Publish repeatedly until it is acknowledged. Return the duration in seconds."""
     began = time.monotonic()
     answers: list[HttpAnswer | None] = []
 
@@ -137,7 +143,7 @@ def wait_published(node: NodeProcess, data_id: str, content: str, within_s: floa
         answers.append(publish(node, data_id, content))
         return is_published(answers[-1])
 
-    wait_until(succeeds, within_s, lambda: f"{node.address} takes no writes: {answers[-1]}")
+    wait_until(succeeds, within_s, lambda: f"{node.address} accepts no writes: {answers[-1]}")
     return time.monotonic() - began
 
 
@@ -148,11 +154,11 @@ def wait_until(is_so: Callable[[], bool], within_s: float, complaint: Callable[[
         time.sleep(0.01)
 
 
-def wait_said(node: NodeProcess, text: str, within_s: float = PATIENCE_S) -> None:
-    """Waits until the node has written these words to standard error."""
-    wait_until(lambda: text in node.errors, within_s, lambda: f"{text!r} was not said, but: {node.errors}")
+def wait_for_log(node: NodeProcess, text: str, within_s: float = PATIENCE_S) -> None:
+    """Wait until the node has written this text to standard error."""
+    wait_until(lambda: text in node.errors, within_s, lambda: f"{text!r} is not in the log: {node.errors}")
 
 
 def _newest_term(node: NodeProcess) -> tuple[int, bool]:
-    said = _LEADS.findall(node.errors)
-    return (int(said[-1][1]), said[-1][0] == "this node") if said else (0, False)
+    found = _LEADS.findall(node.errors)
+    return (int(found[-1][1]), found[-1][0].startswith("this node")) if found else (0, False)

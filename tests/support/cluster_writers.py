@@ -1,9 +1,9 @@
-"""Writers that know what they may find afterwards, whatever happened to the nodes meanwhile.
+"""Writers that know the allowed contents after any failure of nodes.
 
-Each has its own keys, and one request under way at a time. Every content is written once only. A plain write may be
-found if it is the last one acknowledged, or if its outcome was never known; an older one that was acknowledged, found
-again, was applied twice, and one that is gone was lost. A chain goes on by compare-and-set: each link names the md5 of
-the link before, so that a link that is lost, or comes back, breaks it.
+Each writer has its own keys and one pending request at a time. Every content is written only once. A plain key may
+contain the last acknowledged content, or one with an unknown outcome. An older acknowledged content was applied twice,
+and a missing one was lost. The writes of a chain use compare-and-set with the MD5 of the previous content, so that a
+lost or repeated write breaks the chain.
 """
 
 from __future__ import annotations
@@ -26,14 +26,14 @@ if TYPE_CHECKING:
     from support.node_process import NodeProcess
 
 ANSWER_WITHIN_S = 4.0
-"""A node says what it knows within 2.5 s."""
+"""A node reports an unknown outcome within 2.5 s."""
 REST_S = 0.005
-"""Between two tries that were refused."""
+"""Pause after a refused write."""
 
 
 @dataclass
 class Judge:
-    """What one key may hold."""
+    """The allowed contents of a key."""
 
     acknowledged: str | None = None
     unknown: set[str] = field(default_factory=set)
@@ -43,7 +43,7 @@ class Judge:
 
 
 class Writer(threading.Thread):
-    """Writes through these nodes, and to the next one whenever one does not answer, until ``finish``."""
+    """Writes until ``finish`` is called. It changes to the next node if one does not respond."""
 
     def __init__(self, number: int, nodes: Sequence[NodeProcess]) -> None:
         super().__init__(daemon=True)
@@ -54,8 +54,6 @@ class Writer(threading.Thread):
         self.unknown_count = 0
         self.refused_count = 0
         self.broken: str = ""
-        self.times: list[float] = []
-        """When each write was acknowledged, on the monotonic clock."""
         self._nodes = list(nodes)
         self._at = number % len(nodes)
         self._connection: http.client.HTTPConnection | None = None
@@ -86,7 +84,7 @@ class Writer(threading.Thread):
             self.broken = f"{self.plain_id}: a plain write was refused as compare-and-set"
 
     def _write_chain(self) -> None:
-        """The link goes on from one of the contents that the last link may have left."""
+        """Continue the chain after one of the contents that the last write may have left."""
         judge = self.chain
         content = self._new_content()
         if judge.acknowledged is None:
@@ -96,14 +94,14 @@ class Writer(threading.Thread):
         outcome = self._write(self.chain_id, content, {"casMd5": _md5(before)})
         if outcome == "acknowledged":
             judge.acknowledged = content
-            judge.unknown.clear()  # whatever else names an older link is refused from now on
+            judge.unknown.clear()  # pending writes with an older MD5 will be refused
         elif outcome == "unknown":
             judge.unknown.add(content)
         elif outcome == "mismatch" and not judge.unknown:
-            self.broken = f"{self.chain_id}: {before} was acknowledged and is not there any more"
+            self.broken = f"{self.chain_id}: {before} was acknowledged, but is lost"
 
     def _begin_chain(self, content: str) -> None:
-        """The first link names none before it, so a key whose first write may still come is given up."""
+        """Start a chain. Its first write has no condition, so abandon the key if the outcome is unknown."""
         outcome = self._write(self.chain_id, content, {})
         if outcome == "acknowledged":
             self.chain.acknowledged = content
@@ -115,7 +113,7 @@ class Writer(threading.Thread):
         return f"{self._written_count}" + "." * self._random.choice((0, 100, 1000))
 
     def _write(self, data_id: str, content: str, more: dict[str, str]) -> str:
-        """acknowledged, refused (nothing was written), mismatch, or unknown."""
+        """Return acknowledged, refused (nothing was written), mismatch, or unknown."""
         form = {"dataId": data_id, "group": phrases.GROUP, "content": content, **more}
         connection = self._connect()
         if connection is None:
@@ -128,7 +126,6 @@ class Writer(threading.Thread):
             return "unknown"
         if answer.status == 200 and answer.text == "true":
             self.acknowledged_count += 1
-            self.times.append(time.monotonic())
             return "acknowledged"
         if answer.status == 500 and answer.text == "false":
             return "mismatch"
@@ -154,7 +151,7 @@ class Writer(threading.Thread):
         return self._connection
 
     def _leave(self) -> None:
-        """The next node may do better."""
+        """Disconnect, and use the next node from now on."""
         if self._connection is not None:
             self._connection.close()
             self._connection = None
@@ -162,7 +159,7 @@ class Writer(threading.Thread):
 
 
 class Writers:
-    """Several writers over several nodes, for as long as the block lasts."""
+    """Several writers that run while the block runs."""
 
     def __init__(self, nodes: Sequence[NodeProcess], count: int = 4) -> None:
         self.all = [Writer(number, nodes) for number in range(count)]
@@ -188,7 +185,7 @@ class Writers:
         return sum(writer.acknowledged_count for writer in self.all)
 
     def wait_acknowledged(self, count: int, within_s: float = PATIENCE_S) -> None:
-        """Waits until so many more writes are acknowledged."""
+        """Wait until ``count`` more writes are acknowledged."""
         wanted = self.acknowledged_count + count
         deadline = time.monotonic() + within_s
         while self.acknowledged_count < wanted:
@@ -197,20 +194,15 @@ class Writers:
             time.sleep(0.01)
 
     def complaints(self, held: Sequence[str | None]) -> list[str]:
-        """What is wrong with what the nodes hold of ``data_ids``."""
+        """Return a description of each wrong content. ``held`` has the contents of ``data_ids``."""
         judges = [judge for writer in self.all for judge in (writer.plain, writer.chain)]
         wrong = [
-            f"{data_id}: holds {_short(content)}, acknowledged was {_short(judge.acknowledged)}, "
-            f"unknown are {sorted(_short(each) for each in judge.unknown)}"
+            f"{data_id}: contains {_short(content)}, acknowledged: {_short(judge.acknowledged)}, "
+            f"unknown: {sorted(_short(each) for each in judge.unknown)}"
             for data_id, judge, content in zip(self.data_ids, judges, held, strict=True)
             if not judge.allows(content)
         ]
         return wrong + [writer.broken for writer in self.all if writer.broken]
-
-    def longest_gap_s(self, since: float) -> float:
-        """The longest time after ``since`` (monotonic) without any write acknowledged."""
-        times = sorted(each for writer in self.all for each in writer.times if each >= since)
-        return max((later - sooner for sooner, later in zip([since, *times], times, strict=False)), default=0.0)
 
 
 def _md5(content: str) -> str:

@@ -1,15 +1,19 @@
-"""Clients of discovery as they are used: providers that go to another server when theirs is gone, and consumers that
-remember all that they are told."""
+"""Realistic clients of service discovery: providers that change servers after a failure, and consumers that record all
+pushes."""
 
 from __future__ import annotations
 
+import http.client
 import itertools
 import threading
 import time
 from abc import ABC, abstractmethod
+from collections import Counter
+from contextlib import closing
 from typing import TYPE_CHECKING, Self
 
-from wire.client import Closed, GrpcConnection, call_http
+from support.patience import PATIENCE_S
+from wire.client import Closed, GrpcConnection, ask_http, call_http
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -22,7 +26,7 @@ KEY = {"namespace": "public", "serviceName": SERVICE, "groupName": "DEFAULT_GROU
 INSTANCE = "/nacos/v1/ns/instance"
 LOOK_S = 0.05
 ALIVE_S = 1.0
-"""How often a provider asks whether its connection lives."""
+"""Interval at which a provider checks its connection."""
 BEAT_S = 1.0
 LOST = (OSError, Closed, TimeoutError, AssertionError)
 
@@ -43,7 +47,7 @@ def listed(node: NodeProcess) -> list[str]:
 
 
 class _Task(ABC):
-    """Something that a thread does until the block ends; what went wrong in it is raised there."""
+    """A task in a thread that runs while the block runs. Its error is raised at the end of the block."""
 
     def __init__(self) -> None:
         self._is_over = threading.Event()
@@ -68,57 +72,75 @@ class _Task(ABC):
 
     @abstractmethod
     def run(self) -> None:
-        """What it does until it is over."""
+        """Run until ``_is_over`` is set."""
 
 
 class Consumer(_Task):
-    """Subscribes at one node over gRPC and stays there until the node closes the connection."""
+    """Subscribes at one node over gRPC until the node closes the connection."""
 
     def __init__(self, node: NodeProcess) -> None:
         super().__init__()
         self.told: list[tuple[str, ...]] = []
-        """Every list, in order, the first one in answer to its subscription."""
+        """All received instance lists in order, starting with the response to the subscription."""
         self.has_ended = False
         self._connection = GrpcConnection(node.grpc_port, node.host)
         self._connection.set_up()
         answer = self._connection.call("SubscribeServiceRequest", {**KEY, "subscribe": True, "clusters": ""})
-        self._tell(answer)
+        self._record(answer)
 
     def run(self) -> None:
         try:
             while not self._is_over.is_set():
-                self._connection.settle(LOOK_S)
-                self._take()
+                self._connection.process_events(LOOK_S)
+                self._read_pushes()
         except Closed:
-            self._take()
+            self._read_pushes()
             self.has_ended = True
         finally:
             self._connection.close()
 
-    def _take(self) -> None:
+    def _read_pushes(self) -> None:
         for push in self._connection.pushes:
             if push.kind == "NotifySubscriberRequest":
-                self._tell(push)
+                self._record(push)
         self._connection.pushes.clear()
 
-    def _tell(self, message: GrpcAnswer) -> None:
+    def _record(self, message: GrpcAnswer) -> None:
         self.told.append(tuple(sorted(host["ip"] for host in message.body["serviceInfo"]["hosts"])))
 
 
+class Reader(_Task):
+    """Lists the instances at one node again and again."""
+
+    def __init__(self, node: NodeProcess) -> None:
+        super().__init__()
+        self.seen: Counter[tuple[str, ...]] = Counter()
+        """Number of answers by their addresses."""
+        self.last: tuple[str, ...] = ()
+        self._node = node
+
+    def run(self) -> None:
+        with closing(http.client.HTTPConnection(self._node.host, self._node.port, timeout=PATIENCE_S)) as connection:
+            while not self._is_over.wait(0.001):
+                answer = ask_http(connection, "GET", f"{INSTANCE}/list", {"serviceName": SERVICE})
+                self.last = tuple(sorted(host["ip"] for host in answer.json["hosts"]))
+                self.seen[self.last] += 1
+
+
 class Provider(_Task):
-    """Publishes over gRPC at one of its servers, and at the next one when that does not answer any more."""
+    """Publishes over gRPC at one of its servers, and changes to the next one if it does not respond."""
 
     def __init__(self, ip: str, servers: Sequence[NodeProcess]) -> None:
         super().__init__()
         self.ip = ip
         self.moves_count = -1
-        """How often it has registered elsewhere."""
+        """Number of registrations at another server."""
         self._servers = itertools.cycle(servers)
         self._registered = threading.Event()
 
     def __enter__(self) -> Self:
         super().__enter__()
-        assert self._registered.wait(10), "it could not register"
+        assert self._registered.wait(10), "the provider could not register"
         return self
 
     def run(self) -> None:
@@ -137,15 +159,17 @@ class Provider(_Task):
     def _stay(self, connection: GrpcConnection) -> None:
         asked_at = time.monotonic()
         while not self._is_over.is_set():
-            connection.settle(LOOK_S)
+            connection.process_events(LOOK_S)
             if time.monotonic() - asked_at >= ALIVE_S:
                 asked_at = time.monotonic()
                 assert connection.call("HealthCheckRequest", {}).body["resultCode"] == 200
 
 
-class BeatingProvider(_Task):
-    """Registers and beats over HTTP, at the next one of its servers when one does not answer, and registers again when
-    it is not known."""
+class HttpProvider(_Task):
+    """Registers and sends heartbeats over HTTP.
+
+    It changes to the next server if one does not respond, and registers again if the server does not know it.
+    """
 
     def __init__(self, ip: str, servers: Sequence[NodeProcess]) -> None:
         super().__init__()
@@ -155,7 +179,7 @@ class BeatingProvider(_Task):
 
     def __enter__(self) -> Self:
         super().__enter__()
-        assert self._registered.wait(10), "it could not register"
+        assert self._registered.wait(10), "the provider could not register"
         return self
 
     def run(self) -> None:

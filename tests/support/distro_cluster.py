@@ -1,11 +1,11 @@
-"""Nodes that know who publishes what, in one process: a heap of events, links that can be cut, and no chance."""
+"""A Distro cluster in one process: scheduled events, links that tests can cut, and no randomness."""
 
 from __future__ import annotations
 
 import heapq
 from typing import TYPE_CHECKING, NamedTuple
 
-from nacos_core.distro.effects import AskForPage, HolderGone, MemberChanged, Send, Serve
+from nacos_core.distro.effects import MemberChanged, OwnerDeparted, RequestPage, Send, Serve
 from nacos_core.distro.events import (
     Event,
     Linked,
@@ -32,7 +32,7 @@ EPOCH_MS = 1_700_000_000_000
 
 
 class Seen(NamedTuple):
-    """What a subscriber at one node was told."""
+    """A push to subscribers of a node."""
 
     at: float
     node_id: str
@@ -40,20 +40,24 @@ class Seen(NamedTuple):
 
 
 class Node:
-    """One boot of a node."""
+    """One incarnation of a node."""
 
-    def __init__(self, cluster: Cluster, node_id: str, boot: int) -> None:
+    def __init__(self, cluster: Cluster, node_id: str, incarnation: int) -> None:
         self.cluster = cluster
         self.node_id = node_id
-        self.boot = boot
-        self.records = FakeRecords(node_id, boot)
+        self.incarnation = incarnation
+        self.records = FakeRecords(node_id, incarnation)
         self.machine = Machine(
-            node_id=node_id, boot=boot, records=self.records, wall_clock=cluster.wall_clock, timing=cluster.timing
+            node_id=node_id,
+            incarnation=incarnation,
+            records=self.records,
+            wall_clock=cluster.wall_clock,
+            timing=cluster.timing,
         )
         self.is_up = True
         self.is_paused = False
         self.missed: list[Event] = []
-        """What came while it was paused."""
+        """Events that arrived while the node was paused."""
         self.noted: list[object] = []
         self.errors: list[str] = []
         self.served_at: float | None = None
@@ -74,12 +78,12 @@ class Node:
             match effect:
                 case Send(to, message):
                     self.cluster.send(self, to, message)
-                case AskForPage():
+                case RequestPage():
                     self.cluster.ask(self, effect)
                 case Serve():
                     self.served_at = self.cluster.now
                     self.noted.append(effect)
-                case MemberChanged() | HolderGone():
+                case MemberChanged() | OwnerDeparted():
                     self.noted.append(effect)
                 case _:
                     pass
@@ -87,7 +91,7 @@ class Node:
         self.cluster.schedule_tick(self)
 
     def show(self) -> None:
-        """Subscribers are told what has changed, as soon as this node serves."""
+        """Push changed lists to subscribers if the node is serving."""
         if not self.machine.is_serving:
             return
         for service in {name for name, _ in self.records.records} | set(self.shown):
@@ -97,7 +101,7 @@ class Node:
                 self.cluster.seen.setdefault(service, []).append(Seen(self.cluster.now, self.node_id, instances))
 
     def changed(self) -> None:
-        """Clients have done something here."""
+        """Process changes made by clients."""
         self.take(OwnChanges())
         self.show()
 
@@ -113,7 +117,7 @@ class Cluster:
         self.timing = timing
         self.names = tuple("abcdefg"[:count])
         self.nodes: dict[str, Node] = {}
-        self.boots: dict[str, int] = {}
+        self.incarnations: dict[str, int] = {}
         self.seen: dict[str, list[Seen]] = {}
         self.sent: list[tuple[float, str, str, DistroMessage]] = []
         self.drop: Callable[[str, str, DistroMessage], bool] = lambda sender, to, message: False
@@ -133,8 +137,8 @@ class Cluster:
     # --- faults
 
     def start(self, name: str) -> Node:
-        boot = self.boots[name] = self.boots.get(name, 0) + 1
-        node = self.nodes[name] = Node(self, name, boot)
+        incarnation = self.incarnations[name] = self.incarnations.get(name, 0) + 1
+        node = self.nodes[name] = Node(self, name, incarnation)
         node.take(MembersListed(self.names, self.names))
         for other in self.names:
             if other != name:
@@ -173,7 +177,7 @@ class Cluster:
             self._cuts.add(frozenset((one, other)))
 
     def unlink(self, one: str, *others: str) -> None:
-        """As ``cut``, and both sides notice."""
+        """Cut links, and notify both sides."""
         self.cut(one, *others)
         for other in others:
             self.nodes[one].take(Unlinked(other))
@@ -184,10 +188,10 @@ class Cluster:
         for one, other in map(sorted, cuts):
             self._link(one, other)
 
-    # --- the world
+    # --- events
 
     def run(self, seconds: float) -> None:
-        """Lets time pass."""
+        """Advance the time."""
         until = self.now + seconds
         while self._heap and self._heap[0][0] <= until:
             self.now, _, action = heapq.heappop(self._heap)
@@ -204,15 +208,15 @@ class Cluster:
             target = self.nodes[to]
             self.at(self.now + LATENCY_SECONDS, lambda: self._deliver(sender.node_id, target, message))
 
-    def ask(self, asking: Node, effect: AskForPage) -> None:
+    def ask(self, sender: Node, effect: RequestPage) -> None:
         def answer() -> None:
             from nacos_core.distro.messages import Load
 
-            if not self._is_reachable(asking.node_id, effect.to):
-                asking.take(PageRefused(effect.number))
+            if not self._is_reachable(sender.node_id, effect.to):
+                sender.take(PageRefused(effect.number))
                 return
             page = self.nodes[effect.to].machine.page(Load(effect.after))
-            asking.take(PageRefused(effect.number) if page is None else PageCame(effect.number, page))
+            sender.take(PageRefused(effect.number) if page is None else PageCame(effect.number, page))
 
         self.at(self.now + 2 * LATENCY_SECONDS, answer)
 
@@ -225,18 +229,18 @@ class Cluster:
         return [node for node in self.nodes.values() if node.is_up]
 
     def are_equal(self) -> bool:
-        """All nodes have the same records of the same holders."""
-        pictures = {
+        """Return whether all nodes have the same records of the same owners."""
+        states = {
             tuple(
                 sorted(
-                    (each.node_id, each.boot, each.records, each.digest)
+                    (each.node_id, each.incarnation, each.records, each.digest)
                     for each in node.records.owners()
                     if each.records
                 )
             )
             for node in self.up()
         }
-        return len(pictures) == 1
+        return len(states) == 1
 
     def _deliver(self, sender_id: str, target: Node, message: DistroMessage) -> None:
         if self._is_reachable(sender_id, target.node_id) and self.nodes[target.node_id] is target:

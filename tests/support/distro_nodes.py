@@ -1,4 +1,4 @@
-"""Real nodes in simulated time: machines of the simulation, with links that a test cuts and mends."""
+"""Complete nodes in simulated time, with links that tests can cut and mend."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ NAMES = ("n1", "n2", "n3")
 
 
 class Nodes:
-    """Three of them; also the owner that the machines report to."""
+    """Three nodes. This object is also the owner of their machines."""
 
     def __init__(self, nursery: trio.Nursery, timeline: TrioTimeline) -> None:
         self.wiring = Wiring(timeline, LinkProfile(), lambda *sent: None)
@@ -41,14 +41,14 @@ class Nodes:
 
     def __getitem__(self, name: str) -> Node:
         process = self.machines[name].process
-        assert process is not None, f"{name} does not run"
+        assert process is not None, f"{name} is not running"
         return process.node
 
     def listed(self, name: str, service: str = "orders") -> list[str]:
         return sorted(host.ip for host in self[name].naming.list(service).hosts)
 
     async def start(self, *names: str) -> None:
-        """Until they are ready."""
+        """Start nodes and wait until they are ready."""
         for name in names:
             self.machines[name].start()
         while not all(self._is_ready(name) for name in names):  # noqa: ASYNC110
@@ -72,26 +72,26 @@ class Nodes:
         process = self.machines[name].process
         return process is not None and process.node.is_ready
 
-    # --- as ``Owner``
+    # --- methods of ``Owner``
 
-    def started(self, process: Process) -> None:
+    def on_started(self, process: Process) -> None:
         pass
 
-    def ready(self, process: Process, nursery: trio.Nursery) -> None:
+    def on_ready(self, process: Process, nursery: trio.Nursery) -> None:
         pass
 
-    def stopped(self, process: Process) -> None:
+    def on_stopped(self, process: Process) -> None:
         pass
 
-    def failed(self, machine: Machine, error: Exception) -> None:
+    def on_failed(self, machine: Machine, error: Exception) -> None:
         raise AssertionError(f"{machine.node_id} failed") from error
 
-    def left(self, machine: Machine) -> None:
+    def on_left(self, machine: Machine) -> None:
         pass
 
 
 def play(story: Callable[[Nodes], Awaitable[None]]) -> None:
-    """Three nodes that are ready, and what happens to them; not inside a run of trio."""
+    """Start three nodes and run ``story`` with them. It must not be called from a trio task."""
     timeline = TrioTimeline(1)
 
     async def main() -> None:

@@ -1,4 +1,4 @@
-"""Records in dicts, with the rules of the core, for tests of the rules above it."""
+"""Records of Distro in dicts, with the same rules as in the core, for tests of the Python part."""
 
 from __future__ import annotations
 
@@ -15,17 +15,17 @@ REMOVAL_KEPT_MS = 60_000
 NODES = 64
 
 Publisher = tuple[str, str, int, int]
-"""("connection", node, boot, number) or ("address", ip, 0, port)."""
+"""("connection", node, incarnation, number) or ("address", ip, 0, port)."""
 
 Key = tuple[str, Publisher]
 """Service and publisher."""
 
 Version = tuple[int, str, int, int]
-"""Epoch, node, boot, revision; compared in this order."""
+"""Epoch, node, incarnation, revision; compared in this order."""
 
 
 class Record(msgspec.Struct, frozen=True, array_like=True):
-    """What one publisher has in one service. No instances: it is a removal."""
+    """The instances of a publisher in a service. A record without instances is a removal."""
 
     key: Key
     version: Version
@@ -33,23 +33,23 @@ class Record(msgspec.Struct, frozen=True, array_like=True):
     published_ms: int = 0
 
     @property
-    def holder(self) -> tuple[str, int]:
+    def owner(self) -> tuple[str, int]:
         return self.version[1], self.version[2]
 
     def hash(self) -> int:
         return number_of((self.key, self.version, self.instances))
 
     def check(self) -> None:
-        kind, node_id, boot, _ = self.key[1]
+        kind, node_id, incarnation, _ = self.key[1]
         if kind not in ("connection", "address"):
-            raise ValueError(f"a publisher of the kind {kind}")
-        if kind == "connection" and (node_id, boot) != self.holder:
-            raise ValueError("a connection is changed by the node that has it, and by nobody else")
+            raise ValueError(f"unknown kind of publisher: {kind}")
+        if kind == "connection" and (node_id, incarnation) != self.owner:
+            raise ValueError("a connection may only be changed by its own node")
 
 
-class Holder(NamedTuple):
+class Owner(NamedTuple):
     node_id: str
-    boot: int
+    incarnation: int
     records: int
     instances: int
     digest: bytes
@@ -69,7 +69,7 @@ class Differences(NamedTuple):
 
 
 def number_of(value: object) -> int:
-    """A hash of 128 bits, the same on all nodes."""
+    """Return a hash of 128 bits that is the same on all nodes."""
     return int.from_bytes(hashlib.blake2b(msgspec.msgpack.encode(value), digest_size=16).digest(), "big")
 
 
@@ -93,13 +93,13 @@ def decode(batch: bytes) -> list[Record]:
 
 
 class FakeRecords:
-    """One node's. ``records`` and ``beats`` are to be looked at."""
+    """The records of a node. Tests may read ``records`` and ``beats``."""
 
-    def __init__(self, node_id: str, boot: int) -> None:
-        self.own = (node_id, boot)
+    def __init__(self, node_id: str, incarnation: int) -> None:
+        self.own = (node_id, incarnation)
         self.records: dict[Key, Record] = {}
         self.beats: dict[Key, int] = {}
-        """Of own addresses: wall time of the last one."""
+        """Wall-clock time of the last heartbeat of each own address."""
         self.members: list[str] = []
         self.has_left = False
         self._revision = 0
@@ -107,7 +107,7 @@ class FakeRecords:
         self._changed: dict[Key, None] = {}
         self._removed_at: dict[Key, int] = {}
 
-    # --- what clients do
+    # --- actions of clients
 
     def register(self, service: str, connection: int, *instances: str, now_ms: int = 0) -> None:
         self._change((service, ("connection", *self.own, connection)), instances, now_ms)
@@ -118,13 +118,13 @@ class FakeRecords:
             self._change(key, (), now_ms)
 
     def register_address(self, service: str, ip: str, port: int, now_ms: int = 0) -> None:
-        """Here and now, wherever the address belongs."""
+        """Register an address here, whichever node is responsible for it."""
         key: Key = (service, ("address", ip, 0, port))
         self._change(key, (f"{ip}:{port}",), now_ms, adopt=True)
         self.beats[key] = now_ms
 
     def expire(self, now_ms: int) -> int:
-        """Own addresses without beats go."""
+        """Remove own addresses with expired heartbeats."""
         late = [key for key, beat_ms in self.beats.items() if now_ms - beat_ms >= DELETE_MS]
         for key in late:
             del self.beats[key]
@@ -132,11 +132,11 @@ class FakeRecords:
         return len(late)
 
     def listed(self, service: str) -> list[str]:
-        """Instances as clients see them."""
+        """Return the instances that clients see."""
         found = {each for (name, _), record in self.records.items() if name == service for each in record.instances}
         return sorted(found)
 
-    # --- the protocol of records
+    # --- replication
 
     def take_changes(self, bytes_max: int) -> bytes | None:
         if not self._changed:
@@ -154,10 +154,10 @@ class FakeRecords:
                 older += 1
                 if have.version > record.version:
                     ours.append(have)
-            elif record.holder == self.own:
+            elif record.owner == self.own:
                 older += 1
-            elif have is not None and have.holder == self.own and not record.instances and record.key in self.beats:
-                # It was adopted elsewhere and went there for want of beats, which were heard here all the time.
+            elif have is not None and have.owner == self.own and not record.instances and record.key in self.beats:
+                # Another node took the address over and removed it without heartbeats, but this node received them all.
                 self._change(record.key, have.instances, have.published_ms, epoch=record.version[0] + 1)
             else:
                 applied += 1
@@ -165,61 +165,63 @@ class FakeRecords:
                 self.beats.pop(record.key, None)
         return Applied(applied, older, encode(ours))
 
-    def owners(self) -> list[Holder]:
-        holders = {self.own: [0, 0, 0]}
+    def owners(self) -> list[Owner]:
+        owners = {self.own: [0, 0, 0]}
         for record in self.records.values():
-            counts = holders.setdefault(record.holder, [0, 0, 0])
+            counts = owners.setdefault(record.owner, [0, 0, 0])
             if record.instances:
                 counts[0] += 1
                 counts[1] += len(record.instances)
                 counts[2] = (counts[2] + record.hash()) % 2**128
-        others = sorted(holder for holder in holders if holder != self.own)
-        return [self._holder(holder, *holders[holder]) for holder in (self.own, *others)]
+        others = sorted(owner for owner in owners if owner != self.own)
+        return [self._owner(owner, *owners[owner]) for owner in (self.own, *others)]
 
-    def digests(self, node_id: str, boot: int, parent: int) -> bytes:
+    def digests(self, node_id: str, incarnation: int, parent: int) -> bytes:
         sums = [0] * NODES
-        for record in self._held(node_id, boot):
+        for record in self._held(node_id, incarnation):
             node, leaf = divmod(leaf_of(record.key), NODES)
             if parent in (-1, node):
                 place = node if parent == -1 else leaf
                 sums[place] = (sums[place] + record.hash()) % 2**128
         return b"".join(each.to_bytes(16, "big") for each in sums)
 
-    def versions(self, node_id: str, boot: int, leaves: list[int]) -> bytes:
-        held = [(record.key, record.version) for record in self._held(node_id, boot) if leaf_of(record.key) in leaves]
+    def versions(self, node_id: str, incarnation: int, leaves: list[int]) -> bytes:
+        held = [
+            (record.key, record.version) for record in self._held(node_id, incarnation) if leaf_of(record.key) in leaves
+        ]
         return msgspec.msgpack.encode(held)
 
-    def differences(self, node_id: str, boot: int, leaves: list[int], theirs: bytes) -> Differences:
+    def differences(self, node_id: str, incarnation: int, leaves: list[int], theirs: bytes) -> Differences:
         versions = self._versions(theirs)
-        surplus = self._surplus(node_id, boot, leaves, versions)
+        surplus = self._surplus(node_id, incarnation, leaves, versions)
         wanted = [
             key for key, version in versions.items() if key not in self.records or self.records[key].version < version
         ]
         wanted += [key for key in versions if key in self.records and self.records[key].version > versions[key]]
-        wanted += surplus  # the holder may know whose they are now
+        wanted += surplus  # their owner may know the new owner
         return Differences(msgspec.msgpack.encode(wanted), len(wanted), len(surplus))
 
-    def fetch(self, node_id: str, boot: int, wanted: bytes) -> bytes:
+    def fetch(self, node_id: str, incarnation: int, wanted: bytes) -> bytes:
         keys = msgspec.msgpack.decode(wanted, type=list[Key])
         return encode(self.records[key] for key in keys if key in self.records)
 
-    def drop_surplus(self, node_id: str, boot: int, leaves: list[int], theirs: bytes, now_ms: int) -> int:
-        surplus = self._surplus(node_id, boot, leaves, self._versions(theirs))
+    def drop_surplus(self, node_id: str, incarnation: int, leaves: list[int], theirs: bytes, now_ms: int) -> int:
+        surplus = self._surplus(node_id, incarnation, leaves, self._versions(theirs))
         for key in surplus:
             del self.records[key]
         return len(surplus)
 
     def load(self, after: bytes, bytes_max: int) -> tuple[bytes, bytes]:
-        """Two records a page."""
+        """Return a page of two records."""
         start = int(after or b"0")
         everything = sorted(self.records.values(), key=lambda record: record.key)
         end = start + 2
         return encode(everything[start:end]), str(end).encode() if end < len(everything) else b""
 
-    def adopt(self, node_id: str, boot: int, now_ms: int) -> int:
+    def adopt(self, node_id: str, incarnation: int, now_ms: int) -> int:
         adopted = [
             record.key
-            for record in self._held(node_id, boot)
+            for record in self._held(node_id, incarnation)
             if record.key[1][0] == "address" and self.responsible(record.key[1][1], record.key[1][3]) == self.own[0]
         ]
         for key in adopted:
@@ -228,19 +230,19 @@ class FakeRecords:
             self.beats[key] = now_ms
         return len(adopted)
 
-    def drop_owner(self, node_id: str, boot: int, now_ms: int, *, with_addresses: bool = False) -> int:
-        assert (node_id, boot) != self.own
+    def drop_owner(self, node_id: str, incarnation: int, now_ms: int, *, with_addresses: bool = False) -> int:
+        assert (node_id, incarnation) != self.own
         dropped = [
             key
             for key, each in self.records.items()
-            if each.holder == (node_id, boot) and (with_addresses or key[1][0] == "connection")
+            if each.owner == (node_id, incarnation) and (with_addresses or key[1][0] == "connection")
         ]
         for key in dropped:
             del self.records[key]
         return len(dropped)
 
-    def drop_replaced(self, node_id: str, boot: int, now_ms: int) -> int:
-        return 0  # these records hide no instances
+    def drop_replaced(self, node_id: str, incarnation: int, now_ms: int) -> int:
+        return 0  # these records never hide instances
 
     def set_members(self, node_ids: Sequence[str], *, own_id: str) -> None:
         assert own_id == self.own[0]
@@ -253,7 +255,7 @@ class FakeRecords:
 
     def forget_removals(self, now_ms: int, up_to_revision: int) -> int:
         def is_over(record: Record) -> bool:
-            if record.holder == self.own:
+            if record.owner == self.own:
                 return record.version[3] <= up_to_revision
             return now_ms - self._removed_at[record.key] >= REMOVAL_KEPT_MS
 
@@ -265,17 +267,17 @@ class FakeRecords:
     def leave(self) -> None:
         self.has_left = True
 
-    # --- inside
+    # --- internals
 
     def removals(self) -> list[Record]:
         return [record for record in self.records.values() if not record.instances]
 
-    def _held(self, node_id: str, boot: int) -> list[Record]:
-        return [each for each in self.records.values() if each.holder == (node_id, boot) and each.instances]
+    def _held(self, node_id: str, incarnation: int) -> list[Record]:
+        return [each for each in self.records.values() if each.owner == (node_id, incarnation) and each.instances]
 
-    def _holder(self, holder: tuple[str, int], records: int, instances: int, digest: int) -> Holder:
-        revision = self._revision if holder == self.own else self._revisions.get(holder, 0)
-        return Holder(*holder, records, instances, digest.to_bytes(16, "big"), revision)
+    def _owner(self, owner: tuple[str, int], records: int, instances: int, digest: int) -> Owner:
+        revision = self._revision if owner == self.own else self._revisions.get(owner, 0)
+        return Owner(*owner, records, instances, digest.to_bytes(16, "big"), revision)
 
     def _change(
         self, key: Key, instances: tuple[str, ...], now_ms: int, *, adopt: bool = False, epoch: int | None = None
@@ -285,7 +287,7 @@ class FakeRecords:
         have = self.records.get(key)
         if epoch is None:
             epoch = have.version[0] if have is not None else 1
-            if adopt and have is not None and have.holder != self.own:
+            if adopt and have is not None and have.owner != self.own:
                 epoch += 1
         self._revision += 1
         self._changed[key] = None
@@ -294,11 +296,11 @@ class FakeRecords:
     def _put(self, record: Record, now_ms: int) -> None:
         self.records[record.key] = record
         self._removed_at[record.key] = now_ms
-        if record.holder != self.own:
-            self._revisions[record.holder] = max(self._revisions.get(record.holder, 0), record.version[3])
+        if record.owner != self.own:
+            self._revisions[record.owner] = max(self._revisions.get(record.owner, 0), record.version[3])
 
-    def _surplus(self, node_id: str, boot: int, leaves: list[int], versions: dict[Key, Version]) -> list[Key]:
-        held = self._held(node_id, boot)
+    def _surplus(self, node_id: str, incarnation: int, leaves: list[int], versions: dict[Key, Version]) -> list[Key]:
+        held = self._held(node_id, incarnation)
         return [each.key for each in held if leaf_of(each.key) in leaves and each.key not in versions]
 
     def _versions(self, theirs: bytes) -> dict[Key, Version]:

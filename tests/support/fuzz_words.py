@@ -1,11 +1,11 @@
-"""Words that fit together: requests of them get behind the checks of names, and meet what earlier ones made."""
+"""Parameter values that match each other, so that random requests pass the name checks and find existing objects."""
 
 from __future__ import annotations
 
 from typing import Any
 
 ODD = ("", "a b", "\x00", "n" * 3000, "\U0001f600", "-1", "1e400", "%", "\r\n")
-"""What any parameter may be by mistake or malice."""
+"""Invalid values for any parameter."""
 FALSE_OR_TRUE = ("true", "false")
 IDS = ("1", "2", "3", "1,2")
 PARTS = ("", "o", "*", "a*")
@@ -25,7 +25,7 @@ DICTIONARY = {
     **dict.fromkeys(("createOnly", "heartBeat", "all", "aggregation", "withInstances", "latest"), FALSE_OR_TRUE),
     **dict.fromkeys(("quota", "maxSize", "maxAggrCount", "maxAggrSize"), ("1000", "0", "-1", "2147483648")),
     **dict.fromkeys(("type", "types"), ("json", "yaml", "text", "json,text", "nonsense")),
-    "baseUrl": ("http://127.0.0.1:1", "http://[", "x"),
+    "baseUrl": ("http://", "http://[", "x"),
     "beat": ('{"ip":"10.0.0.1","port":80}', '{"ip":"10.0.0.1","port":99999}', "{}", '{"ip":null}'),
     "betaIps": ("", "10.0.0.1", "10.0.0.1,10.0.0.2"),
     "casMd5": ("", "c4ca4238a0b923820dcc509a6f75849b", "nonsense"),
@@ -82,8 +82,8 @@ DICTIONARY = {
 }
 
 
-def with_words(document: dict[str, Any]) -> dict[str, Any]:
-    """The document with these words as all that parameters may be, the sensible ones first."""
+def with_parameter_values(document: dict[str, Any]) -> dict[str, Any]:
+    """Restrict all parameters in the document to these values, with the valid ones first."""
     for operation in (operation for item in document["paths"].values() for operation in item.values()):
         for parameter in operation["parameters"]:
             parameter["schema"] = _schema(parameter["name"], parameter["schema"])

@@ -1,4 +1,4 @@
-"""An MCP server with some tools, over both transports, that can also behave as none should."""
+"""An MCP server with some tools, for both transports. Some of its paths misbehave on purpose."""
 
 from __future__ import annotations
 
@@ -18,19 +18,21 @@ SESSION = "a-session"
 
 
 class McpServer:
-    """Listens on loopback while the block lasts: ``/mcp`` and ``/mcp-events`` are streamable, ``/sse`` is older.
+    """Listens on loopback while the block runs.
 
-    ``/stateless`` and ``/stateless-events`` are of the revision 2026-07-28, without introductions and sessions.
+    ``/mcp`` and ``/mcp-events`` use streamable HTTP, ``/sse`` the older transport.
 
-    ``/moved`` redirects, ``/elsewhere`` wants messages to be sent to another host, ``/endless`` never ends its answer,
-    ``/silent`` gives none, and ``/refusing`` has no tools to tell of.
+    ``/stateless`` and ``/stateless-events`` implement the revision 2026-07-28, without initialization and sessions.
+
+    ``/moved`` redirects, ``/elsewhere`` requests messages at another host, ``/endless`` never ends its response,
+    ``/silent`` sends none, and ``/refusing`` does not support tools.
     """
 
     def __init__(self) -> None:
         self.asked: list[tuple[str, str, Mapping[str, str]]] = []
         """Method, path and headers of each request, the headers in lower case."""
         self.is_silent = threading.Event()
-        """Somebody waits for ``/silent`` to answer."""
+        """Set when a request to ``/silent`` is waiting."""
         self.events: queue.Queue[str | None] = queue.Queue()
         outer = self
 
@@ -116,7 +118,7 @@ class _Handler(BaseHTTPRequestHandler):
             self._answer(202)
         elif path.endswith("-events"):
             self._stream()
-            self.wfile.write(b"id: 1\ndata:\n\n")  # as the revision 2025-11-25 begins a stream
+            self.wfile.write(b"id: 1\ndata:\n\n")  # first event of a stream in the revision 2025-11-25
             notice = {"jsonrpc": "2.0", "method": "notifications/message", "params": {}}
             self.wfile.write(f"data: {json.dumps(notice)}\n\ndata: {json.dumps(answer)}\n\n".encode())
         else:
@@ -134,7 +136,7 @@ class _Handler(BaseHTTPRequestHandler):
 
 
 def _answer_to(message: dict[str, Any], *, refuses: bool) -> dict[str, Any] | None:
-    """Two tools at a time."""
+    """Return the response to a message. The list of tools has pages of two."""
     if "id" not in message:
         return None
     if message["method"] == "initialize":

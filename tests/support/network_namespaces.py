@@ -1,7 +1,7 @@
-"""Machines that are namespaces of this one: each node has a network of its own, and a wire that can be pulled.
+"""A cluster with one network namespace per node, so that tests can disconnect nodes.
 
-All nodes of a test hang on a switch; a second wire to each, which is never pulled, is how the test itself talks to it.
-A pulled wire is silent, as a network is that has failed: nobody is told that a connection is over.
+The nodes of a test are connected to one switch. A second link to each node, which is never cut, connects it with the
+test. A cut link drops all data silently, like a failed network: no connection is closed.
 """
 
 from __future__ import annotations
@@ -10,6 +10,8 @@ import os
 import subprocess
 import sys
 from typing import TYPE_CHECKING, Self
+
+import pytest
 
 from support.cluster_process import ClusterProcess
 from support.node_process import NodeProcess
@@ -22,8 +24,8 @@ PORT = 8848
 SECRET = "a secret of sixteen characters"
 
 
-def why_not() -> str:
-    """Why there can be no namespaces here; "" if there can."""
+def unsupported_reason() -> str:
+    """Return the reason why this system supports no network namespaces; empty if it does."""
     if sys.platform != "linux":
         return "only Linux has network namespaces"
     if os.geteuid() != 0:
@@ -41,8 +43,17 @@ def why_not() -> str:
     return ""
 
 
+def require_namespaces() -> None:
+    """Skip the test if this system supports no network namespaces. In CI this is a failure."""
+    reason = unsupported_reason()
+    if reason:
+        if os.environ.get("CI", "").lower() == "true" and os.geteuid() == 0:
+            pytest.fail(reason)
+        pytest.skip(f"separate networks are not tested: {reason}")
+
+
 class NamespaceCluster(ClusterProcess):
-    """A cluster whose nodes are as far from each other as machines are."""
+    """A cluster whose nodes have separate networks, like machines."""
 
     def __init__(self, folder: Path, *arguments: str, count: int = 3) -> None:
         self.folder = folder
@@ -68,27 +79,27 @@ class NamespaceCluster(ClusterProcess):
 
     @staticmethod
     def inner_host(number: int) -> str:
-        """Where the other nodes find this one."""
+        """Return the address of a node for the other nodes."""
         return f"10.99.0.{number + 1}"
 
     @staticmethod
     def _outer_host(number: int, end: int) -> str:
-        """Of this process alone: one that was killed leaves its wires behind."""
+        """Return an address that depends on this process, because a killed test run leaves its links behind."""
         pid = os.getpid()
         return f"10.{100 + pid // 256 % 128}.{pid % 256}.{4 * number + end}"
 
     def cut(self, *nodes: NodeProcess) -> None:
-        """Pulls the wires of these; among each other they are cut off as well."""
+        """Disconnect these nodes from all others and from each other."""
         for node in nodes:
             _ip("-n", self._switch, "link", "set", self._port(node), "nomaster")
 
     def cut_together(self, *nodes: NodeProcess) -> None:
-        """Puts these on a switch of their own: they reach each other, and nobody else."""
+        """Move these nodes to a separate switch: they reach each other, but no other node."""
         for node in nodes:
             _ip("-n", self._switch, "link", "set", self._port(node), "master", "other")
 
     def cut_between(self, one: NodeProcess, other: NodeProcess) -> None:
-        """These two do not reach each other, and everybody else does."""
+        """Disconnect two nodes from each other. All other nodes still reach both."""
         for here, there in ((one, other), (other, one)):
             host = self.inner_host(self.nodes.index(there))
             _ip("-n", self._name(self.nodes.index(here)), "route", "add", "blackhole", f"{host}/32")
@@ -138,7 +149,7 @@ class NamespaceCluster(ClusterProcess):
             _ip("-n", name, "link", "set", "outer", "up")
 
     def _tear_down(self) -> None:
-        # Links go a while after the namespace that holds one end of them, so that is not waited for.
+        # The system removes links some time after the namespace of one end. Do not wait for that.
         for number in range(self.count):
             subprocess.run(["ip", "link", "delete", self._outer(number)], check=False, capture_output=True)
         for name in (self._switch, *(self._name(number) for number in range(self.count))):

@@ -1,4 +1,4 @@
-"""A node as its users have it: a process with a command line, standard streams, signals and a data folder."""
+"""A node as a real process, with a command line, standard streams, signals and a data folder."""
 
 from __future__ import annotations
 
@@ -13,6 +13,7 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import TYPE_CHECKING, Self
 
+from support.forks import ForkedProcess
 from support.patience import PATIENCE_S
 from support.ports import free_ports
 
@@ -20,19 +21,20 @@ if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
 
+COMMAND = (sys.executable, "-m", "nacos_core")
 StartNode = Callable[..., "NodeProcess"]
-"""Starts a node with these arguments, in a folder of its own."""
+"""Function that starts a node with these arguments in its own folder."""
 
 
 class NodeProcess:
-    """`python -m nacos_core` in a folder of its own. It keeps its ports and its data over kills and restarts."""
+    """`python -m nacos_core` in its own folder. Ports and data stay the same after restarts."""
 
     def __init__(
         self,
         folder: Path,
         *arguments: str,
         environment: Mapping[str, str] | None = None,
-        command: Sequence[str] = (sys.executable, "-m", "nacos_core"),
+        command: Sequence[str] = (),
     ) -> None:
         self.folder = folder
         folder.mkdir(parents=True, exist_ok=True)
@@ -42,9 +44,10 @@ class NodeProcess:
         self.host = "127.0.0.1"
         self.lines: list[str] = []
         self.start_s = 0.0
-        """How long the last start took until the node said that it is ready."""
+        """Duration of the last start, until the node reported that it is ready."""
         self._command = list(command)
-        self._process: subprocess.Popen[bytes] | None = None
+        """Empty: fork a process that has imported the package, which saves most of a start."""
+        self._process: subprocess.Popen[bytes] | ForkedProcess | None = None
         self._printed = threading.Condition()
 
     @property
@@ -60,18 +63,18 @@ class NodeProcess:
         return self.port + 1000
 
     @property
-    def process(self) -> subprocess.Popen[bytes]:
+    def process(self) -> subprocess.Popen[bytes] | ForkedProcess:
         assert self._process is not None, "not started"
         return self._process
 
     @property
     def has_process(self) -> bool:
-        """It was started at least once."""
+        """Return whether the node was started at least once."""
         return self._process is not None
 
     @property
     def errors(self) -> str:
-        """What it has written to standard error, over all its lives."""
+        """Return everything that the node has written to standard error since its first start."""
         if not self.has_process:
             return ""
         return (self.folder / "stderr").read_text(errors="replace")
@@ -84,7 +87,7 @@ class NodeProcess:
         self.stop()
 
     def start(self) -> None:
-        """Starts the node and waits until it has said that it is ready."""
+        """Start the node and wait until it reports that it is ready."""
         began = time.monotonic()
         self.launch()
         with self._printed:
@@ -99,28 +102,35 @@ class NodeProcess:
             self.port = printed_port(self.lines)
 
     def use(self, interpreter: str) -> None:
-        """Runs the version of the program that this interpreter has, from the next start on."""
+        """Use the version installed for this interpreter from the next start on."""
         self._command = [interpreter, "-m", "nacos_core"]
 
     def command_line(self) -> list[str]:
         self.port = self.port or free_ports(1)[0]
-        return [*self._command, *self.arguments, "--port", str(self.port), "--data", str(self.data)]
+        return [*(self._command or COMMAND), *self.arguments, "--port", str(self.port), "--data", str(self.data)]
 
     def launch(self) -> None:
-        """Starts the process and does not wait for anything."""
-        with (self.folder / "stderr").open("ab") as errors:
-            self._process = subprocess.Popen(
-                self.command_line(), stdout=subprocess.PIPE, stderr=errors, cwd=self.folder, env=self.environment
-            )
+        """Start the process without waiting."""
+        command = self.command_line()
+        reading, writing = os.pipe()
+        with (self.folder / "stderr").open("ab") as errors, open(writing, "wb") as output:
+            if self._command:
+                self._process = subprocess.Popen(
+                    command, stdout=output, stderr=errors, cwd=self.folder, env=self.environment
+                )
+            else:
+                with Path(os.devnull).open("rb") as nothing:
+                    streams = [stream.fileno() for stream in (nothing, output, errors)]
+                    arguments = command[len(COMMAND) :]
+                    self._process = ForkedProcess(arguments, self.folder, self.environment, streams)
         self.lines = []
         self._ended = False
-        self._reader = threading.Thread(target=self._read, args=(self._process,), daemon=True)
+        self._reader = threading.Thread(target=self._read, args=(reading,), daemon=True)
         self._reader.start()
 
-    def _read(self, process: subprocess.Popen[bytes]) -> None:
-        assert process.stdout is not None
-        with process.stdout:
-            for line in process.stdout:
+    def _read(self, output: int) -> None:
+        with open(output, "rb") as lines:
+            for line in lines:
                 with self._printed:
                     self.lines.append(line.decode(errors="replace").rstrip("\n"))
                     self._printed.notify_all()
@@ -129,7 +139,7 @@ class NodeProcess:
             self._printed.notify_all()
 
     def kill(self) -> None:
-        """SIGKILL: nothing more is written, synced or said."""
+        """Kill the process with SIGKILL, so that it writes nothing more."""
         self.process.kill()
         self._reap(PATIENCE_S)
 
@@ -139,7 +149,7 @@ class NodeProcess:
         return code
 
     def end(self, by: signal.Signals = signal.SIGTERM, within_s: float = PATIENCE_S) -> tuple[int, float]:
-        """Asks it to end; returns the exit code and how many seconds it took."""
+        """Send a signal and wait for the end. Return the exit code and the duration in seconds."""
         began = time.monotonic()
         self.process.send_signal(by)
         code = self.process.wait(within_s)
@@ -148,7 +158,7 @@ class NodeProcess:
         return code, took_s
 
     def stop(self) -> None:
-        """Ends it whatever state it is in; what refuses to end within 10 s is killed, and that is an error."""
+        """Stop the node if it is running. If it does not end in time, kill it and raise an error."""
         if self._process is None or self._process.poll() is not None:
             return
         try:
@@ -158,7 +168,7 @@ class NodeProcess:
             raise
 
     def cpu_seconds(self) -> float:
-        """Return the processor time that it has used; others that use the machine do not change it."""
+        """Return the processor time used by the node. The load of the machine does not affect it."""
         if sys.platform == "linux":
             fields = Path(f"/proc/{self.process.pid}/stat").read_text().rpartition(")")[2].split()
             return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
@@ -166,7 +176,7 @@ class NodeProcess:
         return sum(float(part) * 60**power for power, part in enumerate(reversed(used.strip().split(":"))))
 
     def memory_bytes(self) -> int:
-        """Resident memory, as the system counts it."""
+        """Return the resident memory."""
         status = Path(f"/proc/{self.process.pid}/status")
         if status.exists():
             (resident,) = re.findall(r"VmRSS:\s+(\d+) kB", status.read_text())
@@ -176,12 +186,12 @@ class NodeProcess:
 
 
 def clean_environment() -> dict[str, str]:
-    """The caller's environment without settings of a node."""
+    """Return the current environment without variables that configure a node."""
     return {name: value for name, value in os.environ.items() if not name.upper().startswith("NACOS")}
 
 
 def printed_port(lines: list[str]) -> int:
-    """The HTTP port: the one of two printed ports that lies 1000 below the other."""
+    """Return the HTTP port: one of two printed ports that differ by 1000."""
     printed = {int(port) for line in lines for port in re.findall(r"(?:\d|\]|localhost):(\d{2,5})\b", line)}
     pairs = [port for port in sorted(printed) if port + 1000 in printed]
     if len(pairs) != 1:

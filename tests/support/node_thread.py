@@ -1,4 +1,4 @@
-"""A node in a thread of its own, for tests whose own loop is not trio's. It keeps its port and its data."""
+"""A node in its own thread, for tests that do not use trio. It keeps its port and its data."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ if TYPE_CHECKING:
 
 
 class NodeThread:
-    """To be used as a context; `stop` and `start` as often as wanted."""
+    """Context manager for a node. `stop` and `start` may be called repeatedly."""
 
     def __init__(self, data: Path, *, admin_password: str | None = None) -> None:
         self._data = data

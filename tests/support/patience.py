@@ -1,8 +1,8 @@
-"""How long tests wait for something that must come."""
+"""Timeout of tests for expected events."""
 
 PATIENCE_S = 60.0
-"""Many times what a slow machine needs: only something that never comes exceeds it.
+"""Much longer than a slow machine needs, so that only a missing event exceeds it.
 
-Whether something is fast enough is not measured with it. Such tests compare with a measurement of their own, count
-turns or bytes, or use processor time; the benches have the rest.
+Tests of speed do not use it. They compare with their own measurement, count steps or bytes, or use processor time. The
+benchmarks measure the rest.
 """

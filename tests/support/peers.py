@@ -1,4 +1,4 @@
-"""A network in memory, and nodes of a cluster that only talk: for tests of what is between nodes."""
+"""A network in memory, and minimal nodes for tests of the connections between nodes."""
 
 from __future__ import annotations
 
@@ -45,12 +45,12 @@ PROTOCOL = Protocol(messages=(Note,), requests=(Question,), responses=(Reply,))
 
 
 class MemoryNetwork:
-    """Connects nodes of one process; every dial is noted with its time."""
+    """Connects the nodes of one process. It records the time of each connection attempt."""
 
     def __init__(self, *, is_local: bool = True) -> None:
         self.dialled: list[tuple[float, PeerAddress]] = []
         self.streams: list[MemoryStream] = []
-        """The dialling ends."""
+        """The client ends of all connections."""
         self._is_local = is_local
         self._listeners: dict[PeerAddress, trio.MemorySendChannel[Connection]] = {}
 
@@ -92,15 +92,15 @@ class MemoryListener:
 
 
 class Event(NamedTuple):
-    """What a node's callbacks were told."""
+    """A call of one of a node's callbacks."""
 
     kind: str
     node_id: str
     what: Any = None
 
 
-class Talker:
-    """One node: its peers, and all that they told it."""
+class PeerNode:
+    """A node that only has connections to peers. It records all callbacks."""
 
     def __init__(
         self,
@@ -116,11 +116,11 @@ class Talker:
         self.cluster_id = cluster_id
         self.address = address or PeerAddress(node_id, 9849)
         self.events: list[Event] = []
-        self.settled_count = 0
-        chance = random.Random(f"{node_id} {seed}")
+        self.process_events_count = 0
+        rng = random.Random(f"{node_id} {seed}")
         self.callbacks = Callbacks(
             on_message=lambda sender, message: self.events.append(Event("message", sender, message)),
-            settle=self._settle,
+            process_events=self._process_events,
             on_connected=lambda peer: self.events.append(Event("connected", peer)),
             on_lost=lambda peer: self.events.append(Event("lost", peer)),
             on_accepted=lambda peer: self.events.append(Event("accepted", peer.node_id)),
@@ -131,15 +131,15 @@ class Talker:
             network=network,
             identity=lambda: Identity(node_id, str(self.address), self.cluster_id),
             secret=secret,
-            entropy=chance.randbytes,
-            chance=chance,
+            random_bytes=rng.randbytes,
+            rng=rng,
             callbacks=self.callbacks,
             protocol=PROTOCOL,
         )
         self.network = network
 
-    def _settle(self) -> None:
-        self.settled_count += 1
+    def _process_events(self) -> None:
+        self.process_events_count += 1
 
     def of(self, kind: str) -> list[Event]:
         return [event for event in self.events if event.kind == kind]
@@ -148,7 +148,7 @@ class Talker:
         return [event.what for event in self.of("message")]
 
     @asynccontextmanager
-    async def running(self) -> AsyncIterator[Talker]:
+    async def running(self) -> AsyncIterator[PeerNode]:
         listener = self.network.listen(self.address)
         self.address = listener.address
         async with trio.open_nursery() as nursery:
@@ -156,7 +156,7 @@ class Talker:
             yield self
             nursery.cancel_scope.cancel()
 
-    def dials(self, *others: Talker) -> None:
+    def dials(self, *others: PeerNode) -> None:
         self.peers.set_members({other.node_id: other.address for other in others})
 
 
@@ -166,12 +166,12 @@ async def until(condition: Callable[[], object], seconds: float = 30.0) -> None:
             await trio.sleep(0.001)
 
 
-async def start(stack: AsyncExitStack, *talkers: Talker) -> None:
+async def start(stack: AsyncExitStack, *talkers: PeerNode) -> None:
     for talker in talkers:
         await stack.enter_async_context(talker.running())
 
 
-async def connected(one: Talker, other: Talker) -> None:
+async def connected(one: PeerNode, other: PeerNode) -> None:
     one.dials(other)
     await until(lambda: one.peers.is_connected(other.node_id))
 

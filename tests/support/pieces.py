@@ -1,4 +1,4 @@
-"""What copies are written with, without a log and without turns."""
+"""Execution of commands without a log and without breaks, for tests of copies."""
 
 from __future__ import annotations
 
@@ -9,12 +9,12 @@ from nacos_core.errors import NacosCoreError
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Sequence
 
-    from nacos_core.commands import PublishConfig
-    from nacos_core.state_machine import Outcome
+    from nacos_core.replication.commands import PublishConfig
+    from nacos_core.replication.state_machine import Outcome
 
 
-class PiecesAtOnce:
-    """Applies commands one after the other."""
+class ImmediateRunner:
+    """Applies commands immediately, one after another."""
 
     def __init__(self, apply: Callable[[PublishConfig], Sequence[Outcome]]) -> None:
         self._apply = apply

@@ -1,20 +1,22 @@
-"""Ports for servers of tests, which stay free while a server is down: no outgoing connection is given one."""
+"""Ports for test servers. They stay free while a server is down, because outgoing connections never use them."""
 
 from __future__ import annotations
 
+import atexit
 import contextlib
+import functools
 import os
 import random
 import socket
 from collections import deque
 
 PORTS = range(18_000, 30_000)
-"""Below the range from which the system takes the ports of outgoing connections."""
+"""Below the port range that the system uses for outgoing connections."""
 PORTS_OF_A_WORKER = 100
-"""Of each thousand: pytest workers take ports at the same time and must not meet."""
+"""Number of ports per worker in each thousand, because pytest workers search for ports at the same time."""
 PORTS_OF_A_NODE = (0, 1000, 1001)
 _given: deque[int] = deque(maxlen=60)
-"""The last ports of this worker: their nodes may be down and come back."""
+"""The latest ports of this worker. Their nodes may be down and start again."""
 
 
 def _ports_of_this_worker() -> list[int]:
@@ -23,7 +25,7 @@ def _ports_of_this_worker() -> list[int]:
 
 
 def free_ports(count: int) -> list[int]:
-    """Return the HTTP ports of `count` nodes, whose other ports are free too and do not meet each other."""
+    """Return the HTTP ports of `count` nodes. Their other ports are free, too, and do not overlap."""
     found: list[int] = []
     with contextlib.ExitStack() as stack:
         for port in random.SystemRandom().sample(_ports_of_this_worker(), 400):
@@ -39,3 +41,14 @@ def free_ports(count: int) -> list[int]:
             if len(found) == count:
                 return found
     raise RuntimeError("no free ports")
+
+
+@functools.cache
+def closed_address() -> str:
+    """Return an address for a node, as host:port. Its ports belong to this process and refuse all connections."""
+    [port] = free_ports(1)
+    for offset in PORTS_OF_A_NODE:
+        bound = socket.socket()
+        bound.bind(("127.0.0.1", port + offset))
+        atexit.register(bound.close)  # without listen(), the system refuses connections
+    return f"127.0.0.1:{port}"

@@ -1,4 +1,4 @@
-"""What the documents of the protocol list: endpoints of ranks M and S, and gRPC requests."""
+"""The endpoints of ranks M and S and the gRPC requests in the protocol documents."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ Endpoint = tuple[str, str]
 
 
 def endpoints() -> set[Endpoint]:
-    """Method and path, as the main port has it."""
+    """Return methods and paths of the main port."""
     found: set[Endpoint] = set()
     section = ""
     for line in (PROTOCOL / "http.md").read_text().splitlines():
@@ -36,16 +36,16 @@ def endpoints() -> set[Endpoint]:
 
 
 def _of_row(text: str, root: str) -> Iterator[Endpoint]:
-    """Paths that begin with a version stand for themselves; others continue the one that the row began with."""
+    """Yield the endpoints of a table row. Paths without a version extend the first path of the row."""
     base, methods, last = "", [], ""
-    ended = True  # nothing before belongs to what follows
+    ended = True  # the next path does not belong to the previous methods
     tokens = list(_token.finditer(re.sub(r"\([^)]*\)", "", text)))
     for number, token in enumerate(tokens):
         if token["end"]:
             yield from ((method, base) for method in methods if base)
             base, methods, ended = "", [], True
         elif token["method"]:
-            if ended and methods and base:  # the ones before stand for the base
+            if ended and methods and base:  # the previous methods belong to the base path
                 yield from ((method, base) for method in methods)
                 methods = []
             methods.append(token["method"])
@@ -69,7 +69,7 @@ def _of_row(text: str, root: str) -> Iterator[Endpoint]:
                 methods = methods or ["GET"]
             elif path.startswith("/actuator/"):
                 last = path
-            else:  # beside the one before
+            else:  # replaces the last part of the previous path
                 last = last.rpartition("/")[0] + path
             yield from ((method, last) for method in methods)
             ended = True
@@ -80,13 +80,13 @@ def _of_row(text: str, root: str) -> Iterator[Endpoint]:
 
 
 def text_between(text: str, token: re.Match[str], following: re.Match[str] | None) -> str:
-    """What stands between two of them, without what is in parentheses."""
+    """Return the text between two tokens, without parentheses."""
     bare = re.sub(r"\([^)]*\)", "", text)
     return bare[token.end() : following.start()].strip() if following is not None else ""
 
 
 def requests() -> set[str]:
-    """The types of gRPC requests and pushes in the tables, and the ones that are described in a sentence."""
+    """Return the types of gRPC requests and pushes in the tables, and those described in the text."""
     text = (PROTOCOL / "grpc.md").read_text()
     _, _, tables = text.partition("## 3 Internal requests")
     tables = tables.partition("## 8 Auth")[0]

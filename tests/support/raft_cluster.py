@@ -1,4 +1,4 @@
-"""Servers of Raft in one process; every message between them waits until a test delivers it, or twice, or not."""
+"""Raft replicas in one process. Tests decide whether, and how often, each message is delivered."""
 
 from __future__ import annotations
 
@@ -25,19 +25,19 @@ STEPS_MAX = 10_000
 
 
 def members(*node_ids: str, learners: Sequence[str] = ()) -> Configuration:
-    """A cluster of those voters and learners."""
+    """Return a configuration with these voters and learners."""
     everybody = [Member(node_id, f"{node_id}:8848", 9849) for node_id in node_ids]
     everybody += [Member(node_id, f"{node_id}:8848", 9849, "learner") for node_id in learners]
     return Configuration.make("cluster", everybody)
 
 
 class Words:
-    """The simplest state machine: a list of what was written. A write's outcome is its place in it."""
+    """A simple state machine: a list of written words. The result of a write is its position in the list."""
 
     def __init__(self) -> None:
         self.words: list[str] = []
 
-    def apply(self, batch: Sequence[tuple[int, int, msgspec.Raw]]) -> list[int]:
+    def apply(self, batch: Sequence[tuple[int, int, bytes | msgspec.Raw]]) -> list[int]:
         self.words += [msgspec.msgpack.decode(command, type=str) for _, _, command in batch]
         return list(range(len(self.words) - len(batch) + 1, len(self.words) + 1))
 
@@ -49,7 +49,7 @@ class Words:
 
 
 class FrozenWords:
-    """The words as they were."""
+    """A copy of the words."""
 
     def __init__(self, words: tuple[str, ...]) -> None:
         self._words = words
@@ -59,7 +59,7 @@ class FrozenWords:
 
 
 class Flight(msgspec.Struct, frozen=True):
-    """A message under way. ``number`` says which was sent first."""
+    """A message in transit. ``number`` is the order of sending."""
 
     number: int
     sender: str
@@ -68,30 +68,30 @@ class Flight(msgspec.Struct, frozen=True):
 
 
 class Node(Listener):
-    """One server: a log that stays, and a replica that is made anew at each start."""
+    """A server with a persistent log, and a new replica after each start."""
 
     def __init__(self, cluster: Cluster, node_id: str, log: Log) -> None:
         self.cluster = cluster
         self.node_id = node_id
         self.log = log
-        self.chance = 0.1
-        """Where between the shortest and the longest the next election timeouts are."""
-        self.boot = 0
+        self.rng = 0.1
+        """Position of the next election timeouts between the minimum (0) and the maximum (1)."""
+        self.incarnation = 0
         self.words = Words()
         self.replica: Replica = None  # type: ignore[assignment]
         self.is_up = False
 
     def start(self) -> None:
-        """Reads its log and takes part."""
-        self.boot += 1
+        """Start a replica with the log of the node."""
+        self.incarnation += 1
         self.words = Words()
         self.replica = Replica(
             node_id=self.node_id,
-            boot=self.boot,
+            incarnation=self.incarnation,
             log=self.log,
             state_machine=self.words,
             wall_clock=lambda: round(self.cluster.now * 1000),
-            chance=lambda: self.chance,
+            rng=lambda: self.rng,
             timing=self.cluster.timing,
             listener=self,
             snapshot_log_bytes=MANY_BYTES,
@@ -102,7 +102,7 @@ class Node(Listener):
         self.work()
 
     def crash(self) -> None:
-        """The process is gone; what was under way to it or from it still is."""
+        """End the process. Messages from and to it stay in transit."""
         self.is_up = False
 
     def role_changed(self, effect: RoleChanged) -> None:
@@ -112,7 +112,7 @@ class Node(Listener):
         self.cluster.say(self.node_id, "is told that it is no member any more")
 
     def work(self) -> None:
-        """What a driver does after each step: the log syncs, jobs are done, what is committed is applied."""
+        """Do the work of a driver after each step: sync the log, apply entries, run jobs and send messages."""
         for _ in range(STEPS_MAX):
             if not self.cluster.is_synced_by_hand:
                 self.replica.poll_log(self.cluster.now)
@@ -124,10 +124,10 @@ class Node(Listener):
                 self.cluster.send(self.node_id, to, message)
             if not jobs and not self.replica.has_work:
                 return
-        raise AssertionError(f"{self.node_id} always finds something to do")
+        raise AssertionError(f"{self.node_id} never finishes its work")
 
     def take_snapshot(self) -> None:
-        """Takes one now, if anything was applied since the last one, and compacts the log up to it."""
+        """Take a snapshot if entries were applied since the last one, and compact the log."""
         if self.replica.last_applied <= self.log.snapshot_index:
             return
         self.replica._snapshot_log_bytes, self.replica._log_bytes = 0, 1
@@ -135,7 +135,7 @@ class Node(Listener):
         self.replica._snapshot_log_bytes = MANY_BYTES
 
     def sync(self) -> None:
-        """Where logs are synced by hand: all that was handed in becomes durable."""
+        """Make all written entries durable, if tests control the syncs."""
         self.log.sync()
         self.replica.poll_log(self.cluster.now)
         self.work()
@@ -155,12 +155,12 @@ class Node(Listener):
 
     @property
     def terms(self) -> list[int]:
-        """The terms of the entries in its log, from ``log.first_index`` on."""
+        """Return the terms of the entries in the log, starting at ``log.first_index``."""
         return [self.log.term_at(index) or 0 for index in range(self.log.first_index, self.log.last_index + 1)]
 
 
 class Cluster:
-    """Nodes, the messages between them, and one clock."""
+    """Nodes, the messages between them, and a common clock."""
 
     def __init__(self, timing: Timing | None = None, *, is_synced_by_hand: bool = False) -> None:
         self.timing = timing or Timing()
@@ -170,22 +170,22 @@ class Cluster:
         self.flights: list[Flight] = []
         self.cut_off: set[str] = set()
         self.said: Callable[[str], None] = lambda line: None
-        """Is told what happens, in words."""
+        """Callback for each event, described as text."""
         self._sent_count = 0
 
     def add(self, node_id: str, log: Log | None = None) -> Node:
-        """A node that is not yet started; with an empty log if none is given."""
+        """Add a node without starting it. Its log is empty by default."""
         node = self.nodes[node_id] = Node(self, node_id, Log.in_memory() if log is None else log)
         return node
 
     def bootstrap(self, *node_ids: str, learners: Sequence[str] = ()) -> None:
-        """All of them begin with the same configuration."""
+        """Add nodes that start with the same configuration."""
         configuration = members(*node_ids, learners=learners)
         for node_id in (*node_ids, *learners):
             bootstrap(self.add(node_id).log, configuration)
 
     def start(self) -> None:
-        """Starts those that are not up."""
+        """Start all nodes that are not running."""
         for node in self.nodes.values():
             if not node.is_up:
                 node.start()
@@ -203,12 +203,12 @@ class Cluster:
         self.said(f"{node_id}: {what}")
 
     def deliver(self, flight: Flight) -> None:
-        """Hands a message over; it is under way no more."""
+        """Deliver a message once."""
         self.flights = [other for other in self.flights if other.number != flight.number]
         self.hand_over(flight)
 
     def hand_over(self, flight: Flight) -> None:
-        """Hands a message over, which stays under way: it will come twice."""
+        """Deliver a message, but keep it in transit, so that it can arrive again."""
         node = self.nodes.get(flight.to)
         if node is None or not node.is_up:
             self.said(f"{flight.sender} -> {flight.to}: lost")
@@ -222,27 +222,27 @@ class Cluster:
         node.work()
 
     def deliver_all(self) -> None:
-        """Delivers until nothing is under way."""
+        """Deliver messages until none is in transit."""
         for _ in range(STEPS_MAX):
             if not self.flights:
                 return
             self.deliver(self.flights[0])
-        raise AssertionError("messages follow messages without end")
+        raise AssertionError("the nodes never stop sending messages")
 
     def tick(self, node_id: str) -> None:
-        """Time passes until that node's timer ends; nobody else's ends meanwhile."""
+        """Advance the time until the timer of this node expires. Other timers do not expire."""
         replica = self.nodes[node_id].replica
         if replica.deadline == float("inf"):
             return
         self.now = max(self.now, replica.deadline)
         replica.tick(self.now)
-        if replica.machine.state.graces_count:  # the clock was far ahead already
+        if replica.machine.state.graces_count:  # the clock was already past the deadline, which was extended
             self.now = replica.deadline
             replica.tick(self.now)
         self.nodes[node_id].work()
 
     def wait(self, seconds: float) -> None:
-        """Time passes, and the timers of all nodes with it; messages wait."""
+        """Advance the time and let all timers expire that are due. Messages stay in transit."""
         end = self.now + seconds
         for _ in range(STEPS_MAX):
             up = [node for node in self.nodes.values() if node.is_up and node.replica.deadline <= end]
@@ -251,18 +251,18 @@ class Cluster:
                 return
             node = min(up, key=lambda node: (node.replica.deadline, node.node_id))
             self.tick(node.node_id)
-        raise AssertionError("timers end without end")
+        raise AssertionError("the timers never stop expiring")
 
     def write(self, node_id: str, word: str, complete: Callable[[Any], None] | None = None) -> None:
-        """A client writes at that node."""
-        told = complete or (lambda outcome: None)
+        """Write at a node on behalf of a client."""
+        on_complete = complete or (lambda outcome: None)
         node = self.nodes[node_id]
-        node.replica.propose(msgspec.msgpack.encode(word), told, self.now)
+        node.replica.propose(msgspec.msgpack.encode(word), on_complete, self.now)
         node.replica.flush(self.now)
         node.work()
 
     def read(self, node_id: str, confirmed: Callable[[NacosCoreError | None], None]) -> None:
-        """A client asks that node for a linearizable read."""
+        """Start a linearizable read at a node on behalf of a client."""
         node = self.nodes[node_id]
         node.replica.read(confirmed, self.now)
         node.replica.flush(self.now)
@@ -270,19 +270,19 @@ class Cluster:
 
     @property
     def leaders(self) -> list[str]:
-        """Those that think that they lead."""
+        """Return the nodes that consider themselves leaders."""
         return [node.node_id for node in self.nodes.values() if node.is_up and node.replica.is_leader]
 
     def elect(self, node_id: str) -> None:
-        """Has that node win an election, and all others follow it."""
+        """Let this node win an election and become the leader of all others."""
         self.tick(node_id)
         self.deliver_all()
         assert self.leaders == [node_id]
 
 
 def log_of(*terms: int, configuration: Configuration) -> Log:
-    """A log whose entries are of those terms: first the configuration, then entries without content."""
-    assert terms[0] == BOOTSTRAP_TERM, "a log begins with the configuration that all members have appended"
+    """Return a log with entries of these terms. The first entry is the configuration, the others are empty."""
+    assert terms[0] == BOOTSTRAP_TERM, "the first entry must be the initial configuration"
     log = Log.in_memory()
     bootstrap(log, configuration)
     for term in terms[1:]:
@@ -292,7 +292,7 @@ def log_of(*terms: int, configuration: Configuration) -> Log:
 
 
 def describe(message: ReplicaMessage) -> str:
-    """A message as a reader wants it: its name, then what it says; what is not set is left out."""
+    """Describe a message by its type and the fields that are set."""
     shown: list[str] = []
     for field, value in msgspec.structs.asdict(message).items():
         if field in ("entries", "data"):

@@ -1,4 +1,4 @@
-"""One machine of Raft for tests that go event by event: what goes in, what comes out."""
+"""A single Raft machine for tests of individual events and effects."""
 
 from __future__ import annotations
 
@@ -21,13 +21,13 @@ Sent = list[tuple[str, Message]]
 
 
 class Server:
-    """A machine, its log and a clock. What was last asked for is in ``effects``."""
+    """A machine, its log and a clock. ``effects`` has the effects of the last step."""
 
     def __init__(self, node_id: str, log: Log, snapshot: tuple[int, Configuration] | None = None) -> None:
         self.now = 100.0
-        self.chance = 0.0
+        self.rng = 0.0
         self.log = log
-        self.machine = Machine(node_id=node_id, log=log, chance=lambda: self.chance, snapshot=snapshot)
+        self.machine = Machine(node_id=node_id, log=log, rng=lambda: self.rng, snapshot=snapshot)
         self.effects: list[Effect] = []
         self.step(Started())
         self.sync()
@@ -42,7 +42,7 @@ class Server:
         return self.effects
 
     def receives(self, sender_id: str, message: Message, *, is_synced: bool = True) -> Sent:
-        """What it sends because of a message; then its log syncs."""
+        """Process a message, then sync the log. Return the sent messages."""
         sent = _sent(self.step(Received(sender_id, message)))
         if is_synced:
             effects = self.effects
@@ -70,13 +70,13 @@ def a_server(
     terms: Sequence[int] = (1,),
     is_empty: bool = False,
 ) -> Server:
-    """The first of the voters, unless told otherwise, with entries of these terms."""
+    """Create a server with entries of these terms. By default, it is the first voter."""
     log = Log.in_memory() if is_empty else log_of(*terms, configuration=members(*voters, learners=learners))
     return Server(node_id or voters[0], log)
 
 
 def a_follower(node_id: str, *, of: str, members: Sequence[str], terms: Sequence[int] = (1,), term: int = 2) -> Server:
-    """It has just heard that leader."""
+    """Create a follower that has just received a heartbeat of its leader."""
     server = a_server(*members, node_id=node_id, terms=terms)
     server.receives(of, Heartbeat(term, 0, 1))
     assert (server.state.role, server.state.leader_id) == (Role.FOLLOWER, of)
@@ -84,7 +84,7 @@ def a_follower(node_id: str, *, of: str, members: Sequence[str], terms: Sequence
 
 
 def a_leader(*voters: str, learners: Sequence[str] = (), terms: Sequence[int] = (1,)) -> Server:
-    """The first of the voters was elected by the others in the term after the last one; its no-op is not committed."""
+    """Let the first voter win an election in the next term. Its no-op is not committed yet."""
     server = a_server(*voters, learners=learners, terms=terms)
     term = server.machine.current_term + 1
     server.times_out()
@@ -97,7 +97,7 @@ def a_leader(*voters: str, learners: Sequence[str] = (), terms: Sequence[int] = 
 
 
 def an_established_leader(*voters: str, learners: Sequence[str] = (), terms: Sequence[int] = (1,)) -> Server:
-    """A leader whose followers have all that it has."""
+    """Create a leader whose followers have its complete log."""
     server = a_leader(*voters, learners=learners, terms=terms)
     for follower in (*voters[1:], *learners):
         server.receives(follower, matches(server))
@@ -106,6 +106,6 @@ def an_established_leader(*voters: str, learners: Sequence[str] = (), terms: Seq
 
 
 def matches(server: Server, index: int | None = None) -> AppendResponse:
-    """A follower's answer that it has everything up to there."""
+    """Return the response of a follower that has all entries up to ``index``."""
     index = server.log.last_index if index is None else index
     return AppendResponse(server.machine.current_term, True, index - 1, index)

@@ -1,4 +1,4 @@
-"""A server that takes each request and says nothing."""
+"""A server that reads requests and closes the connections without a response."""
 
 from __future__ import annotations
 
@@ -18,8 +18,8 @@ class _Breaking(StreamRequestHandler):
 
 
 @contextmanager
-def breaking_off() -> Iterator[str]:
-    """Its URL. It ends each connection as soon as the headers of a request are there."""
+def disconnecting_server() -> Iterator[str]:
+    """Run the server and yield its URL. It closes each connection after the headers of a request."""
     with ThreadingTCPServer(("127.0.0.1", 0), _Breaking) as server:
         thread = threading.Thread(target=server.serve_forever, kwargs={"poll_interval": 0.05}, daemon=True)
         thread.start()

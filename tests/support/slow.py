@@ -1,4 +1,4 @@
-"""Which values of a parameter are tried by `make test`, and which only by `make test-all`."""
+"""Mark parameter values that only `make test-all` uses."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""What tests of clients and of connections between nodes start with."""
+"""Fixtures for tests of clients and of connections between nodes."""
 
 from __future__ import annotations
 

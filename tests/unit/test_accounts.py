@@ -1,4 +1,4 @@
-"""Users, roles and permissions: what the log makes of them, and what the core lets through for it."""
+"""Users, roles and permissions: commands of the log, and the resulting access checks of the core."""
 
 from __future__ import annotations
 
@@ -13,15 +13,24 @@ import trio.testing
 from hypothesis import given
 from hypothesis import strategies as st
 
-from nacos_core import _core, commands, limits
+from nacos_core import _core, limits
 from nacos_core.auth.accounts import Accounts, AccountsRecord, Administrator, Permission
-from nacos_core.auth.listing import is_like
+from nacos_core.auth.listing import matches_pattern
 from nacos_core.auth.rules import AccountRefused
 from nacos_core.auth.service import AccountService
-from nacos_core.commands import BindRole, CreateUser, PermitRole, RemoveUser, SetAdministrator, SetPassword, UnbindRole
 from nacos_core.errors import CommandRefused, Overloaded
-from nacos_core.state_machine import StateMachine
-from nacos_core.surroundings import OneByOne
+from nacos_core.replication import commands
+from nacos_core.replication.commands import (
+    BindRole,
+    CreateUser,
+    PermitRole,
+    RemoveUser,
+    SetAdministrator,
+    SetPassword,
+    UnbindRole,
+)
+from nacos_core.replication.state_machine import StateMachine
+from nacos_core.runtime import SerialRunner
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -37,7 +46,7 @@ def hub() -> _core.Hub:
 
 @pytest.fixture
 def accounts(hub: _core.Hub) -> Accounts:
-    """With the administrator, and ann, who may read the namespace dev."""
+    """Return accounts with the administrator, and the user ann with read access to the namespace dev."""
     made = Accounts(hub)
     made.set_administrator(NACOS)
     made.create_user("ann", "hash of ann")
@@ -50,7 +59,7 @@ def may(hub: _core.Hub, user: str, action: str = "r", namespace: str = "dev") ->
     return hub.access.denial_reason(user, action, "config", namespace, "g", "a") is None
 
 
-def test_a_user_may_what_his_roles_may_as_soon_as_it_is_applied(hub: _core.Hub, accounts: Accounts) -> None:
+def test_permissions_of_roles_take_effect_at_once(hub: _core.Hub, accounts: Accounts) -> None:
     assert may(hub, "ann")
     assert not may(hub, "ann", "w")
     assert not may(hub, "ann", namespace="test")
@@ -71,13 +80,60 @@ def test_a_user_may_what_his_roles_may_as_soon_as_it_is_applied(hub: _core.Hub, 
     assert accounts.permissions() == []
 
 
-def test_the_administrator_may_everything_and_nobody_else_a_thing(hub: _core.Hub, accounts: Accounts) -> None:
+def test_administrator_has_all_permissions_and_unknown_users_none(hub: _core.Hub, accounts: Accounts) -> None:
     assert may(hub, "nacos", "w", "anywhere")
     assert not may(hub, "nobody")
     assert not may(hub, "")
 
 
-def test_who_is_removed_and_made_again_has_nothing_of_before(hub: _core.Hub, accounts: Accounts) -> None:
+def test_further_administrators_have_all_permissions(hub: _core.Hub, accounts: Accounts) -> None:
+    accounts.bind("ROLE_ADMIN", "ann")
+    assert may(hub, "ann", "w", "anywhere")
+    assert (accounts.is_administrator("ann"), accounts.is_first_administrator("ann")) == (True, False)
+    accounts.replace(NACOS, accounts.record())
+    assert may(hub, "ann", "w", "anywhere")
+    accounts.unbind("ROLE_ADMIN", "ann")
+    assert (may(hub, "ann"), may(hub, "ann", "w"), accounts.is_administrator("ann")) == (True, False, False)
+
+
+def test_reader_role_reads_everything_and_stays_built_in(hub: _core.Hub, accounts: Accounts) -> None:
+    accounts.create_user("eve", "hash")
+    for change in (
+        lambda: None,
+        lambda: accounts.unbind("ROLE_READ_ALL", ""),
+        lambda: accounts.permit(Permission("ROLE_READ_ALL", "*:*", "rw")),  # the log may hold such a command
+        lambda: accounts.replace(NACOS, accounts.record()),
+    ):
+        change()
+        if not accounts.may_read_all("eve"):
+            accounts.bind("ROLE_READ_ALL", "eve", is_built_in=True)
+        assert (may(hub, "eve", namespace="anywhere"), may(hub, "eve", "w")) == (True, False)
+        assert (accounts.is_administrator("eve"), accounts.is_read_only("eve")) == (False, True)
+    accounts.bind("dev", "eve")
+    assert not accounts.is_read_only("eve")
+
+
+def test_upgrade_keeps_rights_of_a_role_named_like_the_reader_role(hub: _core.Hub) -> None:
+    machine = StateMachine(hub, lambda: 0)
+    accounts = machine.accounts
+    for user in ("old", "new"):
+        accounts.create_user(user, "hash")
+    released = [["role.bind", "ROLE_READ_ALL", "old"], ["permission.add", "ROLE_READ_ALL", "dev:*:*", "rw"]]
+    log = [*released, ["role.bind", "ROLE_READ_ALL", "new", True]]
+    entries = [(index, 1_000, msgspec.Raw(msgspec.msgpack.encode(each))) for index, each in enumerate(log, 1)]
+    assert list(machine.apply(entries)) == [None] * 3
+
+    def rights(user: str) -> tuple[bool, ...]:
+        return may(hub, user, "w"), may(hub, user, namespace="prod"), accounts.may_read_all(user)
+
+    for source in ("log", "snapshot"):
+        assert (rights("old"), rights("new")) == ((True, False, False), (False, True, True)), source
+        machine.restore(machine.freeze().encode())
+    accounts.forbid(Permission("ROLE_READ_ALL", "dev:*:*", "rw"))
+    assert rights("old") == (False, False, False)
+
+
+def test_recreated_user_does_not_inherit_roles(hub: _core.Hub, accounts: Accounts) -> None:
     accounts.remove_user("ann")
     assert not may(hub, "ann")
     assert ("dev", "ann") not in accounts.bindings()
@@ -85,17 +141,17 @@ def test_who_is_removed_and_made_again_has_nothing_of_before(hub: _core.Hub, acc
     assert not may(hub, "ann")
     accounts.remove_user("nobody")
     accounts.remove_user("nacos")
-    assert may(hub, "nacos"), "the administrator is none of the users"
+    assert may(hub, "nacos"), "the administrator cannot be removed"
 
 
-def test_a_role_that_lost_its_users_keeps_its_permissions_for_the_next_one(hub: _core.Hub, accounts: Accounts) -> None:
+def test_role_without_users_keeps_its_permissions(hub: _core.Hub, accounts: Accounts) -> None:
     accounts.unbind("dev", "ann")
     accounts.create_user("bob", "hash")
     accounts.bind("dev", "bob")
     assert may(hub, "bob")
 
 
-def test_what_makes_no_sense_is_refused_and_changes_nothing(accounts: Accounts) -> None:
+def test_invalid_account_commands_change_nothing(accounts: Accounts) -> None:
     before = accounts.record()
     for refused, text in [
         (lambda: accounts.create_user("ann", "x"), "user 'ann' already exist!"),
@@ -111,7 +167,7 @@ def test_what_makes_no_sense_is_refused_and_changes_nothing(accounts: Accounts) 
     assert accounts.record() == before
 
 
-def test_roles_and_permissions_of_one_user_are_bounded(accounts: Accounts) -> None:
+def test_roles_and_permissions_per_user_are_limited(accounts: Accounts) -> None:
     for number in range(limits.ROLES_PER_USER_MAX - 1):
         accounts.bind(f"role-{number}", "ann")
     with pytest.raises(CommandRefused, match="roles of ann"):
@@ -123,7 +179,7 @@ def test_roles_and_permissions_of_one_user_are_bounded(accounts: Accounts) -> No
         accounts.permit(Permission("dev", "one-more:*:*", "r"))
 
 
-def test_a_snapshot_holds_all_of_it_and_replaces_what_was_there(hub: _core.Hub) -> None:
+def test_snapshot_replaces_all_accounts(hub: _core.Hub) -> None:
     machine = StateMachine(hub, lambda: 0)
 
     def apply(*applied: commands.Command) -> list[object]:
@@ -151,7 +207,7 @@ def test_a_snapshot_holds_all_of_it_and_replaces_what_was_there(hub: _core.Hub) 
     assert not may(hub, "ann")
 
 
-def test_a_snapshot_ends_tokens_of_who_is_gone_or_has_another_password() -> None:
+def test_restored_snapshot_invalidates_tokens_of_changed_users() -> None:
     told: list[tuple[str, str | None]] = []
 
     class Access:
@@ -171,20 +227,20 @@ def test_a_snapshot_ends_tokens_of_who_is_gone_or_has_another_password() -> None
     assert told[:2] == [("end_tokens", "nacos"), ("end_tokens", None)]
 
 
-def test_a_snapshot_of_before_there_were_users_is_read(hub: _core.Hub) -> None:
+def test_snapshot_without_accounts_is_readable(hub: _core.Hub) -> None:
     machine = StateMachine(hub, lambda: 0)
     whole = msgspec.msgpack.decode(machine.freeze().encode())
     machine.restore(msgspec.msgpack.encode(whole[:-1]))
     assert machine.accounts.users() == []
 
 
-async def _aside(call: object, *arguments: object, abandon_on_cancel: bool = False) -> str:
+async def _run_in_thread(call: object, *arguments: object, abandon_on_cancel: bool = False) -> str:
     return f"hash of {arguments[0]!r}"
 
 
-def test_what_is_asked_for_is_checked_before_it_goes_to_the_log(accounts: Accounts) -> None:
-    service = AccountService(accounts, bytes, _aside)  # type: ignore[arg-type]
-    create, change = service.creation, service.password_change
+def test_account_requests_are_validated_before_the_log(accounts: Accounts) -> None:
+    service = AccountService(accounts, bytes, _run_in_thread)  # type: ignore[arg-type]
+    create, change = service.build_create_user, service.build_set_password
     assert trio.run(create, "bob", "secret") == CreateUser("bob", "hash of 'secret'")
     assert trio.run(change, "nacos", "x") == SetAdministrator("nacos", "hash of 'x'", bytes(32))
     for ask, arguments, text in [
@@ -195,55 +251,56 @@ def test_what_is_asked_for_is_checked_before_it_goes_to_the_log(accounts: Accoun
         (create, ("bob", "  "), "the password is blank"),
         (create, ("bob", "x" * 1025), "too long"),
         (change, ("bob", "x"), "user bob not exist!"),
-        (service.first_administrator, ("x",), "have admin user cannot use it."),
+        (service.build_create_administrator, ("x",), "have admin user cannot use it."),
     ]:
         with pytest.raises(AccountRefused, match=re.escape(text)):
             trio.run(ask, *arguments)
     for refused, text in [
-        (lambda: service.removal("nacos"), "cannot delete admin: nacos"),
-        (lambda: service.binding("ROLE_ADMIN", "ann"), "role 'ROLE_ADMIN' is not permitted to create!"),
-        (lambda: service.unbinding("ROLE_ADMIN", ""), "role 'ROLE_ADMIN' is not permitted to delete!"),
-        (lambda: service.permission("dev", "dev", "r"), "resource 'dev' is not namespace:group:type/name"),
-        (lambda: service.permission("dev", "dev:*:*", "x"), "action 'x' is none of r, w and rw"),
-        (lambda: service.permission("dev", "a" * 1025, "r"), "too long"),
+        (lambda: service.build_remove_user("nacos"), "cannot delete admin: nacos"),
+        (lambda: service.build_unbind_role("ROLE_ADMIN", ""), "role 'ROLE_ADMIN' is not permitted to delete!"),
+        (lambda: service.build_unbind_role("ROLE_ADMIN", "nacos"), "role 'ROLE_ADMIN' is not permitted to delete!"),
+        (lambda: service.build_grant_permission("ROLE_READ_ALL", "*:*", "w"), "'ROLE_READ_ALL' cannot be changed"),
+        (lambda: service.build_grant_permission("dev", "dev", "r"), "resource 'dev' is not namespace:group:type/name"),
+        (lambda: service.build_grant_permission("dev", "dev:*:*", "x"), "action 'x' is none of r, w and rw"),
+        (lambda: service.build_grant_permission("dev", "a" * 1025, "r"), "too long"),
     ]:
         with pytest.raises(AccountRefused, match=re.escape(text)):
             refused()
 
 
-def test_passwords_are_hashed_one_by_one_and_users_change_their_own_one_at_a_time(accounts: Accounts) -> None:
+def test_password_hashing_is_serialized_and_limited_per_user(accounts: Accounts) -> None:
     begun: list[object] = []
 
-    async def aside(call: object, *arguments: object, abandon_on_cancel: bool = False) -> str:
+    async def run_in_thread(call: object, *arguments: object, abandon_on_cancel: bool = False) -> str:
         begun.append(arguments[0])
         await trio.sleep_forever()
         raise AssertionError
 
     async def ask() -> None:
-        service = AccountService(accounts, bytes, OneByOne(aside))  # type: ignore[arg-type]
+        service = AccountService(accounts, bytes, SerialRunner(run_in_thread))  # type: ignore[arg-type]
         async with trio.open_nursery() as nursery:
-            nursery.start_soon(service.own_password_change, "ann", "one")
+            nursery.start_soon(service.build_set_own_password, "ann", "one")
             await trio.testing.wait_all_tasks_blocked()
-            nursery.start_soon(service.password_change, "ann", "from the administrator")
+            nursery.start_soon(service.build_set_password, "ann", "from the administrator")
             await trio.testing.wait_all_tasks_blocked()
             with pytest.raises(Overloaded, match="the password of 'ann' is being changed already"):
-                await service.own_password_change("ann", "another")
+                await service.build_set_own_password("ann", "another")
             assert begun == ["one"]
             nursery.cancel_scope.cancel()
 
     trio.run(ask)
 
 
-def test_who_changes_his_own_password_does_not_undo_what_the_administrator_has_set(accounts: Accounts) -> None:
-    service = AccountService(accounts, bytes, _aside)  # type: ignore[arg-type]
-    own = trio.run(service.own_password_change, "ann", "mine")
+def test_own_password_change_does_not_override_the_administrator(accounts: Accounts) -> None:
+    service = AccountService(accounts, bytes, _run_in_thread)  # type: ignore[arg-type]
+    own = trio.run(service.build_set_own_password, "ann", "mine")
     assert own == SetPassword("ann", "hash of 'mine'", "hash of ann")
     accounts.set_password("ann", "hash of the administrator's")
-    with pytest.raises(CommandRefused, match="the password of 'ann' was changed meanwhile"):
+    with pytest.raises(CommandRefused, match="the password of 'ann' was changed by another request: log in again"):
         accounts.set_password(own.user, own.password_hash, own.old_password_hash)
     assert accounts.password_hash("ann") == "hash of the administrator's"
 
 
 @given(st.text("ab*", max_size=8), st.text("ab", max_size=8))
-def test_a_name_is_like_a_pattern_as_a_regular_expression_has_it(pattern: str, name: str) -> None:
-    assert is_like(name, pattern) == bool(re.fullmatch(".*".join(map(re.escape, pattern.split("*"))), name))
+def test_name_pattern_matches_like_a_regular_expression(pattern: str, name: str) -> None:
+    assert matches_pattern(name, pattern) == bool(re.fullmatch(".*".join(map(re.escape, pattern.split("*"))), name))

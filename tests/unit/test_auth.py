@@ -1,4 +1,4 @@
-"""Passwords, tokens, and what a request says about its sender."""
+"""Passwords, tokens, and the credentials of requests."""
 
 from __future__ import annotations
 
@@ -6,12 +6,14 @@ import base64
 import hashlib
 import hmac
 import json
+import runpy
 
 import pytest
 
 from nacos_core import limits
-from nacos_core.auth.attempts import CheckedPasswords, FailedLogins, SlowLane
-from nacos_core.auth.identity import Password, Token, identity_of, login_of
+from nacos_core.auth import passwords
+from nacos_core.auth.attempts import CheckedPasswords, FailedLogins, LoginQueue
+from nacos_core.auth.identity import Password, Token, read_identity, read_login
 from nacos_core.auth.passwords import hash_password, verify_password
 from nacos_core.auth.tokens import KNOWN_KEYS, TokenRefused, Tokens
 
@@ -28,7 +30,7 @@ def forge(header: dict[str, str], claims: dict[str, object], key: bytes, digest:
     return f"{signed}.{b64(hmac.digest(key, signed.encode(), digest))}"
 
 
-def test_a_password_is_known_by_its_hash_alone() -> None:
+def test_password_is_verified_by_its_hash() -> None:
     stored = hash_password("pass:wörd", b"0123456789abcdef")
     assert "pass" not in stored
     assert verify_password("pass:wörd", stored)
@@ -38,7 +40,14 @@ def test_a_password_is_known_by_its_hash_alone() -> None:
         verify_password("x", "bcrypt$1$2$3$4$5")
 
 
-def test_a_token_is_believed_until_it_ends() -> None:
+def test_password_hashes_are_as_slow_as_recommended() -> None:
+    product = runpy.run_path(passwords.__file__)  # the tests lower the costs of the imported module
+    stored = product["hash_password"]("pass:wörd", b"0123456789abcdef")
+    assert stored.startswith("scrypt$14$8$5$")
+    assert verify_password("pass:wörd", stored)
+
+
+def test_token_is_valid_until_it_expires() -> None:
     tokens = Tokens(KEY)
     token = tokens.issue("nacos", NOW_MS)
     claims = tokens.check(token, NOW_MS)
@@ -47,13 +56,13 @@ def test_a_token_is_believed_until_it_ends() -> None:
         tokens.check(token, claims.exp * 1000)
 
 
-def test_a_token_is_a_jwt_that_others_can_read() -> None:
+def test_token_is_a_readable_jwt() -> None:
     header, payload, _ = Tokens(KEY).issue("nacos", NOW_MS).split(".")
     assert base64.urlsafe_b64decode(header + "==") == b'{"alg":"HS256"}'
     assert json.loads(base64.urlsafe_b64decode(payload + "==")) == {"sub": "nacos", "exp": NOW_MS // 1000 + 18000}
 
 
-def test_a_token_is_good_for_one_password_alone() -> None:
+def test_token_is_bound_to_a_password() -> None:
     tokens = Tokens(KEY)
     claims = tokens.check(tokens.issue("ann", NOW_MS, "hash"), NOW_MS)
     assert tokens.is_of(claims, "hash")
@@ -84,12 +93,12 @@ CLAIMS: dict[str, object] = {"sub": "nacos", "exp": NOW_MS // 1000 + 100}
         *(forge({"alg": "HS256"}, CLAIMS, base64.b64encode(key)) for key in KNOWN_KEYS),
     ],
 )
-def test_a_token_that_was_not_made_here_is_refused(token: str) -> None:
+def test_foreign_token_is_refused(token: str) -> None:
     with pytest.raises(TokenRefused, match="token invalid!"):
         Tokens(KEY).check(token, NOW_MS)
 
 
-def test_every_changed_character_spoils_a_token() -> None:
+def test_modified_token_is_refused() -> None:
     tokens = Tokens(KEY)
     token = tokens.issue("nacos", NOW_MS)
     for position in range(len(token)):
@@ -99,12 +108,12 @@ def test_every_changed_character_spoils_a_token() -> None:
             tokens.check(changed, NOW_MS)
 
 
-def test_the_test_s_own_forgery_would_pass_with_the_right_key() -> None:
+def test_forged_token_with_the_correct_key_is_accepted() -> None:
     assert Tokens(KEY).check(forge({"alg": "HS256"}, CLAIMS, KEY), NOW_MS).sub == "nacos"
 
 
 @pytest.mark.parametrize("key", [b"", b"short", *KNOWN_KEYS, *(base64.b64encode(key) for key in KNOWN_KEYS)])
-def test_a_weak_key_is_refused(key: bytes) -> None:
+def test_weak_token_key_is_refused(key: bytes) -> None:
     with pytest.raises(ValueError, match="token key"):
         Tokens(key)
 
@@ -120,16 +129,16 @@ def test_a_weak_key_is_refused(key: bytes) -> None:
         ({"accesstoken": "t"}, {"username": "u", "password": "p"}),
     ],
 )
-def test_where_a_token_may_be(headers: dict[str, str], parameters: dict[str, str]) -> None:
-    assert identity_of(headers, parameters) == Token("t")
+def test_token_is_found_in_headers_and_parameters(headers: dict[str, str], parameters: dict[str, str]) -> None:
+    assert read_identity(headers, parameters) == Token("t")
 
 
-def test_a_password_may_come_with_every_request() -> None:
-    assert identity_of({}, {"username": "u", "password": "p"}) == Password("u", "p")
-    assert identity_of({"username": "u", "password": "p"}, {}) == Password("u", "p")
-    assert identity_of({"authorization": "basic dTpwOnE="}, {}) == Password("u", "p:q")
-    assert identity_of({"authorization": "Basic eDp5"}, {"username": "u", "password": "p"}) == Password("u", "p")
-    assert identity_of({"authorization": "Basic eDp5"}, {"accessToken": "t"}) == Token("t")
+def test_login_is_found_in_headers_and_parameters() -> None:
+    assert read_identity({}, {"username": "u", "password": "p"}) == Password("u", "p")
+    assert read_identity({"username": "u", "password": "p"}, {}) == Password("u", "p")
+    assert read_identity({"authorization": "basic dTpwOnE="}, {}) == Password("u", "p:q")
+    assert read_identity({"authorization": "Basic eDp5"}, {"username": "u", "password": "p"}) == Password("u", "p")
+    assert read_identity({"authorization": "Basic eDp5"}, {"accessToken": "t"}) == Token("t")
 
 
 @pytest.mark.parametrize(
@@ -142,22 +151,22 @@ def test_a_password_may_come_with_every_request() -> None:
         {"serveridentity": "security"},
     ],
 )
-def test_nothing_else_identifies(headers: dict[str, str]) -> None:
-    assert identity_of(headers, {}) is None
+def test_request_without_credentials_has_no_identity(headers: dict[str, str]) -> None:
+    assert read_identity(headers, {}) is None
 
 
-def test_secrets_do_not_show() -> None:
+def test_repr_hides_secrets() -> None:
     assert "secret" not in repr(Password("u", "secret"))
     assert "secret" not in repr(Token("secret"))
 
 
-def test_oversize_credentials_are_none() -> None:
-    assert login_of("u", "p" * 1025) is None
-    assert login_of("u" * 1025, "p") is None
-    assert login_of("", "p") is None
+def test_too_long_credentials_are_ignored() -> None:
+    assert read_login("u", "p" * 1025) is None
+    assert read_login("u" * 1025, "p") is None
+    assert read_login("", "p") is None
 
 
-def test_an_address_that_keeps_guessing_has_to_wait() -> None:
+def test_address_with_many_failed_logins_has_to_wait() -> None:
     failed = FailedLogins()
     for _ in range(limits.LOGIN_FAILURES_MAX):
         assert failed.wait_seconds("1.1.1.1", "nacos", 0.0) == 0.0
@@ -167,7 +176,7 @@ def test_an_address_that_keeps_guessing_has_to_wait() -> None:
     assert failed.wait_seconds("1.1.1.1", "nacos", limits.LOGIN_FAILURE_WINDOW_SECONDS) == 0.0
 
 
-def test_the_right_password_ends_the_counting() -> None:
+def test_successful_login_resets_the_failure_count() -> None:
     failed = FailedLogins()
     for _ in range(limits.LOGIN_FAILURES_MAX - 1):
         failed.failed("1.1.1.1", "nacos", 0.0)
@@ -176,7 +185,7 @@ def test_the_right_password_ends_the_counting() -> None:
     assert failed.wait_seconds("1.1.1.1", "nacos", 0.0) == 0.0
 
 
-def test_who_has_a_password_cannot_try_those_of_others_without_end() -> None:
+def test_successful_login_does_not_reset_failures_of_other_users() -> None:
     failed = FailedLogins()
     for _ in range(limits.LOGIN_FAILURES_MAX):
         failed.failed("1.1.1.1", "nacos", 0.0)
@@ -184,16 +193,16 @@ def test_who_has_a_password_cannot_try_those_of_others_without_end() -> None:
     assert failed.wait_seconds("1.1.1.1", "nacos", 0.0) == limits.LOGIN_FAILURE_WINDOW_SECONDS
 
 
-def test_clients_with_an_old_password_do_not_lock_out_others_behind_their_address() -> None:
+def test_failures_of_one_user_do_not_block_others_at_the_address() -> None:
     failed = FailedLogins()
     for number in range(limits.LOGIN_FAILURES_OF_ADDRESS_MAX):
         assert failed.wait_seconds("1.1.1.1", "nacos", 0.0) == 0.0
         failed.failed("1.1.1.1", f"user {number // limits.LOGIN_FAILURES_MAX}", 0.0)
         assert (failed.wait_seconds("1.1.1.1", "user 0", 0.0) > 0.0) == (number >= limits.LOGIN_FAILURES_MAX - 1)
-    assert failed.wait_seconds("1.1.1.1", "nacos", 0.0) > 0.0, "names are not tried without end either"
+    assert failed.wait_seconds("1.1.1.1", "nacos", 0.0) > 0.0, "guessing user names is limited as well"
 
 
-def test_the_addresses_remembered_are_bounded(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_number_of_remembered_addresses_is_limited(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(limits, "LOGIN_ADDRESSES_COUNT_MAX", 3)
     monkeypatch.setattr(limits, "LOGIN_FAILURES_MAX", 1)
     failed = FailedLogins()
@@ -203,7 +212,7 @@ def test_the_addresses_remembered_are_bounded(monkeypatch: pytest.MonkeyPatch) -
     assert waiting == [7, 8, 9]
 
 
-def test_checked_passwords_are_remembered_and_not_in_clear() -> None:
+def test_password_cache_stores_only_digests() -> None:
     checked = CheckedPasswords(KEY)
     login = Password("nacos", "secret")
     assert checked.recall(login, "hash") is None
@@ -217,7 +226,7 @@ def test_checked_passwords_are_remembered_and_not_in_clear() -> None:
     assert all(len(digest) == hashlib.sha256().digest_size for digest in (*checked._right, *checked._wrong))
 
 
-def test_wrong_passwords_do_not_displace_right_ones(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_wrong_passwords_do_not_evict_correct_ones(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(limits, "PASSWORD_CACHE_COUNT_MAX", 3)
     checked = CheckedPasswords(KEY)
     logins = [Password("nacos", str(number)) for number in range(10)]
@@ -229,7 +238,7 @@ def test_wrong_passwords_do_not_displace_right_ones(monkeypatch: pytest.MonkeyPa
 
 
 def test_slow_lane_checks_one_password_per_turn_and_keeps_turns() -> None:
-    lane, turn_seconds = SlowLane(), limits.LOGIN_TURN_SECONDS
+    lane, turn_seconds = LoginQueue(), limits.LOGIN_TURN_SECONDS
     assert lane.wait_seconds("1.1.1.1", b"first", 0.0) == 0.0
     assert lane.wait_seconds("1.1.1.1", b"right", 0.0) == turn_seconds
     for guess in range(20):
@@ -239,8 +248,8 @@ def test_slow_lane_checks_one_password_per_turn_and_keeps_turns() -> None:
     assert lane.wait_seconds("2.2.2.2", b"guess", 0.0) == 0.0
 
 
-def test_turn_of_a_client_that_does_not_come_back_is_given_to_others() -> None:
-    lane = SlowLane()
+def test_unused_turn_of_the_slow_lane_expires() -> None:
+    lane = LoginQueue()
     for guess in range(20):
         lane.wait_seconds("1.1.1.1", b"guess %d" % guess, 0.0)
     late = limits.LOGIN_TURNS_COUNT_MAX * limits.LOGIN_TURN_SECONDS + limits.LOGIN_TURN_KEPT_SECONDS

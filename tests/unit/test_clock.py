@@ -1,4 +1,4 @@
-"""The wall clock may be set at any time: nothing that waits is late because of that."""
+"""Changes of the wall clock: they do not make any deadline overdue."""
 
 from __future__ import annotations
 
@@ -7,16 +7,16 @@ import trio
 import trio.testing
 
 from nacos_core import limits
-from nacos_core.clock import SteppingClock
 from nacos_core.node import run_node
+from nacos_core.runtime import Runtime
 from nacos_core.settings import Settings
-from nacos_core.surroundings import Surroundings
+from nacos_core.system.clock import SteppingClock
 
 HOUR_MS = 3_600_000
 
 
 class Clocks:
-    """A wall clock that can be set, and a steady one."""
+    """A wall clock that can be set, and a monotonic one."""
 
     def __init__(self) -> None:
         self.steady = 100.0
@@ -28,7 +28,7 @@ class Clocks:
         return self.offset_ms + round(self.steady * 1000)
 
 
-def test_stepping_clock_reports_each_step_once_before_the_new_time() -> None:
+def test_stepping_clock_reports_each_step_once() -> None:
     clocks = Clocks()
     assert clocks.clock() == clocks.wall_clock()
     clocks.steady += 86_400
@@ -42,7 +42,7 @@ def test_stepping_clock_reports_each_step_once_before_the_new_time() -> None:
         assert clocks.steps == []
 
 
-def test_stepping_clock_adds_up_slewing_until_it_is_a_step() -> None:
+def test_stepping_clock_accumulates_slewing_until_it_is_a_step() -> None:
     clocks = Clocks()
     for _ in range(3 * limits.CLOCK_STEP_MS_MIN):
         clocks.offset_ms += 1
@@ -51,7 +51,7 @@ def test_stepping_clock_adds_up_slewing_until_it_is_a_step() -> None:
 
 
 @pytest.mark.parametrize("step_ms", [HOUR_MS, -HOUR_MS])
-def test_wall_clock_step_removes_no_instance_and_closes_no_connection(step_ms: int) -> None:
+def test_wall_clock_step_affects_no_instance_or_connection(step_ms: int) -> None:
     offset_ms = 1_700_000_000_000
 
     def wall_clock() -> int:
@@ -59,8 +59,8 @@ def test_wall_clock_step_removes_no_instance_and_closes_no_connection(step_ms: i
 
     async def main() -> None:
         nonlocal offset_ms
-        surroundings = Surroundings(wall_clock=wall_clock)
-        async with run_node(Settings(port=None), surroundings=surroundings) as node:
+        runtime = Runtime(wall_clock=wall_clock)
+        async with run_node(Settings(port=None, data=None), runtime=runtime) as node:
             hub = node._hub
             client = hub.connections.open("10.0.0.9", 1, grpc=False, now_ms=node._wall_clock())
             body = "serviceName=orders&ip=10.0.0.1&port=80"
@@ -75,6 +75,6 @@ def test_wall_clock_step_removes_no_instance_and_closes_no_connection(step_ms: i
             assert host.healthy
             assert not hub.connections.wants_close(client)
             await trio.sleep(limits.DISTRO_BEAT_DELETE_SECONDS)
-            assert node.naming.list("orders").hosts == (), "its beats are missing by now"
+            assert node.naming.list("orders").hosts == (), "it has missed its beats by now"
 
     trio.run(main, clock=trio.testing.MockClock(autojump_threshold=0.01))

@@ -1,4 +1,4 @@
-"""``python -m nacos_core cluster`` and the paths behind it, against a cluster in this program."""
+"""``python -m nacos_core cluster`` and the routes that it uses, against a cluster in this process."""
 
 from __future__ import annotations
 
@@ -16,6 +16,7 @@ from nacos_core.settings import Settings
 from nacos_core.tools import cluster as tool
 from nacos_core.tools import remote
 from support.patience import PATIENCE_S
+from support.ports import closed_address
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Awaitable, Callable
@@ -27,20 +28,22 @@ if TYPE_CHECKING:
 @pytest.fixture
 async def cluster() -> AsyncIterator[EmbeddedCluster]:
     with trio.fail_after(PATIENCE_S):
-        async with nacos_core.open_cluster(3, election_timeout_ms=600) as opened:  # nobody else leads meanwhile
+        async with nacos_core.open_cluster(3, election_timeout_ms=600) as opened:  # long enough for a stable leader
             yield opened
 
 
-async def use(cluster: EmbeddedCluster, *arguments: str, at: int = 0) -> int:
-    return await do(*arguments, "--server", cluster.addresses[at])
+async def run_at(cluster: EmbeddedCluster, *arguments: str, at: int = 0) -> int:
+    return await run_tool(*arguments, "--server", cluster.addresses[at])
 
 
 NO_LEADER = "no leader is known at the moment"
 
 
-async def do(*arguments: str) -> int:
-    """As ``main`` does it, which is for the main thread."""
-    return await remote.told("cluster", partial(tool.carry_out, tool.build_parser().parse_args(arguments)))
+async def run_tool(*arguments: str) -> int:
+    """Run the tool without ``main``, which must run in the main thread."""
+    return await remote.run_reporting_errors(
+        "cluster", partial(tool.run_command, tool.build_parser().parse_args(arguments))
+    )
 
 
 async def eventually(holds: Callable[[], bool]) -> None:
@@ -50,30 +53,28 @@ async def eventually(holds: Callable[[], bool]) -> None:
 
 
 async def leader_of_all(cluster: EmbeddedCluster) -> int:
-    """The number of the leader, once every member knows who that is."""
+    """Return the number of the leader, once all members agree on it."""
     await eventually(lambda: len({node.raft.leader_id or node for node in cluster.nodes}) == 1)
     return cluster.number_of(await cluster.leader())
 
 
-async def unless_led_anew(cluster: EmbeddedCluster, ask: Callable[[int], Awaitable[Any]]) -> list[Any]:
-    """Ask all members, and again if a busy machine made them elect another leader meanwhile."""
+async def query_all(cluster: EmbeddedCluster, query: Callable[[int], Awaitable[Any]]) -> list[Any]:
+    """Query all members. Repeat the queries if the leader changed meanwhile, as on a busy machine."""
     while True:
         leader = await leader_of_all(cluster)
-        answers = [await ask(at) for at in range(3)]
+        answers = [await query(at) for at in range(3)]
         if leader == await leader_of_all(cluster):
             return answers
 
 
-async def told(cluster: EmbeddedCluster, capsys: pytest.CaptureFixture[str], at: int) -> Any:
+async def listed_as_json(cluster: EmbeddedCluster, capsys: pytest.CaptureFixture[str], at: int) -> Any:
     capsys.readouterr()
-    assert await use(cluster, "list", "--json", at=at) == 0
+    assert await run_at(cluster, "list", "--json", at=at) == 0
     return json.loads(capsys.readouterr().out)
 
 
-async def test_every_member_tells_the_same_members_and_leader(
-    cluster: EmbeddedCluster, capsys: pytest.CaptureFixture[str]
-) -> None:
-    answers = await unless_led_anew(cluster, lambda at: told(cluster, capsys, at))
+async def test_list_is_the_same_at_every_member(cluster: EmbeddedCluster, capsys: pytest.CaptureFixture[str]) -> None:
+    answers = await query_all(cluster, lambda at: listed_as_json(cluster, capsys, at))
     leader = await leader_of_all(cluster)
     for answer in answers:
         members = answer["members"]
@@ -89,45 +90,45 @@ async def test_every_member_tells_the_same_members_and_leader(
     assert [answer["raft"]["role"] for answer in answers].count("leader") == 1
 
 
-async def test_the_list_is_readable(cluster: EmbeddedCluster, capsys: pytest.CaptureFixture[str]) -> None:
+async def test_list_prints_table(cluster: EmbeddedCluster, capsys: pytest.CaptureFixture[str]) -> None:
 
     async def listed(at: int) -> list[str]:
         capsys.readouterr()
-        assert await use(cluster, "list", at=at) == 0
+        assert await run_at(cluster, "list", at=at) == 0
         return capsys.readouterr().out.splitlines()
 
-    answers = await unless_led_anew(cluster, listed)
+    answers = await query_all(cluster, listed)
     leader = await leader_of_all(cluster)
-    for asked, lines in enumerate(answers):
+    for number, lines in enumerate(answers):
         assert lines[0].split() == ["ADDRESS", "ID", "PART", "STATE", "BEHIND"]
         assert sum(" leader " in line and " UP" in line for line in lines) == 1
         assert lines[-1].startswith("cluster ")
-        sends_on = lines[-1].endswith(f"; how far behind others are, {cluster.addresses[leader]} tells")
-        assert sends_on == (asked != leader)
+        names_leader = lines[-1].endswith(f"; ask the leader {cluster.addresses[leader]} for the lag of other members")
+        assert names_leader == (number != leader)
 
 
-async def test_leadership_goes_to_whoever_is_named(cluster: EmbeddedCluster) -> None:
+async def test_transfer_makes_named_member_leader(cluster: EmbeddedCluster) -> None:
     leader = cluster.number_of(await cluster.leader())
-    wanted, asked = (leader + 1) % 3, (leader + 2) % 3
-    assert await use(cluster, "transfer", cluster.addresses[wanted], at=asked) == 0
-    await eventually(lambda: cluster[wanted].raft.is_leader)
+    target, receiver = (leader + 1) % 3, (leader + 2) % 3
+    assert await run_at(cluster, "transfer", cluster.addresses[target], at=receiver) == 0
+    await eventually(lambda: cluster[target].raft.is_leader)
 
 
-async def test_a_node_joins_gets_its_vote_and_is_taken_out(
+async def test_joining_node_becomes_voter_and_can_be_removed(
     cluster: EmbeddedCluster, tmp_path: Any, capsys: pytest.CaptureFixture[str]
 ) -> None:
     await cluster[0].config.publish("a", "1")
     (port,) = _free_ports(1)
     settings = Settings(port=port, data=tmp_path, join=cluster.addresses[1])
     async with run_node(settings) as fourth:
-        assert fourth.config.get("a") is not None, "a node that has joined is ready when it has caught up"
+        assert fourth.config.get("a") is not None, "a joining node becomes ready after it has caught up"
         name = f"127.0.0.1:{port}"
         await eventually(lambda: len(cluster[0].raft.machine.state.configuration.voters) == 4)  # type: ignore[union-attr]
         await fourth.config.publish("a", "2")
-        assert await use(cluster, "remove", name) == 0
+        assert await run_at(cluster, "remove", name) == 0
         await eventually(lambda: fourth.raft.machine.state.is_removed)
         capsys.readouterr()
-        assert await use(cluster, "add", name) == 1
+        assert await run_at(cluster, "add", name) == 1
         assert f"{name} was taken out: to join again, start it with an empty data folder" in capsys.readouterr().err
         for node in cluster.nodes:
             configuration = node.raft.machine.state.configuration
@@ -136,52 +137,53 @@ async def test_a_node_joins_gets_its_vote_and_is_taken_out(
     await cluster[0].config.publish("a", "3")
 
 
-async def test_what_cannot_be_done_is_refused_with_a_reason(
+async def test_impossible_change_is_refused_with_reason(
     cluster: EmbeddedCluster, capsys: pytest.CaptureFixture[str]
 ) -> None:
     for arguments, reason in (
         (("remove", "10.0.0.1:1"), "there is no member 10.0.0.1:1"),
         (("transfer", "nobody"), "there is no member nobody"),
         (("add", cluster.addresses[1]), "is a voter already"),
-        (("add", "127.0.0.1:1"), "127.0.0.1:1002 cannot be reached"),
+        (("add", closed_address()), "cannot be reached"),
         (("add", "nonsense"), "'nonsense' is not host:port"),
     ):
-        said = NO_LEADER
-        while NO_LEADER in said:  # a busy machine may elect another one
-            assert await use(cluster, *arguments) == 1
-            said = capsys.readouterr().err
-        assert reason in said, arguments
-    assert await do("list", "--server", "127.0.0.1:1") == remote.UNREACHABLE
+        error = NO_LEADER
+        while NO_LEADER in error:  # a busy machine may start an election
+            assert await run_at(cluster, *arguments) == 1
+            error = capsys.readouterr().err
+        assert reason in error, arguments
+    assert await run_tool("list", "--server", closed_address()) == remote.UNREACHABLE
     assert "no server answers" in capsys.readouterr().err
-    assert await do("list", "--server", f"ftp://{cluster.addresses[0]}") == remote.USAGE
+    assert await run_tool("list", "--server", f"ftp://{cluster.addresses[0]}") == remote.USAGE
 
 
-async def test_the_password_of_the_administrator_is_enough(
+async def test_admin_password_in_environment_logs_in(
     tmp_path: Path, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     async with run_node(Settings(port=0, data=tmp_path, auth=True, admin_password="a secret of tests")) as node:
-        assert await do("list", "--server", node.address) == remote.REFUSED
+        list_members = partial(run_tool, "list", "--server", node.address, "--timeout", str(PATIENCE_S))
+        assert await list_members() == remote.REFUSED
         assert "--username" in capsys.readouterr().err
         monkeypatch.setenv("NACOS_CORE_ADMIN_PASSWORD", "wrong")
-        assert await do("list", "--server", node.address) == remote.REFUSED
-        assert "password are wrong" in capsys.readouterr().err
-        said = ("--username", "nacos", "--password", "a secret of tests")
-        assert await do("list", "--server", node.address, *said) == 0
+        assert await list_members() == remote.REFUSED
+        assert "wrong user name or password" in capsys.readouterr().err
+        login = ("--username", "nacos", "--password", "a secret of tests")
+        assert await list_members(*login) == 0
         monkeypatch.setenv("NACOS_CORE_ADMIN_PASSWORD", "a secret of tests")
-        assert await do("list", "--server", node.address) == 0
+        assert await list_members() == 0
 
 
-async def test_a_node_that_stands_alone_has_a_list_of_one_and_takes_nobody(
+async def test_single_node_lists_itself_and_accepts_no_members(
     capsys: pytest.CaptureFixture[str],
 ) -> None:
     async with nacos_core.open_node() as node:
-        assert await do("list", "--server", node.address) == 0
+        assert await run_tool("list", "--server", node.address) == 0
         assert node.address in capsys.readouterr().out
-        assert await do("add", "127.0.0.1:1", "--server", node.address) == 1
+        assert await run_tool("add", closed_address(), "--server", node.address) == 1
         assert "stands alone" in capsys.readouterr().err
 
 
-async def test_a_linearizable_read_over_http(cluster: EmbeddedCluster) -> None:
+async def test_linearizable_read_over_http(cluster: EmbeddedCluster) -> None:
     from wire.client import call_http
 
     for turn in range(6):
@@ -193,10 +195,10 @@ async def test_a_linearizable_read_over_http(cluster: EmbeddedCluster) -> None:
         ):
             assert reader.http_port is not None
             query = {names[0]: "a", names[1]: "G", "linearizable": "true"}
-            ask = partial(call_http, reader.http_port, "GET", path, query)
-            answer = await trio.to_thread.run_sync(ask)
+            request = partial(call_http, reader.http_port, "GET", path, query)
+            answer = await trio.to_thread.run_sync(request)
             assert answer.status == 200
             assert str(turn) in answer.text
     query = {"dataId": "none", "group": "G", "linearizable": "true"}
-    ask = partial(call_http, cluster.nodes[0].http_port or 0, "GET", "/nacos/v1/cs/configs", query)
-    assert (await trio.to_thread.run_sync(ask)).status == 404
+    request = partial(call_http, cluster.nodes[0].http_port or 0, "GET", "/nacos/v1/cs/configs", query)
+    assert (await trio.to_thread.run_sync(request)).status == 404

@@ -1,4 +1,4 @@
-"""What the command line says about itself, and to mistakes."""
+"""The help texts and error messages of the command line."""
 
 from __future__ import annotations
 
@@ -11,40 +11,38 @@ from nacos_core import cli
 from nacos_core.tools import remote
 
 
-def refusal(arguments: list[str], capsys: pytest.CaptureFixture[str]) -> str:
+def usage_error(arguments: list[str], capsys: pytest.CaptureFixture[str]) -> str:
     with pytest.raises(SystemExit) as left:
         cli.main(arguments)
     assert left.value.code == 2
-    told = capsys.readouterr()
-    assert told.out == ""
-    assert told.err.count("\n") == 2, "the mistake, and where to read more"
-    return told.err.splitlines()[0]
+    output = capsys.readouterr()
+    assert output.out == ""
+    assert output.err.count("\n") == 2, "the error, and a reference to the help"
+    return output.err.splitlines()[0]
 
 
 @pytest.mark.parametrize(
-    ("arguments", "told"),
+    ("arguments", "message"),
     [
-        (["confg"], "nacos-core: there is no command 'confg'; did you mean nacos-core config?"),
-        (["config", "gte"], "nacos-core config: there is no command 'gte'; did you mean nacos-core config get?"),
-        (["get", "a"], "nacos-core: there is no command 'get'; did you mean nacos-core config get?"),
-        (["help"], "nacos-core: there is no command 'help'; did you mean nacos-core --help?"),
-        (["version"], "nacos-core: there is no command 'version'; did you mean nacos-core --version?"),
-        (["xyzzy"], "nacos-core: there is no command 'xyzzy'"),
+        (["confg"], "nacos-core: unknown command 'confg'; did you mean nacos-core config?"),
+        (["config", "gte"], "nacos-core config: unknown command 'gte'; did you mean nacos-core config get?"),
+        (["get", "a"], "nacos-core: unknown command 'get'; did you mean nacos-core config get?"),
+        (["help"], "nacos-core: unknown command 'help'; did you mean nacos-core --help?"),
+        (["version"], "nacos-core: unknown command 'version'; did you mean nacos-core --version?"),
+        (["xyzzy"], "nacos-core: unknown command 'xyzzy'"),
         (
             ["config", "get", "a", "--sever", "b"],
-            "nacos-core config get: there is no option --sever; is --server meant?",
+            "nacos-core config get: unknown option --sever; did you mean --server?",
         ),
         (["config", "get", "a", "b"], "nacos-core config get: too many arguments: b"),
         (["naming", "--json", "list"], "nacos-core naming: options follow the command: nacos-core naming list --json"),
     ],
 )
-def test_a_mistake_is_answered_with_a_guess(
-    arguments: list[str], told: str, capsys: pytest.CaptureFixture[str]
-) -> None:
-    assert refusal(arguments, capsys) == told
+def test_wrong_word_gets_suggestion(arguments: list[str], message: str, capsys: pytest.CaptureFixture[str]) -> None:
+    assert usage_error(arguments, capsys) == message
 
 
-def test_help_says_what_each_command_does(capsys: pytest.CaptureFixture[str]) -> None:
+def test_help_lists_commands_with_summaries(capsys: pytest.CaptureFixture[str]) -> None:
     with pytest.raises(SystemExit):
         cli.main(["--help"])
     lines = [line.split(maxsplit=1) for line in capsys.readouterr().out.splitlines()]
@@ -53,12 +51,12 @@ def test_help_says_what_each_command_does(capsys: pytest.CaptureFixture[str]) ->
 
 
 def complete(script: str, *words: str) -> set[str]:
-    """Have bash complete the last word."""
+    """Return the completions that bash offers for the last word."""
     typed = " ".join(f"'{word}'" for word in words)
-    ask = (
+    program = (
         f'{script}\nCOMP_WORDS=({typed}); COMP_CWORD={len(words) - 1}; _nacos_core; printf "%s\\n" "${{COMPREPLY[@]}}"'
     )
-    done = subprocess.run(["bash", "-c", ask], capture_output=True, text=True, check=True, timeout=60)
+    done = subprocess.run(["bash", "-c", program], capture_output=True, text=True, check=True, timeout=60)
     assert done.stderr == ""
     return set(done.stdout.split())
 
@@ -74,16 +72,16 @@ def test_bash_completes_commands_options_and_values(capsys: pytest.CaptureFixtur
     assert complete(script, "nacos-core", "--dn") == {"--dns-port"}
 
 
-def test_text_of_others_takes_one_line_and_moves_no_cursor(capsys: pytest.CaptureFixture[str]) -> None:
+def test_control_characters_are_escaped_in_output(capsys: pytest.CaptureFixture[str]) -> None:
     forged = "a\n10.0.0.9:80  \x1b[2J\x9b1m\u202e"
-    remote.say_table(("METADATA",), [(forged,)])
-    remote.say(forged)
-    remote.tell("naming list", forged)
-    told = capsys.readouterr()
+    remote.print_table(("METADATA",), [(forged,)])
+    remote.print_line(forged)
+    remote.print_message("naming list", forged)
+    output = capsys.readouterr()
     shown = r"a\n10.0.0.9:80  \x1b[2J\x9b1m\u202e"
-    assert told.out.splitlines() == ["METADATA", shown, shown]
-    assert told.err == f"nacos-core naming list: {shown}\n"
-    remote.say_json({"a": forged})
+    assert output.out.splitlines() == ["METADATA", shown, shown]
+    assert output.err == f"nacos-core naming list: {shown}\n"
+    remote.print_json({"a": forged})
     written = capsys.readouterr().out
     assert not set("\x1b\x9b\u202e") & set(written)
     assert json.loads(written) == {"a": forged}

@@ -1,4 +1,4 @@
-"""Archives of configurations: what is read of metadata, and what is refused."""
+"""Archives of configurations: metadata, and refused files."""
 
 from __future__ import annotations
 
@@ -15,9 +15,9 @@ from hypothesis import strategies as st
 
 from nacos_core import _core, limits
 from nacos_core.config import archive, metadata_yaml
-from nacos_core.config.archive import ArchiveRefused, Packed
+from nacos_core.config.archive import ArchivedConfig, ArchiveRefused
 from nacos_core.config.metadata_yaml import MetadataIllegal
-from nacos_core.server.multipart import parts
+from nacos_core.server.config.multipart import parts
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -41,23 +41,26 @@ def found() -> list[tuple[str, str, str, _core.ConfigView]]:
     return search.found()
 
 
-def test_what_is_packed_is_unpacked() -> None:
+def test_exported_archive_can_be_imported() -> None:
     whole = archive.unpack(b"".join(archive.pack(found, with_v2=True)))
     assert whole.unrecognized == []
     assert whole.configs == [
-        Packed("G", "a.b.yaml", "a: 1", "yaml", "shop", None, None),
-        Packed("H", "plain", "ü", "json", None, "it's: \n \U0001f680", "x,y", encrypted_data_key="k="),
+        ArchivedConfig("G", "a.b.yaml", "a: 1", "yaml", "shop", None, None),
+        ArchivedConfig("H", "plain", "ü", "json", None, "it's: \n \U0001f680", "x,y", encrypted_data_key="k="),
     ]
 
 
-def test_the_first_layout_knows_applications_only() -> None:
+def test_v1_archive_contains_only_application_names() -> None:
     packed = b"".join(archive.pack(found, with_v2=False))
     with zipfile.ZipFile(io.BytesIO(packed)) as file:
         assert file.namelist() == ["G/a.b.yaml", "H/plain", ".meta.yml"]
         assert file.read(".meta.yml") == b"G.a.b~yaml.app=shop\r\n"
         assert file.infolist()[0].date_time == (2023, 11, 14, 22, 13, 20)
     whole = archive.unpack(packed)
-    assert whole.configs == [Packed("G", "a.b.yaml", "a: 1", application="shop"), Packed("H", "plain", "ü")]
+    assert whole.configs == [
+        ArchivedConfig("G", "a.b.yaml", "a: 1", application="shop"),
+        ArchivedConfig("H", "plain", "ü"),
+    ]
 
 
 SNAKE = """metadata:
@@ -95,7 +98,7 @@ SNAKE = """metadata:
 """
 
 
-def test_metadata_is_read_as_the_existing_server_writes_it() -> None:
+def test_metadata_written_by_nacos_is_readable() -> None:
     first, second, third, in_braces, literal, folded = metadata_yaml.read(SNAKE)
     long = "a description that is so long that the library which writes it breaks it into several lines"
     assert first == {"appName": "shop", "dataId": "a.yaml", "desc": long, "group": "G", "type": "yaml"}
@@ -115,16 +118,16 @@ ITEMS = st.lists(
 
 
 @given(ITEMS)
-def test_metadata_is_read_as_it_was_written(items: list[dict[str, str]]) -> None:
+def test_metadata_round_trip(items: list[dict[str, str]]) -> None:
     assert metadata_yaml.read("".join(metadata_yaml.write(dict(item) for item in items))) == items
 
 
 @given(st.text(st.sampled_from("metadata:\n -'\"\\axgroup|#~")))
-def test_any_text_is_read_or_refused(text: str) -> None:
+def test_arbitrary_metadata_is_read_or_refused(text: str) -> None:
     for whole in (text, f"metadata:\n- {text}"):
         with contextlib.suppress(MetadataIllegal):
             for item in metadata_yaml.read(whole):
-                assert "" not in item, "no name is empty"
+                assert "" not in item, "names are never empty"
 
 
 ILLEGAL = ["x", "a: b", "metadata:\n  a: b", "metadata:\n- a: 'b", "metadata:\n- a: [b]", "metadata:\n- a: *b"]
@@ -133,21 +136,21 @@ ILLEGAL += ["metadata:\n- {" + ", ".join(f"a{number}: 1" for number in range(65)
 
 
 @pytest.mark.parametrize("text", ILLEGAL, ids=lambda text: ascii(text[:30]))
-def test_metadata_that_is_something_else_is_refused(text: str) -> None:
+def test_invalid_metadata_is_refused(text: str) -> None:
     with pytest.raises(MetadataIllegal, match="line"):
         metadata_yaml.read(text)
 
 
-def test_metadata_names_few_configurations_that_are_not_there() -> None:
-    """The rest is not even read: it would only cost time."""
+def test_metadata_may_list_only_few_missing_configurations() -> None:
+    """Parsing stops at the limit. The text after it is not even valid YAML."""
     files = [(f"G/{number}", b"1") for number in range(3)]
-    most = 3 + limits.ARCHIVE_ABSENT_COUNT_MAX
-    keys = [("G", str(number)) for number in range(most)]
+    count_max = 3 + limits.ARCHIVE_ABSENT_COUNT_MAX
+    keys = [("G", str(number)) for number in range(count_max)]
     whole = archive.unpack(zipped(*files, metadata(*keys)))
     assert (len(whole.configs), len(whole.unrecognized)) == (3, limits.ARCHIVE_ABSENT_COUNT_MAX)
-    name, said = metadata(*keys, ("G", "more"))
-    with pytest.raises(MetadataIllegal, match=f"it names more than {most} configurations"):
-        archive.unpack(zipped(*files, (name, said + b"#\n" * 100_000 + b"\0 is no YAML")))
+    name, content = metadata(*keys, ("G", "more"))
+    with pytest.raises(MetadataIllegal, match=f"more than {count_max} configurations are listed"):
+        archive.unpack(zipped(*files, (name, content + b"#\n" * 100_000 + b"\0 is no YAML")))
 
 
 def test_refused_archive_keeps_no_memory() -> None:
@@ -165,7 +168,7 @@ def metadata(*keys: tuple[str, str]) -> tuple[str, bytes]:
     return ".metadata.yml", "".join(metadata_yaml.write(items)).encode()
 
 
-def test_what_is_not_on_both_sides_is_not_recognized() -> None:
+def test_entries_without_counterpart_are_unrecognized() -> None:
     entries = [("G/a", b"1"), ("G/b", b"2"), ("c", b"3"), ("G/d/e", b"4"), ("G/", b"")]
     whole = archive.unpack(zipped(*entries, metadata(("G", "a"), ("G", "gone"))))
     assert [config.data_id for config in whole.configs] == ["a"]
@@ -174,32 +177,35 @@ def test_what_is_not_on_both_sides_is_not_recognized() -> None:
     assert archive.unpack(zipped(*entries)).unrecognized == ["c", "G/d/e"]
 
 
-LEFT_BY_SYSTEMS = ["G/.DS_Store", "__MACOSX/G/._a", "G/._a", "G/Thumbs.db", "G/desktop.ini", "logo.png"]
+SYSTEM_FILES = ["G/.DS_Store", "__MACOSX/G/._a", "G/._a", "G/Thumbs.db", "G/desktop.ini", "logo.png"]
 
 
 @pytest.mark.parametrize("more", [(), (metadata(("G", "a")),)], ids=["first layout", "second layout"])
-def test_what_systems_leave_in_folders_is_no_configuration(more: tuple[tuple[str, bytes], ...]) -> None:
-    entries = [(name, b"\xff\xfe no text") for name in LEFT_BY_SYSTEMS]
+def test_files_of_operating_systems_are_not_imported(more: tuple[tuple[str, bytes], ...]) -> None:
+    entries = [(name, b"\xff\xfe no text") for name in SYSTEM_FILES]
     whole = archive.unpack(zipped(("G/a", b"1"), *entries, *more))
     assert [(config.group, config.data_id) for config in whole.configs] == [("G", "a")]
-    assert whole.unrecognized == LEFT_BY_SYSTEMS
+    assert whole.unrecognized == SYSTEM_FILES
 
 
-def test_the_folder_that_was_unpacked_may_be_packed_again() -> None:
-    name, said = metadata(("G", "a"))
-    whole = archive.unpack(zipped(("export/G/a", b"1"), (f"export/{name}", said), ("__MACOSX/export/._G", b"\xff")))
-    assert (whole.configs, whole.unrecognized) == ([Packed("G", "a", "1", "text")], ["__MACOSX/export/._G"])
+def test_archive_with_an_enclosing_folder_is_imported() -> None:
+    name, content = metadata(("G", "a"))
+    whole = archive.unpack(zipped(("export/G/a", b"1"), (f"export/{name}", content), ("__MACOSX/export/._G", b"\xff")))
+    assert (whole.configs, whole.unrecognized) == ([ArchivedConfig("G", "a", "1", "text")], ["__MACOSX/export/._G"])
     whole = archive.unpack(zipped(("export/G/a", b"1"), ("export/.meta.yml", b"G.a.app=shop")))
-    assert whole.configs == [Packed("G", "a", "1", None, "shop")]
+    assert whole.configs == [ArchivedConfig("G", "a", "1", None, "shop")]
 
 
-def test_programs_of_windows_may_have_packed_it() -> None:
+def test_archive_from_windows_is_imported() -> None:
     entries = [("G\\a.yml", b"a: 1\r\n"), ("H\\b", b"2"), (".meta.yml", b"\xef\xbb\xbfG.a~yml.app=shop\r\n")]
     whole = archive.unpack(with_names(*entries))
-    assert whole.configs == [Packed("G", "a.yml", "a: 1\r\n", application="shop"), Packed("H", "b", "2")]
+    assert whole.configs == [
+        ArchivedConfig("G", "a.yml", "a: 1\r\n", application="shop"),
+        ArchivedConfig("H", "b", "2"),
+    ]
 
 
-def test_files_are_read_as_editors_save_them() -> None:
+def test_files_with_byte_order_marks_are_decoded() -> None:
     entries = [("G/a", b"\xef\xbb\xbfa: 1\r\n"), ("G/b", "b: ü".encode("utf-16")), ("G/c", b"c\r\n")]
     whole = archive.unpack(zipped(*entries))
     assert [config.content for config in whole.configs] == ["\ufeffa: 1\r\n", "b: ü", "c\r\n"]
@@ -211,14 +217,14 @@ def test_files_are_read_as_editors_save_them() -> None:
     assert refused.why.startswith("it is not UTF-8: byte 0xfc in line 2.")
 
 
-def test_whatever_may_be_published_can_be_imported() -> None:
+def test_longest_content_is_imported() -> None:
     content = "\N{CJK UNIFIED IDEOGRAPH-4E2D}" * (limits.CONTENT_CHARACTERS_MAX // 2)
     whole = archive.unpack(zipped(("a:b/c", content.encode())))
-    assert whole.configs == [Packed("a:b", "c", content)]
+    assert whole.configs == [ArchivedConfig("a:b", "c", content)]
 
 
 def with_names(*entries: tuple[str, bytes]) -> bytes:
-    """With names as they are given: the library would mend some."""
+    """Build an archive with these exact names, which the library would otherwise correct."""
     buffer = io.BytesIO()
     with zipfile.ZipFile(buffer, "w") as file:
         for name, content in entries:
@@ -231,15 +237,15 @@ def with_names(*entries: tuple[str, bytes]) -> bytes:
 @pytest.mark.parametrize(
     "name", ["../G/a", "/G/a", "G/../../a", "..\\a", "C:\\a", "C:/a", "G/a\n", "G/\x1b[31m", "G/.", "../a", "a:/b"]
 )
-def test_names_that_lead_elsewhere_are_refused_and_the_others_read(name: str) -> None:
+def test_unsafe_file_names_are_refused_and_others_imported(name: str) -> None:
     whole = archive.unpack(with_names((name, b"1"), ("./G/b", b"2")))
-    assert whole.configs == [Packed("G", "b", "2")]
+    assert whole.configs == [ArchivedConfig("G", "b", "2")]
     ((group, shown, why),) = whole.refused
-    assert (group, shown.isprintable(), why) == ("", True, "it is no name of a configuration")
+    assert (group, shown.isprintable(), why) == ("", True, "the name is not valid for a configuration")
 
 
 @pytest.mark.parametrize("with_v2", [True, False])
-def test_names_of_older_versions_are_escaped_in_an_archive(with_v2: bool) -> None:
+def test_unsafe_names_of_older_versions_are_escaped(with_v2: bool) -> None:
     hub = _core.Hub(digest_key=bytes(16), abilities={}, require_tokens=False)
     for group, data_id in (("G", "a"), ("..", "a"), (".", "a"), ("G", ".."), ("a:", "a"), ("a:b", "a"), ("G", "..a")):
         hub.configs.put("ns", group, data_id, b"1", type="text", now_ms=1, application="shop")
@@ -257,17 +263,19 @@ def test_names_of_older_versions_are_escaped_in_an_archive(with_v2: bool) -> Non
     assert whole.refused == []
 
 
-def test_files_that_are_no_text_are_refused_and_the_others_read() -> None:
+def test_binary_files_are_refused_and_others_imported() -> None:
     whole = archive.unpack(
         zipped(("G/a", b"1"), ("G/b", b"\xff"), ("G/c", "ü: 1".encode("utf-16")), metadata(("G", "b")))
     )
     assert [(each.group, each.data_id) for each in whole.refused] == [("G", "b")]
     assert whole.unrecognized == ["Item not found in metadata: G/a", "Item not found in metadata: G/c"]
     whole = archive.unpack(zipped(("G/a", "ü: 1".encode("utf-16")), ("G/b", b"\xef\xbb\xbf1")))
-    assert whole.configs == [Packed("G", "a", "ü: 1"), Packed("G", "b", "\ufeff1")], "as it was published"
+    assert whole.configs == [ArchivedConfig("G", "a", "ü: 1"), ArchivedConfig("G", "b", "\ufeff1")], (
+        "the mark is part of the content"
+    )
 
 
-def test_archives_that_hold_too_much_are_refused(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_too_large_archives_are_refused(monkeypatch: pytest.MonkeyPatch) -> None:
     large = b"\0" * (4 * limits.CONTENT_CHARACTERS_MAX + 1)
     ((group, data_id, why),) = archive.unpack(zipped(("G/a", large))).refused
     assert (group, data_id, why[:17]) == ("G", "a", "it is larger than")
@@ -283,7 +291,7 @@ def test_archives_that_hold_too_much_are_refused(monkeypatch: pytest.MonkeyPatch
 
 
 @pytest.mark.parametrize("with_v2", [True, False])
-def test_an_archive_is_packed_a_few_files_at_a_time(monkeypatch: pytest.MonkeyPatch, with_v2: bool) -> None:
+def test_archive_is_packed_in_small_parts(monkeypatch: pytest.MonkeyPatch, with_v2: bool) -> None:
     monkeypatch.setattr(limits, "ARCHIVE_PART_COUNT", 10)
     view = found()[0][3]
     taken: list[str] = []
@@ -297,13 +305,13 @@ def test_an_archive_is_packed_a_few_files_at_a_time(monkeypatch: pytest.MonkeyPa
     whole, most_count, before_count = b"", 0, 0
     for part in archive.pack(many, with_v2=with_v2):
         whole += part
-        assert len(part) <= 2000, "so does the list of all files at its end"
+        assert len(part) <= 2000, "the directory at the end is split as well"
         most_count, before_count = max(most_count, len(taken) - before_count), len(taken)
-    assert most_count <= 11, "one more is asked for, to see that there is none"
+    assert most_count <= 11, "plus one call that ends the iteration"
     assert len(archive.unpack(whole).configs) == 100
 
 
-def test_large_files_are_parts_of_their_own() -> None:
+def test_large_files_are_separate_parts() -> None:
     hub = _core.Hub(digest_key=bytes(16), abilities={}, require_tokens=False)
     content = random.Random(7).randbytes(limits.ARCHIVE_PART_BYTES)
     for number in range(5):
@@ -315,7 +323,7 @@ def test_large_files_are_parts_of_their_own() -> None:
     assert max(sizes) < 1.1 * limits.ARCHIVE_PART_BYTES
 
 
-def test_an_entry_that_lies_about_its_size_is_refused() -> None:
+def test_entry_with_a_false_size_is_refused() -> None:
     whole = bytearray(zipped(("G/a", b"\0" * (limits.CONTENT_CHARACTERS_MAX + 5))))
     for signature, offset in ((b"PK\x03\x04", 22), (b"PK\x01\x02", 24)):
         at = whole.find(signature) + offset
@@ -324,16 +332,16 @@ def test_an_entry_that_lies_about_its_size_is_refused() -> None:
         archive.unpack(bytes(whole))
 
 
-def test_an_application_of_several_lines_is_one_in_the_first_layout() -> None:
+def test_v1_archive_joins_lines_of_an_application_name() -> None:
     hub = _core.Hub(digest_key=bytes(16), abilities={}, require_tokens=False)
     hub.configs.put("ns", "G", "a", b"1", type="text", now_ms=1, application="my\r\nshop")
     search = _core.ConfigSearch("ns")
     assert hub.configs.search(search)
     whole = archive.unpack(b"".join(archive.pack(search.found, with_v2=False)))
-    assert whole.configs == [Packed("G", "a", "1", None, "my shop")]
+    assert whole.configs == [ArchivedConfig("G", "a", "1", None, "my shop")]
 
 
-def test_what_is_no_archive_is_refused() -> None:
+def test_invalid_archives_are_refused() -> None:
     good = zipped(("G/a", b"1" * 100))
     encrypted = bytearray(good)
     for signature, offset in ((b"PK\x03\x04", 6), (b"PK\x01\x02", 8)):
@@ -344,7 +352,7 @@ def test_what_is_no_archive_is_refused() -> None:
     assert archive.unpack(bytes(encrypted)).refused == [("G", "a", "it is encrypted")]
     with pytest.raises(MetadataIllegal, match="an item has no dataId"):
         archive.unpack(zipped(("G/a", b"1"), (".metadata.yml", b"metadata:\n- group: G\n  type: text\n")))
-    with pytest.raises(MetadataIllegal, match="names no configuration"):
+    with pytest.raises(MetadataIllegal, match="lists no configuration"):
         archive.unpack(zipped(("G/a", b"1"), (".metadata.yml", b"metadata: []\n")))
 
 
@@ -352,7 +360,7 @@ PACKED = zipped(("G/a", b"1" * 100), metadata(("G", "a")))
 
 
 @given(st.integers(0, len(PACKED) - 1), st.binary(max_size=3))
-def test_any_bytes_are_unpacked_or_refused(at: int, noise: bytes) -> None:
+def test_damaged_archive_is_read_or_refused(at: int, noise: bytes) -> None:
     with contextlib.suppress(ArchiveRefused, MetadataIllegal):
         archive.unpack(PACKED[:at] + noise + PACKED[at + len(noise) :])
 
@@ -364,7 +372,7 @@ BODY = (
 BODY += b'--xyz\r\ncontent-disposition: form-data; name="policy"\r\n\r\nSKIP\r\n--xyz--\r\n'
 
 
-def test_parts_of_an_upload_are_found() -> None:
+def test_parts_of_an_upload_are_parsed() -> None:
     assert parts(TYPE, BODY) == {"file": b"1\r\n--2", "policy": b"SKIP"}
     assert parts(TYPE, b"preamble\r\n" + BODY) == parts(TYPE, BODY)
     assert parts('multipart/form-data; boundary="xyz"', BODY) == parts(TYPE, BODY)
@@ -373,5 +381,5 @@ def test_parts_of_an_upload_are_found() -> None:
 
 
 @given(st.binary(max_size=60), st.integers(0, len(BODY)), st.integers(0, len(BODY)))
-def test_any_upload_is_read(noise: bytes, start: int, end: int) -> None:
+def test_damaged_upload_does_not_raise(noise: bytes, start: int, end: int) -> None:
     parts(TYPE, BODY[:start] + noise + BODY[end:])

@@ -1,11 +1,10 @@
-"""A hundred thousand configurations are searched in pieces, while everything else goes on."""
+"""Searches over 100,000 configurations run in slices, so that other tasks can run."""
 
 from __future__ import annotations
 
 import gc
 import json
 import weakref
-from functools import partial
 from types import SimpleNamespace
 from typing import TYPE_CHECKING, Any, cast
 
@@ -16,8 +15,10 @@ from nacos_core import _core, limits
 from nacos_core.config import copies
 from nacos_core.drivers.background import Background
 from nacos_core.errors import AlreadyExists
-from nacos_core.server import config_copy_http, config_list_http
-from nacos_core.server.versions import V3, answer_later
+from nacos_core.server.call import Call
+from nacos_core.server.config import archives
+from nacos_core.server.routes import OPERATIONS
+from nacos_core.server.writers import writer_of
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -25,11 +26,15 @@ if TYPE_CHECKING:
     from trio.testing import MockClock
 
     from nacos_core._core import HttpRequest
-    from nacos_core.commands import Command
-    from nacos_core.in_process import Writes
+    from nacos_core.embedded import Proposer
+    from nacos_core.replication.commands import Command
     from nacos_core.server.context import Context
 
 COUNT = 100_000
+SEARCH, EXPORT, IMPORT = (
+    OPERATIONS[method, f"/nacos/v3/admin/cs/config/{name}"].default.handle
+    for method, name in (("GET", "list"), ("GET", "export"), ("POST", "import"))
+)
 
 
 @pytest.fixture(scope="module")
@@ -49,69 +54,78 @@ def pieces(hub: _core.Hub, search: _core.ConfigSearch) -> int:
     return count
 
 
-def test_all_are_counted_and_only_a_page_is_looked_at_without_a_filter(hub: _core.Hub) -> None:
+def test_search_without_filter_scans_only_one_page(hub: _core.Hub) -> None:
     search = _core.ConfigSearch("ns", skip_count=COUNT - 3, count=100)
     assert pieces(hub, search) < 10
     assert (search.total_count, len(search.found())) == (COUNT, 3)
     assert [data_id for _, _, data_id, _ in search.found()] == ["099979", "099989", "099999"]
 
 
-def test_contents_are_read_in_pieces(hub: _core.Hub) -> None:
+def test_search_in_contents_runs_in_slices(hub: _core.Hub) -> None:
     search = _core.ConfigSearch("ns", content="needle", skip_count=90, count=100)
     assert 500 < pieces(hub, search) < 1000
     assert (search.total_count, len(search.found())) == (100, 10)
     assert all(b"needle" in config.content for *_, config in search.found())
 
 
-def test_names_are_read_in_pieces(hub: _core.Hub) -> None:
+def test_search_by_name_runs_in_slices(hub: _core.Hub) -> None:
     search = _core.ConfigSearch("ns", data_id="*999", group="G9", count=5)
     assert 100 < pieces(hub, search) < 300
     assert (search.total_count, len(search.found())) == (100, 5)
 
 
 class World:
-    """Long requests, with a count of what they were given."""
+    """Background tasks, with a counter of processed events."""
 
-    def __init__(self, nursery: trio.Nursery, writes: object = None) -> None:
+    def __init__(self, nursery: trio.Nursery, proposer: object = None) -> None:
         self.background = Background(
             nursery=nursery,
-            writes=cast("Writes", writes),
-            aside=trio.to_thread.run_sync,
-            settle=self._settle,
+            proposer=cast("Proposer", proposer),
+            run_in_thread=trio.to_thread.run_sync,
+            process_events=self._process_events,
         )
-        self.settled_count = 0
+        self.processed_count = 0
 
-    def _settle(self) -> None:
-        self.settled_count += 1
+    def _process_events(self) -> None:
+        self.processed_count += 1
 
 
 async def answered(hub: _core.Hub, ask: Callable[[Context, HttpRequest], None], **parameters: str) -> dict[str, Any]:
-    """What a long request is told."""
+    """Return the response to a long request."""
     bodies: list[bytes] = []
     connections = SimpleNamespace(reply_http=lambda *reply: bodies.append(reply[-1]))
     asked = SimpleNamespace(configs=hub.configs, connections=connections)
     async with trio.open_nursery() as nursery:
-        context = cast("Context", SimpleNamespace(background=World(nursery).background, hub=asked, gate=None))
-        ask(context, cast("HttpRequest", SimpleNamespace(connection=1, call=1, parameters=parameters)))
+        context = cast(
+            "Context",
+            SimpleNamespace(background=World(nursery).background, hub=asked, authenticator=None, wall_clock=int),
+        )
+        ask(
+            context,
+            cast(
+                "HttpRequest",
+                SimpleNamespace(connection=1, call=1, method="GET", path="/", headers={}, parameters=parameters),
+            ),
+        )
     answer: dict[str, Any] = json.loads(bodies[0])
     return answer
 
 
-async def test_a_page_has_a_limit(hub: _core.Hub, monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_page_size_is_limited(hub: _core.Hub, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(limits, "CONFIG_PAGE_SIZE_MAX", 10)
-    page = (await answered(hub, partial(config_list_http.search, V3), namespaceId="ns", pageSize="5000"))["data"]
+    page = (await answered(hub, SEARCH, namespaceId="ns", pageSize="5000"))["data"]
     assert (len(page["pageItems"]), page["pagesAvailable"]) == (10, COUNT / 10)
 
 
-async def test_an_archive_that_nobody_could_import_is_not_made(hub: _core.Hub, monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_too_large_export_is_refused(hub: _core.Hub, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(limits, "ARCHIVE_BYTES_MAX", 9_000_000)
-    refused = await answered(hub, partial(config_copy_http.export, V3, True), namespaceId="ns", groupName="G0")
+    refused = await answered(hub, EXPORT, namespaceId="ns", groupName="G0")
     assert refused["code"] == 20002
     assert refused["data"].endswith("over 9000000: export them in parts")
 
 
 @pytest.mark.parametrize(("piece_turns", "expected_count"), [(0.3, 4), (1.0, 1), (5.0, 1)])
-async def test_however_many_search_the_others_get_their_turn_when_it_is_time(
+async def test_many_searches_leave_time_for_other_tasks(
     mock_clock: MockClock, piece_turns: float, expected_count: int
 ) -> None:
     done = []
@@ -125,8 +139,8 @@ async def test_however_many_search_the_others_get_their_turn_when_it_is_time(
     async with trio.open_nursery() as nursery:
         world = World(nursery)
         for _ in range(10):
-            assert world.background.start(lambda: world.background.in_pieces(piece))
-        while world.settled_count < 10:
+            assert world.background.start(lambda: world.background.run_in_slices(piece))
+        while world.processed_count < 10:
             turns += 1
             await trio.lowlevel.checkpoint()
     most_in_a_turn = max(done.count(turn) for turn in set(done))
@@ -134,18 +148,18 @@ async def test_however_many_search_the_others_get_their_turn_when_it_is_time(
     assert most_in_a_turn == expected_count
 
 
-async def test_one_archive_is_in_memory_however_many_are_imported(monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_only_one_archive_is_in_memory(monkeypatch: pytest.MonkeyPatch) -> None:
     running, most = 0, 0
 
-    async def import_slowly(*_: object) -> copies.Copied:
+    async def import_slowly(*_: object) -> copies.BulkResult:
         nonlocal running, most
         running += 1
         most = max(most, running)
         await trio.sleep(0.02)
         running -= 1
-        return copies.Copied(0, 0)
+        return copies.BulkResult(0, 0)
 
-    monkeypatch.setattr(config_copy_http, "_import", import_slowly)
+    monkeypatch.setattr(archives, "_unpack", import_slowly)
     part = 'Content-Disposition: form-data; name="{}"\r\n\r\n{}\r\n--B'
     body = "\r\n".join(["--B", *(part.format(name, "SKIP") for name in ("file", "policy", "accessToken"))]).encode()
     replied: list[int] = []
@@ -162,25 +176,25 @@ async def test_one_archive_is_in_memory_however_many_are_imported(monkeypatch: p
     async with trio.open_nursery() as nursery:
         connections = SimpleNamespace(reply_http=lambda connection, *_: replied.append(connection))
         hub = SimpleNamespace(connections=connections)
-        context = cast("Context", SimpleNamespace(background=World(nursery).background, hub=hub, gate=None))
+        context = cast("Context", SimpleNamespace(background=World(nursery).background, hub=hub, authenticator=None))
         for request in requests:
-            config_copy_http.import_archive(V3, context, cast("HttpRequest", request))
+            IMPORT(context, cast("HttpRequest", request))
     assert (sorted(replied), most) == ([0, 1, 2, 3, 4], 1)
 
 
 class Large:
-    """What must not stay in memory."""
+    """An object that must not stay in memory."""
 
 
 class Refusing:
-    """Writes that are all refused."""
+    """Proposer that refuses all commands."""
 
     async def apply(self, _: object) -> None:
         refused = AlreadyExists()
         raise refused
 
 
-async def test_what_is_refused_stays_in_memory_no_longer_than_its_reason() -> None:
+async def test_refused_commands_are_freed() -> None:
     gc.disable()
     try:
         async with trio.open_nursery() as nursery:
@@ -201,8 +215,9 @@ async def test_what_is_refused_stays_in_memory_no_longer_than_its_reason() -> No
             replied: list[int] = []
             connections = SimpleNamespace(reply_http=lambda connection, *_: replied.append(connection))
             hub = SimpleNamespace(connections=connections)
-            context = cast("Context", SimpleNamespace(background=background, hub=hub))
-            answer_later(V3, context, cast("HttpRequest", SimpleNamespace(connection=7, call=1)), work)
+            context = cast("Context", SimpleNamespace(background=background, hub=hub, wall_clock=int))
+            request = cast("HttpRequest", SimpleNamespace(connection=7, call=1, path="/"))
+            Call(context, request, 3, writer_of("/")).start(work)
             while not replied:
                 await trio.lowlevel.checkpoint()
             await trio.testing.wait_all_tasks_blocked()
@@ -211,7 +226,7 @@ async def test_what_is_refused_stays_in_memory_no_longer_than_its_reason() -> No
         gc.enable()
 
 
-async def test_there_is_an_end_to_what_is_begun_at_once() -> None:
+async def test_number_of_background_tasks_is_limited() -> None:
     async with trio.open_nursery() as nursery:
         world = World(nursery)
         begun = [world.background.start(trio.sleep_forever) for _ in range(limits.BACKGROUND_COUNT_MAX + 1)]

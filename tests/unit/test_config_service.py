@@ -1,4 +1,4 @@
-"""What may be published. The texts are those of the recorded answers, or of the existing server's source."""
+"""Validation of configurations. The texts are those of recorded answers, or of the source of Nacos."""
 
 from __future__ import annotations
 
@@ -6,11 +6,13 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from nacos_core import limits
+from nacos_core import _core, limits
+from nacos_core.config.attributes import ATTRIBUTES
 from nacos_core.config.rules import ConfigRefused, ParameterRefused, namespace_of
-from nacos_core.config.service import ConfigService
+from nacos_core.config.service import ConfigCommands
+from nacos_core.replication.commands import PublishConfig
 
-SERVICE = ConfigService()
+SERVICE = ConfigCommands()
 
 
 def publish(**changes: object) -> object:
@@ -21,18 +23,19 @@ def publish(**changes: object) -> object:
         "content": "a: 1",
         "type": "yaml",
     }
-    return SERVICE.publication(**(fields | changes))  # type: ignore[arg-type]
+    attributes = {name: changes.pop(name) for name in ATTRIBUTES if name in changes}
+    return SERVICE.build_publish(**(fields | changes), attributes=attributes)  # type: ignore[arg-type]
 
 
-def test_a_publication_becomes_a_command_that_carries_its_time() -> None:
-    command = SERVICE.publication(" ", "G", "a.yaml", "ü", "YAML", cas_md5="x", tags="a,b")
+def test_publication_becomes_a_command() -> None:
+    command = SERVICE.build_publish(" ", "G", "a.yaml", "ü", "YAML", {"tags": "a,b"}, cas_md5="x")
     assert (command.namespace, command.group, command.data_id) == ("public", "G", "a.yaml")
     assert (command.content, command.type) == ("ü".encode(), "yaml")
     assert (command.cas_md5, command.tags) == ("x", "a,b")
 
 
 @pytest.mark.parametrize("tenant", [None, "", "  ", "public"])
-def test_none_blank_and_public_are_one_namespace(tenant: str | None) -> None:
+def test_missing_blank_and_public_tenant_are_the_same_namespace(tenant: str | None) -> None:
     assert namespace_of(tenant) == "public"
 
 
@@ -40,8 +43,8 @@ def test_none_blank_and_public_are_one_namespace(tenant: str | None) -> None:
     ("given_type", "stored"),
     [(None, "text"), ("", "text"), ("json", "json"), ("TOML", "toml"), ("exe", "text")],
 )
-def test_an_unknown_type_is_text(given_type: str | None, stored: str) -> None:
-    assert SERVICE.publication("", "G", "a", "x", given_type).type == stored
+def test_unknown_type_is_stored_as_text(given_type: str | None, stored: str) -> None:
+    assert SERVICE.build_publish("", "G", "a", "x", given_type, {}).type == stored
 
 
 ILLEGAL = "illegal characters should not appear in the param."
@@ -62,7 +65,7 @@ ILLEGAL = "illegal characters should not appear in the param."
         ({"tenant": "t" * 65}, "Param 'namespaceId/tenant' is illegal, the param length should not exceed 64."),
     ],
 )
-def test_names_are_refused_by_the_parameter_filter(changes: dict[str, object], text: str) -> None:
+def test_invalid_names_are_refused_by_the_parameter_filter(changes: dict[str, object], text: str) -> None:
     with pytest.raises(ParameterRefused) as refused:
         publish(**changes)
     assert str(refused.value) == text
@@ -86,13 +89,13 @@ def test_names_are_refused_by_the_parameter_filter(changes: dict[str, object], t
         ({"tags": "t" * 65}, "too long tag, over 64"),
     ],
 )
-def test_the_rest_is_refused_by_the_handler(changes: dict[str, object], text: str) -> None:
+def test_invalid_values_are_refused_by_the_handler(changes: dict[str, object], text: str) -> None:
     with pytest.raises(ConfigRefused) as refused:
         publish(**changes)
     assert str(refused.value) == text
 
 
-def test_the_longest_that_is_allowed_passes() -> None:
+def test_longest_allowed_values_are_accepted() -> None:
     publish(
         data_id="d" * 256,
         group="g" * 128,
@@ -105,27 +108,37 @@ def test_the_longest_that_is_allowed_passes() -> None:
     )
 
 
-def test_content_has_a_limit(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_content_length_is_limited(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(limits, "CONTENT_CHARACTERS_MAX", 3)
     publish(content="abc")
     with pytest.raises(ConfigRefused, match="invalid content, over 3"):
         publish(content="abcd")
 
 
-def test_a_removal_is_checked_alike() -> None:
-    assert SERVICE.removal(None, "G", "a").namespace == "public"
+def test_store_and_log_have_all_attributes() -> None:
+    hub = _core.Hub(digest_key=bytes(16), abilities={}, require_tokens=False)
+    given = {name: f"the {name}" for name in ATTRIBUTES}
+    hub.configs.put("n", "G", "a", b"1", type="text", now_ms=1, **given)
+    view = hub.configs.get("n", "G", "a")
+    assert view is not None
+    assert view.attributes() == given
+    assert set(PublishConfig.__struct_fields__) >= set(given)
+
+
+def test_removal_validates_names() -> None:
+    assert SERVICE.build_remove(None, "G", "a").namespace == "public"
     with pytest.raises(ParameterRefused):
-        SERVICE.removal("", "G", "..//")
+        SERVICE.build_remove("", "G", "..//")
     with pytest.raises(ConfigRefused):
-        SERVICE.removal("", "G", "")
+        SERVICE.build_remove("", "G", "")
 
 
 @given(st.text(max_size=300))
-def test_only_names_of_plain_characters_pass(name: str) -> None:
+def test_only_names_of_allowed_characters_are_accepted(name: str) -> None:
     plain = set("abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_:.")
     may = 0 < len(name) <= 256 and set(name) <= plain
     try:
-        SERVICE.removal("", "G", name)
+        SERVICE.build_remove("", "G", name)
     except (ParameterRefused, ConfigRefused):
         assert not may
     else:

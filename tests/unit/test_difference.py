@@ -1,4 +1,4 @@
-"""Differences of contents: what is written can be applied, and what is written is as ``diff -u`` would."""
+"""Differences of contents: they can be applied, and look like the output of ``diff -u``."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from nacos_core.config.difference import unified
 
 
 def patched(old: str, text: str) -> str:
-    """Applies a unified difference, as a dumb reader of the format would."""
+    """Apply a unified difference with a minimal parser."""
     old_lines = old.splitlines(keepends=True)
     new: list[str] = []
     at = 0
@@ -40,14 +40,14 @@ TEXTS = st.builds(lambda lines, ends: "\n".join(lines) + ("\n" if ends and lines
 
 
 @given(TEXTS, TEXTS)
-def test_what_is_different_leads_from_one_to_the_other(old: str, new: str) -> None:
+def test_difference_can_be_applied(old: str, new: str) -> None:
     text = unified(old, new, "old", "new")
     assert (text == "") == (old == new)
     if text:
         assert patched(old, text) == new
 
 
-def test_it_looks_as_people_know_it() -> None:
+def test_difference_looks_like_diff_u() -> None:
     old = "".join(f"line {number}\n" for number in range(20))
     new = old.replace("line 3\n", "line three\n").replace("line 17\n", "")
     expected = difflib.unified_diff(old.splitlines(keepends=True), new.splitlines(keepends=True), "a", "b")
@@ -55,7 +55,7 @@ def test_it_looks_as_people_know_it() -> None:
     assert "@@ -1,7 +1,7 @@" in unified(old, new, "a", "b")
 
 
-def test_many_lines_are_not_compared_with_one_another() -> None:
+def test_many_changed_lines_are_not_compared() -> None:
     count = limits.DIFF_LINES_MAX + 1
     old, new = "x\n" + "a\nb\n" * count + "y\n", "x\n" + "b\na\n" * count + "y\n"
     text = unified(old, new, "old", "new")

@@ -1,4 +1,4 @@
-"""Changes are on all nodes at once, the newest wins wherever they arrive, and removals are kept as long as needed."""
+"""Replication of changes: the newest version wins on every node, and removals are kept as long as necessary."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ def cluster_of(count: int = 3) -> Cluster:
     return cluster
 
 
-def test_a_change_is_everywhere_after_one_message() -> None:
+def test_change_reaches_all_nodes_with_one_message() -> None:
     cluster = cluster_of()
     cluster["a"].records.register("orders", 1, "10.0.0.1:80")
     cluster["a"].changed()
@@ -26,7 +26,7 @@ def test_a_change_is_everywhere_after_one_message() -> None:
     assert [node.listed() for node in cluster.up()] == [["10.0.0.1:80"]] * 3
 
 
-def test_the_first_change_goes_at_once_and_a_burst_goes_together() -> None:
+def test_first_change_is_sent_at_once_and_a_burst_together() -> None:
     cluster = cluster_of()
     before = len(cluster.sent)
     for number in range(100):
@@ -38,7 +38,7 @@ def test_the_first_change_goes_at_once_and_a_burst_goes_together() -> None:
     assert len(cluster["b"].listed()) == 100
 
 
-def test_an_older_record_never_overwrites_a_newer_one() -> None:
+def test_older_record_never_overwrites_a_newer_one() -> None:
     cluster = cluster_of()
     taken: list[Changes] = []
 
@@ -58,10 +58,10 @@ def test_an_older_record_never_overwrites_a_newer_one() -> None:
     assert cluster["b"].listed() == []
     for late in (taken[0], taken[1], taken[0]):
         cluster["b"].take(Received("a", late))
-    assert cluster["b"].listed() == [], "what was sent before the removal came once more after it"
+    assert cluster["b"].listed() == [], "messages from before the removal were repeated after it"
 
 
-def test_a_removal_by_another_than_the_holder_does_not_count() -> None:
+def test_removal_by_another_node_than_the_owner_is_refused() -> None:
     cluster = cluster_of()
     cluster["a"].records.register("orders", 1, "10.0.0.1:80")
     cluster["a"].changed()
@@ -73,7 +73,7 @@ def test_a_removal_by_another_than_the_holder_does_not_count() -> None:
     assert len(cluster["b"].errors) == 2
 
 
-def test_what_this_node_holds_is_not_changed_by_what_others_say_of_it() -> None:
+def test_own_records_are_not_changed_by_other_nodes() -> None:
     cluster = cluster_of()
     cluster["a"].records.register("orders", 1, "10.0.0.1:80")
     cluster["a"].changed()
@@ -82,14 +82,14 @@ def test_what_this_node_holds_is_not_changed_by_what_others_say_of_it() -> None:
     assert cluster["a"].listed() == ["10.0.0.1:80"]
 
 
-def test_nothing_is_taken_of_nodes_that_are_no_members() -> None:
+def test_records_of_non_members_are_ignored() -> None:
     cluster = cluster_of()
     record = Record(("orders", ("connection", "x", 1, 1)), (1, "x", 1, 1), ("10.0.0.9:80",))
     cluster["a"].take(Received("x", Changes(encode([record]))))
     assert cluster["a"].listed() == []
 
 
-def test_nonsense_is_refused_and_what_else_was_to_be_done_is_done_later() -> None:
+def test_invalid_changes_are_refused_and_later_ones_sent() -> None:
     cluster = cluster_of()
     cluster["a"].take(Received("b", Changes(b"nonsense")))
     assert len(cluster["a"].errors) == 1
@@ -99,44 +99,44 @@ def test_nonsense_is_refused_and_what_else_was_to_be_done_is_done_later() -> Non
     assert cluster["b"].listed() == ["10.0.0.1:80"]
 
 
-def test_removals_are_let_go_once_all_live_members_have_compared() -> None:
+def test_removals_are_forgotten_after_all_members_compared() -> None:
     cluster = cluster_of()
-    holder = cluster["a"].records
-    holder.register("orders", 1, "10.0.0.1:80")
+    owner = cluster["a"].records
+    owner.register("orders", 1, "10.0.0.1:80")
     cluster["a"].changed()
     cluster.run(1)
     cluster.unlink("a", "c")
-    holder.close(1)
+    owner.close(1)
     cluster["a"].changed()
     cluster.run(6)
-    assert len(holder.removals()) == 1, "c lives, and does not have it"
+    assert len(owner.removals()) == 1, "c is alive and does not have the removal"
     cluster.heal()
     cluster.run(2 * limits.DISTRO_VERIFY_SECONDS + 1)
-    assert holder.removals() == []
+    assert owner.removals() == []
     assert [node.listed() for node in cluster.up()] == [[]] * 3
     cluster.run(65)
     assert [node.records.removals() for node in cluster.up()] == [[]] * 3
 
 
-def test_a_member_that_is_down_does_not_keep_removals_for_ever() -> None:
+def test_removals_are_not_kept_for_a_member_that_is_down() -> None:
     cluster = cluster_of()
-    holder = cluster["a"].records
-    holder.register("orders", 1, "10.0.0.1:80")
+    owner = cluster["a"].records
+    owner.register("orders", 1, "10.0.0.1:80")
     cluster["a"].changed()
     cluster.run(0.5)
     cluster.unlink("c", "a", "b")
-    holder.close(1)
+    owner.close(1)
     cluster["a"].changed()
     cluster.run(25)
-    assert holder.removals() == []
-    assert cluster["c"].listed() == ["10.0.0.1:80"], "nobody has told it, and it sees no majority"
+    assert owner.removals() == []
+    assert cluster["c"].listed() == ["10.0.0.1:80"], "it has not received the removal, and it sees no majority"
     cluster.heal()
     cluster.run(2)
     assert cluster["c"].listed() == []
 
 
 @pytest.mark.parametrize("back_after_seconds", [1.0, 20.0])
-def test_an_address_that_was_adopted_belongs_to_the_other_from_then_on(back_after_seconds: float) -> None:
+def test_adopted_address_stays_with_its_new_owner(back_after_seconds: float) -> None:
     cluster = cluster_of()
     cluster["a"].records.register_address("orders", "10.0.0.7", 80, cluster.wall_clock())
     cluster["a"].changed()
@@ -147,13 +147,13 @@ def test_an_address_that_was_adopted_belongs_to_the_other_from_then_on(back_afte
     cluster.run(back_after_seconds)
     cluster.heal()
     cluster.run(1)
-    holders = {node.records.records["orders", ("address", "10.0.0.7", 0, 80)].holder for node in cluster.up()}
-    assert len(holders) == 1
-    assert holders != {("a", 1)}
-    assert all(seen.instances for seen in cluster.seen["orders"]), "nobody has seen it missing"
+    owners = {node.records.records["orders", ("address", "10.0.0.7", 0, 80)].owner for node in cluster.up()}
+    assert len(owners) == 1
+    assert owners != {("a", 1)}
+    assert all(seen.instances for seen in cluster.seen["orders"]), "it was never missing"
 
 
-def test_a_holder_that_does_not_know_that_it_is_none_any_more_is_told_at_once() -> None:
+def test_former_owner_is_corrected_at_once() -> None:
     cluster = cluster_of()
     cluster["a"].records.register_address("orders", "10.0.0.7", 80, cluster.wall_clock())
     cluster["a"].changed()
@@ -167,11 +167,14 @@ def test_a_holder_that_does_not_know_that_it_is_none_any_more_is_told_at_once() 
     cluster["a"].changed()
     cluster.run(0.1)
     key = ("orders", ("address", "10.0.0.7", 0, 80))
-    assert {node.records.records[key].holder for node in cluster.up()} == {("b", 1)}
+    assert {node.records.records[key].owner for node in cluster.up()} == {("b", 1)}
 
 
-def test_an_adopted_address_whose_beats_went_elsewhere_does_not_take_a_live_one_with_it() -> None:
-    """The clients of a, which is cut off, reach a only: the others adopt, wait, and drop. a knows better."""
+def test_live_address_survives_its_removal_by_others() -> None:
+    """The clients of a partitioned node reach only that node.
+
+    The others adopt their addresses, wait, and drop them. After the partition the address is restored.
+    """
     cluster = cluster_of()
     key = ("orders", ("address", "10.0.0.7", 0, 80))
 
@@ -192,14 +195,14 @@ def test_an_adopted_address_whose_beats_went_elsewhere_does_not_take_a_live_one_
     assert all(seen.instances for seen in cluster.seen["orders"] if seen.node_id == "a")
 
 
-def test_a_node_that_stops_says_so_and_removes_nothing() -> None:
+def test_stopping_node_announces_it_and_removes_nothing() -> None:
     cluster = cluster_of()
     cluster["a"].records.register("orders", 1, "10.0.0.1:80")
     cluster["a"].changed()
     cluster.run(1)
     cluster.leave("a")
     cluster.run(0.1)
-    assert cluster["a"].records.has_left, "what its connections take with them is noted no more"
+    assert cluster["a"].records.has_left, "removals by its closing connections are not recorded"
     assert "a" not in cluster["b"].records.members
     assert cluster["b"].listed() == ["10.0.0.1:80"]
     cluster["b"].take(Received("a", Heartbeat(1, "serving", 1, 0)))
@@ -210,7 +213,7 @@ def test_a_node_that_stops_says_so_and_removes_nothing() -> None:
     assert [cluster[name].listed() for name in "bc"] == [[], []]
 
 
-def test_records_of_the_fake_are_ordered_as_they_are_in_the_core() -> None:
+def test_fake_records_are_ordered_like_those_of_the_core() -> None:
     records = FakeRecords("b", 1)
     key = ("orders", ("address", "10.0.0.1", 0, 80))
     for version, wins in [

@@ -1,4 +1,4 @@
-"""The hub's part of what nodes tell each other: bytes of one hub are understood by another, and nonsense is refused."""
+"""Records of the Rust core's hub: each hub understands the bytes of another one and refuses invalid bytes."""
 
 import json
 
@@ -12,9 +12,9 @@ ALL_BYTES = 1 << 30
 LEAVES = list(range(4096))
 
 
-def hub(node_id: str, boot: int = 1) -> Hub:
+def hub(node_id: str, incarnation: int = 1) -> Hub:
     made = Hub(digest_key=b"k" * 16, abilities={}, require_tokens=False)
-    made.distro.open(node_id, boot)
+    made.distro.open(node_id, incarnation)
     return made
 
 
@@ -35,20 +35,20 @@ def changes(of: Hub) -> bytes:
     return batch
 
 
-def test_what_one_hub_says_another_shows() -> None:
+def test_changes_of_one_hub_are_applied_by_another() -> None:
     one, other = hub("a"), hub("b")
     publisher = register(one, "10.0.0.1", "10.0.0.2")
-    told = other.distro.apply(changes(one), NOW_MS)
-    assert (told.applied, told.older, told.ours) == (1, 0, b"")
+    result = other.distro.apply(changes(one), NOW_MS)
+    assert (result.applied, result.older, result.ours) == (1, 0, b"")
     assert one.distro.take_changes(ALL_BYTES) is None
     assert shown(other) == ["10.0.0.1", "10.0.0.2"]
     own, of_other = one.distro.owners()[0], other.distro.owners()[1]
-    assert (own.node_id, own.boot, own.records, own.instances, own.revision) == ("a", 1, 1, 2, 1)
+    assert (own.node_id, own.incarnation, own.records, own.instances, own.revision) == ("a", 1, 1, 2, 1)
     assert (of_other.node_id, of_other.digest, of_other.changed_ms) == ("a", own.digest, NOW_MS)
     assert len(own.digest) == 16
     assert own.digest != other.distro.owners()[0].digest == bytes(16)
     (published,) = other.distro.publishers(*KEY)
-    assert (published.node_id, published.boot, published.kind) == ("a", 1, "connection")
+    assert (published.node_id, published.incarnation, published.kind) == ("a", 1, "connection")
     assert (published.publisher, published.epoch, published.revision) == (str(publisher), 0, 1)
     assert (published.published_ms, published.last_beat_ms, published.hidden) == (NOW_MS, None, 0)
     assert one.naming.deregister(publisher, *KEY, NOW_MS)
@@ -57,7 +57,7 @@ def test_what_one_hub_says_another_shows() -> None:
     assert (one.distro.forget_removals(NOW_MS, 1), one.distro.forget_removals(NOW_MS, 2)) == (0, 1)
 
 
-def test_a_difference_is_narrowed_down_and_repaired() -> None:
+def test_difference_is_located_and_repaired() -> None:
     one, other = hub("a"), hub("b")
     register(one, "10.0.0.1")
     surplus = register(one, "10.0.0.2")
@@ -82,7 +82,7 @@ def test_a_difference_is_narrowed_down_and_repaired() -> None:
     assert other.distro.owners()[1].digest == one.distro.owners()[0].digest
 
 
-def test_a_hub_is_loaded_in_pages_and_a_dead_holder_dropped() -> None:
+def test_hub_is_loaded_in_pages_and_a_dead_owner_dropped() -> None:
     one, other = hub("a"), hub("b")
     for number in range(20):
         register(one, f"10.0.0.{number}")
@@ -96,15 +96,15 @@ def test_a_hub_is_loaded_in_pages_and_a_dead_holder_dropped() -> None:
     assert other.distro.adopt("a", 1, NOW_MS) == 0
     assert other.distro.drop_owner("a", 1, NOW_MS) == 20
     assert shown(other) == []
-    assert [holder.node_id for holder in other.distro.owners()] == ["b"]
+    assert [owner.node_id for owner in other.distro.owners()] == ["b"]
 
 
-def test_nothing_is_noted_before_the_opening_or_after_the_end() -> None:
+def test_changes_are_recorded_only_between_open_and_leave() -> None:
     alone = Hub(digest_key=b"k" * 16, abilities={}, require_tokens=False)
     publisher = register(alone, "10.0.0.1")
     assert alone.distro.take_changes(ALL_BYTES) is None
     assert alone.distro.publishers(*KEY)[0].published_ms is None
-    with pytest.raises(ValueError, match="some were made before"):
+    with pytest.raises(ValueError, match="before the first ephemeral publication"):
         alone.distro.open("a", 1)
     one = hub("a")
     publisher = register(one, "10.0.0.1")
@@ -114,7 +114,7 @@ def test_nothing_is_noted_before_the_opening_or_after_the_end() -> None:
     assert one.distro.take_changes(ALL_BYTES) is None
 
 
-def test_nonsense_is_refused() -> None:
+def test_invalid_bytes_are_refused() -> None:
     one = hub("a")
     with pytest.raises(ValueError, match="a batch of publications must begin with"):
         one.distro.apply(b"nonsense", NOW_MS)
@@ -128,7 +128,7 @@ def test_nonsense_is_refused() -> None:
     with pytest.raises(ValueError, match="a cursor has 4 bytes"):
         one.distro.load(b"x", 1)
     for parent in (-2, 64):
-        with pytest.raises(ValueError, match="in the tree of digests"):
+        with pytest.raises(ValueError, match="in the digest tree"):
             one.distro.digests("a", 1, parent)
     with pytest.raises(ValueError, match="there is no leaf or node 4096"):
         one.distro.versions("a", 1, [4096])

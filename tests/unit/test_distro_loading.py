@@ -1,4 +1,4 @@
-"""Load before serve: nobody is told less because a node has just begun."""
+"""Initial loading: a restarted node never shows incomplete lists."""
 
 from __future__ import annotations
 
@@ -10,18 +10,18 @@ from nacos_core.distro.messages import Changes, Digests, DigestsWanted, DistroMe
 from support.distro_cluster import Cluster, Node
 
 if TYPE_CHECKING:
-    from nacos_core.distro.effects import AskForPage
+    from nacos_core.distro.effects import RequestPage
 
 LOAD = limits.DISTRO_LOAD_SECONDS
 
 
-def test_a_lone_node_serves_at_once() -> None:
+def test_single_node_serves_at_once() -> None:
     cluster = Cluster(1)
     assert cluster["a"].machine.is_serving
-    assert cluster["a"].records.members == [], "there is nobody to share addresses with"
+    assert cluster["a"].records.members == [], "there are no members to share addresses with"
 
 
-def test_a_node_that_does_not_know_its_members_waits_for_them() -> None:
+def test_node_without_a_member_list_does_not_serve() -> None:
     cluster = Cluster(3, start=False)
     cluster.names = ()
     node = cluster.start("a")
@@ -29,14 +29,14 @@ def test_a_node_that_does_not_know_its_members_waits_for_them() -> None:
     assert Cluster(3)["a"].machine.is_serving is False
 
 
-def test_members_that_begin_together_do_not_wait_for_each_other() -> None:
+def test_members_that_start_together_serve_at_once() -> None:
     cluster = Cluster(3)
     assert not any(node.machine.is_serving for node in cluster.up())
     cluster.run(0.1)
     assert all(node.machine.is_serving for node in cluster.up())
 
 
-def test_a_node_that_hears_of_nobody_serves_after_the_limit() -> None:
+def test_node_without_peers_serves_after_the_time_limit() -> None:
     cluster = Cluster(3, start=False)
     cluster.start("a")
     cluster.run(LOAD - 0.1)
@@ -45,7 +45,7 @@ def test_a_node_that_hears_of_nobody_serves_after_the_limit() -> None:
     assert cluster["a"].machine.is_serving
 
 
-def test_one_that_only_starts_is_not_enough_as_long_as_another_may_have_records() -> None:
+def test_starting_peer_is_no_reason_to_serve_early() -> None:
     cluster = Cluster(3, start=False)
     cluster.start("a")
     cluster.start("b")
@@ -67,7 +67,7 @@ def full_cluster(instances: int = 20) -> Cluster:
     return cluster
 
 
-def test_a_restarted_node_is_complete_when_it_serves_and_has_told_nobody_of_less() -> None:
+def test_restarted_node_serves_only_complete_lists() -> None:
     cluster = full_cluster()
     before = cluster["b"].listed()
     cluster.kill("a")
@@ -77,11 +77,11 @@ def test_a_restarted_node_is_complete_when_it_serves_and_has_told_nobody_of_less
     cluster.run(2)
     assert node.served_at is not None
     assert node.served_at - started_at < 0.5
-    told = [seen for seen in cluster.seen["orders"] if seen.node_id == "a" and seen.at >= started_at]
-    assert [seen.instances for seen in told] == [tuple(before)]
+    lists = [seen for seen in cluster.seen["orders"] if seen.node_id == "a" and seen.at >= started_at]
+    assert [seen.instances for seen in lists] == [tuple(before)]
 
 
-def test_another_member_is_asked_if_one_does_not_answer() -> None:
+def test_load_continues_with_another_member_after_a_failure() -> None:
     cluster = full_cluster()
     cluster.kill("a")
     node = cluster.start("a")
@@ -106,7 +106,7 @@ def test_another_member_is_asked_if_one_does_not_answer() -> None:
     assert len(node.listed()) == 20
 
 
-def test_pages_that_make_no_sense_are_not_what_it_serves() -> None:
+def test_invalid_pages_are_not_served() -> None:
     cluster = full_cluster()
     cluster.kill("a")
     spoilt = iter([True])
@@ -114,8 +114,8 @@ def test_pages_that_make_no_sense_are_not_what_it_serves() -> None:
         machine = cluster[name].machine
         page = machine.page
 
-        def spoil(question: Load, page=page) -> Page | None:  # type: ignore[no-untyped-def]
-            return Page(b"nonsense", b"") if next(spoilt, False) else page(question)
+        def spoil(request: Load, page=page) -> Page | None:  # type: ignore[no-untyped-def]
+            return Page(b"nonsense", b"") if next(spoilt, False) else page(request)
 
         machine.page = spoil  # type: ignore[method-assign]
     node = cluster.start("a")
@@ -125,7 +125,7 @@ def test_pages_that_make_no_sense_are_not_what_it_serves() -> None:
     assert len(node.listed()) == 20
 
 
-def test_a_node_that_has_not_loaded_gives_nobody_its_records() -> None:
+def test_node_that_has_not_loaded_refuses_load_requests() -> None:
     cluster = Cluster(3, start=False)
     node = cluster.start("a")
     assert node.machine.page(Load(b"")) is None
@@ -133,7 +133,7 @@ def test_a_node_that_has_not_loaded_gives_nobody_its_records() -> None:
     assert node.machine.page(Load(b"")) is not None
 
 
-def test_what_changes_while_a_node_loads_is_not_lost() -> None:
+def test_changes_during_the_load_are_not_lost() -> None:
     cluster = full_cluster()
     cluster.kill("a")
     node = cluster.start("a")
@@ -148,7 +148,7 @@ def test_what_changes_while_a_node_loads_is_not_lost() -> None:
     assert len(node.listed()) == 20 + 30 - 6
 
 
-def test_comparing_before_loading_does_nothing() -> None:
+def test_node_does_not_compare_before_loading() -> None:
     cluster = full_cluster()
     cluster.kill("a")
     cluster.ask = lambda asking, effect: None  # type: ignore[method-assign]
@@ -156,15 +156,15 @@ def test_comparing_before_loading_does_nothing() -> None:
     before = len(cluster.sent)
     cluster.run(LOAD - 2)
     assert not node.machine.is_serving
-    said = [message for _, sender, _, message in cluster.sent[before:] if sender == "a"]
-    assert not [each for each in said if isinstance(each, Verified | DigestsWanted)]
+    sent = [message for _, sender, _, message in cluster.sent[before:] if sender == "a"]
+    assert not [each for each in sent if isinstance(each, Verified | DigestsWanted)]
     own = cluster["b"].records.owners()[0]
     node.take(Received("b", Verify(1, own.revision, own.records, own.instances, own.digest)))
     assert not [each for _, sender, _, each in cluster.sent if sender == "a" and isinstance(each, DigestsWanted)]
     assert not any(seen.node_id == "a" and seen.at > 2 for seen in cluster.seen["orders"])
 
 
-def test_while_it_loads_a_node_is_responsible_for_nothing() -> None:
+def test_loading_node_is_not_responsible_for_addresses() -> None:
     cluster = full_cluster()
     cluster.kill("a")
     cluster.ask = lambda asking, effect: None  # type: ignore[method-assign]
@@ -173,7 +173,7 @@ def test_while_it_loads_a_node_is_responsible_for_nothing() -> None:
     assert cluster["b"].records.members == ["b", "c"]
 
 
-def test_a_slow_load_goes_on_after_the_limit() -> None:
+def test_slow_load_continues_after_the_time_limit() -> None:
     cluster = full_cluster()
     cluster.kill("a")
     ask = cluster.ask
@@ -187,7 +187,7 @@ def test_a_slow_load_goes_on_after_the_limit() -> None:
 
 
 def breaking_while_it_compares(cluster: Cluster, back_after_seconds: float) -> Node:
-    """Node a starts again and loads from b; c has what b does not know, and its connection to a breaks too early."""
+    """Restart node a, which loads from b and loses its connection to c. Only c has a record unknown to b."""
     cluster.drop = lambda sender, to, message: (sender, to) == ("c", "b") and isinstance(message, Changes | Digests)
     cluster["c"].records.register("orders", 99, "10.0.0.99:80")
     cluster["c"].changed()
@@ -211,21 +211,21 @@ def breaking_while_it_compares(cluster: Cluster, back_after_seconds: float) -> N
     return node
 
 
-def told_by(cluster: Cluster, node: Node) -> list[tuple[str, ...]]:
-    """Since it serves."""
+def lists_received_from(cluster: Cluster, node: Node) -> list[tuple[str, ...]]:
+    """Return the lists that subscribers of a node have received since it serves."""
     assert node.served_at is not None
-    told = [seen for seen in cluster.seen["orders"] if seen.node_id == node.node_id]
-    return [seen.instances for seen in told if seen.at >= node.served_at]
+    lists = [seen for seen in cluster.seen["orders"] if seen.node_id == node.node_id]
+    return [seen.instances for seen in lists if seen.at >= node.served_at]
 
 
-def test_a_connection_that_breaks_while_comparing_is_waited_for_and_compared_over_anew() -> None:
+def test_comparison_restarts_after_a_short_disconnection() -> None:
     cluster = full_cluster()
     node = breaking_while_it_compares(cluster, 1.0)
     assert node.served_at is not None
-    assert all("10.0.0.99:80" in told for told in told_by(cluster, node))
+    assert all("10.0.0.99:80" in lists for lists in lists_received_from(cluster, node))
 
 
-def test_a_connection_that_does_not_come_back_is_not_waited_for_longer_than_a_moment() -> None:
+def test_load_does_not_wait_long_for_a_lost_connection() -> None:
     cluster = full_cluster()
     started_at = cluster.now
     node = breaking_while_it_compares(cluster, 1000.0)
@@ -233,13 +233,13 @@ def test_a_connection_that_does_not_come_back_is_not_waited_for_longer_than_a_mo
     assert limits.DISTRO_SUSPICIOUS_SECONDS < node.served_at - started_at < limits.DISTRO_SUSPICIOUS_SECONDS + 1
 
 
-def test_what_others_have_heard_meanwhile_of_a_member_that_was_lost_is_loaded_once_more() -> None:
+def test_load_is_repeated_for_records_of_a_lost_member() -> None:
     cluster = full_cluster()
     cluster.kill("a")
     ask, send = cluster.ask, cluster.send
     asked: list[str] = []
 
-    def note_and_ask(asking: Node, effect: AskForPage) -> None:
+    def note_and_ask(asking: Node, effect: RequestPage) -> None:
         if not effect.after:
             asked.append(effect.to)
         ask(asking, effect)
@@ -247,7 +247,7 @@ def test_what_others_have_heard_meanwhile_of_a_member_that_was_lost_is_loaded_on
     def send_and_break(sender: Node, to: str, message: DistroMessage) -> None:
         send(sender, to, message)
         if (sender.node_id, to) == ("a", "c") and isinstance(message, DigestsWanted):
-            # Once b's pages have come, b hears of this, and c is out of reach of a.
+            # After a has received the pages of b, b receives this record while c cannot reach a.
             cluster["c"].records.register("orders", 98, "10.0.0.98:80")
             cluster.at(cluster.now, lambda: cluster.unlink("a", "c"))
             cluster.at(cluster.now + 0.01, cluster["c"].changed)
@@ -257,4 +257,4 @@ def test_what_others_have_heard_meanwhile_of_a_member_that_was_lost_is_loaded_on
     node = cluster.start("a")
     cluster.run(8)
     assert asked == ["b", "b"]
-    assert all("10.0.0.98:80" in told for told in told_by(cluster, node))
+    assert all("10.0.0.98:80" in lists for lists in lists_received_from(cluster, node))

@@ -1,4 +1,4 @@
-"""What was lost on the way is found by comparing, and only that is sent."""
+"""Repair of lost changes: comparisons find them, and only the differences are transferred."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ from nacos_core.distro.messages import (
 )
 from nacos_core.distro.view import consistency
 from nacos_core.peers.frames import FrameReader, encode
-from nacos_core.peers.protocol import PROTOCOL, Tell
+from nacos_core.peers.protocol import PROTOCOL, Notify
 from support.distro_cluster import Cluster
 
 if TYPE_CHECKING:
@@ -50,12 +50,12 @@ def lose_changes(to: str) -> Callable[[str, str, object], bool]:
     return lambda sender, receiver, message: receiver == to and isinstance(message, Changes)
 
 
-def repairs(cluster: Cluster, node: str, holder: str) -> tuple[int, int]:
-    (view,) = [each for each in consistency(cluster[node].machine, cluster.now, {}).holders if each.node_id == holder]
+def repairs(cluster: Cluster, node: str, owner: str) -> tuple[int, int]:
+    (view,) = [each for each in consistency(cluster[node].machine, cluster.now, {}).owners if each.node_id == owner]
     return view.repairs, view.repaired_records
 
 
-def test_equal_nodes_only_say_that_they_are() -> None:
+def test_equal_nodes_exchange_only_summaries() -> None:
     cluster = full_cluster()
     before = len(cluster.sent)
     seconds = 60
@@ -65,7 +65,7 @@ def test_equal_nodes_only_say_that_they_are() -> None:
     assert repairs(cluster, "b", "a") == (0, 0)
 
 
-def test_lost_changes_are_repaired_and_only_those() -> None:
+def test_only_lost_changes_are_repaired() -> None:
     cluster = full_cluster()
     cluster.drop = lose_changes("b")
     records = cluster["a"].records
@@ -87,7 +87,7 @@ def test_lost_changes_are_repaired_and_only_those() -> None:
     assert sum(size_of(message) for message in sent) < 30_000
 
 
-def test_a_link_that_comes_up_is_compared_over_at_once() -> None:
+def test_new_connection_starts_a_comparison_at_once() -> None:
     cluster = full_cluster(20)
     cluster.unlink("a", "b")
     cluster["a"].records.register("orders", 1, "10.9.0.1:80")
@@ -99,8 +99,8 @@ def test_a_link_that_comes_up_is_compared_over_at_once() -> None:
     assert cluster["b"].listed() == ["10.9.0.1:80"]
 
 
-def test_what_is_gathered_goes_before_what_is_compared() -> None:
-    """Else every burst would look like a difference."""
+def test_pending_changes_are_sent_before_a_comparison() -> None:
+    """Otherwise every burst of changes would look like a difference."""
     cluster = full_cluster(20)
     before = len(cluster.sent)
     records = cluster["a"].records
@@ -112,7 +112,7 @@ def test_what_is_gathered_goes_before_what_is_compared() -> None:
     assert not [message for _, _, _, message in cluster.sent[before:] if isinstance(message, DigestsWanted)]
 
 
-def test_changes_meanwhile_do_not_disturb_a_repair() -> None:
+def test_repair_succeeds_during_further_changes() -> None:
     cluster = full_cluster(100)
     cluster.drop = lose_changes("b")
     cluster["a"].records.register("orders", 1000, "10.9.0.1:80")
@@ -138,7 +138,7 @@ def test_changes_meanwhile_do_not_disturb_a_repair() -> None:
     assert not shrunk
 
 
-def test_a_repair_whose_messages_are_lost_begins_again() -> None:
+def test_repair_restarts_after_lost_messages() -> None:
     cluster = full_cluster(100)
     cluster.drop = lambda sender, to, message: isinstance(message, Changes | Versions) and to == "b"
     cluster["a"].records.register("orders", 1000, "10.9.0.1:80")
@@ -150,8 +150,8 @@ def test_a_repair_whose_messages_are_lost_begins_again() -> None:
     assert cluster["b"].listed() == ["10.9.0.1:80"]
 
 
-def test_nothing_that_was_not_asked_for_is_taken_for_what_a_holder_has() -> None:
-    """An old answer that names no records would empty everything."""
+def test_unrequested_responses_are_ignored() -> None:
+    """An old response without records would otherwise remove all records."""
     cluster = full_cluster(100)
     leaves = tuple(range(limits.DISTRO_LEAVES_COUNT))
     nothing = msgspec.msgpack.encode([])
@@ -161,8 +161,8 @@ def test_nothing_that_was_not_asked_for_is_taken_for_what_a_holder_has() -> None
     assert cluster.are_equal()
 
 
-def test_only_the_holder_is_asked_and_only_it_is_believed() -> None:
-    """c has nothing of a; when b compares with c, nothing of a is touched."""
+def test_only_the_owner_is_asked_for_its_records() -> None:
+    """c has no records of a. Comparing b with c must not change the records of a."""
     cluster = full_cluster(100)
     cluster["c"].records.records.clear()
     cluster.drop = lambda sender, to, message: "a" in (sender, to)
@@ -173,8 +173,8 @@ def test_only_the_holder_is_asked_and_only_it_is_believed() -> None:
     assert held[0].records == 100
 
 
-def test_an_address_that_another_has_adopted_is_not_dropped_because_its_holder_has_it_no_more() -> None:
-    """b hears from a and not from c, which has adopted the address: a says so."""
+def test_adopted_address_survives_comparison_with_old_owner() -> None:
+    """b receives messages of a but not of c, which has adopted the address. a informs b about the new owner."""
     cluster = full_cluster(20)
     cluster["a"].records.register_address("orders", "10.0.0.7", 80, cluster.wall_clock())
     cluster["a"].changed()
@@ -185,7 +185,7 @@ def test_an_address_that_another_has_adopted_is_not_dropped_because_its_holder_h
     cluster.run(VERIFY + 1)
     assert cluster["b"].listed() == ["10.0.0.7:80"]
     assert all(seen.instances for seen in cluster.seen["orders"])
-    assert cluster["b"].records.records["orders", ("address", "10.0.0.7", 0, 80)].holder == ("c", 1)
+    assert cluster["b"].records.records["orders", ("address", "10.0.0.7", 0, 80)].owner == ("c", 1)
 
 
 def test_many_differences_are_compared_in_parts(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -200,7 +200,7 @@ def test_many_differences_are_compared_in_parts(monkeypatch: pytest.MonkeyPatch)
     assert repairs(cluster, "b", "a") == (1, 50)
 
 
-def test_large_records_make_smaller_parts() -> None:
+def test_large_records_are_compared_in_smaller_parts() -> None:
     cluster = Cluster(3)
     cluster.run(0.1)
     for number in range(20):
@@ -220,7 +220,7 @@ def test_digests_of_the_wrong_length_are_refused() -> None:
     assert len(cluster["b"].errors) == 1
 
 
-def test_every_message_goes_over_the_wire() -> None:
+def test_every_message_survives_encoding() -> None:
     assert set(MESSAGES) <= set(PROTOCOL.messages)
     cluster = full_cluster(20)
     cluster.drop = lose_changes("b")
@@ -232,6 +232,6 @@ def test_every_message_goes_over_the_wire() -> None:
     cluster.leave("a")
     reader = FrameReader(PROTOCOL.frame_type())
     for _, _, _, message in cluster.sent:
-        (frame,) = reader.feed(encode(Tell(message)))
+        (frame,) = reader.feed(encode(Notify(message)))
         assert frame.message == message
     assert {type(message) for _, _, _, message in cluster.sent} == set(MESSAGES)

@@ -1,4 +1,4 @@
-"""What is answered by DNS, from names to records."""
+"""Responses to DNS queries."""
 
 from __future__ import annotations
 
@@ -29,18 +29,18 @@ NOW_MS = 1_700_000_000_000
 
 
 class World:
-    """A hub and what DNS makes of it."""
+    """A hub, and the DNS responses from its services."""
 
-    def __init__(self, chance: Callable[[], float] = lambda: 0.5) -> None:
+    def __init__(self, rng: Callable[[], float] = lambda: 0.5) -> None:
         self.hub = Hub(digest_key=bytes(16), abilities={}, require_tokens=False)
         self.is_ready = True
         self.answers = DnsAnswers(
             lookup=self.hub.naming.find_dotted,
-            draw=self.hub.naming.draw_instances,
+            draw=self.hub.naming.sample_instances,
             has_address=self.hub.naming.has_address,
             own_address=ip_address("192.0.2.53"),
             is_ready=lambda: self.is_ready,
-            chance=chance,
+            rng=rng,
         )
 
     def register(self, name: str, *instances: Instance, group: str = "DEFAULT_GROUP", space: str = "public") -> None:
@@ -66,7 +66,7 @@ def at(ip: str, port: int = 80, **more: object) -> Instance:
     return Instance(ip=ip, port=port, **more)  # type: ignore[arg-type]
 
 
-def test_addresses_of_a_service_are_given_by_kind() -> None:
+def test_a_and_aaaa_queries_return_the_addresses_of_their_type() -> None:
     world = World()
     world.register("orders", at("10.0.0.1"), at("10.0.0.1", 81), at("10.0.0.2"), at("2001:db8::1"))
     assert sorted(world.records("orders.DEFAULT_GROUP.public.nacos")) == ["10.0.0.1", "10.0.0.2"]
@@ -75,7 +75,7 @@ def test_addresses_of_a_service_are_given_by_kind() -> None:
     assert world.ask("orders.DEFAULT_GROUP.public.nacos").flags & dns.flags.AA
 
 
-def test_srv_gives_ports_weights_and_where_the_addresses_are() -> None:
+def test_srv_response_has_ports_weights_and_addresses() -> None:
     world = World()
     world.register("orders", at("10.0.0.1", 8080, weight=2.5), at("2001:db8::1", 8081), at("shop.example.com", 8082))
     answer = world.ask("orders.default_group.PUBLIC.nacos", "SRV")
@@ -99,14 +99,14 @@ def test_srv_is_found_by_service_and_protocol() -> None:
         assert world.records(f"{prefix}.{name}", "ANY") == expected
         assert world.records(f"{prefix}.{name}", "A") == []
         assert world.code(f"{prefix}.{name}") == "NOERROR"
-    assert world.code(f"_tcp.{name}") == "NOERROR", "resolvers that ask label by label would stop there"
+    assert world.code(f"_tcp.{name}") == "NOERROR", "resolvers that query label by label would stop at NXDOMAIN"
     for wrong in (f"_http._tcp.payments.{name.partition('.')[2]}", f"http._tcp.{name}", f"_http._sctp.{name}"):
         assert world.code(wrong) == "NXDOMAIN"
     world.register("_http._tcp.orders", at("10.0.0.2"))
-    assert world.records(f"_http._tcp.{name}") == ["10.0.0.2"], "a service of that very name comes first"
+    assert world.records(f"_http._tcp.{name}") == ["10.0.0.2"], "a service with exactly this name has precedence"
 
 
-def test_any_gets_records_of_one_kind() -> None:
+def test_any_query_returns_records_of_one_type() -> None:
     world, name = World(), "{}.DEFAULT_GROUP.public.nacos"
     for service, ip, expected in (
         ("four", "10.0.0.1", ["10.0.0.1"]),
@@ -118,7 +118,7 @@ def test_any_gets_records_of_one_kind() -> None:
     assert world.records(f"10-0-0-1.{name.format('four')}", "ANY") == ["10.0.0.1"]
 
 
-def test_newer_edns_versions_are_refused_with_the_supported_one() -> None:
+def test_newer_edns_version_is_refused() -> None:
     world = World()
     query = dns.message.make_query("nacos", "SOA", use_edns=1)
     answer = world.answers.answer(query.to_wire(), over_udp=True)
@@ -128,14 +128,14 @@ def test_newer_edns_versions_are_refused_with_the_supported_one() -> None:
 
 
 @pytest.mark.parametrize("ip", ["fe80::1%eth0", "fe80::1%25", "[fe80::1%1]", "10.0.0.1:80", "a..b", "x" * 64])
-def test_an_instance_that_dns_cannot_point_at_does_not_hide_the_others(ip: str) -> None:
+def test_instance_without_a_valid_dns_target_is_omitted(ip: str) -> None:
     world, name = World(), "orders.DEFAULT_GROUP.public.nacos"
     world.register("orders", at("10.0.0.1"), at(ip))
     assert (world.records(name), world.records(name, "AAAA")) == (["10.0.0.1"], [])
     assert world.records(name, "SRV") == [f"0 100 80 10-0-0-1.{name}."]
 
 
-def test_what_is_unhealthy_disabled_or_without_weight_is_not_given() -> None:
+def test_only_healthy_enabled_instances_with_weight_are_returned() -> None:
     world = World()
     world.register("orders", at("10.0.0.1", healthy=False), at("10.0.0.2", enabled=False), at("10.0.0.3", weight=0.0))
     answer = world.ask("orders.DEFAULT_GROUP.public.nacos")
@@ -143,7 +143,7 @@ def test_what_is_unhealthy_disabled_or_without_weight_is_not_given() -> None:
     assert answer.authority[0].ttl == limits.DNS_NEGATIVE_TTL_SECONDS
 
 
-def test_where_a_service_is_protected_all_are_given() -> None:
+def test_protected_service_returns_all_instances() -> None:
     world, name = World(), "orders.DEFAULT_GROUP.public.nacos"
     world.register("orders", at("10.0.0.1"), at("10.0.0.2", healthy=False), at("10.0.0.3", healthy=False))
     for threshold, expected in ((0.3, ["10.0.0.1"]), (0.5, ["10.0.0.1", "10.0.0.2", "10.0.0.3"])):
@@ -153,14 +153,14 @@ def test_where_a_service_is_protected_all_are_given() -> None:
         assert len(world.records(name, "SRV")) == len(expected)
 
 
-def test_the_longest_name_of_a_service_counts() -> None:
+def test_longest_service_name_wins() -> None:
     world = World()
     world.register("a", at("10.0.0.1"), group="b.c")
     world.register("a.b", at("10.0.0.2"), group="c")
     assert world.records("a.b.c.public.nacos") == ["10.0.0.2"]
 
 
-def test_a_service_comes_before_the_address_of_an_instance_that_reads_like_it() -> None:
+def test_service_name_has_precedence_over_an_instance_address() -> None:
     world, name = World(), "10-0-0-1.orders.DEFAULT_GROUP.public.nacos"
     world.register("orders", at("10.0.0.1"))
     assert world.records(name) == ["10.0.0.1"]
@@ -168,7 +168,7 @@ def test_a_service_comes_before_the_address_of_an_instance_that_reads_like_it() 
     assert world.records(name) == ["10.0.0.2"]
 
 
-def test_services_that_differ_in_case_only_are_not_told_apart(caplog: pytest.LogCaptureFixture) -> None:
+def test_services_that_differ_only_in_case_are_not_resolved(caplog: pytest.LogCaptureFixture) -> None:
     world = World()
     world.register("orders", at("10.0.0.1"))
     world.register("Orders", at("10.0.0.2"))
@@ -177,7 +177,7 @@ def test_services_that_differ_in_case_only_are_not_told_apart(caplog: pytest.Log
     world.register("ORDERS", at("10.0.0.3"))
     for _ in range(3):
         assert world.code("orders.DEFAULT_GROUP.public.nacos") == "NXDOMAIN"
-    assert len(caplog.messages) == 2, "once for the two and once for the three"
+    assert len(caplog.messages) == 2, "one message for two services, and one for three"
 
 
 @pytest.mark.parametrize(
@@ -193,13 +193,13 @@ def test_services_that_differ_in_case_only_are_not_told_apart(caplog: pytest.Log
         (".", "REFUSED"),
     ],
 )
-def test_what_is_above_a_service_exists_and_what_is_elsewhere_is_refused(name: str, code: str) -> None:
+def test_parent_names_exist_and_other_zones_are_refused(name: str, code: str) -> None:
     world = World()
     world.register("orders", at("10.0.0.1"))
     assert world.code(name) == code
 
 
-def test_the_zone_says_where_it_begins_and_for_how_long_nothing_is_remembered() -> None:
+def test_zone_has_soa_and_ns_records() -> None:
     world = World()
     for name, section in (("nacos", "answer"), ("public.nacos", "authority")):
         (start,) = getattr(world.ask(name, "SOA"), section)
@@ -213,14 +213,14 @@ def test_the_zone_says_where_it_begins_and_for_how_long_nothing_is_remembered() 
     assert world.records("nacos", "ANY") == world.records("nacos", "SOA")
 
 
-def test_a_node_that_is_not_ready_says_nothing_of_services() -> None:
+def test_node_that_is_not_ready_returns_servfail() -> None:
     world = World()
     world.register("orders", at("10.0.0.1"))
     world.is_ready = False
     assert world.code("orders.DEFAULT_GROUP.public.nacos") == "SERVFAIL"
 
 
-def test_the_first_address_follows_the_weights() -> None:
+def test_first_address_follows_the_weights() -> None:
     import random
 
     world = World(random.Random(1).random)
@@ -229,7 +229,7 @@ def test_the_first_address_follows_the_weights() -> None:
     assert 680 < first["10.0.0.1"] < 820
 
 
-def test_an_answer_that_does_not_fit_says_so_and_comes_whole_over_tcp() -> None:
+def test_too_long_response_is_truncated_and_complete_over_tcp() -> None:
     world = World()
     world.register("o" * 60, *(at(f"2001:db8::{number}") for number in range(1, 40)))
     name = f"{'o' * 60}.DEFAULT_GROUP.public.nacos"
@@ -240,20 +240,20 @@ def test_an_answer_that_does_not_fit_says_so_and_comes_whole_over_tcp() -> None:
         query = dns.message.make_query(name, "SRV", use_edns=True, payload=asked)
         answer = world.answers.answer(query.to_wire(), over_udp=True)
         assert answer is not None
-        assert len(answer) <= limits.DNS_UDP_BYTES_MAX, "more may be cut to pieces on its way"
+        assert len(answer) <= limits.DNS_UDP_BYTES_MAX, "longer datagrams may be fragmented"
     whole = world.ask(name, "SRV", over_udp=False)
     assert not whole.flags & dns.flags.TC
     assert len(whole.answer[0]) == len(whole.additional) == limits.DNS_ADDRESSES_COUNT_MAX
 
 
-def test_a_client_that_takes_longer_datagrams_gets_them() -> None:
+def test_client_with_a_larger_edns_payload_gets_more() -> None:
     world, name = World(), "orders.DEFAULT_GROUP.public.nacos"
     world.register("orders", *(at(f"10.0.0.{number}") for number in range(1, 11)))
     assert world.ask(name, "SRV", edns=False).flags & dns.flags.TC
     assert len(world.records(name, "SRV")) == 10
 
 
-def test_as_many_addresses_are_given_as_every_client_takes() -> None:
+def test_number_of_addresses_fits_plain_dns() -> None:
     world = World()
     world.register("orders", *(at(f"10.0.0.{number}") for number in range(1, 40)))
     answer = world.ask("orders.DEFAULT_GROUP.public.nacos", edns=False)
@@ -261,14 +261,14 @@ def test_as_many_addresses_are_given_as_every_client_takes() -> None:
     assert len(answer.answer[0]) == limits.DNS_ADDRESSES_COUNT_MAX
 
 
-def test_other_operations_and_answers() -> None:
+def test_other_operations_and_responses_are_refused() -> None:
     world = World()
     update = dns.message.make_query("orders.DEFAULT_GROUP.public.nacos", "A")
     update.set_opcode(dns.opcode.NOTIFY)
     answer = world.answers.answer(update.to_wire(), over_udp=True)
     assert answer is not None
     assert dns.message.from_wire(answer).rcode() == dns.rcode.NOTIMP
-    assert world.answers.answer(answer, over_udp=True) is None, "two servers would answer each other for ever"
+    assert world.answers.answer(answer, over_udp=True) is None, "two servers could answer each other endlessly"
     cut = world.answers.answer(update.to_wire()[:14], over_udp=True)
     assert cut is not None
     assert dns.message.from_wire(cut).rcode() == dns.rcode.FORMERR
@@ -276,7 +276,7 @@ def test_other_operations_and_answers() -> None:
 
 
 @given(st.ip_addresses())
-def test_an_address_is_read_back_from_its_label(address: object) -> None:
+def test_address_label_round_trip(address: object) -> None:
     label = address_label(address)  # type: ignore[arg-type]
     assert read_address_label(label) == address
     assert dns.name.from_text(label, None).labels == (label.encode(),)
@@ -284,13 +284,13 @@ def test_an_address_is_read_back_from_its_label(address: object) -> None:
 
 
 @given(st.binary(max_size=600))
-def test_no_bytes_are_too_strange(query: bytes) -> None:
+def test_arbitrary_bytes_do_not_raise(query: bytes) -> None:
     answer = World().answers.answer(query, over_udp=True)
     assert answer is None or len(answer) <= limits.DNS_UDP_BYTES_MAX
 
 
 @given(st.binary(max_size=40), st.integers(0, 40))
-def test_no_damage_to_a_query_is_too_strange(damage: bytes, place: int) -> None:
+def test_damaged_query_does_not_raise(damage: bytes, place: int) -> None:
     world = World()
     world.register("orders", at("10.0.0.1"))
     query = bytearray(dns.message.make_query("orders.DEFAULT_GROUP.public.nacos", "A", use_edns=True).to_wire())

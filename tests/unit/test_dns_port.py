@@ -1,4 +1,4 @@
-"""Services by DNS over real sockets."""
+"""DNS queries over real sockets."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ from nacos_core.errors import StartError
 from nacos_core.naming.changes import Selector, UpdateService, write_change
 from nacos_core.node import run_node
 from nacos_core.settings import Settings
-from nacos_core.supervision import Supervisor
+from nacos_core.system.supervision import Supervisor
 from support.patience import PATIENCE_S
 
 NAME = "orders.DEFAULT_GROUP.public.nacos"
@@ -28,7 +28,7 @@ def settings(**more: object) -> Settings:
     return Settings(port=0, data=None, **{"dns_port": 0, **more})  # type: ignore[arg-type]
 
 
-async def test_a_service_is_found_over_udp_and_tcp_until_it_goes() -> None:
+async def test_service_is_found_over_udp_and_tcp_until_deregistered() -> None:
     async with run_node(settings()) as node:
         port = node.dns_port
         assert port is not None
@@ -42,7 +42,7 @@ async def test_a_service_is_found_over_udp_and_tcp_until_it_goes() -> None:
         assert answer.answer == []
 
 
-async def test_a_protected_service_is_given_whole() -> None:
+async def test_protected_service_returns_all_instances() -> None:
     async with run_node(settings()) as node:
         assert node.dns_port is not None
         await node.naming.register("orders", "10.0.0.1", 80)
@@ -55,7 +55,7 @@ async def test_a_protected_service_is_given_whole() -> None:
             node._hub.naming.change_metadata("public", "DEFAULT_GROUP", "orders", write_change(update), 1)
 
 
-async def test_several_questions_come_over_one_connection() -> None:
+async def test_several_queries_use_one_connection() -> None:
     async with run_node(settings()) as node:
         await node.naming.register("orders", "10.0.0.1", 80)
         query = dns.message.make_query(NAME, "A").to_wire()
@@ -69,7 +69,7 @@ async def test_several_questions_come_over_one_connection() -> None:
                     received += await stream.receive_some()
 
 
-async def test_nonsense_ends_its_own_connection_only() -> None:
+async def test_invalid_query_closes_only_its_connection() -> None:
     async with run_node(settings()) as node:
         assert node.dns_port is not None
         stream = await trio.open_tcp_stream("127.0.0.1", node.dns_port)
@@ -82,19 +82,19 @@ async def test_nonsense_ends_its_own_connection_only() -> None:
         assert answer.id == query.id
 
 
-async def test_who_says_nothing_is_not_waited_for(monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_silent_connection_is_closed_after_the_timeout(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(limits, "DNS_CONNECTION_SECONDS", 0.1)
     async with run_node(settings()) as node:
         assert node.dns_port is not None
-        for said in (b"", b"\x00", b"\x00\x20half of a query"):
+        for sent in (b"", b"\x00", b"\x00\x20half of a query"):
             async with await trio.open_tcp_stream("127.0.0.1", node.dns_port) as stream:
                 with trio.fail_after(PATIENCE_S):
-                    if said:
-                        await stream.send_all(said)
+                    if sent:
+                        await stream.send_all(sent)
                     assert await stream.receive_some() == b""
 
 
-async def test_more_connections_than_allowed_are_closed_and_the_others_answered(
+async def test_connections_above_the_limit_are_closed(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     monkeypatch.setattr(limits, "DNS_CONNECTIONS_COUNT_MAX", 2)
@@ -118,8 +118,8 @@ async def test_more_connections_than_allowed_are_closed_and_the_others_answered(
 @pytest.mark.parametrize(
     ("query_seconds", "expected"), [(0.0, 1), (limits.DNS_TURN_SECONDS / 2, 3), (limits.DNS_TURN_SECONDS, 5)]
 )
-async def test_others_get_their_turn_when_the_time_for_datagrams_is_over(query_seconds: float, expected: int) -> None:
-    """Every query takes the same time of a clock that only queries move."""
+async def test_many_datagrams_leave_time_for_other_tasks(query_seconds: float, expected: int) -> None:
+    """Each query advances the clock by the same time."""
     clock, turn, turns = 0.0, 0, list[int]()
 
     class Turns(trio.abc.Instrument):
@@ -137,10 +137,10 @@ async def test_others_get_their_turn_when_the_time_for_datagrams_is_over(query_s
         address="127.0.0.1",
         port=0,
         hub=SimpleNamespace(  # type: ignore[arg-type]
-            naming=SimpleNamespace(find_dotted=look_up, draw_instances=None, has_address=None)
+            naming=SimpleNamespace(find_dotted=look_up, sample_instances=None, has_address=None)
         ),
         is_ready=lambda: True,
-        chance=lambda: 0.5,
+        rng=lambda: 0.5,
         now=lambda: clock,
         supervisor=Supervisor(is_strict=True),
     )
@@ -160,7 +160,7 @@ async def test_others_get_their_turn_when_the_time_for_datagrams_is_over(query_s
     assert len(set(turns)) == expected
 
 
-async def test_a_port_that_is_taken_keeps_the_node_from_starting() -> None:
+async def test_port_in_use_prevents_the_start() -> None:
     with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as taken:
         taken.bind(("127.0.0.1", 0))
         port = taken.getsockname()[1]
@@ -169,6 +169,6 @@ async def test_a_port_that_is_taken_keeps_the_node_from_starting() -> None:
                 pass
 
 
-async def test_without_the_setting_there_is_no_port() -> None:
+async def test_dns_is_off_by_default() -> None:
     async with run_node(settings(dns_port=None)) as node:
         assert node.dns_port is None

@@ -1,4 +1,4 @@
-"""What a program that embeds a node may register."""
+"""Registrations by a program that embeds a node."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ from nacos_core.errors import InvalidParameter
         ({"metadata": {"version": 1}}, "metadata must have str keys and str values, got {'version': 1}"),
     ],
 )
-async def test_register_with_a_wrong_type_says_what_is_expected(fields: dict[str, Any], expected: str) -> None:
+async def test_register_with_a_wrong_type_names_the_expected_type(fields: dict[str, Any], expected: str) -> None:
     async with nacos_core.open_node(port=None) as node:
         with pytest.raises(InvalidParameter) as raised:
             await node.naming.register(**({"service": "orders", "ip": "10.0.0.1", "port": 80} | fields))
@@ -30,7 +30,7 @@ async def test_register_with_a_wrong_type_says_what_is_expected(fields: dict[str
         assert node.naming.list("orders").hosts == ()
 
 
-async def test_register_takes_addresses_of_both_families() -> None:
+async def test_register_accepts_ipv4_and_ipv6() -> None:
     async with nacos_core.open_node(port=None) as node:
         for ip in ("10.0.0.1", "fe80::1"):
             await node.naming.register("orders", ip, 80)

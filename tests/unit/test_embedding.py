@@ -1,4 +1,4 @@
-"""A node inside a trio program: everything in-process, over memory streams and over sockets, and gone at the end."""
+"""A node inside a trio program: used in-process, over memory streams and over sockets, and removed at the end."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ MD5_OF_A1 = "270f9e65a80226eccd82c99cdd0dd2fb"  # protocol/answers, "cs get"
 
 
 async def ask(stream: trio.abc.Stream, request: bytes) -> tuple[int, bytes]:
-    """One HTTP request over a connection that is kept."""
+    """Send an HTTP request over a persistent connection, and return status and body."""
     await stream.send_all(request)
     received = b""
     while b"\r\n\r\n" not in received:
@@ -48,7 +48,7 @@ def post(path: str, form: str, *headers: str) -> bytes:
     return f"POST {path} HTTP/1.1\r\n".encode() + "\r\n".join(lines).encode() + b"\r\n\r\n" + form.encode()
 
 
-async def test_a_node_is_ready_inside_the_block_and_gone_after_it() -> None:
+async def test_node_is_ready_in_the_block_and_removed_after_it() -> None:
     with trio.fail_after(PATIENCE_S):
         async with nacos_core.open_node(port=0) as node:
             assert node.is_ready
@@ -102,14 +102,14 @@ async def test_published_content_can_be_read_and_published_again() -> None:
             await node.config.publish("a", {"a": 1})  # type: ignore[arg-type]
 
 
-async def test_without_sockets_everything_else_is_there() -> None:
+async def test_node_without_sockets_is_usable() -> None:
     async with nacos_core.open_node(port=None) as node:
         assert node.http_port is None
         assert node.grpc_port is None
         assert await node.config.publish("a.yaml", "a: 1") == MD5_OF_A1
 
 
-async def test_configuration_in_process() -> None:
+async def test_configurations_in_process() -> None:
     with trio.fail_after(PATIENCE_S):
         async with nacos_core.open_node(port=None) as node:
             assert node.config.get("a.yaml") is None
@@ -117,7 +117,7 @@ async def test_configuration_in_process() -> None:
             view = node.config.get("a.yaml", namespace="dev")
             assert view is not None
             assert (view.content, view.md5, view.type, view.description) == (b"a: 1", md5, "yaml", "d")
-            assert node.config.get("a.yaml") is None, "of another namespace"
+            assert node.config.get("a.yaml") is None, "it is in another namespace"
             with pytest.raises(nacos_core.CasMismatch):
                 await node.config.publish("a.yaml", "a: 2", namespace="dev", cas_md5="0" * 32)
             await node.config.publish("a.yaml", "a: 2", namespace="dev", cas_md5=md5)
@@ -129,7 +129,15 @@ async def test_configuration_in_process() -> None:
             assert not await node.config.remove("a.yaml", namespace="dev")
 
 
-async def test_listeners_in_process_hear_of_changes_and_never_miss_the_last_one() -> None:
+async def test_encrypted_data_key_is_stored_with_the_content() -> None:
+    async with nacos_core.open_node(port=None) as node:
+        await node.config.publish("cipher-a", "b3Blbg==", encrypted_data_key="a2V5")
+        config = node.config.get("cipher-a")
+        assert config is not None
+        assert config.encrypted_data_key == "a2V5"
+
+
+async def test_in_process_listener_always_gets_the_latest_content() -> None:
     with trio.fail_after(PATIENCE_S):
         async with nacos_core.open_node(port=None) as node, node.config.listen("a") as states:
             assert await anext(states) is None
@@ -190,7 +198,7 @@ async def test_naming_in_process() -> None:
             assert node.naming.services(group="other").count == 0
 
 
-async def test_what_is_wrong_with_an_instance_is_named() -> None:
+async def test_invalid_instance_is_refused_with_the_wrong_field() -> None:
     async with nacos_core.open_node(port=None) as node:
         with pytest.raises(nacos_core.InvalidParameter, match="port"):
             await node.naming.register("orders", "10.0.0.1", 70_000)
@@ -201,10 +209,10 @@ async def test_what_is_wrong_with_an_instance_is_named() -> None:
             node.naming.list("a b")
         assert node.naming.list("orders").hosts == ()
         await node.naming.register("orders", "10.0.0.1", 80)
-        assert len(node.naming.list("orders").hosts) == 1, "what was refused is not registered with what comes later"
+        assert len(node.naming.list("orders").hosts) == 1, "the refused instance is not registered later"
 
 
-async def test_the_two_kinds_of_instances_do_not_mix() -> None:
+async def test_service_cannot_mix_ephemeral_and_persistent_instances() -> None:
     async with nacos_core.open_node(port=None) as node:
         await node.naming.register("orders", "10.0.0.1", 80, ephemeral=False)
         with pytest.raises(nacos_core.InvalidParameter, match="persistent service"):
@@ -218,7 +226,7 @@ async def test_the_two_kinds_of_instances_do_not_mix() -> None:
         assert [host.ephemeral for host in node.naming.list("stock").hosts] == [True]
 
 
-async def test_what_was_acknowledged_is_there_after_a_restart(tmp_path: Path) -> None:
+async def test_acknowledged_writes_survive_a_restart(tmp_path: Path) -> None:
     with trio.fail_after(PATIENCE_S):
         async with nacos_core.open_node(port=None, data=tmp_path) as node:
             await node.config.publish("kept", "1")
@@ -233,10 +241,10 @@ async def test_what_was_acknowledged_is_there_after_a_restart(tmp_path: Path) ->
                 assert view.content == b"1"
                 assert node.config.get("removed") is None
                 assert len(node.naming.list("kept").hosts) == 1
-                assert node.naming.list("lost").hosts == (), "ephemeral instances live as long as their publisher"
+                assert node.naming.list("lost").hosts == (), "ephemeral instances end with their publisher"
 
 
-async def test_a_snapshot_takes_the_place_of_the_log(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_snapshot_replaces_the_log(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("nacos_core.limits.SNAPSHOT_LOG_BYTES", 1000)
     monkeypatch.setattr("nacos_core.limits.TRAILING_ENTRIES_COUNT", 10)
     with trio.fail_after(PATIENCE_S):
@@ -253,29 +261,29 @@ async def test_a_snapshot_takes_the_place_of_the_log(tmp_path: Path, monkeypatch
             assert len(node.naming.list("kept").hosts) == 1
 
 
-async def test_many_writers_at_once_all_get_their_answer() -> None:
+async def test_many_concurrent_writers_all_get_a_result() -> None:
     with trio.fail_after(PATIENCE_S):
         async with nacos_core.open_node(port=None) as node, trio.open_nursery() as nursery:
             for number in range(500):
                 nursery.start_soon(node.config.publish, f"a-{number}", str(number))
         async with nacos_core.open_node(port=None) as node:
-            assert node.config.get("a-1") is None, "another node, another folder"
+            assert node.config.get("a-1") is None, "each node has its own folder"
 
 
-async def test_a_data_folder_has_one_node(tmp_path: Path) -> None:
+async def test_data_folder_is_locked_by_its_node(tmp_path: Path) -> None:
     async with nacos_core.open_node(port=None, data=tmp_path):
         with pytest.raises(LogLocked):
             async with nacos_core.open_node(port=None, data=tmp_path):
                 pass
 
 
-async def test_an_error_in_the_block_comes_out_as_it_is() -> None:
+async def test_error_in_the_block_is_raised_unchanged() -> None:
     with pytest.raises(ZeroDivisionError):
         async with nacos_core.open_node(port=None):
             _ = 1 / 0
 
 
-async def test_a_block_that_is_cancelled_leaves_nothing() -> None:
+async def test_cancelled_block_removes_the_node() -> None:
     with trio.CancelScope() as scope:
         async with nacos_core.open_node(port=0) as node:
             scope.cancel()
@@ -284,7 +292,7 @@ async def test_a_block_that_is_cancelled_leaves_nothing() -> None:
     assert not node.data.exists()
 
 
-async def test_an_open_node_needs_a_word(tmp_path: Path) -> None:
+async def test_public_address_without_auth_needs_insecure(tmp_path: Path) -> None:
     with pytest.raises(nacos_core.SettingsError, match="--insecure"):
         async with nacos_core.open_node(host="0.0.0.0", data=tmp_path / "data"):
             pass
@@ -292,7 +300,7 @@ async def test_an_open_node_needs_a_word(tmp_path: Path) -> None:
 
 
 async def serving(node: nacos_core.Node, use: Callable[[trio.abc.Stream], Awaitable[None]]) -> None:
-    """Uses a connection to the node that goes over memory."""
+    """Use a connection to the node over memory."""
     client, server = trio.testing.memory_stream_pair()
     async with trio.open_nursery() as nursery:
         nursery.start_soon(node.serve_stream, server)
@@ -300,7 +308,7 @@ async def serving(node: nacos_core.Node, use: Callable[[trio.abc.Stream], Awaita
             await use(client)
 
 
-async def test_a_connection_over_any_stream() -> None:
+async def test_connection_over_any_stream() -> None:
     async def use(stream: trio.abc.Stream) -> None:
         publish = post("/nacos/v1/cs/configs", "dataId=a.yaml&group=G&content=a%3A+1")
         assert await ask(stream, publish) == (200, b"true")
@@ -322,7 +330,7 @@ async def test_a_connection_over_any_stream() -> None:
             await serving(node, use)
 
 
-async def test_a_long_poll_is_answered_by_a_change() -> None:
+async def test_long_poll_is_answered_after_a_change() -> None:
     async def use(stream: trio.abc.Stream) -> None:
         listening = post(
             "/nacos/v1/cs/configs/listener", "Listening-Configs=a%02G%02%01", "Long-Pulling-Timeout: 30000"
@@ -342,7 +350,7 @@ async def test_a_long_poll_is_answered_by_a_change() -> None:
             await serving(node, use)
 
 
-async def test_a_long_poll_ends_with_its_time(autojump_clock: trio.testing.MockClock) -> None:
+async def test_long_poll_ends_after_its_timeout(autojump_clock: trio.testing.MockClock) -> None:
     async def use(stream: trio.abc.Stream) -> None:
         listening = post(
             "/nacos/v1/cs/configs/listener", "Listening-Configs=a%02G%02%01", "Long-Pulling-Timeout: 30000"
@@ -356,13 +364,13 @@ async def test_a_long_poll_ends_with_its_time(autojump_clock: trio.testing.MockC
         await serving(node, use)
 
 
-async def test_while_it_starts_a_node_answers_for_its_health_alone() -> None:
+async def test_starting_node_answers_only_health_checks() -> None:
     async def use(stream: trio.abc.Stream) -> None:
         assert await ask(stream, get("/nacos/v1/cs/configs?dataId=a&group=G")) == (200, b"1")
         node._is_ready = False
         node._hub.set_ready(False)
         for path in ("/nacos/v1/cs/configs?dataId=a&group=G", "/nacos/v1/ns/instance/list?serviceName=orders"):
-            assert (await ask(stream, get(path)))[0] == 503, "what is not read yet is not known to be absent"
+            assert (await ask(stream, get(path)))[0] == 503, "missing data may not be loaded yet"
         assert (await ask(stream, post("/nacos/v1/cs/configs", "dataId=a&group=G&content=2")))[0] == 503
         assert (await ask(stream, get("/nacos/v1/console/health/readiness")))[0] == 500
         assert (await ask(stream, get("/nacos/v3/admin/core/state/readiness")))[0] == 500
@@ -374,7 +382,7 @@ async def test_while_it_starts_a_node_answers_for_its_health_alone() -> None:
             await serving(node, use)
 
 
-async def test_a_client_that_goes_away_ends_its_task() -> None:
+async def test_task_ends_when_the_client_disconnects() -> None:
     async def use(stream: trio.abc.Stream) -> None:
         await stream.send_all(b"GET /nacos/v1/cs")
 
@@ -383,7 +391,7 @@ async def test_a_client_that_goes_away_ends_its_task() -> None:
             await serving(node, use)
 
 
-async def test_with_authentication_on_nothing_works_without_a_login() -> None:
+async def test_authentication_requires_a_login() -> None:
     async with nacos_core.open_node(port=None, auth=True, admin_password="secret") as node:
         assert node.generated_password is None
 
@@ -402,11 +410,11 @@ async def test_with_authentication_on_nothing_works_without_a_login() -> None:
             await serving(node, use)
 
 
-async def test_a_password_is_made_up_once(tmp_path: Path) -> None:
+async def test_password_is_generated_only_at_the_first_start(tmp_path: Path) -> None:
     async with nacos_core.open_node(port=None, auth=True, data=tmp_path) as node:
         assert node.generated_password is not None
         assert len(node.generated_password) >= 20
     async with nacos_core.open_node(port=None, auth=True, data=tmp_path) as node:
         assert node.generated_password is None
     for file in tmp_path.rglob("*"):  # noqa: ASYNC240
-        assert file.is_dir() or file.stat().st_mode & 0o077 == 0, f"{file} is for nobody else to read"
+        assert file.is_dir() or file.stat().st_mode & 0o077 == 0, f"{file} must only be readable by its owner"

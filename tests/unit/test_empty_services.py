@@ -1,4 +1,4 @@
-"""A service that nobody offers any more is forgotten after the time that operators chose."""
+"""Services without instances are removed after the configured time."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ KEY = ("public", "DEFAULT_GROUP", "orders")
 
 
 class Pushes:
-    """As much of pushing as looking after beats uses."""
+    """The part of ``Pushes`` that the heartbeat task uses."""
 
     def __init__(self) -> None:
         self.expired = 0
@@ -23,7 +23,7 @@ class Pushes:
 
 
 @pytest.mark.parametrize("empty_service_ms", [5000, limits.EMPTY_SERVICE_UNCHANGED_MS])
-def test_an_empty_service_stays_for_its_time_and_goes(empty_service_ms: int) -> None:
+def test_empty_service_is_removed_after_its_timeout(empty_service_ms: int) -> None:
     async def main() -> None:
         began = trio.current_time()
 
@@ -41,7 +41,7 @@ def test_an_empty_service_stays_for_its_time_and_goes(empty_service_ms: int) -> 
                     hub=hub,
                     pushes=pushes,  # type: ignore[arg-type]
                     wall_clock=wall_clock,
-                    settle=hub.naming.take_changed,  # type: ignore[arg-type]  # as pushes do
+                    process_events=hub.naming.take_changed,  # type: ignore[arg-type]  # as pushes do
                     empty_service_ms=empty_service_ms,
                 )
 

@@ -1,4 +1,4 @@
-"""What stands on the disk when a node is interrupted at its very beginning."""
+"""Files on the disk after an interruption of the first start."""
 
 from __future__ import annotations
 
@@ -11,14 +11,14 @@ import trio
 
 from nacos_core._core import Log, LogFailed, SimulatedDisk
 from nacos_core.errors import StartError
-from nacos_core.identity import IDENTITY_FILE, Identity
 from nacos_core.node import Node, run_node
+from nacos_core.runtime import Runtime
 from nacos_core.settings import Settings
-from nacos_core.surroundings import Surroundings
+from nacos_core.system.identity import IDENTITY_FILE, Identity
 
 
 class Disk:
-    """Files that are durable at once, and a log whose syncs take as long as they are told."""
+    """Files that are durable at once, and a log whose syncs the test releases."""
 
     def __init__(self) -> None:
         self.place = Path("somewhere")
@@ -49,7 +49,7 @@ class Disk:
 
     async def wait(self) -> None:
         await self.may_sync.wait()
-        while not self.log.begin_sync():  # noqa: ASYNC110 - nobody says so
+        while not self.log.begin_sync():  # noqa: ASYNC110 - there is no event for it
             await trio.sleep(0.001)
         self.log.complete_sync()
 
@@ -58,11 +58,11 @@ class Disk:
         return msgspec.json.decode(self.files[IDENTITY_FILE], type=Identity)
 
 
-async def test_a_power_cut_before_the_first_sync_leaves_a_node_that_starts(autojump_clock: trio.abc.Clock) -> None:
-    """It remembered a cluster of which its log knew nothing, and took its log for lost for ever (seed 1002)."""
+async def test_node_starts_after_a_power_failure_before_the_first_sync(autojump_clock: trio.abc.Clock) -> None:
+    """The cluster id must not be stored before the log is durable. Otherwise the node would refuse to start."""
     disk = Disk()
     nodes: list[Node] = []
-    surroundings = Surroundings(storage=disk, entropy=random.Random(1).randbytes)
+    runtime = Runtime(storage=disk, random_bytes=random.Random(1).randbytes)
     scope = trio.CancelScope()
 
     async def cut_power() -> None:
@@ -75,21 +75,21 @@ async def test_a_power_cut_before_the_first_sync_leaves_a_node_that_starts(autoj
         with scope:
             async with trio.open_nursery() as nursery:
                 nursery.start_soon(cut_power)
-                async with run_node(Settings(port=None), announce=nodes.append, surroundings=surroundings):
-                    pytest.fail("nothing is durable, so it is not ready")
+                async with run_node(Settings(port=None), announce=nodes.append, runtime=runtime):
+                    pytest.fail("a node without a durable log must not be ready")
     except* LogFailed:
         pass  # closing the log without its disk
     assert disk.identity.cluster_id == ""
     disk.may_sync.set()
-    surroundings = Surroundings(storage=disk, entropy=random.Random(2).randbytes)
-    async with run_node(Settings(port=None), surroundings=surroundings) as node:
-        assert node.identity.boot == 2
+    runtime = Runtime(storage=disk, random_bytes=random.Random(2).randbytes)
+    async with run_node(Settings(port=None), runtime=runtime) as node:
+        assert node.identity.incarnation == 2
         assert disk.identity.cluster_id != ""
 
 
-async def test_whoever_remembers_a_cluster_and_has_no_log_does_not_start() -> None:
+async def test_node_with_a_cluster_id_but_no_log_does_not_start() -> None:
     disk = Disk()
     disk.files[IDENTITY_FILE] = msgspec.json.encode(Identity("n1", 1, "the cluster"))
     with pytest.raises(StartError, match="its log is gone"):
-        async with run_node(Settings(port=None), surroundings=Surroundings(storage=disk)):
+        async with run_node(Settings(port=None), runtime=Runtime(storage=disk)):
             pytest.fail("it must not start")

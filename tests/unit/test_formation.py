@@ -1,4 +1,4 @@
-"""How a node comes to be a member: what it decides, and that it asks until it is certain."""
+"""Cluster formation: the decisions of a node, and its requests until its membership is certain."""
 
 from __future__ import annotations
 
@@ -10,16 +10,16 @@ import pytest
 import trio
 
 from nacos_core.cluster.formation import Adopt, AskToJoin, Decision, Follow, Wait, decide
-from nacos_core.cluster.questions import Introduce, Introduction, Join, Members
+from nacos_core.cluster.requests import Introduce, Introduction, Join, Members
 from nacos_core.drivers.cluster import ClusterDriver
 from nacos_core.errors import CallRefused, PeerUnreachable
-from nacos_core.identity import load_identity, remember_cluster, remember_joining
 from nacos_core.peers.addresses import PeerAddress, parse_member
 from nacos_core.peers.wire import Callbacks
 from nacos_core.raft.configuration import AddMember, Change, Configuration, Member, MoveMember
 from nacos_core.raft.state import State
-from nacos_core.storage import Folder
-from nacos_core.supervision import Supervisor
+from nacos_core.system.identity import load_identity, remember_cluster, remember_joining
+from nacos_core.system.storage import Folder
+from nacos_core.system.supervision import Supervisor
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -32,87 +32,97 @@ def a_configuration(*node_ids: str) -> Configuration:
     return Configuration.make("the cluster", [Member(node_id, f"{node_id}:8848", 9849) for node_id in node_ids])
 
 
-def says(
+def introduction(
     node_id: str, index: int = 0, configuration: Configuration | None = None, listed: str = LISTED
 ) -> Introduction:
     return Introduction(node_id, f"{node_id}:8848", 9849, listed, index, configuration)
 
 
-def decided(own: Introduction, *answers: Introduction, names: tuple[str, ...] = NAMES) -> Decision:
-    return decide(own, names, {answer.address: answer for answer in answers}, lambda: "the cluster")
+def decided(own: Introduction, *introductions: Introduction, names: tuple[str, ...] = NAMES) -> Decision:
+    return decide(own, names, {response.address: response for response in introductions}, lambda: "the cluster")
 
 
 # --- decisions -----------------------------------------------------------------------------------------------------
 
 
-def test_the_first_begins_when_all_are_there_with_the_same_list() -> None:
-    assert decided(says("a"), says("b"), says("c")) == Adopt(a_configuration("a", "b", "c"))
-    assert decided(says("b"), says("a"), says("c")) == Wait("waiting for a:8848 to begin")
-    assert decided(says("a"), says("b")) == Wait("waiting for c:8848")
-    with_another_list = says("c", listed="c:8848")
-    assert decided(says("a"), says("b"), with_another_list) == Wait(
+def test_first_node_creates_the_cluster_when_all_are_ready() -> None:
+    assert decided(introduction("a"), introduction("b"), introduction("c")) == Adopt(a_configuration("a", "b", "c"))
+    assert decided(introduction("b"), introduction("a"), introduction("c")) == Wait("waiting for a:8848 to begin")
+    assert decided(introduction("a"), introduction("b")) == Wait("waiting for c:8848")
+    with_another_list = introduction("c", listed="c:8848")
+    assert decided(introduction("a"), introduction("b"), with_another_list) == Wait(
         "c:8848 was started with another list of members: c:8848"
     )
 
 
-def test_who_is_not_listed_has_no_part_in_the_beginning() -> None:
-    """It was heard of as a member of a cluster that has lost everything since."""
-    assert decided(says("a"), says("b"), says("c"), says("x", listed="")) == Adopt(a_configuration("a", "b", "c"))
+def test_unlisted_node_is_not_an_initial_member() -> None:
+    """It was known as a member of a cluster that has lost all its data since."""
+    assert decided(introduction("a"), introduction("b"), introduction("c"), introduction("x", listed="")) == Adopt(
+        a_configuration("a", "b", "c")
+    )
 
 
-def test_the_first_configuration_is_taken_over_and_a_later_one_is_waited_for() -> None:
+def test_first_configuration_is_adopted_and_later_ones_followed() -> None:
     configuration = a_configuration("a", "b", "c")
-    assert decided(says("c"), says("a", 1, configuration)) == Adopt(configuration)
-    assert decided(says("c"), says("a", 1, configuration), says("b", 5, configuration)) == Follow(configuration)
-    assert decided(says("c", 1, configuration), says("a", 1, configuration)) == Follow(configuration)
+    assert decided(introduction("c"), introduction("a", 1, configuration)) == Adopt(configuration)
+    assert decided(
+        introduction("c"), introduction("a", 1, configuration), introduction("b", 5, configuration)
+    ) == Follow(configuration)
+    assert decided(introduction("c", 1, configuration), introduction("a", 1, configuration)) == Follow(configuration)
 
 
-def test_the_newest_configuration_says_who_is_a_member() -> None:
-    """A node that was removed and left running, or cut off, knows an old one, and nobody there can let others in."""
+def test_newest_configuration_determines_the_members() -> None:
+    """A removed or partitioned node has an old configuration and no leader that could add members."""
     old, new = a_configuration("a", "b", "d"), a_configuration("b", "d")
-    assert decided(says("c"), says("a", 1, old), says("b", 9, new)) == AskToJoin(("b:8848", "a:8848"), new)
+    assert decided(introduction("c"), introduction("a", 1, old), introduction("b", 9, new)) == AskToJoin(
+        ("b:8848", "a:8848"), new
+    )
     readmitted = a_configuration("b", "c", "d")
-    assert decided(says("c"), says("a", 1, old), says("b", 9, readmitted)) == Follow(readmitted)
+    assert decided(introduction("c"), introduction("a", 1, old), introduction("b", 9, readmitted)) == Follow(readmitted)
 
 
-def test_members_that_were_not_named_at_the_start_count_too() -> None:
+def test_members_unknown_at_the_start_are_considered() -> None:
     configuration = a_configuration("b", "d")
-    assert decided(says("c", listed=""), says("d", 9, configuration), names=("a:8848",)) == AskToJoin(
+    assert decided(introduction("c", listed=""), introduction("d", 9, configuration), names=("a:8848",)) == AskToJoin(
         ("d:8848",), configuration
     )
 
 
-def test_a_member_that_is_looked_for_elsewhere_says_where_it_is() -> None:
-    """It moved before it had heard of its cluster: it was waiting for a leader who could not reach it (seed 85)."""
+def test_member_with_a_new_address_reports_it() -> None:
+    """Seed 85: it moved before it learned of its cluster, and waited for a leader that could not reach it."""
     first = a_configuration("a", "b", "c")
     moved = Introduction("c", "moved:8848", 9849, LISTED, 0, None)
-    assert decided(moved, says("a", 5, first), says("b", 5, first)) == AskToJoin(("a:8848", "b:8848"), first)
-    assert decided(moved, says("a", 1, first)) == Adopt(first), "then it tells by itself"
-    noted = first.changed(MoveMember("c", "moved:8848", 9849))
-    assert decided(moved, says("a", 5, first), says("b", 6, noted)) == Follow(noted)
+    assert decided(moved, introduction("a", 5, first), introduction("b", 5, first)) == AskToJoin(
+        ("a:8848", "b:8848"), first
+    )
+    assert decided(moved, introduction("a", 1, first)) == Adopt(first), "it then reports its address itself"
+    updated = first.changed(MoveMember("c", "moved:8848", 9849))
+    assert decided(moved, introduction("a", 5, first), introduction("b", 6, updated)) == Follow(updated)
 
 
-def test_indexes_of_two_clusters_are_not_compared() -> None:
+def test_indexes_of_different_clusters_are_not_compared() -> None:
     ours, theirs = a_configuration("a"), Configuration("another", (Member("b", "b:8848", 9849),))
-    assert decided(says("c"), says("b", 9, theirs), says("a", 3, ours)) == AskToJoin(("a:8848",), ours)
+    assert decided(introduction("c"), introduction("b", 9, theirs), introduction("a", 3, ours)) == AskToJoin(
+        ("a:8848",), ours
+    )
 
 
-def test_who_holds_a_part_of_the_log_that_does_not_know_it_asks_to_join() -> None:
+def test_node_unknown_to_the_cluster_asks_to_join_again() -> None:
     old, new = a_configuration("a", "b"), a_configuration("a", "b", "d")
-    assert decided(says("c", 4, old), says("a", 9, new)) == AskToJoin(("a:8848",), new)
-    assert decided(says("c", 4, old)) == Wait("waiting for the other members of cluster the cluster")
+    assert decided(introduction("c", 4, old), introduction("a", 9, new)) == AskToJoin(("a:8848",), new)
+    assert decided(introduction("c", 4, old)) == Wait("waiting for the other members of cluster the cluster")
 
 
-# --- asking --------------------------------------------------------------------------------------------------------
+# --- requests ------------------------------------------------------------------------------------------------------
 
 
 class Others:
-    """Those who run, by name: what they introduce themselves with, and whether they let others in."""
+    """Running nodes by name, with the configuration that they report, and whether they add members."""
 
     def __init__(self, **known: Configuration) -> None:
         self.known = known
         self.asked: list[tuple[str, float]] = []
-        """Whom it asked to be let in, and when."""
+        """Nodes that received a join request, and when."""
         self.refusing: set[str] = set()
         self.callbacks = Callbacks()
 
@@ -125,21 +135,21 @@ class Others:
     def renew(self) -> None:
         pass
 
-    async def call(self, address: PeerAddress, question: Introduce | Join, *, seconds: float = 5.0) -> Any:
+    async def call(self, address: PeerAddress, request: Introduce | Join, *, seconds: float = 5.0) -> Any:
         await trio.lowlevel.checkpoint()
         configuration = self.known.get(address.host)
         if configuration is None:
             raise PeerUnreachable(f"{address} does not accept connections")
-        if isinstance(question, Introduce):
-            return says(address.host, 9, configuration)
+        if isinstance(request, Introduce):
+            return introduction(address.host, 9, configuration)
         self.asked.append((address.host, trio.current_time()))
         if address.host in self.refusing:
             raise CallRefused("no leader is known at the moment, try again later")
-        return Members(configuration.changed(AddMember(question.member)))
+        return Members(configuration.changed(AddMember(request.member)))
 
 
 class Asking:
-    """A node ``n`` that was started with ``--join a:8848``."""
+    """Node ``n``, started with ``--join a:8848``."""
 
     def __init__(self, others: Others, *, has_joined: bool = False, holds: Configuration | None = None) -> None:
         self.state = State("n")
@@ -147,9 +157,9 @@ class Asking:
             self.takes(1, holds)
         self.joined_count = 0
         self.changes: list[Change] = []
-        """As the leader that it is in one test."""
+        """Changes that it has appended as the leader; only used in one test."""
         self.replica = SimpleNamespace(machine=SimpleNamespace(state=self.state), is_leader=False)
-        raft = SimpleNamespace(replica=self.replica, settle_messages=None, peer_lost=None, change=self._change)
+        raft = SimpleNamespace(replica=self.replica, process_messages=None, peer_lost=None, change=self._change)
         self.driver = ClusterDriver(
             node_id="n",
             own=parse_member("n:8848"),
@@ -181,19 +191,19 @@ class Asking:
         self.state.leader_heard_at = trio.current_time()
 
 
-async def test_who_was_let_in_by_a_leader_that_lost_its_office_asks_again(autojump_clock: trio.abc.Clock) -> None:
-    """It had been sent a snapshot, but the entry that added it was lost: nobody knew it, and it waited for ever."""
+async def test_node_asks_again_if_its_addition_was_lost(autojump_clock: trio.abc.Clock) -> None:
+    """It had received a snapshot, but the entry that added it was lost with its leader, and it waited for ever."""
     others = Others(a=a_configuration("a", "b"))
     node = Asking(others)
     node.takes(4, a_configuration("a", "b"))
     await node.play(0.9)
-    assert others.asked == [], "it is served by a leader"
+    assert others.asked == [], "a leader sends messages to it"
     await node.play(0.3)
     assert others.asked[0] == ("a", pytest.approx(1.0))
     assert node.joined_count == 0
 
 
-async def test_an_entry_that_is_not_committed_makes_no_member(autojump_clock: trio.abc.Clock) -> None:
+async def test_uncommitted_addition_is_not_a_membership(autojump_clock: trio.abc.Clock) -> None:
     others = Others(a=a_configuration("a", "b"))
     node = Asking(others)
     configuration = a_configuration("a", "b").changed(AddMember(Member("n", "n:8848", 9849, "joining")))
@@ -207,7 +217,7 @@ async def test_an_entry_that_is_not_committed_makes_no_member(autojump_clock: tr
     assert node.joined_count == 1
 
 
-async def test_who_was_a_member_or_was_removed_does_not_ask_again(autojump_clock: trio.abc.Clock) -> None:
+async def test_former_member_does_not_ask_to_join_again(autojump_clock: trio.abc.Clock) -> None:
     others = Others(a=a_configuration("a", "b"))
     member = Asking(others, has_joined=True, holds=a_configuration("a", "b"))
     removed = Asking(others, holds=a_configuration("a", "b"))
@@ -218,40 +228,40 @@ async def test_who_was_a_member_or_was_removed_does_not_ask_again(autojump_clock
     await removed.play(5)
     await first_member.play(5)
     assert others.asked == []
-    assert first_member.joined_count == 1, "it was removed before it had heard that anything is committed (seed 417)"
-    assert removed.joined_count == 1, "so that it does not ask after its next start either"
+    assert first_member.joined_count == 1, "it was removed before it knew of any commit (seed 417)"
+    assert removed.joined_count == 1, "it must not ask after its next start either"
 
 
-async def test_who_has_lost_its_log_asks_like_an_empty_node(autojump_clock: trio.abc.Clock) -> None:
-    """Power was cut after it had noted that it is a member, and before its log was durable."""
+async def test_node_that_lost_its_log_asks_to_join(autojump_clock: trio.abc.Clock) -> None:
+    """A power failure occurred after it had stored its membership and before its log was durable."""
     others = Others(a=a_configuration("a"))
     node = Asking(others, has_joined=True)
     await node.play(0.05)
     assert [name for name, _ in others.asked] == ["a"]
 
 
-async def test_members_are_asked_of_whom_it_has_only_heard(autojump_clock: trio.abc.Clock) -> None:
-    """The one that ``--join`` named was removed, and is gone before long (simulation, seed 230)."""
+async def test_join_also_asks_members_learned_from_others(autojump_clock: trio.abc.Clock) -> None:
+    """The node given by ``--join`` was removed and soon stops (simulation, seed 230)."""
     others = Others(a=a_configuration("a", "b"), b=a_configuration("b"))
     others.refusing = {"a"}
     node = Asking(others)
     await node.play(0.15)
-    assert [name for name, _ in others.asked] == ["a", "a", "b"], "at first it knows of one only"
+    assert [name for name, _ in others.asked] == ["a", "a", "b"], "at first it knows only one"
     del others.known["a"]
     others.asked.clear()
     await node.play(0.15)
     assert [name for name, _ in others.asked] == ["b", "b"]
 
 
-async def test_who_asks_to_join_is_added_or_moved_or_known() -> None:
+async def test_join_request_adds_or_moves_a_member() -> None:
     others = Others()
     leader = Asking(others)
     leader.takes(4, a_configuration("a", "n"))
     leader.replica.is_leader = True
 
     async def asks(member: Member) -> Members:
-        answer = others.callbacks.requests[Join](None, Join(member))  # type: ignore[arg-type]
-        return await answer  # type: ignore[misc, return-value]
+        response = others.callbacks.requests[Join](None, Join(member))  # type: ignore[arg-type]
+        return await response  # type: ignore[misc, return-value]
 
     added, moved = Member("c", "c:8848", 9849, "joining"), Member("a", "moved:8848", 9849, "learner")
     assert (await asks(added)).configuration.find("c") == added
@@ -260,11 +270,11 @@ async def test_who_asks_to_join_is_added_or_moved_or_known() -> None:
     assert leader.changes == [AddMember(added), MoveMember("a", "moved:8848", 9849)]
 
 
-def test_that_it_has_joined_is_remembered(tmp_path: Path) -> None:
-    entropy = random.Random(1).randbytes
+def test_membership_is_stored(tmp_path: Path) -> None:
+    random_bytes = random.Random(1).randbytes
     storage = Folder(tmp_path)
-    identity = load_identity(storage, entropy, is_log_empty=True)
+    identity = load_identity(storage, random_bytes, is_log_empty=True)
     assert not identity.has_joined
     remember_cluster(storage, remember_joining(storage, identity), "the cluster")
-    known = load_identity(storage, entropy, is_log_empty=True)
-    assert (known.has_joined, known.cluster_id, known.boot) == (True, "the cluster", 2)
+    known = load_identity(storage, random_bytes, is_log_empty=True)
+    assert (known.has_joined, known.cluster_id, known.incarnation) == (True, "the cluster", 2)

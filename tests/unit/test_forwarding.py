@@ -1,4 +1,4 @@
-"""Requests of addresses that another member handles: brought there, and handled here if that cannot be."""
+"""Forwarding of requests to the responsible member, with the local node as a fallback."""
 
 from __future__ import annotations
 
@@ -31,7 +31,7 @@ PEER = Identity("b", "b:1", "c")
 
 
 class Questions:
-    """Everybody can be asked, and what was asked before 0 is late."""
+    """A double of ``DistroDriver`` that knows all clocks; requests with a time below 0 have expired."""
 
     def __init__(self) -> None:
         self.is_known = True
@@ -39,19 +39,19 @@ class Questions:
     def forward(self, to: str, request: bytes, remote_ip: str) -> Forward | None:
         return Forward(request, remote_ip, 1, 0) if self.is_known else None
 
-    def is_late(self, question: Forward) -> bool:
-        return question.asked_ms < 0
+    def is_late(self, request: Forward) -> bool:
+        return request.forwarded_ms < 0
 
 
 class Side:
-    """Member a, its client, and the way to member b, which a test plays."""
+    """Member a with a client. The test plays member b."""
 
     def __init__(self, nursery: trio.Nursery, ask: Callable[[str, Forward, float], Awaitable[object]]) -> None:
         self.hub = _core.Hub(digest_key=bytes(16), abilities={}, require_tokens=False)
         self.hub.set_ready(True)
         self.hub.distro.set_members(["a", "b"], own_id="a")
         self.is_ready = True
-        self.settled_count = 0
+        self.process_events_count = 0
         self.questions = Questions()
         self.forwarding = Forwarding(
             hub=self.hub,
@@ -60,19 +60,19 @@ class Side:
             questions=self.questions,
             wall_clock=lambda: 1,
             is_ready=lambda: self.is_ready,
-            settle=self._settle,
+            process_events=self._process_events,
         )
         self.port = next(port for port in range(100) if self.hub.distro.responsible("10.0.0.1", port) == "b")
 
-    def _settle(self) -> None:
-        self.settled_count += 1
+    def _process_events(self) -> None:
+        self.process_events_count += 1
 
     def register(self) -> int:
-        """A client registers; gives its connection."""
+        """Register an instance as a client and return the connection."""
         connection = self.hub.connections.open("10.0.0.9", 1, grpc=False, now_ms=1)
         for event in self.hub.connections.feed(connection, REGISTER % self.port, 1):
-            assert isinstance(event, _core.Misplaced)
-            self.forwarding.misplaced(event)
+            assert isinstance(event, _core.ForwardRequired)
+            self.forwarding.forward_to_owner(event)
         return connection
 
     def body(self, connection: int) -> bytes:
@@ -83,13 +83,13 @@ class Side:
         return self.hub.counts()["instances"]
 
 
-async def test_the_answer_of_the_other_member_is_given() -> None:
+async def test_response_of_the_responsible_member_is_returned() -> None:
     asked: list[tuple[str, Forward, float]] = []
 
-    async def ask(node_id: str, question: Forward, seconds: float) -> Forwarded:
-        asked.append((node_id, question, seconds))
+    async def ask(node_id: str, request: Forward, seconds: float) -> Forwarded:
+        asked.append((node_id, request, seconds))
         await trio.lowlevel.checkpoint()
-        return there.forwarding.answer(PEER, question)
+        return there.forwarding.answer(PEER, request)
 
     async with trio.open_nursery() as nursery:
         here, there = Side(nursery, ask), Side(nursery, ask)
@@ -98,17 +98,17 @@ async def test_the_answer_of_the_other_member_is_given() -> None:
         await trio.testing.wait_all_tasks_blocked()
         assert here.body(connection) == b"ok"
         assert (here.instances_count, there.instances_count) == (0, 1)
-        assert here.settled_count == 1, "what was answered is written out"
+        assert here.process_events_count == 1, "the response is sent"
         assert here.forwarding.in_flight_count == 0
-    ((node_id, question, seconds),) = asked
-    assert (node_id, question.remote_ip, seconds) == ("b", "10.0.0.9", limits.FORWARD_SECONDS)
+    ((node_id, request, seconds),) = asked
+    assert (node_id, request.remote_ip, seconds) == ("b", "10.0.0.9", limits.FORWARD_SECONDS)
     assert {Forward}.issubset(PROTOCOL.requests)
     assert {Forwarded}.issubset(PROTOCOL.responses)
 
 
 @pytest.mark.parametrize("error", [PeerUnreachable, Overloaded, CallRefused, None])
-async def test_without_an_answer_that_makes_sense_it_is_handled_here(error: type[NacosCoreError] | None) -> None:
-    async def ask(node_id: str, question: Forward, seconds: float) -> Forwarded:
+async def test_failed_forward_is_handled_locally(error: type[NacosCoreError] | None) -> None:
+    async def ask(node_id: str, request: Forward, seconds: float) -> Forwarded:
         await trio.lowlevel.checkpoint()
         if error is not None:
             raise error("no")
@@ -119,30 +119,30 @@ async def test_without_an_answer_that_makes_sense_it_is_handled_here(error: type
         connection = side.register()
         await trio.testing.wait_all_tasks_blocked()
         assert side.body(connection) == b"ok"
-        assert (side.instances_count, side.settled_count, side.forwarding.in_flight_count) == (1, 1, 0)
+        assert (side.instances_count, side.process_events_count, side.forwarding.in_flight_count) == (1, 1, 0)
 
 
-async def test_while_it_may_still_be_done_there_it_is_not_done_here(autojump_clock: trio.testing.MockClock) -> None:
-    async def ask(node_id: str, question: Forward, seconds: float) -> Forwarded:
+async def test_request_is_not_handled_locally_while_it_may_be_remotely(autojump_clock: trio.testing.MockClock) -> None:
+    async def ask(node_id: str, request: Forward, seconds: float) -> Forwarded:
         await trio.sleep(0.2)
-        raise OutcomeUnknown("the connection is lost, and what was sent over it may wait to be read")
+        raise OutcomeUnknown("the connection is lost, and the request may still be unread")
 
     async with trio.open_nursery() as nursery:
         side = Side(nursery, ask)
         connection = side.register()
         await trio.sleep(limits.FORWARD_SECONDS - 0.01)
         assert (side.body(connection), side.instances_count) == (b"", 0)
-        assert limits.FORWARD_SECONDS * 1000 > limits.FORWARD_AGE_MS_MAX, "there it is refused by now"
+        assert limits.FORWARD_SECONDS * 1000 > limits.FORWARD_AGE_MS_MAX, "the other member refuses it by now"
         await trio.sleep(0.02)
         assert (side.body(connection), side.instances_count) == (b"ok", 1)
 
 
-async def test_a_node_that_stood_still_while_it_waited_does_not_do_it_late_either(
+async def test_paused_node_does_not_handle_the_request_late(
     autojump_clock: trio.testing.MockClock,
 ) -> None:
-    """Its client has given up, may have registered elsewhere, and may wait no more: 3 s are what clients wait for."""
+    """Clients wait 3 s. By now the client has given up and may have registered elsewhere."""
 
-    async def ask(node_id: str, question: Forward, seconds: float) -> Forwarded:
+    async def ask(node_id: str, request: Forward, seconds: float) -> Forwarded:
         await trio.sleep(3.0)
         raise OutcomeUnknown("no answer came in time")
 
@@ -154,21 +154,21 @@ async def test_a_node_that_stood_still_while_it_waited_does_not_do_it_late_eithe
         assert (side.instances_count, side.forwarding.in_flight_count) == (0, 0)
 
 
-async def test_what_was_asked_long_ago_is_not_done(autojump_clock: trio.testing.MockClock) -> None:
-    """Its sender has handled it itself, and what its client has done since must stay."""
+async def test_expired_request_is_refused(autojump_clock: trio.testing.MockClock) -> None:
+    """Its sender has already handled it, and later changes by the client must not be undone."""
 
-    async def ask(node_id: str, question: Forward, seconds: float) -> Forwarded:
+    async def ask(node_id: str, request: Forward, seconds: float) -> Forwarded:
         raise AssertionError
 
     async with trio.open_nursery() as nursery:
         side = Side(nursery, ask)
-        with pytest.raises(Overloaded, match="too long ago"):
+        with pytest.raises(Overloaded, match="expired"):
             side.forwarding.answer(PEER, Forward(REGISTER % 80, "10.0.0.9", 1, -1))
         assert side.instances_count == 0
 
 
-async def test_a_member_that_has_not_been_heard_of_is_not_asked() -> None:
-    async def ask(node_id: str, question: Forward, seconds: float) -> Forwarded:
+async def test_request_is_not_forwarded_to_an_unknown_member() -> None:
+    async def ask(node_id: str, request: Forward, seconds: float) -> Forwarded:
         raise AssertionError
 
     async with trio.open_nursery() as nursery:
@@ -179,10 +179,10 @@ async def test_a_member_that_has_not_been_heard_of_is_not_asked() -> None:
         assert (side.body(connection), side.instances_count) == (b"ok", 1)
 
 
-async def test_only_so_many_are_on_their_way(monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_forwarded_requests_in_flight_are_limited(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(limits, "FORWARDS_COUNT_MAX", 2)
 
-    async def ask(node_id: str, question: Forward, seconds: float) -> Forwarded:
+    async def ask(node_id: str, request: Forward, seconds: float) -> Forwarded:
         await trio.sleep_forever()
         raise AssertionError
 
@@ -192,15 +192,15 @@ async def test_only_so_many_are_on_their_way(monkeypatch: pytest.MonkeyPatch) ->
         await trio.testing.wait_all_tasks_blocked()
         assert [side.body(connection) for connection in connections] == [b"", b"", b"ok"]
         nursery.cancel_scope.cancel()
-    assert side.forwarding.in_flight_count == 0, "a node that ends leaves nothing behind"
+    assert side.forwarding.in_flight_count == 0, "a stopping node has no requests in flight"
     assert [side.body(connection) for connection in connections] == [b"", b"", b""]
 
 
-async def test_a_client_that_has_gone_leaves_nothing_behind() -> None:
-    answered = trio.Event()
+async def test_response_for_a_disconnected_client_is_dropped() -> None:
+    is_released = trio.Event()
 
-    async def ask(node_id: str, question: Forward, seconds: float) -> Forwarded:
-        await answered.wait()
+    async def ask(node_id: str, request: Forward, seconds: float) -> Forwarded:
+        await is_released.wait()
         return Forwarded(b"HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nok")
 
     async with trio.open_nursery() as nursery:
@@ -209,15 +209,15 @@ async def test_a_client_that_has_gone_leaves_nothing_behind() -> None:
         await trio.testing.wait_all_tasks_blocked()
         side.hub.connections.closed(connection, 1)
         following = side.hub.connections.open("10.0.0.9", 2, grpc=False, now_ms=1)
-        answered.set()
+        is_released.set()
         await trio.testing.wait_all_tasks_blocked()
         assert side.forwarding.in_flight_count == 0
-        assert side.body(following) == b"", "the answer was for somebody else"
+        assert side.body(following) == b"", "the response was for another connection"
         assert side.hub.counts()["connections"] == 1
 
 
-async def test_what_is_asked_is_checked() -> None:
-    async def ask(node_id: str, question: Forward, seconds: float) -> Forwarded:
+async def test_forwarded_request_is_validated() -> None:
+    async def ask(node_id: str, request: Forward, seconds: float) -> Forwarded:
         raise AssertionError
 
     async with trio.open_nursery() as nursery:

@@ -1,4 +1,4 @@
-"""A full disk makes a node read-only for what is stored, and for nothing else."""
+"""Full disk: a node refuses changes of stored data and keeps serving everything else."""
 
 from __future__ import annotations
 
@@ -12,6 +12,7 @@ import trio.testing
 
 from nacos_core.errors import DiskFull, NacosCoreError
 from nacos_core.node import Node, run_node
+from nacos_core.runtime import Runtime
 from nacos_core.settings import Settings
 from nacos_core.simulation.cluster import Cluster
 from nacos_core.simulation.disks import Disk, DiskProfile
@@ -21,7 +22,6 @@ from nacos_core.simulation.node import Host, NodeProfile
 from nacos_core.simulation.nodes.storage import SimulatedStorage
 from nacos_core.simulation.state import Operation, encode
 from nacos_core.simulation.timeline import Timeline
-from nacos_core.surroundings import Surroundings
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Callable
@@ -34,7 +34,7 @@ if TYPE_CHECKING:
 async def a_node(disk: Disk) -> AsyncIterator[Node]:
     storage = SimulatedStorage("node", disk, lambda: 0.0, lambda error: None)
 
-    async def look() -> None:
+    async def poll_sync() -> None:
         while True:
             await trio.sleep(0.01)
             assert storage.sync is not None
@@ -42,13 +42,13 @@ async def a_node(disk: Disk) -> AsyncIterator[Node]:
 
     async with trio.open_nursery() as nursery:
         storage.open_log, opened = lambda: opened, storage.open_log()  # type: ignore[method-assign]
-        nursery.start_soon(look)
-        async with run_node(Settings(port=None), surroundings=Surroundings(storage=storage, is_strict=True)) as node:
+        nursery.start_soon(poll_sync)
+        async with run_node(Settings(port=None), runtime=Runtime(storage=storage, is_strict=True)) as node:
             yield node
         nursery.cancel_scope.cancel()
 
 
-async def test_node_with_full_disk_refuses_writes_until_there_is_room(autojump_clock: trio.testing.MockClock) -> None:
+async def test_node_with_full_disk_refuses_writes_until_there_is_space(autojump_clock: trio.testing.MockClock) -> None:
     disk = Disk(random.Random(1), DiskProfile())
     async with a_node(disk) as node:
         await node.config.publish("a", "1")
@@ -72,7 +72,7 @@ async def test_node_with_full_disk_refuses_writes_until_there_is_room(autojump_c
 
 
 class Simulated:
-    """A cluster of three whose disks can be filled."""
+    """A cluster of three nodes with disks that can be filled."""
 
     def __init__(self) -> None:
         self.timeline = Timeline(1)
@@ -95,7 +95,7 @@ class Simulated:
         command = encode(Operation("write", self.count, "x" * 500, self.count))
         replica(host).propose(command, outcomes.append, self.timeline.now)
         assert host.process is not None
-        host.process.settle()
+        host.process.process_events()
         self.until(lambda: bool(outcomes), seconds)
         return outcomes[0]
 
@@ -107,7 +107,7 @@ class Simulated:
 
 
 def replica(host: Host) -> Replica:
-    assert host.process is not None, "a full disk ends no process"
+    assert host.process is not None, "a full disk must not end a process"
     return host.process.replica
 
 
@@ -115,7 +115,7 @@ def is_error(outcome: object) -> bool:
     return isinstance(outcome, NacosCoreError)
 
 
-def test_leader_with_full_disk_hands_over() -> None:
+def test_leader_with_full_disk_transfers_its_leadership() -> None:
     world = Simulated()
     world.until(lambda: len(world.leaders) == 1)
     (old,) = world.leaders
@@ -125,7 +125,8 @@ def test_leader_with_full_disk_hands_over() -> None:
     assert not any(is_error(world.write(host)) for host in world.hosts if host is not old)
 
     def is_confirmed_or_refused(outcome: object) -> bool:
-        # It confirms what it can apply, and refuses once it would need a snapshot, for which it has no room.
+        # It confirms writes that it can apply. It refuses them once it needs a snapshot, which does not fit on its
+        # disk.
         return not is_error(outcome) or isinstance(outcome, DiskFull)
 
     world.until(lambda: is_confirmed_or_refused(world.write(old)))
@@ -134,7 +135,7 @@ def test_leader_with_full_disk_hands_over() -> None:
     world.until(lambda: len({host.process.log.synced_index for host in world.hosts if host.process}) == 1)
 
 
-def test_cluster_without_room_refuses_writes_until_there_is_some() -> None:
+def test_cluster_with_full_disks_refuses_writes() -> None:
     world = Simulated()
     world.until(lambda: len(world.leaders) == 1)
     (leader,) = world.leaders

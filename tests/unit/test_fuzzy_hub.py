@@ -1,4 +1,4 @@
-"""Watches of patterns as the core holds them: they belong to their connection and go with it."""
+"""Pattern watches in the core. They belong to a connection and end with it."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ PATTERN = "public>>*>>a*"
 
 
 class Watching:
-    """One client that has asked for one watch."""
+    """A client that watches one pattern."""
 
     def __init__(self, module: str, *, is_set_up: bool = True) -> None:
         self.module = module.lower()
@@ -40,7 +40,7 @@ class Watching:
 
 @pytest.mark.parametrize("module", ["Naming", "Config"])
 @pytest.mark.parametrize("how", ["closed here", "gone"])
-def test_a_watch_goes_with_its_connection(module: str, how: str) -> None:
+def test_watch_ends_with_its_connection(module: str, how: str) -> None:
     watching = Watching(module)
     assert watching.watchers == [watching.connection]
     assert watching.hub.connections.is_fuzzy_watching(watching.module, watching.connection, PATTERN)
@@ -54,17 +54,17 @@ def test_a_watch_goes_with_its_connection(module: str, how: str) -> None:
 
 
 @pytest.mark.parametrize("module", ["Naming", "Config"])
-def test_a_watch_is_handed_up_with_what_it_has_to_be_told(module: str) -> None:
+def test_watch_event_has_the_matching_keys(module: str) -> None:
     (event,) = Watching(module).events
     assert (event.module, event.pattern, event.is_initial, event.keys) == (module.lower(), PATTERN, True, [])
 
 
-def test_who_is_not_set_up_watches_nothing() -> None:
+def test_client_without_setup_cannot_watch() -> None:
     watching = Watching("Naming", is_set_up=False)
     assert (watching.watchers, watching.events) == ([], [])
 
 
-def test_there_are_two_modules() -> None:
+def test_unknown_module_is_refused() -> None:
     hub = Session(grpc=True).hub
     with pytest.raises(ValueError, match="naming or config wanted"):
         hub.connections.fuzzy_watchers("lock", *KEY)

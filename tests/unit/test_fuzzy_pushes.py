@@ -1,4 +1,4 @@
-"""What the watchers of a pattern are told: lists in batches, then what comes and goes, again until acknowledged."""
+"""Messages to clients that watch a pattern: lists in batches, then changes, repeated until acknowledged."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ import msgspec
 import pytest
 
 from nacos_core.drivers.fuzzy import FuzzyPushes
-from nacos_core.push.fuzzy import CONFIGS, SERVICES, Words
+from nacos_core.push.fuzzy import CONFIGS, SERVICES, WatchMessages
 from nacos_core.push.tracker import PushTracker
 
 PATTERN = "public>>G>>*"
@@ -21,7 +21,7 @@ def key(name: str) -> Key:
 
 
 class Hub:
-    """As much of the hub as these pushes use; everything is there unless it is said to be gone."""
+    """The part of the hub that these pushes use. All keys exist except those in ``gone``."""
 
     def __init__(self) -> None:
         self.sent: list[tuple[int, str, dict[str, Any]]] = []
@@ -58,21 +58,21 @@ def tracker() -> PushTracker[Any]:
 
 
 class World:
-    """One watcher, and the pushes to it at times that the test says."""
+    """One watching client, and its pushes at times that the test chooses."""
 
-    def __init__(self, words: Words = SERVICES) -> None:
+    def __init__(self, messages: WatchMessages = SERVICES) -> None:
         self.hub = Hub()
-        self.pushes = FuzzyPushes(self.hub, words, tracker(), tracker())  # type: ignore[arg-type]
+        self.pushes = FuzzyPushes(self.hub, messages, tracker(), tracker())  # type: ignore[arg-type]
 
     def watch(self, *names: str, is_initial: bool = True) -> None:
         event: Any = SimpleNamespace(
             connection=7, pattern=PATTERN, keys=[key(name) for name in names], is_initial=is_initial
         )
-        self.pushes.watched(event, 0.0)
+        self.pushes.start_list(event, 0.0)
 
     def acknowledge(self, number: int, succeeded: bool = True, now: float = 0.0) -> bool:
-        """``number``: which of all pushes, from 1."""
-        return self.pushes.acknowledged(7, 100 + number, succeeded, now)
+        """Acknowledge a push. ``number`` counts all pushes from 1."""
+        return self.pushes.record_response(7, 100 + number, succeeded, now)
 
     @property
     def bodies(self) -> list[dict[str, Any]]:
@@ -83,10 +83,10 @@ def names(body: dict[str, Any]) -> list[str]:
     return [each["serviceKey"].split("@@")[2] for each in body["contexts"]]
 
 
-def test_a_list_is_sent_batch_by_batch_and_then_said_to_be_all() -> None:
+def test_list_is_sent_in_batches_and_finished() -> None:
     world = World()
     world.watch(*(f"s{number:02}" for number in range(12)))
-    assert len(world.bodies) == 1, "one waits for the other"
+    assert len(world.bodies) == 1, "the second batch waits for the acknowledgement"
     assert world.acknowledge(1)
     assert world.acknowledge(2)
     assert world.acknowledge(3)
@@ -104,13 +104,13 @@ def test_a_list_is_sent_batch_by_batch_and_then_said_to_be_all() -> None:
     assert world.pushes.next_deadline() == float("inf")
 
 
-def test_an_empty_first_list_is_said_to_be_all_at_once() -> None:
+def test_empty_list_is_finished_at_once() -> None:
     world = World()
     world.watch()
     assert [body["syncType"] for body in world.bodies] == ["FINISH_FUZZY_WATCH_INIT_NOTIFY"]
 
 
-def test_who_has_had_its_list_is_told_the_difference_alone() -> None:
+def test_later_list_contains_only_differences() -> None:
     world = World()
     world.hub.gone = {key("b")}
     world.watch("a", "b", is_initial=False)
@@ -122,11 +122,11 @@ def test_who_has_had_its_list_is_told_the_difference_alone() -> None:
     ]
     world.acknowledge(1)
     world.watch(is_initial=False)
-    assert len(world.bodies) == 1, "no difference, nothing to say"
+    assert len(world.bodies) == 1, "without differences nothing is sent"
 
 
 @pytest.mark.parametrize("is_answered", [True, False])
-def test_a_batch_is_sent_again_until_it_is_acknowledged_and_tells_what_is_so_now(is_answered: bool) -> None:
+def test_batch_is_retried_with_the_current_state(is_answered: bool) -> None:
     world = World()
     world.watch("a")
     if is_answered:
@@ -142,16 +142,16 @@ def test_a_batch_is_sent_again_until_it_is_acknowledged_and_tells_what_is_so_now
     assert world.bodies[2]["syncType"] == "FINISH_FUZZY_WATCH_INIT_NOTIFY"
 
 
-def test_a_new_watch_takes_the_place_of_a_list_on_its_way() -> None:
+def test_new_watch_replaces_an_unfinished_list() -> None:
     world = World()
     world.watch("a")
     world.watch("b")
-    assert not world.acknowledge(1), "the old batch is of no interest any more"
+    assert not world.acknowledge(1), "the old batch is no longer tracked"
     assert world.acknowledge(2)
     assert [body["syncType"] for body in world.bodies[2:]] == ["FINISH_FUZZY_WATCH_INIT_NOTIFY"]
 
 
-def test_a_cancelled_watch_gets_no_more_of_its_list() -> None:
+def test_cancelled_watch_stops_its_list() -> None:
     world = World()
     world.watch(*(f"s{number:02}" for number in range(12)))
     world.hub.watchers[7].clear()
@@ -160,10 +160,10 @@ def test_a_cancelled_watch_gets_no_more_of_its_list() -> None:
     assert len(world.bodies) == 1
 
 
-def test_a_change_is_told_to_every_watcher_until_acknowledged() -> None:
+def test_change_is_sent_to_all_watchers_until_acknowledged() -> None:
     world = World()
     world.hub.watchers[8] = {PATTERN}
-    world.pushes.changed(key("a"), 0.0)
+    world.pushes.notify_watchers(key("a"), 0.0)
     assert [connection for connection, _, _ in world.hub.sent] == [7, 8]
     assert world.bodies[0] == {
         "syncType": "FUZZY_WATCH_RESOURCE_CHANGED",
@@ -175,12 +175,12 @@ def test_a_change_is_told_to_every_watcher_until_acknowledged() -> None:
     world.hub.gone = {key("a")}
     world.pushes.send_due(6.0)
     assert [connection for connection, _, _ in world.hub.sent] == [7, 8, 8]
-    assert world.bodies[2]["changedType"] == "DELETE_SERVICE", "as it is now"
+    assert world.bodies[2]["changedType"] == "DELETE_SERVICE", "retries send the current state"
 
 
-def test_who_watches_no_more_is_not_told_again() -> None:
+def test_client_that_stopped_watching_gets_no_retry() -> None:
     world = World()
-    world.pushes.changed(key("a"), 0.0)
+    world.pushes.notify_watchers(key("a"), 0.0)
     world.hub.watchers.clear()
     for now in (5.0, 6.0, 100.0):
         world.pushes.send_due(now)
@@ -188,30 +188,30 @@ def test_who_watches_no_more_is_not_told_again() -> None:
     assert world.pushes.next_deadline() == float("inf")
 
 
-def test_who_never_acknowledges_is_given_up() -> None:
+def test_client_without_acknowledgements_is_disconnected() -> None:
     world = World()
-    world.pushes.changed(key("a"), 0.0)
+    world.pushes.notify_watchers(key("a"), 0.0)
     for now in range(100):
         world.pushes.send_due(float(now))
     assert (len(world.bodies), world.hub.closed) == (3, [7])
 
 
 @pytest.mark.parametrize("without_stream", [False, True])
-def test_a_connection_that_has_gone_is_forgotten(without_stream: bool) -> None:
+def test_closed_connection_is_removed(without_stream: bool) -> None:
     world = World()
     if without_stream:
         world.hub.without_stream = {7}
     world.watch("a")
-    world.pushes.changed(key("b"), 0.0)
+    world.pushes.notify_watchers(key("b"), 0.0)
     if not without_stream:
-        world.pushes.gone(7)
+        world.pushes.drop_connection(7)
     world.pushes.send_due(100.0)
     assert len(world.bodies) == (0 if without_stream else 2)
     assert world.pushes.next_deadline() == float("inf")
     assert world.pushes._syncs == {}
 
 
-def test_configurations_are_told_in_their_own_words_twenty_at_once() -> None:
+def test_config_lists_have_their_own_format_and_batch_size() -> None:
     world = World(CONFIGS)
     world.hub.gone = {key("a+b%")}
     world.watch("a+b%", *(f"c{number:02}" for number in range(20)))
@@ -220,8 +220,8 @@ def test_configurations_are_told_in_their_own_words_twenty_at_once() -> None:
         {"groupKey": "a%2Bb%25+G+public", "changedType": "DELETE_CONFIG"},
         {"groupKey": "c00+G+public", "changedType": "ADD_CONFIG"},
     ]
-    world.pushes.changed(key("a+b%"), 0.0)
-    world.pushes.changed(key("c00"), 0.0)
+    world.pushes.notify_watchers(key("a+b%"), 0.0)
+    world.pushes.notify_watchers(key("c00"), 0.0)
     assert world.bodies[1:] == [
         {"groupKey": "a%2Bb%25+G+public", "changeType": "DELETE_CONFIG"},
         {"groupKey": "c00+G+public", "changeType": "CONFIG_CHANGED"},

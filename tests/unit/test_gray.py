@@ -1,4 +1,4 @@
-"""What makes a publication that of a gray release, and what its commands do to the stores."""
+"""Gray releases: parameters of a publication, and effects of the commands."""
 
 from __future__ import annotations
 
@@ -7,20 +7,21 @@ from typing import Any
 import msgspec
 import pytest
 
-from nacos_core import _core, commands, limits
-from nacos_core.commands import PromoteGray, PublishConfig, PublishGray, RemoveGray, RollbackConfig
+from nacos_core import _core, limits
 from nacos_core.config.gray import (
     GrayNameRefused,
     GrayRefused,
     Terms,
-    name_asked,
-    publication,
+    build_publish_gray,
+    parse_name,
+    parse_terms,
     rule_text,
     tag_name,
-    terms_asked,
 )
 from nacos_core.errors import CasMismatch, CommandRefused, GrayAbsent, TooManyGrays
-from nacos_core.state_machine import Outcome, StateMachine, read_outcome
+from nacos_core.replication import commands
+from nacos_core.replication.commands import PromoteGray, PublishConfig, PublishGray, RemoveGray, RollbackConfig
+from nacos_core.replication.state_machine import Outcome, StateMachine, read_outcome
 
 KEY = ("public", "G", "a.yaml")
 BETA = ("beta", 2147483647, "beta", "10.0.0.1")
@@ -28,7 +29,7 @@ MD5_OF_2 = "c81e728d9d4c2f636f067f89cc14862c"
 
 
 def terms(beta_ips: str | None = None, tag: str | None = None, **own: str) -> Terms | None:
-    return terms_asked(beta_ips, tag, own.get)
+    return parse_terms(beta_ips, tag, own.get)
 
 
 @pytest.mark.parametrize(
@@ -45,7 +46,7 @@ def terms(beta_ips: str | None = None, tag: str | None = None, **own: str) -> Te
         ),
     ],
 )
-def test_the_terms_follow_from_what_is_asked_for(asked: dict[str, Any], expected: Terms | None) -> None:
+def test_terms_of_a_release_are_parsed(asked: dict[str, Any], expected: Terms | None) -> None:
     assert terms(**asked) == expected
 
 
@@ -53,7 +54,7 @@ def test_the_terms_follow_from_what_is_asked_for(asked: dict[str, Any], expected
     ("asked", "error", "words"),
     [
         ({"beta_ips": "here"}, GrayRefused, "'here' in the addresses"),
-        ({"tag": "a b"}, GrayRefused, "'a b' is not made of"),
+        ({"tag": "a b"}, GrayRefused, "'a b' must have"),
         ({"grayLabels": "env ="}, GrayRefused, "a value is expected"),
         ({"grayPercent": "101"}, GrayRefused, "0 to 100"),
         ({"grayPercent": "1", "grayLabels": "a"}, GrayRefused, "one rule"),
@@ -67,28 +68,26 @@ def test_the_terms_follow_from_what_is_asked_for(asked: dict[str, Any], expected
         ({"grayPercent": "1", "grayName": "a" * 129}, GrayNameRefused, str(limits.GRAY_NAME_CHARACTERS_MAX)),
     ],
 )
-def test_what_makes_no_sense_is_refused_with_what_is_wrong(
-    asked: dict[str, Any], error: type[Exception], words: str
-) -> None:
+def test_invalid_terms_are_refused_with_the_reason(asked: dict[str, Any], error: type[Exception], words: str) -> None:
     with pytest.raises(error) as refused:
         terms(**asked)
     assert words in str(refused.value)
 
 
-def test_a_name_is_needed_where_a_release_is_meant() -> None:
-    assert name_asked({"grayName": tag_name("t")}.get) == "tag_t"
+def test_missing_or_invalid_release_name_is_refused() -> None:
+    assert parse_name({"grayName": tag_name("t")}.get) == "tag_t"
     for wrong in ({}, {"grayName": ""}, {"grayName": "a/b"}):
         with pytest.raises(GrayNameRefused):
-            name_asked(wrong.get)
+            parse_name(wrong.get)
 
 
-def test_a_release_is_not_create_only() -> None:
+def test_release_cannot_be_create_only() -> None:
     command = PublishConfig(*KEY, b"1", "text", create_only=True)
     with pytest.raises(GrayRefused, match="createOnly"):
-        publication(command, Terms(*BETA))
+        build_publish_gray(command, Terms(*BETA))
 
 
-def test_the_rule_is_shown_as_the_existing_server_does() -> None:
+def test_rule_is_shown_like_in_nacos() -> None:
     expected = {"type": "beta", "version": "1.0.0", "expr": "10.0.0.1", "priority": 2147483647}
     assert msgspec.json.decode(rule_text(BETA)) == expected
 
@@ -120,7 +119,7 @@ def content_for(hub: _core.Hub, ip: str) -> bytes | None:
     return None if found is None else found[0].content
 
 
-def test_a_release_is_published_promoted_and_removed_by_commands(machine: StateMachine, hub: _core.Hub) -> None:
+def test_release_is_published_promoted_and_removed(machine: StateMachine, hub: _core.Hub) -> None:
     apply(machine, PublishConfig(*KEY, b"1", "yaml", description="d"))
     machine.take_changed_configs()
     assert apply(machine, release("2", source_user="ann"), 1001) == MD5_OF_2
@@ -141,12 +140,12 @@ def test_a_release_is_published_promoted_and_removed_by_commands(machine: StateM
     assert machine.take_changed_grays() == [KEY]
     apply(machine, release("3"))
     apply(machine, PublishConfig(*KEY, b"4", "yaml"))
-    assert (machine.take_changed_grays(), machine.take_changed_configs()) == ([], [KEY]), "told once"
+    assert (machine.take_changed_grays(), machine.take_changed_configs()) == ([], [KEY]), "one notification for both"
     apply(machine, RemoveGray(*KEY, "beta"))
     assert content_for(hub, "10.0.0.1") == b"4"
 
 
-def test_what_is_refused_changes_nothing(machine: StateMachine, hub: _core.Hub) -> None:
+def test_refused_commands_change_nothing(machine: StateMachine, hub: _core.Hub) -> None:
     apply(machine, release("2"))
     machine.take_changed_configs()
     assert isinstance(apply(machine, release("3", cas_md5="0" * 32)), CasMismatch)
@@ -164,7 +163,7 @@ def test_what_is_refused_changes_nothing(machine: StateMachine, hub: _core.Hub) 
     assert content_for(hub, "10.0.0.1") == b"2"
 
 
-def test_history_tells_of_a_release_and_does_not_take_it_back(machine: StateMachine, hub: _core.Hub) -> None:
+def test_history_shows_a_release_but_cannot_roll_it_back(machine: StateMachine, hub: _core.Hub) -> None:
     apply(machine, release("2"))
     _, (event,) = hub.configs.history(*KEY, 0, 10)
     assert (event.operation, event.gray) == ("I", BETA)
@@ -173,7 +172,7 @@ def test_history_tells_of_a_release_and_does_not_take_it_back(machine: StateMach
     assert "gray release" in str(refused)
 
 
-def test_a_snapshot_holds_releases_and_tells_of_those_that_changed(machine: StateMachine, hub: _core.Hub) -> None:
+def test_snapshot_contains_releases(machine: StateMachine, hub: _core.Hub) -> None:
     apply(machine, release("2"))
     other = _core.Hub(digest_key=bytes(16), abilities={}, require_tokens=False)
     restored = StateMachine(other, lambda: 1000)

@@ -1,4 +1,4 @@
-"""Clients over real sockets that go away while their request is being answered."""
+"""Clients that disconnect during a request, over real sockets."""
 
 from __future__ import annotations
 
@@ -13,8 +13,8 @@ import trio
 import nacos_core
 from nacos_core import limits
 from nacos_core.node import run_node
+from nacos_core.runtime import Runtime
 from nacos_core.settings import Settings
-from nacos_core.surroundings import Surroundings
 from support.patience import PATIENCE_S
 
 if TYPE_CHECKING:
@@ -38,12 +38,12 @@ async def close(stream: trio.SocketStream) -> None:
 
 
 async def reset(stream: trio.SocketStream) -> None:
-    """As when a client dies that has not read everything."""
+    """Close with a reset, like the system does after a client process with unread data ends."""
     stream.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
     await stream.aclose()
 
 
-async def say_the_end(stream: trio.SocketStream) -> None:
+async def half_close(stream: trio.SocketStream) -> None:
     await stream.send_eof()
 
 
@@ -58,52 +58,52 @@ async def connected() -> AsyncIterator[tuple[nacos_core.Node, trio.SocketStream]
 
 async def until(holds: Callable[[], bool]) -> None:
     with trio.fail_after(PATIENCE_S):
-        while not holds():  # noqa: ASYNC110 - nobody is told by event
+        while not holds():  # noqa: ASYNC110 - there is no event for it
             await trio.sleep(0.01)
 
 
-async def let_go(node: nacos_core.Node) -> None:
-    """Returns once the node has neither the connection nor the long poll any more."""
+async def wait_until_released(node: nacos_core.Node) -> None:
+    """Wait until the node has released the connection and the long poll."""
     reactor, long_polls = node._reactor, node._pushes._long_polls
     assert reactor is not None
     await until(lambda: not reactor.connection_count and not long_polls)
 
 
-@pytest.mark.parametrize("leave", [close, reset, say_the_end])
+@pytest.mark.parametrize("leave", [close, reset, half_close])
 @pytest.mark.parametrize("behind", [b"", GET], ids=["alone", "with a request behind"])
-async def test_a_long_poll_goes_with_its_client(
+async def test_long_poll_ends_when_its_client_disconnects(
     leave: Callable[[trio.SocketStream], Awaitable[None]], behind: bytes
 ) -> None:
-    """And not when its time is up: the old sockets of a fleet that restarts would stay for half a minute."""
+    """Without this, the old sockets of many restarting clients would stay open for half a minute."""
     async with connected() as (node, stream):
         await stream.send_all(LISTEN + behind)
         await until(lambda: len(node._pushes._long_polls) == 1)
         await trio.sleep(0.05)
         await leave(stream)
-        await let_go(node)
+        await wait_until_released(node)
 
 
 @pytest.mark.parametrize("before", [b"", PUBLISH], ids=["alone", "behind a write"])
-async def test_a_long_poll_that_arrives_with_its_client_s_end(before: bytes) -> None:
+async def test_long_poll_of_a_half_closed_connection_ends(before: bytes) -> None:
     async with connected() as (node, stream):
         await stream.send_all(before + LISTEN)
         await stream.send_eof()
         answers = b"".join([part async for part in stream])
         assert answers.count(b"HTTP/1.1 200") == bool(before), answers
-        await let_go(node)
+        await wait_until_released(node)
 
 
-async def test_a_write_is_answered_to_who_has_said_the_end() -> None:
+async def test_half_closed_connection_gets_its_responses() -> None:
     async with connected() as (node, stream):
         await stream.send_all(PUBLISH + GET)
         await stream.send_eof()
         answers = b"".join([part async for part in stream])
         assert answers.count(b"HTTP/1.1 200") == 2, answers
         assert answers.endswith(b"\r\n\r\n1")
-        await let_go(node)
+        await wait_until_released(node)
 
 
-async def test_what_was_sent_behind_a_write_is_read_though_the_system_says_nothing_more() -> None:
+async def test_request_after_a_write_is_read_without_a_new_event() -> None:
     async with connected() as (node, _):
         assert node.http_port is not None
         for _ in range(50):
@@ -115,11 +115,11 @@ async def test_what_was_sent_behind_a_write_is_read_though_the_system_says_nothi
             assert answers.count(b"HTTP/1.1 200") == 2, answers
 
 
-async def test_who_does_not_read_is_let_go_and_who_reads_slowly_is_not(monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_client_that_does_not_read_is_disconnected(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(limits, "EXPIRY_INTERVAL_SECONDS", 0.1)
-    hurried = Surroundings(steady_seconds=lambda: 30 * trio.current_time())
+    hurried = Runtime(steady_seconds=lambda: 30 * trio.current_time())
     with trio.fail_after(4 * PATIENCE_S):
-        async with run_node(Settings(port=0, data=None), surroundings=hurried) as node:
+        async with run_node(Settings(port=0, data=None), runtime=hurried) as node:
             assert node.http_port is not None
             assert node._reactor is not None
             await node.config.publish("b", "x" * limits.CONTENT_CHARACTERS_MAX, group="G")

@@ -1,4 +1,4 @@
-"""The checks of one node, in simulated time and over connections in memory."""
+"""Health checks of one node, in simulated time and over memory streams."""
 
 from __future__ import annotations
 
@@ -12,31 +12,32 @@ import pytest
 import trio
 import trio.testing
 
-from nacos_core import _core, commands, limits
+from nacos_core import _core, limits
 from nacos_core.drivers import health
 from nacos_core.drivers.health import HealthChecks
 from nacos_core.errors import NotReady
 from nacos_core.naming.health import Verdict
 from nacos_core.naming.health_targets import NotAllowed, parse_networks
 from nacos_core.naming.switches import Switches
-from nacos_core.state_machine import StateMachine, read_outcome
-from nacos_core.supervision import Supervisor
+from nacos_core.replication import commands
+from nacos_core.replication.state_machine import StateMachine, read_outcome
+from nacos_core.system.supervision import Supervisor
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Callable
 
-    from nacos_core.commands import Command
     from nacos_core.naming.health_targets import Address
+    from nacos_core.replication.commands import Command
 
 SERVICE = ("public", "DEFAULT_GROUP", "orders")
 
 
 class Hosts:
-    """What is behind each port."""
+    """Simulated hosts by port."""
 
     def __init__(self) -> None:
         self.answers: dict[int, bytes | type[OSError] | None] = {}
-        """What is answered over HTTP, why there is no connection, or None for silence."""
+        """HTTP response, connection error, or None for no response."""
         self.dialled: list[tuple[str, int]] = []
         self.requests: list[bytes] = []
         self.open_count = 0
@@ -63,7 +64,7 @@ class Hosts:
 
 
 class World:
-    """A hub with persistent instances, its log, and the checks."""
+    """A hub with persistent instances, its log, and the health checks."""
 
     def __init__(self, networks: str = "10.0.0.0/8") -> None:
         self.hub = _core.Hub(digest_key=bytes(16), abilities={}, require_tokens=False)
@@ -71,16 +72,16 @@ class World:
         self.hosts = Hosts()
         self.has_leader = True
         self.proposals = 0
-        self.settled = 0
+        self.processed = 0
         self.checks = HealthChecks(
             hub=self.hub,
             networks=parse_networks(networks),
             dial=self.hosts.dial,
-            aside=trio.to_thread.run_sync,
-            chance=random.Random(1),
+            run_in_thread=trio.to_thread.run_sync,
+            rng=random.Random(1),
             switches=lambda: self.machine.switches,
             propose=self.propose,
-            settle=self.settle,
+            process_events=self.process_events,
             supervisor=Supervisor(is_strict=True),
         )
 
@@ -92,8 +93,8 @@ class World:
         (raw,) = self.machine.apply([(1, 1, msgspec.Raw(commands.encode(command)))])
         complete(read_outcome(raw))
 
-    def settle(self) -> None:
-        self.settled += 1
+    def process_events(self) -> None:
+        self.processed += 1
 
     def register(self, port: int, ip: str = "10.0.0.1", *, healthy: bool = True) -> None:
         instance = msgspec.json.encode({"ip": ip, "port": port, "healthy": healthy})
@@ -124,7 +125,7 @@ def run(test: Callable[[], Any]) -> None:
     trio.run(test, clock=trio.testing.MockClock(autojump_threshold=0))
 
 
-def test_an_instance_goes_down_and_comes_back() -> None:
+def test_instance_goes_down_and_recovers() -> None:
     async def main() -> None:
         world = World()
         world.register(1)
@@ -136,12 +137,12 @@ def test_an_instance_goes_down_and_comes_back() -> None:
             world.hosts.answers[1] = b""
             await trio.sleep(20)
             assert world.health() == {1: True, 2: True}
-            assert (world.proposals, world.settled) == (2, 2)
+            assert (world.proposals, world.processed) == (2, 2)
 
     run(main)
 
 
-def test_a_refused_connection_takes_one_check() -> None:
+def test_refused_connection_needs_one_check() -> None:
     async def main() -> None:
         world = World()
         world.register(1)
@@ -156,7 +157,7 @@ def test_a_refused_connection_takes_one_check() -> None:
     run(main)
 
 
-def test_shortage_of_this_host_is_held_against_no_instance() -> None:
+def test_local_resource_shortage_does_not_change_health() -> None:
     class Shortage(OSError):
         def __init__(self) -> None:
             super().__init__(errno.EMFILE, "Too many open files")
@@ -173,7 +174,7 @@ def test_shortage_of_this_host_is_held_against_no_instance() -> None:
     run(main)
 
 
-def test_silence_takes_three_checks() -> None:
+def test_timeout_needs_three_checks() -> None:
     async def main() -> None:
         world = World()
         world.register(1)
@@ -199,7 +200,7 @@ def test_silence_takes_three_checks() -> None:
         (b"x" * 10_000, False, 8),
     ],
 )
-def test_an_answer_over_http_decides(answer: bytes, healthy: bool, within: float) -> None:
+def test_http_response_determines_the_health(answer: bytes, healthy: bool, within: float) -> None:
     async def main() -> None:
         world = World()
         world.register(1)
@@ -208,7 +209,7 @@ def test_an_answer_over_http_decides(answer: bytes, healthy: bool, within: float
         async with world.running():
             await trio.sleep(within)
             assert world.health() == {1: healthy}
-            assert set(world.hosts.dialled) == {("10.0.0.1", 8)}, "no redirection is followed"
+            assert set(world.hosts.dialled) == {("10.0.0.1", 8)}, "redirects are not followed"
             request = await world.hosts.theirs.receive_some()
             assert request is not None
             assert request.startswith(b"GET /ping HTTP/1.1\r\nHost: 10.0.0.1:8\r\n")
@@ -224,12 +225,12 @@ def test_addresses_outside_the_networks_are_never_connected_to() -> None:
         async with world.running():
             await trio.sleep(60)
             assert {ip for ip, _ in world.hosts.dialled} == {"10.0.0.1"}
-            assert all(world.health().values()), "nothing is said of what is not checked"
+            assert all(world.health().values()), "unchecked instances keep their health"
 
     run(main)
 
 
-def test_a_cluster_that_says_none_is_not_checked() -> None:
+def test_cluster_without_health_checks_is_skipped() -> None:
     async def main() -> None:
         world = World()
         world.register(1)
@@ -241,7 +242,7 @@ def test_a_cluster_that_says_none_is_not_checked() -> None:
     run(main)
 
 
-def test_only_the_node_that_is_responsible_checks() -> None:
+def test_only_the_responsible_node_checks() -> None:
     async def main() -> None:
         worlds = [World(), World()]
         for world, own_id in zip(worlds, ("x", "y"), strict=True):
@@ -255,12 +256,12 @@ def test_only_the_node_that_is_responsible_checks() -> None:
             assert not one & other
             worlds[0].hub.distro.set_members([], own_id="x")
             await trio.sleep(30)
-            assert {port for _, port in worlds[0].hosts.dialled} == set(range(1, 21)), "the other one has gone"
+            assert {port for _, port in worlds[0].hosts.dialled} == set(range(1, 21)), "the other node has left"
 
     run(main)
 
 
-def test_without_a_leader_it_is_tried_again_with_each_result(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_change_is_proposed_again_until_there_is_a_leader(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(limits, "HEALTH_LOOK_SECONDS", 1000.0)
 
     async def main() -> None:
@@ -279,7 +280,7 @@ def test_without_a_leader_it_is_tried_again_with_each_result(monkeypatch: pytest
     run(main)
 
 
-def test_no_more_checks_go_on_at_once_than_allowed(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_number_of_parallel_checks_is_limited(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(limits, "HEALTH_CHECKS_COUNT_MAX", 5)
 
     async def main() -> None:
@@ -295,8 +296,8 @@ def test_no_more_checks_go_on_at_once_than_allowed(monkeypatch: pytest.MonkeyPat
     run(main)
 
 
-def test_few_databases_are_asked_at_once(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Each takes a thread for as long as its server likes."""
+def test_number_of_parallel_mysql_checks_is_limited(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Each check occupies a thread as long as its server delays the response."""
     asked = {"now": 0, "most": 0, "all": 0}
 
     async def ask(*_arguments: object) -> Verdict:
@@ -307,7 +308,7 @@ def test_few_databases_are_asked_at_once(monkeypatch: pytest.MonkeyPatch) -> Non
         asked["now"] -= 1
         return Verdict.PASSED
 
-    monkeypatch.setattr(health, "ask_mysql", ask)
+    monkeypatch.setattr(health, "check_mysql", ask)
     monkeypatch.setattr(health, "is_available", lambda: True)
     monkeypatch.setattr(limits, "HEALTH_MYSQL_COUNT_MAX", 2)
 
@@ -327,7 +328,7 @@ def test_few_databases_are_asked_at_once(monkeypatch: pytest.MonkeyPatch) -> Non
 @pytest.mark.parametrize(
     "switches", [Switches(health_check_enabled=False), Switches(auto_change_health_check_enabled=False)]
 )
-def test_operators_switch_it_off(switches: Switches) -> None:
+def test_checks_can_be_switched_off(switches: Switches) -> None:
     async def main() -> None:
         world = World()
         world.register(1)
@@ -341,11 +342,11 @@ def test_operators_switch_it_off(switches: Switches) -> None:
     run(main)
 
 
-def test_a_database_is_not_checked_without_the_library_for_it(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_mysql_check_needs_its_library(monkeypatch: pytest.MonkeyPatch) -> None:
     async def ask(*_arguments: object) -> Verdict:
-        return Verdict.FAILED_SURELY
+        return Verdict.FAILED_DEFINITELY
 
-    monkeypatch.setattr(health, "ask_mysql", ask)
+    monkeypatch.setattr(health, "check_mysql", ask)
 
     async def main() -> None:
         for is_there in (False, True):
@@ -364,7 +365,7 @@ def test_database_that_cannot_be_asked_keeps_its_health(monkeypatch: pytest.Monk
     async def ask(*_arguments: object) -> NotAllowed:
         return NotAllowed("a library is missing")
 
-    monkeypatch.setattr(health, "ask_mysql", ask)
+    monkeypatch.setattr(health, "check_mysql", ask)
     monkeypatch.setattr(health, "is_available", lambda: True)
 
     async def main() -> None:
@@ -379,7 +380,7 @@ def test_database_that_cannot_be_asked_keeps_its_health(monkeypatch: pytest.Monk
     run(main)
 
 
-def test_what_was_removed_is_checked_no_more() -> None:
+def test_removed_instance_is_not_checked_any_more() -> None:
     async def main() -> None:
         world = World()
         world.register(1)

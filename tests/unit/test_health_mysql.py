@@ -1,4 +1,4 @@
-"""Strange answers of a MySQL server are failed checks."""
+"""Invalid responses of a MySQL server are failed checks."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from nacos_core.drivers.health_mysql import ask_mysql
+from nacos_core.drivers.health_mysql import check_mysql
 from nacos_core.naming.changes import HealthChecker
 from nacos_core.naming.health import Verdict
 
@@ -23,7 +23,7 @@ async def inline(call: Callable[..., Verdict], *arguments: object, abandon_on_ca
 
 
 @pytest.mark.parametrize("greeting", [b"", b"\0\0\0\0", b"\1\0\0\0\x0a", b"\5\0\0\0\x0a8.0\0", b"HTTP/1.1 400\r\n\r\n"])
-async def test_strange_greeting_is_a_failed_check(greeting: bytes, caplog: pytest.LogCaptureFixture) -> None:
+async def test_invalid_greeting_is_a_failed_check(greeting: bytes, caplog: pytest.LogCaptureFixture) -> None:
     caplog.set_level("INFO")
     with socket.create_server(("127.0.0.1", 0)) as server:
 
@@ -35,7 +35,7 @@ async def test_strange_greeting_is_a_failed_check(greeting: bytes, caplog: pytes
         thread = threading.Thread(target=answer, daemon=True)
         thread.start()
         port = server.getsockname()[1]
-        verdict = await ask_mysql(inline, HealthChecker("MYSQL", user="u", pwd="p"), "127.0.0.1", port)  # type: ignore[arg-type]
+        verdict = await check_mysql(inline, HealthChecker("MYSQL", user="u", pwd="p"), "127.0.0.1", port)  # type: ignore[arg-type]
         thread.join(10)
     assert verdict is Verdict.FAILED
-    assert f"the check of MySQL at 127.0.0.1 port {port} failed: " in caplog.text
+    assert "MySQL health check failed: " in caplog.text

@@ -1,29 +1,30 @@
-"""What happened to configurations, as every node has it from the log: told, kept, trimmed, and in snapshots."""
+"""History of configurations: events, trimming, and snapshots. It is part of the replicated state."""
 
 from __future__ import annotations
 
 from types import SimpleNamespace
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 import msgspec
 import pytest
 import trio
 
-from nacos_core import _core, commands, limits
-from nacos_core.clock import system_wall_clock
-from nacos_core.commands import PublishConfig, RemoveConfig, TrimHistory
+from nacos_core import _core, limits
 from nacos_core.config.history import Retention
 from nacos_core.drivers.history import run_retention
 from nacos_core.errors import NotReady
 from nacos_core.node import run_node
-from nacos_core.server.history_http import V3, list_events
+from nacos_core.replication import commands
+from nacos_core.replication.commands import PublishConfig, RemoveConfig, TrimHistory
+from nacos_core.replication.state_machine import Outcome, StateMachine, read_outcome
+from nacos_core.runtime import Runtime
+from nacos_core.server.routes import OPERATIONS
 from nacos_core.settings import Settings, load
-from nacos_core.state_machine import Outcome, StateMachine, read_outcome
-from nacos_core.surroundings import Surroundings
+from nacos_core.system.clock import system_wall_clock
 from support.patience import PATIENCE_S
 
 if TYPE_CHECKING:
-    from nacos_core.commands import Command
+    from nacos_core.replication.commands import Command
 
 KEY = ("public", "DEFAULT_GROUP", "a.yaml")
 OTHER = ("public", "DEFAULT_GROUP", "b.yaml")
@@ -31,7 +32,7 @@ DAY_MS = 24 * 60 * 60 * 1000
 
 
 class World:
-    """A state machine that is told one command after the other."""
+    """A state machine that applies commands one by one."""
 
     def __init__(self) -> None:
         self.hub = _core.Hub(digest_key=bytes(16), abilities={}, require_tokens=False)
@@ -46,7 +47,7 @@ class World:
     def publish(self, content: str, key: tuple[str, str, str] = KEY, **more: str) -> None:
         assert isinstance(self.apply(PublishConfig(*key, content.encode(), "yaml", **more)), str)
 
-    def told(self, key: tuple[str, str, str] = KEY) -> list[tuple[int, str, bytes]]:
+    def events(self, key: tuple[str, str, str] = KEY) -> list[tuple[int, str, bytes]]:
         _, events = self.hub.configs.history(*key, 0, 1000)
         return [(event.id, event.operation, event.config.content) for event in events]
 
@@ -59,14 +60,14 @@ def world() -> World:
     return World()
 
 
-def test_each_change_is_told_with_who_did_it(world: World) -> None:
+def test_event_has_the_user_and_address_of_the_change(world: World) -> None:
     world.publish("1", source_user="ann", source_ip="10.0.0.1", application="shop", encrypted_data_key="k")
     world.publish("2", source_user="bob", source_ip="10.0.0.2")
     world.apply(RemoveConfig(*KEY, "cid", "10.0.0.3"))
     count, (removed, updated, inserted) = world.hub.configs.history(*KEY, 0, 10)
     assert count == 3
-    who = [(event.operation, event.source_user, event.source_ip) for event in (inserted, updated, removed)]
-    assert who == [("I", "ann", "10.0.0.1"), ("U", "bob", "10.0.0.2"), ("D", "cid", "10.0.0.3")]
+    sources = [(event.operation, event.source_user, event.source_ip) for event in (inserted, updated, removed)]
+    assert sources == [("I", "ann", "10.0.0.1"), ("U", "bob", "10.0.0.2"), ("D", "cid", "10.0.0.3")]
     assert [event.stamped_ms for event in (inserted, updated, removed)] == [1, 2, 3]
     assert [event.config.content for event in (inserted, updated, removed)] == [b"1", b"1", b"2"]
     shown = updated.config
@@ -77,19 +78,19 @@ def test_each_change_is_told_with_who_did_it(world: World) -> None:
     assert (updated.namespace, updated.group, updated.data_id) == KEY
 
 
-def test_what_changed_nothing_is_not_told(world: World) -> None:
+def test_ineffective_commands_add_no_event(world: World) -> None:
     world.publish("1")
-    world.publish("1", source_user="somebody else")
+    world.publish("1", source_user="bob")
     world.apply(PublishConfig(*KEY, b"2", "yaml", cas_md5="0" * 32))
     world.apply(PublishConfig(*KEY, b"2", "yaml", create_only=True))
     world.apply(RemoveConfig(*OTHER))
-    assert world.told() == [(1, "I", b"1")]
+    assert world.events() == [(1, "I", b"1")]
     assert world.hub.configs.history_size()[0] == 1
     world.publish("1", description="another attribute")
-    assert [operation for _, operation, _ in world.told()] == ["U", "I"]
+    assert [operation for _, operation, _ in world.events()] == ["U", "I"]
 
 
-def test_a_page_is_some_of_all(world: World) -> None:
+def test_history_is_paged(world: World) -> None:
     for number in range(5):
         world.publish(str(number))
     pages = [world.hub.configs.history(*KEY, skip, 2) for skip in (0, 2, 4, 6)]
@@ -97,35 +98,35 @@ def test_a_page_is_some_of_all(world: World) -> None:
     assert [[event.id for event in events] for _, events in pages] == [[5, 4], [3, 2], [1], []]
 
 
-def test_the_last_events_of_what_exists_stay_however_old_they_are(world: World) -> None:
+def test_last_events_of_existing_configurations_are_kept(world: World) -> None:
     for number in range(15):
         world.publish(str(number))
     world.publish("x", OTHER)
     world.apply(RemoveConfig(*OTHER))
-    assert len(world.told(OTHER)) == 2, "a removed configuration keeps its history"
+    assert len(world.events(OTHER)) == 2, "a removed configuration keeps its history"
     assert world.apply(TrimHistory(10, limits.HISTORY_KEEP_COUNT, 0, 1000)) == ""
-    assert [id for id, _, _ in world.told()][-1] == 6, "those before 6 were older than the tenth and than the limit"
+    assert [id for id, _, _ in world.events()][-1] == 6, "events before 6 are too old and not among the last ten"
     world.apply(TrimHistory(DAY_MS, limits.HISTORY_KEEP_COUNT, 0, 1000))
-    assert [id for id, _, _ in world.told()] == list(range(15, 5, -1))
-    assert world.told(OTHER) == [], "until it is old enough"
+    assert [id for id, _, _ in world.events()] == list(range(15, 5, -1))
+    assert world.events(OTHER) == [], "removed configurations keep no old events"
 
 
-def test_trimming_goes_by_the_time_of_the_log_and_in_portions(world: World) -> None:
+def test_trimming_uses_log_time_and_runs_in_portions(world: World) -> None:
     for number in range(10):
         world.publish(str(number))
     assert world.apply(TrimHistory(5, 0, 0, 3)) == "3"
     assert world.apply(TrimHistory(5, 0, 3, 3)) == ""
-    assert [id for id, _, _ in world.told()] == [10, 9, 8, 7, 6, 5], "what is as old as the limit stays"
+    assert [id for id, _, _ in world.events()] == [10, 9, 8, 7, 6, 5], "an event exactly as old as the limit stays"
 
 
-def test_a_trim_that_makes_no_sense_is_refused_and_stops_nothing(world: World) -> None:
+def test_invalid_trim_changes_nothing(world: World) -> None:
     world.publish("1")
     world.apply(TrimHistory(-1, -1, -1, -1))
     world.publish("2")
-    assert len(world.told()) == 2
+    assert len(world.events()) == 2
 
 
-def test_a_snapshot_brings_history_back(world: World) -> None:
+def test_snapshot_restores_history(world: World) -> None:
     world.publish("1", description="d")
     world.publish("2")
     world.publish("x", OTHER)
@@ -135,16 +136,16 @@ def test_a_snapshot_brings_history_back(world: World) -> None:
     restored.publish("stale", ("public", "g", "stale"))
     restored.machine.restore(frozen.encode())
     for key in (KEY, OTHER, ("public", "g", "stale")):
-        assert restored.told(key) == world.told(key)
+        assert restored.events(key) == world.events(key)
     _, (removed, _) = restored.hub.configs.history(*OTHER, 0, 10)
     assert (removed.source_user, removed.source_ip, removed.stamped_ms) == ("ann", "10.0.0.1", 4)
     assert restored.machine.freeze().encode() == frozen.encode()
     restored.publish("3")
-    assert restored.told()[0][0] == 5, "ids go on"
+    assert restored.events()[0][0] == 5, "ids continue"
 
 
-def test_nodes_that_are_told_the_same_hold_the_same_bytes() -> None:
-    """Whoever was restored, and whatever is asked of it meanwhile."""
+def test_equal_commands_result_in_equal_snapshots() -> None:
+    """Restoring a snapshot and reading the history must not make a difference."""
     one, other = World(), World()
     for number in range(60):
         for world in (one, other):
@@ -162,10 +163,10 @@ def test_nodes_that_are_told_the_same_hold_the_same_bytes() -> None:
             restored.machine.restore(data)
             restored.now_ms = other.now_ms
             other = restored
-            other.told()
+            other.events()
 
 
-def test_a_page_has_a_limit(world: World, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_page_size_is_limited(world: World, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(limits, "HISTORY_PAGE_SIZE_MAX", 2)
     for number in range(5):
         world.publish(str(number))
@@ -173,14 +174,15 @@ def test_a_page_has_a_limit(world: World, monkeypatch: pytest.MonkeyPatch) -> No
     connections = SimpleNamespace(reply_http=lambda *reply: bodies.append(reply[-1]))
     hub = SimpleNamespace(configs=world.hub.configs, connections=connections)
     parameters = {"dataId": KEY[2], "groupName": KEY[1], "pageSize": "500", "pageNo": "2"}
-    request = SimpleNamespace(connection=1, call=1, method="GET", parameters=parameters)
-    list_events(V3, SimpleNamespace(hub=hub, gate=None), request)  # type: ignore[arg-type]
+    request: Any = SimpleNamespace(connection=1, call=1, method="GET", headers={}, parameters=parameters)
+    context: Any = SimpleNamespace(hub=hub, authenticator=None)
+    OPERATIONS["GET", "/nacos/v3/admin/cs/history/list"].default.handle(context, request)
     page = msgspec.json.decode(bodies[0])["data"]
     assert [item["id"] for item in page["pageItems"]] == ["3", "2"]
     assert page["pagesAvailable"] == 3
 
 
-def test_history_is_trimmed_now_and_then() -> None:
+def test_history_is_trimmed_periodically() -> None:
     retention = Retention()
     now_ms = 1000 * DAY_MS
     old_ms = now_ms - limits.HISTORY_DAYS * DAY_MS
@@ -190,39 +192,39 @@ def test_history_is_trimmed_now_and_then() -> None:
     assert retention.before_ms(now_ms) == old_ms, "the clock was set back"
 
 
-def test_days_and_count_are_settings(world: World) -> None:
+def test_retention_days_and_count_are_configurable(world: World) -> None:
     assert (load({}, {}).config_history_days, load({}, {}).config_history_count) == (30, 10)
     retention = Retention(days=2, keep_count=3)
     assert retention.before_ms(100 * DAY_MS) == 98 * DAY_MS
     for number in range(5):
         world.publish(str(number))
     world.apply(retention.trim(98 * DAY_MS, 0))
-    assert [id for id, _, _ in world.told()] == [5, 4, 3]
+    assert [id for id, _, _ in world.events()] == [5, 4, 3]
 
 
-async def test_a_node_forgets_as_its_settings_say(monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_node_trims_history_according_to_its_settings(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(limits, "HISTORY_CHECK_SECONDS", 0.02)
     began_ms, days = system_wall_clock(), 0
-    surroundings = Surroundings(wall_clock=lambda: began_ms + days * DAY_MS)
+    runtime = Runtime(wall_clock=lambda: began_ms + days * DAY_MS)
     settings = Settings(port=None, data=None, config_history_days=7, config_history_count=2)
-    async with run_node(settings, surroundings=surroundings) as node:
+    async with run_node(settings, runtime=runtime) as node:
         for number in range(5):
             await node.config.publish("a.yaml", str(number))
 
-        def told() -> int:
+        def count_events() -> int:
             return len(node._hub.configs.history(*KEY, 0, 10)[1])
 
         days = 6
         await trio.sleep(0.2)
-        assert told() == 5
+        assert count_events() == 5
         days = 8
         with trio.fail_after(PATIENCE_S):
-            while told() != 2:  # noqa: ASYNC110 - seen from outside
+            while count_events() != 2:  # noqa: ASYNC110 - there is no event for it
                 await trio.sleep(0.02)
 
 
 class Proposals:
-    """What the driver proposes, applied at once, or refused."""
+    """Applies commands at once, or refuses them."""
 
     def __init__(self, world: World) -> None:
         self._world = world
@@ -231,12 +233,12 @@ class Proposals:
 
     async def apply(self, command: Command) -> Outcome:
         if self.refuse:
-            raise NotReady("nobody leads")
+            raise NotReady("there is no leader")
         self.seen.append(command)
         return self._world.apply(command)
 
 
-async def test_only_the_leader_trims_and_only_what_is_old(
+async def test_only_the_leader_trims_old_events(
     world: World, monkeypatch: pytest.MonkeyPatch, autojump_clock: trio.testing.MockClock
 ) -> None:
     monkeypatch.setattr(limits, "HISTORY_LOOK_COUNT", 4)
@@ -260,13 +262,13 @@ async def test_only_the_leader_trims_and_only_what_is_old(
         assert not writes.seen
         leads = writes.refuse = True
         await trio.sleep(60)
-        assert len(world.told()) == 20
+        assert len(world.events()) == 20
         writes.refuse = False
         now_ms += limits.HISTORY_TRIM_MS
         await trio.sleep(60)
-        assert [id for id, _, _ in world.told()] == list(range(20, 10, -1))
-        assert len(writes.seen) == 3, "portions of four, of which the last two hold nothing to forget"
+        assert [id for id, _, _ in world.events()] == list(range(20, 10, -1))
+        assert len(writes.seen) == 3, "three portions of four events cover all that are old enough"
         now_ms += limits.HISTORY_TRIM_MS
         await trio.sleep(60)
-        assert len(writes.seen) == 3, "nothing is written to the log for nothing"
+        assert len(writes.seen) == 3, "a trim without effect is not written to the log"
         nursery.cancel_scope.cancel()

@@ -1,4 +1,4 @@
-"""What the log makes of locks, and what may be asked of one."""
+"""Distributed locks: commands, validation and expiry."""
 
 from __future__ import annotations
 
@@ -9,13 +9,14 @@ import pytest
 import trio
 import trio.testing
 
-from nacos_core import _core, commands, limits
-from nacos_core.commands import AcquireLock, Command, ExpireLocks, ReleaseLock
+from nacos_core import _core, limits
 from nacos_core.drivers.locks import run_lock_expiry
 from nacos_core.errors import CommandRefused, NotReady
 from nacos_core.locks import rules
 from nacos_core.locks.rules import MUTEX, LockRefused
-from nacos_core.state_machine import Outcome, StateMachine, read_outcome
+from nacos_core.replication import commands
+from nacos_core.replication.commands import AcquireLock, Command, ExpireLocks, ReleaseLock
+from nacos_core.replication.state_machine import Outcome, StateMachine, read_outcome
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator
@@ -48,7 +49,7 @@ def log() -> Log:
     return Log()
 
 
-def test_one_holds_it_until_it_is_released(log: Log) -> None:
+def test_lock_has_one_owner_until_it_is_released(log: Log) -> None:
     assert log.acquire("a", 1000) == 1
     assert log.acquire("a", 1001) == 0, "it is not re-entrant"
     assert log.acquire("b", 1002) == 3, "another key is another lock"
@@ -57,21 +58,21 @@ def test_one_holds_it_until_it_is_released(log: Log) -> None:
     assert log.acquire("a", 1005) == 6
 
 
-def test_the_token_is_the_index_of_the_entry(log: Log) -> None:
+def test_token_is_the_index_of_the_log_entry(log: Log) -> None:
     log.index = 41
     assert log.acquire("a", 1000) == 42
 
 
-def test_it_is_free_from_the_moment_that_its_time_is_over(log: Log) -> None:
+def test_lock_is_free_from_its_expiry_time_on(log: Log) -> None:
     log.acquire("a", 1000, 500)
     assert log.acquire("a", 1499) == 0
     assert log.release("b", 1499) is False
     assert log.acquire("a", 1500, 500) == 4
-    assert log.release("a", 2000) is False, "its time was over"
+    assert log.release("a", 2000) is False, "it had expired"
     assert log.acquire("a", 2000) == 6
 
 
-def test_expired_ones_are_dropped_by_a_command_the_earliest_first(log: Log) -> None:
+def test_expired_locks_are_deleted_earliest_first(log: Log) -> None:
     for number, held_ms in enumerate((300, 100, 200, 900)):
         log.acquire(f"lock-{number}", 1000, held_ms)
     assert log.apply(ExpireLocks(2), 1300) == 2
@@ -81,7 +82,7 @@ def test_expired_ones_are_dropped_by_a_command_the_earliest_first(log: Log) -> N
     assert log.machine.locks.next_expiry_ms() == 1900
 
 
-def test_a_lock_that_was_taken_again_does_not_expire_with_the_first_one(log: Log) -> None:
+def test_reacquired_lock_has_a_new_expiry_time(log: Log) -> None:
     log.acquire("a", 1000, 100)
     log.release("a", 1050)
     log.acquire("a", 1060, 500)
@@ -89,26 +90,26 @@ def test_a_lock_that_was_taken_again_does_not_expire_with_the_first_one(log: Log
     assert log.acquire("a", 1200) == 0
 
 
-def test_what_was_released_early_does_not_pile_up(log: Log) -> None:
+def test_released_locks_do_not_accumulate(log: Log) -> None:
     for number in range(3 * limits.LOCKS_RELEASED_COUNT):
         log.acquire("a", 1000 + number)
         log.release("a", 1000 + number)
     assert len(log.machine.locks._by_expiry) <= limits.LOCKS_RELEASED_COUNT + 1
 
 
-def test_there_is_a_limit_and_expired_ones_make_room(log: Log, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_locks_are_limited_and_expired_ones_replaced(log: Log, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(limits, "LOCKS_COUNT_MAX", 2)
     log.acquire("a", 1000, 100)
     log.acquire("b", 1000, 200)
     refused = log.acquire("c", 1050)
     assert isinstance(refused, CommandRefused)
     assert str(refused) == "2 locks are held, and no more than that can be"
-    assert log.acquire("a", 1050) == 0, "one that is there is not a further one"
+    assert log.acquire("a", 1050) == 0, "an existing lock does not count against the limit"
     assert log.acquire("c", 1100) == 5
     assert len(log.machine.locks) == 2
 
 
-def test_a_snapshot_holds_them(log: Log) -> None:
+def test_snapshot_contains_locks(log: Log) -> None:
     log.acquire("a", 1000, 100)
     log.acquire("b", 1000, 900)
     other = Log()
@@ -120,7 +121,7 @@ def test_a_snapshot_holds_them(log: Log) -> None:
     assert other.acquire("b", 1900) == 5
 
 
-def test_a_snapshot_from_before_there_were_locks_is_read(log: Log) -> None:
+def test_snapshot_without_locks_is_restored(log: Log) -> None:
     log.acquire("a", 1000)
     parts = msgspec.msgpack.decode(Log().machine.freeze().encode())
     log.machine.restore(msgspec.msgpack.encode(parts[:4]))
@@ -128,14 +129,14 @@ def test_a_snapshot_from_before_there_were_locks_is_read(log: Log) -> None:
     assert log.machine.locks.next_expiry_ms() is None
 
 
-# --- what may be asked -----------------------------------------------------------------------------------------------
+# --- requests --------------------------------------------------------------------------------------------------------
 
 
 @pytest.mark.parametrize(
     ("asked_ms", "held_ms"),
     [(None, 30_000), (-1, 30_000), (1, 1), (1_800_000, 1_800_000), (1_800_001, 1_800_000), (2**62, 1_800_000)],
 )
-def test_a_time_is_within_its_bounds(asked_ms: int | None, held_ms: int) -> None:
+def test_lock_duration_is_limited(asked_ms: int | None, held_ms: int) -> None:
     assert rules.acquisition("a", MUTEX, asked_ms) == AcquireLock("a", held_ms)
 
 
@@ -151,14 +152,14 @@ def test_a_time_is_within_its_bounds(asked_ms: int | None, held_ms: int) -> None
         ("k" * 257, MUTEX, 1, "257 characters, at most 256"),
     ],
 )
-def test_what_makes_no_sense_is_refused_in_words(
+def test_invalid_lock_request_is_refused_with_a_reason(
     key: str | None, lock_type: str | None, asked_ms: int, words: str
 ) -> None:
     with pytest.raises(LockRefused, match=words):
         rules.acquisition(key, lock_type, asked_ms)
 
 
-def test_a_release_needs_a_key_and_a_type_too() -> None:
+def test_release_requires_key_and_type() -> None:
     assert rules.release("k" * 256, MUTEX) == ReleaseLock("k" * 256)
     with pytest.raises(LockRefused, match="missing"):
         rules.release("", MUTEX)
@@ -168,7 +169,7 @@ def test_a_release_needs_a_key_and_a_type_too() -> None:
 
 
 class Writes:
-    """Applies at once, or says that there is no leader."""
+    """A proposer that applies commands at once, or has no leader."""
 
     def __init__(self, log: Log) -> None:
         self.log = log
@@ -203,7 +204,7 @@ async def leader(log: Log, autojump_clock: trio.testing.MockClock) -> AsyncItera
         nursery.cancel_scope.cancel()
 
 
-async def test_the_leader_has_the_log_drop_what_has_expired(leader: Writes) -> None:
+async def test_leader_proposes_to_delete_expired_locks(leader: Writes) -> None:
     log = leader.log
     for number in range(limits.LOCKS_EXPIRED_COUNT + 10):
         log.acquire(f"lock-{number}", 0, 1000)
@@ -219,7 +220,7 @@ async def test_the_leader_has_the_log_drop_what_has_expired(leader: Writes) -> N
     assert (len(log.machine.locks), leader.proposed_count) == (0, 2)
 
 
-async def test_what_could_not_be_proposed_is_proposed_later(leader: Writes) -> None:
+async def test_failed_proposal_is_repeated_later(leader: Writes) -> None:
     leader.log.acquire("a", 0, 1000)
     leader.now_ms = 2000
     leader.takes_writes = False

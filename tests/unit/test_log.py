@@ -1,4 +1,4 @@
-"""The replicated log as Python sees it: one behaviour a test, on a real folder."""
+"""The replicated log through its Python interface, in memory and on a real folder."""
 
 import os
 import select
@@ -52,24 +52,24 @@ def test_append_numbers_entries_and_keeps_payloads(log: Log) -> None:
     assert [log.term_at(index) for index in range(6)] == [0, 3, 3, 3, 4, None]
 
 
-def test_slice_gives_at_least_one_entry_and_no_more_than_fits(log: Log) -> None:
+def test_slice_with_size_limit_returns_at_least_one_entry(log: Log) -> None:
     log.append(1, [b"x" * 100] * 5)
     assert len(log.slice(1, 5, 0)) == 1
     assert len(log.slice(1, 5, 299)) == 2
     assert len(log.slice(2, 5, 300)) == 3
-    with pytest.raises(LogError, match=r"outside 1\.\.=5"):
+    with pytest.raises(LogError, match="holds entries 1 to 5"):
         log.slice(1, 6, 100)
 
 
-def test_try_append_keeps_what_matches_and_cuts_at_the_first_conflict(log: Log) -> None:
+def test_try_append_with_conflict_truncates_from_there(log: Log) -> None:
     log.append(1, [b"a", b"b", b"c"])
     assert log.try_append(1, 1, [(1, b"b")]) == Appended(2)
-    assert log.last_index == 3, "an old message cuts nothing"
+    assert log.last_index == 3, "an old message truncates nothing"
     assert log.try_append(1, 1, [(1, b"b"), (2, b"C"), (2, b"D")]) == Appended(4)
     assert read_all(log) == [(1, 1, b"a"), (2, 1, b"b"), (3, 2, b"C"), (4, 2, b"D")]
 
 
-def test_try_append_names_the_conflicting_term_and_where_it_starts(log: Log) -> None:
+def test_try_append_conflict_reports_term_and_its_start(log: Log) -> None:
     log.append(1, [b"a"])
     log.append(4, [b"b", b"c", b"d"])
     assert log.try_append(3, 5, [(5, b"x")]) == Conflict(4, 2, 4)
@@ -88,7 +88,7 @@ def test_committed_entries_are_never_replaced(log: Log) -> None:
         log.commit(3)
 
 
-def test_refused_batches_leave_the_log_unchanged(log: Log) -> None:
+def test_refused_batch_leaves_log_unchanged(log: Log) -> None:
     log.append(2, [b"a"])
     with pytest.raises(LogError, match="term 1 cannot follow term 2"):
         log.append(1, [b"b"])
@@ -99,7 +99,7 @@ def test_refused_batches_leave_the_log_unchanged(log: Log) -> None:
     assert (log.last_index, log.last_term) == (1, 2)
 
 
-def test_what_one_log_packs_another_appends(log: Log) -> None:
+def test_packed_entries_are_appended_by_another_log(log: Log) -> None:
     entries = [(1, b"a"), (1, b""), (4, b"c" * 1000), (4, b"d")]
     leader = Log.in_memory()
     leader.try_append(0, 0, entries)
@@ -113,12 +113,12 @@ def test_what_one_log_packs_another_appends(log: Log) -> None:
     assert log.try_append_packed(8, 1, packed) == Conflict(None, None, 3)
     assert read_all(log) == [(at, *entry) for at, entry in enumerate(entries[:3], 1)]
     assert leader.pack(5, 4, 100) == (4, b"\0\0\0\0")
-    with pytest.raises(LogError, match=r"outside 1\.\.=4"):
+    with pytest.raises(LogError, match="holds entries 1 to 4"):
         leader.pack(1, 5, 100)
 
 
 @pytest.mark.parametrize("packed", [b"", b"\1\0\0\0", b"\1\0\0\0\1\5abcd", b"\0\0\0\0x", b"\xff" * 40])
-def test_a_malformed_blob_is_refused_and_changes_nothing(log: Log, packed: bytes) -> None:
+def test_malformed_packed_entries_change_nothing(log: Log, packed: bytes) -> None:
     with pytest.raises(ValueError, match=r"malformed at byte \d+"):
         log.try_append_packed(0, 0, packed)
     with pytest.raises(ValueError, match="malformed"):
@@ -126,7 +126,7 @@ def test_a_malformed_blob_is_refused_and_changes_nothing(log: Log, packed: bytes
     assert (log.last_index, log.ticket) == (0, 0)
 
 
-def test_the_ticket_is_that_of_the_newest_operation(log: Log) -> None:
+def test_ticket_belongs_to_newest_operation(log: Log) -> None:
     assert log.ticket == 0
     log.append(1, [b"a"])
     first = log.ticket
@@ -137,7 +137,7 @@ def test_the_ticket_is_that_of_the_newest_operation(log: Log) -> None:
     assert log.poll().ticket == log.ticket
 
 
-def test_entries_are_found_by_their_first_byte(log: Log) -> None:
+def test_indexes_starting_with_finds_entries_by_first_byte(log: Log) -> None:
     log.append(1, [b"m1", b"", b"x", b"m"])
     assert log.indexes_starting_with(ord("m"), 1, log.last_index) == [1, 4]
     assert log.indexes_starting_with(ord("m"), 2, 3) == []
@@ -146,21 +146,22 @@ def test_entries_are_found_by_their_first_byte(log: Log) -> None:
         log.indexes_starting_with(256, 1, 4)
 
 
-def test_the_last_entry_of_a_term_is_known(log: Log) -> None:
+def test_last_index_of_term_finds_entries_and_base(log: Log) -> None:
     log.append(2, [b"a", b"b"])
     log.append(4, [b"c"])
     assert [log.last_index_of_term(term) for term in range(6)] == [0, None, 2, None, 3, None]
 
 
-def test_the_commit_index_is_there_after_reopening(tmp_path: Path) -> None:
+def test_commit_index_survives_reopening(tmp_path: Path) -> None:
     log = Log.open(tmp_path)
-    log.append(1, [b"a", b"b", b"c"])
+    log.append(1, [b"a", b"b"])
     log.commit(1)
+    log.append(1, [b"c"])
     log.sync()
     log.commit(2)
     log.close()
     log = Log.open(tmp_path)
-    assert log.committed_index == 1, "it goes along with what is written anyway"
+    assert log.committed_index == 1, "a commit is only written together with other records"
     log.commit(3)
     ticket = log.mark_commit()
     log.sync()
@@ -173,7 +174,7 @@ def test_the_commit_index_is_there_after_reopening(tmp_path: Path) -> None:
     log.close()
 
 
-def test_hard_state_only_goes_forward_and_votes_once_a_term(log: Log) -> None:
+def test_hard_state_allows_one_vote_per_term(log: Log) -> None:
     assert log.set_hard_state(2, "") < log.set_hard_state(2, "node-a")
     assert (log.term, log.vote) == (2, "node-a")
     with pytest.raises(LogError, match="node-a"):
@@ -184,7 +185,7 @@ def test_hard_state_only_goes_forward_and_votes_once_a_term(log: Log) -> None:
         log.set_hard_state(3, "x" * 256)
 
 
-def test_descriptor_tells_of_a_sync_until_polled(log: Log) -> None:
+def test_descriptor_is_readable_after_sync_until_poll(log: Log) -> None:
     log.sync()
     log.fileno()
     log.poll()
@@ -198,7 +199,7 @@ def test_descriptor_tells_of_a_sync_until_polled(log: Log) -> None:
     assert select.select([log], [], [], 0)[0] == []
 
 
-async def test_trio_waits_for_the_descriptor(tmp_path: Path) -> None:
+async def test_descriptor_wakes_trio_after_sync(tmp_path: Path) -> None:
     log = Log.open(tmp_path)
     with trio.fail_after(PATIENCE_S):
         for number in range(1, 20):
@@ -211,7 +212,7 @@ async def test_trio_waits_for_the_descriptor(tmp_path: Path) -> None:
     log.close()
 
 
-def test_files_are_for_their_owner_only(tmp_path: Path) -> None:
+def test_files_are_readable_only_by_owner(tmp_path: Path) -> None:
     log = Log.open(tmp_path)
     log.append(1, [b"a"])
     log.save_snapshot(1, 1, b"state")
@@ -221,7 +222,7 @@ def test_files_are_for_their_owner_only(tmp_path: Path) -> None:
     assert set(modes.values()) == {0o600}
 
 
-def test_everything_is_there_after_reopening(tmp_path: Path) -> None:
+def test_entries_and_hard_state_survive_reopening(tmp_path: Path) -> None:
     log = Log.open(str(tmp_path), segment_bytes=4096)
     log.set_hard_state(5, "me")
     for number in range(200):
@@ -237,7 +238,7 @@ def test_everything_is_there_after_reopening(tmp_path: Path) -> None:
     log.close()
 
 
-def test_a_cut_suffix_stays_cut_after_reopening(tmp_path: Path) -> None:
+def test_truncated_entries_stay_removed_after_reopening(tmp_path: Path) -> None:
     log = Log.open(str(tmp_path))
     log.append(1, [b"a", b"b", b"c"])
     log.sync()
@@ -248,7 +249,7 @@ def test_a_cut_suffix_stays_cut_after_reopening(tmp_path: Path) -> None:
     log.close()
 
 
-def test_entries_older_than_memory_are_read_from_their_segments(tmp_path: Path) -> None:
+def test_slice_reads_evicted_entries_from_segments(tmp_path: Path) -> None:
     log = Log.open(str(tmp_path), segment_bytes=1 << 20, unsafe_no_sync=True)
     payloads = [bytes([number % 251]) * 4000 for number in range(2500)]
     for start in range(0, 2500, 100):
@@ -258,7 +259,7 @@ def test_entries_older_than_memory_are_read_from_their_segments(tmp_path: Path) 
     log.close()
 
 
-def test_compaction_drops_entries_and_their_segments(tmp_path: Path) -> None:
+def test_compaction_removes_entries_and_segments(tmp_path: Path) -> None:
     log = Log.open(str(tmp_path), segment_bytes=4096)
     for number in range(50):
         log.append(1, [b"%d" % number * 200])
@@ -281,16 +282,16 @@ def test_compaction_drops_entries_and_their_segments(tmp_path: Path) -> None:
     log.close()
 
 
-def test_a_snapshot_ahead_of_the_log_starts_it_over(log: Log) -> None:
+def test_snapshot_ahead_of_log_resets_log(log: Log) -> None:
     log.append(1, [b"a", b"b"])
     log.save_snapshot(10, 3, b"state")
     assert (log.first_index, log.last_index, log.last_term, log.term_at(10)) == (11, 10, 3, 3)
     assert log.append(3, [b"k"]) == 11
-    with pytest.raises(LogError, match="go back"):
+    with pytest.raises(LogError, match="the last snapshot is at index 10"):
         log.save_snapshot(9, 3, b"older")
 
 
-def test_a_snapshot_ahead_of_the_log_survives_a_stop_before_the_compaction(tmp_path: Path) -> None:
+def test_snapshot_ahead_of_log_survives_restart(tmp_path: Path) -> None:
     log = Log.open(str(tmp_path))
     log.append(1, [b"a", b"b"])
     log.save_snapshot(10, 3, b"state")
@@ -304,14 +305,14 @@ def test_a_snapshot_ahead_of_the_log_survives_a_stop_before_the_compaction(tmp_p
     log.close()
 
 
-def test_a_torn_tail_is_cut_and_reported(tmp_path: Path) -> None:
+def test_torn_tail_is_cut_and_reported(tmp_path: Path) -> None:
     log = Log.open(str(tmp_path))
     log.append(1, [b"kept"])
     log.close()
     [path] = segments(tmp_path)
     content = path.read_bytes()
     end = len(content.rstrip(b"\0"))
-    path.write_bytes(content[:end].ljust(-(-end // 8) * 8, b"\0") + b"half a record that never got further")
+    path.write_bytes(content[:end].ljust(-(-end // 8) * 8, b"\0") + b"an incomplete record, cut by a crash")
     log = Log.open(str(tmp_path))
     assert read_all(log) == [(1, 1, b"kept")]
     assert log.recovery_report is not None
@@ -323,7 +324,7 @@ def test_a_torn_tail_is_cut_and_reported(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize("part", ["first entry", "last entry", "segment header"])
-def test_a_flipped_bit_in_what_was_synced_is_refused(tmp_path: Path, part: str) -> None:
+def test_flipped_bit_in_synced_data_is_refused(tmp_path: Path, part: str) -> None:
     log = Log.open(str(tmp_path))
     log.append(1, [b"first entry"])
     log.sync()
@@ -336,10 +337,10 @@ def test_a_flipped_bit_in_what_was_synced_is_refused(tmp_path: Path, part: str) 
     path.write_bytes(content)
     with pytest.raises(LogCorrupt, match=rf"{path.name} is damaged at offset \d+"):
         Log.open(str(tmp_path))
-    assert bytearray(path.read_bytes()) == content, "a refusal changes nothing"
+    assert bytearray(path.read_bytes()) == content, "a failed start changes nothing"
 
 
-def test_a_missing_segment_is_refused(tmp_path: Path) -> None:
+def test_missing_segment_is_refused(tmp_path: Path) -> None:
     log = Log.open(str(tmp_path), segment_bytes=4096)
     for number in range(50):
         log.append(1, [b"%d" % number * 200])
@@ -350,7 +351,7 @@ def test_a_missing_segment_is_refused(tmp_path: Path) -> None:
         Log.open(str(tmp_path))
 
 
-def test_a_damaged_snapshot_is_refused(tmp_path: Path) -> None:
+def test_damaged_snapshot_is_refused(tmp_path: Path) -> None:
     log = Log.open(str(tmp_path))
     log.append(1, [b"a"])
     log.save_snapshot(1, 1, b"the whole state")
@@ -363,7 +364,7 @@ def test_a_damaged_snapshot_is_refused(tmp_path: Path) -> None:
     log.close()
 
 
-def test_a_second_process_is_kept_out(tmp_path: Path) -> None:
+def test_second_process_is_locked_out(tmp_path: Path) -> None:
     log = Log.open(str(tmp_path))
     with pytest.raises(LogLocked, match=f"process {os.getpid()}"):
         Log.open(str(tmp_path))
@@ -375,7 +376,7 @@ def test_a_second_process_is_kept_out(tmp_path: Path) -> None:
     subprocess.run(command, check=True, timeout=60)
 
 
-def test_a_full_disk_fails_the_log_for_good(tmp_path: Path) -> None:
+def test_file_size_limit_fails_log_permanently(tmp_path: Path) -> None:
     code = """
 import resource, sys
 from nacos_core._core import Log, LogFailed
@@ -398,7 +399,7 @@ for attempt in (log.sync, log.poll, lambda: log.append(1, [b"y"]), lambda: log.s
     log.close()
 
 
-def test_a_closed_log_refuses(log: Log) -> None:
+def test_closed_log_refuses_operations(log: Log) -> None:
     log.close()
     log.close()
     with pytest.raises(LogError, match="closed"):
@@ -407,6 +408,6 @@ def test_a_closed_log_refuses(log: Log) -> None:
         log.poll()
 
 
-def test_errors_are_one_family() -> None:
+def test_errors_share_base_class() -> None:
     for error in (_core.LogCorrupt, _core.LogLocked, _core.LogFailed):
         assert issubclass(error, LogError)

@@ -1,4 +1,4 @@
-"""The log against a model of it that is too simple to be wrong: a list of (term, payload)."""
+"""The log compared with a simple model: a list of (term, payload)."""
 
 import tempfile
 from dataclasses import dataclass, field
@@ -6,7 +6,7 @@ from dataclasses import dataclass, field
 import pytest
 from hypothesis import settings
 from hypothesis import strategies as st
-from hypothesis.stateful import RuleBasedStateMachine, initialize, invariant, precondition, rule
+from hypothesis.stateful import RuleBasedStateMachine, initialize, invariant, rule
 
 from nacos_core._core import Appended, Conflict, Log, LogError
 
@@ -15,14 +15,14 @@ PAYLOADS = st.lists(st.binary(max_size=300), min_size=1, max_size=5)
 
 @dataclass
 class Model:
-    """`entries[0]` is the entry `base + 1`."""
+    """The expected state of the log. `entries[0]` is the entry with the index `base + 1`."""
 
     base: int = 0
     base_term: int = 0
     entries: list[tuple[int, bytes]] = field(default_factory=list)
     committed: int = 0
     marked: int = 0
-    """What a mark must say; another may say more."""
+    """The minimum commit index in the marks on the disk. A mark may contain a higher one."""
     term: int = 0
     vote: str = ""
     snapshot: tuple[int, int, bytes] | None = None
@@ -39,7 +39,7 @@ class Model:
         return self.snapshot[1] if self.snapshot and index == self.snapshot[0] else None
 
     def try_append(self, prev: int, prev_term: int, entries: list[tuple[int, bytes]]) -> Appended | Conflict | None:
-        """None: to be refused."""
+        """Append like the log. Return None if the log must refuse the entries."""
         if prev > self.last:
             return Conflict(None, None, self.last)
         own = self.term_at(prev) if prev >= self.base else prev_term
@@ -61,15 +61,15 @@ class Model:
 
 
 class LogMachine(RuleBasedStateMachine):
-    """Any sequence of operations, with restarts in between, on a real folder."""
+    """Random sequences of operations with restarts in between, on a real folder."""
 
     @initialize()
     def open(self) -> None:
         self.folder = tempfile.TemporaryDirectory(prefix="log-")
         self.model = Model()
-        self.log = self.opened()
+        self.log = self.open_log()
 
-    def opened(self) -> Log:
+    def open_log(self) -> Log:
         return Log.open(self.folder.name, segment_bytes=2000, unsafe_no_sync=True)
 
     def teardown(self) -> None:
@@ -89,9 +89,9 @@ class LogMachine(RuleBasedStateMachine):
         prev_term = (self.model.term_at(prev) or 0) + wrong
         entries: list[tuple[int, bytes]] = []
         for at, step in enumerate(steps):
-            there = self.model.term_at(prev + 1 + at)
+            existing = self.model.term_at(prev + 1 + at)
             floor = entries[-1][0] if entries else max(prev_term, 1)
-            term = max(there or floor, floor) + (step if at >= len(steps) // 2 else 0)
+            term = max(existing or floor, floor) + (step if at >= len(steps) // 2 else 0)
             entries.append((term, data.draw(st.binary(max_size=50))))
         expected = self.model.try_append(prev, prev_term, entries)
         if expected is None:
@@ -120,19 +120,23 @@ class LogMachine(RuleBasedStateMachine):
         self.log.mark_commit()
         self.model.marked = self.model.committed
 
-    @precondition(lambda self: self.model.committed > (self.model.snapshot or (0,))[0])
+    # Rules check their conditions themselves instead of using preconditions. After a restart, ``committed`` depends on
+    # when the writer thread wrote its last mark, but Hypothesis requires the same available rules when it repeats an
+    # example.
     @rule(data=st.binary(max_size=100))
     def save_snapshot(self, data: bytes) -> None:
         index = self.model.committed
+        if index <= (self.model.snapshot or (0,))[0]:
+            return
         term = self.model.term_at(index)
         assert term is not None
         self.log.save_snapshot(index, term, data)
         self.model.snapshot = (index, term, data)
 
-    @precondition(lambda self: self.model.snapshot is not None)
     @rule(back=st.integers(0, 3))
     def compact(self, back: int) -> None:
-        assert self.model.snapshot is not None
+        if self.model.snapshot is None:
+            return
         index = max(self.model.snapshot[0] - back, 0)
         self.log.compact(index)
         if index > self.model.base:
@@ -149,20 +153,21 @@ class LogMachine(RuleBasedStateMachine):
     @rule()
     def reopen(self) -> None:
         self.log.close()
-        self.log = self.opened()
+        self.log = self.open_log()
         assert self.log.recovery_report is None
-        # What was compacted away but shares a segment with what was not is back; it was committed, so it does no harm.
+        # Compacted entries reappear if they share a segment with other entries. They are committed, so this is
+        # harmless.
         assert self.log.first_index <= self.model.base + 1
         first = self.log.first_index - 1
-        again = self.log.slice(first + 1, self.model.base, 1 << 20) if first < self.model.base else []
-        self.model.entries[:0] = [(term, payload) for _, term, payload in again]
+        restored = self.log.slice(first + 1, self.model.base, 1 << 20) if first < self.model.base else []
+        self.model.entries[:0] = [(term, payload) for _, term, payload in restored]
         self.model.base, self.model.base_term = first, self.log.term_at(first) or 0
         marked = max(self.model.marked, self.log.snapshot_index)
         assert marked <= self.log.committed_index <= self.model.committed
         self.model.marked = self.model.committed = self.log.committed_index
 
     @invariant()
-    def agrees(self) -> None:
+    def matches_model(self) -> None:
         if not hasattr(self, "log"):
             return
         log, model = self.log, self.model

@@ -1,4 +1,4 @@
-"""A flood of logins takes half of the processors and a short queue, and no more."""
+"""Many logins at once use at most half of the processors and a short queue."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ PROCESSORS = 6
 
 
 class Hashing:
-    """Stands for the slow hash: each call runs until it is released."""
+    """Replacement for the slow hash. Each call runs until the test releases it."""
 
     def __init__(self) -> None:
         self.running = 0
@@ -50,12 +50,12 @@ def hashing(monkeypatch: pytest.MonkeyPatch) -> Iterator[Hashing]:
     made.release.release(1000)
 
 
-async def test_logins_hash_on_half_of_the_processors_and_others_are_refused(hashing: Hashing) -> None:
+async def test_logins_use_half_of_the_processors_and_a_short_queue(hashing: Hashing) -> None:
     accounts = Accounts(_core.Hub(digest_key=bytes(16), abilities={}, require_tokens=True))
     accounts.set_administrator(Administrator("nacos", "hash", b"key"))
     answers: list[bool] = []
     async with trio.open_nursery() as nursery:
-        checks = Logins(nursery=nursery, accounts=accounts, settle=lambda: None)
+        checks = Logins(nursery=nursery, accounts=accounts, process_events=lambda: None)
 
         def is_accepted(number: int) -> bool:
             return checks.check(Password("nacos", f"guess {number}"), answers.append)
@@ -63,7 +63,7 @@ async def test_logins_hash_on_half_of_the_processors_and_others_are_refused(hash
         accepted = [is_accepted(number) for number in range(2 * limits.LOGINS_WAITING_MAX)]
         assert accepted == [True] * limits.LOGINS_WAITING_MAX + [False] * limits.LOGINS_WAITING_MAX
         with trio.fail_after(PATIENCE_S):
-            while hashing.running < PROCESSORS // 2:  # noqa: ASYNC110 - it changes in threads
+            while hashing.running < PROCESSORS // 2:  # noqa: ASYNC110 - other threads change it
                 await trio.sleep(0.001)
             for done in range(1, limits.LOGINS_WAITING_MAX + 1):
                 hashing.release.release()

@@ -16,9 +16,9 @@ OLD, NEW, MISSING = "echo tool 1.63.0", "echo tool 99.0.0", "exit 127"
 @pytest.mark.parametrize(
     ("cargo", "cc", "message"),
     [
-        (OLD, NEW, "Rust 1.85 or newer is needed: install it with rustup (cargo is 1.63.0)"),
-        (MISSING, NEW, "Rust 1.85 or newer is needed: install it with rustup (cargo is missing)"),
-        (NEW, MISSING, "a C linker is needed: install gcc or clang (cc is missing)"),
+        (OLD, NEW, "Rust 1.88 or newer is needed: install it with rustup (cargo is 1.63.0)"),
+        (MISSING, NEW, "Rust 1.88 or newer is needed: install it with rustup (cargo is missing)"),
+        (NEW, MISSING, "a C compiler is needed: install gcc or clang (cc is missing)"),
     ],
 )
 def test_missing_prerequisite_is_named_before_installation(tmp_path: Path, cargo: str, cc: str, message: str) -> None:

@@ -1,4 +1,4 @@
-"""What the log makes of changes of MCP servers, and the names under which they are found."""
+"""MCP servers: commands of the log, and the index by name."""
 
 from __future__ import annotations
 
@@ -9,14 +9,15 @@ import pytest
 import trio
 
 import nacos_core
-from nacos_core import _core, commands
-from nacos_core.commands import PublishConfig, RemoveConfig, SetQuotaDefaults, Transaction
+from nacos_core import _core
 from nacos_core.errors import CasMismatch, OverQuota
 from nacos_core.mcp.changes import Author
 from nacos_core.mcp.release import Release, address_of, read_release
-from nacos_core.mcp.rules import McpRefused, Reason, id_of_name
+from nacos_core.mcp.rules import McpRefused, Reason, derive_id
 from nacos_core.mcp.servers import McpServers
-from nacos_core.state_machine import Outcome, StateMachine, read_outcome
+from nacos_core.replication import commands
+from nacos_core.replication.commands import PublishConfig, RemoveConfig, SetQuotaDefaults, Transaction
+from nacos_core.replication.state_machine import Outcome, StateMachine, read_outcome
 from support.patience import PATIENCE_S
 from wire.client import HttpAnswer, call_http
 
@@ -29,7 +30,7 @@ def a_machine() -> tuple[StateMachine, _core.Hub]:
 
 
 class Registry:
-    """Servers whose changes are applied at once."""
+    """Registry that applies changes at once."""
 
     def __init__(self) -> None:
         self.machine, self.hub = a_machine()
@@ -61,7 +62,7 @@ def registry() -> Registry:
     return Registry()
 
 
-def test_of_two_that_are_created_at_once_under_one_name_there_is_one(registry: Registry) -> None:
+def test_concurrent_creations_with_one_name_create_one_server(registry: Registry) -> None:
     (first_id, first), (second_id, second) = (
         registry.servers.create("public", release("a", description=text), AUTHOR) for text in ("first", "second")
     )
@@ -71,7 +72,7 @@ def test_of_two_that_are_created_at_once_under_one_name_there_is_one(registry: R
     assert registry.servers.detail("public", "", "a", "", now_ms=0)["description"] == msgspec.Raw(b'"first"')
 
 
-async def test_nodes_that_are_asked_at_once_for_one_name_make_one_server() -> None:
+async def test_nodes_that_create_one_name_concurrently_create_one_server() -> None:
     path, answers = "/nacos/v3/admin/ai/mcp", list[HttpAnswer]()
     form = {"serverSpecification": '{"name":"a","protocol":"stdio","version":"1"}'}
 
@@ -90,17 +91,17 @@ async def test_nodes_that_are_asked_at_once_for_one_name_make_one_server() -> No
             assert [each.json["data"]["totalCount"] for each in answers[3:]] == [1, 1, 1]
 
 
-def test_of_two_versions_that_are_released_at_once_none_is_lost(registry: Registry) -> None:
+def test_concurrent_releases_lose_no_version(registry: Registry) -> None:
     registry.create("a")
     (_, second), (_, third) = (registry.servers.release("public", release("a", each), AUTHOR) for each in ("2", "3"))
     assert registry.apply(second) is None
-    assert isinstance(registry.apply(third), CasMismatch), "it would take the second one out of the list"
+    assert isinstance(registry.apply(third), CasMismatch), "it would remove the second version from the list"
     _, third = registry.servers.release("public", release("a", "3"), AUTHOR)
     assert registry.apply(third) is None
     assert [each.version for each in registry.servers.find("public", "", "a").versions] == ["1", "2", "3"]
 
 
-def test_a_release_that_is_over_a_quota_leaves_nothing(registry: Registry) -> None:
+def test_release_over_a_quota_changes_nothing(registry: Registry) -> None:
     registry.create("a")
     assert registry.stored() == 2
     registry.apply(SetQuotaDefaults(True, 100, 4, 1000))
@@ -113,7 +114,7 @@ def test_a_release_that_is_over_a_quota_leaves_nothing(registry: Registry) -> No
     registry.create("b")
 
 
-def test_a_transaction_is_one_change_for_all_that_it_has(registry: Registry) -> None:
+def test_transaction_is_applied_completely_or_not_at_all(registry: Registry) -> None:
     def publish(data_id: str, content: bytes) -> PublishConfig:
         return PublishConfig("public", "g", data_id, content, "text")
 
@@ -126,11 +127,11 @@ def test_a_transaction_is_one_change_for_all_that_it_has(registry: Registry) -> 
     assert registry.machine.take_changed_configs() == []
     assert registry.apply(transaction("", publish("a", b"1"), publish("b", b"1"))) is None
     assert registry.machine.take_changed_configs() == [("public", "g", name) for name in ("a", "b", "old")]
-    assert isinstance(registry.apply(transaction("", publish("a", b"2"))), CasMismatch), "it is there by now"
+    assert isinstance(registry.apply(transaction("", publish("a", b"2"))), CasMismatch), "it exists by now"
     assert registry.apply(transaction(registry.hub.configs.md5("public", "g", "a"), publish("a", b"2"))) is None
 
 
-def test_names_are_known_from_what_is_stored(registry: Registry) -> None:
+def test_index_follows_the_stored_servers(registry: Registry) -> None:
     ids = {name: registry.create(name) for name in ("b", "a", "c")}
     assert registry.names() == ["a", "b", "c"]
     assert registry.servers.index.find("public", "b") == ids["b"]
@@ -148,14 +149,14 @@ def test_names_are_known_from_what_is_stored(registry: Registry) -> None:
     assert registry.names() == ["a", "c", "d"]
 
 
-def test_ids_are_made_of_names() -> None:
-    made = {id_of_name(namespace, name, attempt) for namespace in "ab" for name in "ab" for attempt in (0, 1)}
+def test_ids_are_derived_from_names() -> None:
+    made = {derive_id(namespace, name, attempt) for namespace in "ab" for name in "ab" for attempt in (0, 1)}
     assert len(made) == 8
-    assert id_of_name("a", "b", 0) in made
+    assert derive_id("a", "b", 0) in made
     assert all(each[14] == "8" and each[19] in "89ab" for each in made), "a UUID of version 8"
 
 
-def test_what_authors_put_into_schemas_comes_back_byte_for_byte(registry: Registry) -> None:
+def test_tool_schemas_are_returned_unchanged(registry: Registry) -> None:
     tools = b'{"tools":[{"name":"t","inputSchema":{"default":null,"maximum":1e400,"b":1,"a":2}}],"toolsMeta":null}'
     registry.create("a", tools=tools)
     shown = registry.servers.detail("public", "", "a", "", now_ms=0)["toolSpec"]
@@ -163,11 +164,13 @@ def test_what_authors_put_into_schemas_comes_back_byte_for_byte(registry: Regist
 
 
 @pytest.mark.parametrize("tools", [b"", b"null", b"{}", b'{"tools":null,"toolsMeta":{}}'])
-def test_a_document_without_tools_is_none(tools: bytes) -> None:
+def test_document_without_tools_is_ignored(tools: bytes) -> None:
     assert release("a", tools=tools).tools is None
 
 
-def test_documents_and_lists_of_versions_have_bounds(registry: Registry, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_size_of_documents_and_number_of_versions_are_limited(
+    registry: Registry, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.setattr("nacos_core.limits.MCP_DOCUMENT_BYTES_MAX", 100)
     with pytest.raises(McpRefused, match=r"serverSpecification.*at most 100") as refused:
         release("a", description="d" * 100)
@@ -176,7 +179,7 @@ def test_documents_and_lists_of_versions_have_bounds(registry: Registry, monkeyp
         release("a", tools=b" " * 101)
     monkeypatch.setattr("nacos_core.limits.MCP_VERSIONS_COUNT_MAX", 1)
     registry.create("a")
-    with pytest.raises(McpRefused, match="as many as it may have"):
+    with pytest.raises(McpRefused, match="the maximum"):
         registry.servers.release("public", release("a", "2"), AUTHOR)
     registry.servers.update("public", release("a", "1"), AUTHOR, is_latest=True)
 
@@ -192,11 +195,11 @@ def test_documents_and_lists_of_versions_have_bounds(registry: Registry, monkeyp
         ("fe80::1", None, ("fe80::1", 443)),
     ],
 )
-def test_addresses_have_ports_or_that_of_their_protocol(text: str, protocol: str, address: tuple[str, int]) -> None:
+def test_address_uses_the_default_port_of_its_protocol(text: str, protocol: str, address: tuple[str, int]) -> None:
     assert address_of(text, protocol) == address
 
 
 @pytest.mark.parametrize("text", ["", ":80", "h:", "h:x", "h:99999"])
-def test_what_is_no_address_is_refused(text: str) -> None:
+def test_invalid_address_is_refused(text: str) -> None:
     with pytest.raises(McpRefused, match="no address"):
         address_of(text, None)

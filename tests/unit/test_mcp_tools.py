@@ -1,17 +1,17 @@
-"""How an MCP server is asked for its tools, where a node would take long to show it."""
+"""Listing the tools of an MCP server: cases that would be slow in a complete node."""
 
 from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any, cast
 
-import httpx  # a node loads it when it is needed first, which counts as time of that import of tools
+import httpx  # a node imports it for the first request, within its timeout
 import pytest
 import trio
 import trio.testing
 
 from nacos_core import limits
-from nacos_core.drivers.mcp_tools import SSE, STREAMABLE, ServerNotAllowed, ToolServer, ask_for_tools
-from nacos_core.mcp.conversation import ConversationFailed, Event, EventStream, result_in
+from nacos_core.drivers.mcp_tools import SSE, STREAMABLE, ServerNotAllowed, ToolServer, list_tools
+from nacos_core.mcp.conversation import ConversationFailed, Event, EventStream, read_result
 from nacos_core.naming.health_targets import parse_networks
 from support.mcp_server import McpServer
 
@@ -20,13 +20,13 @@ if TYPE_CHECKING:
 
 
 class Threads:
-    """As much of ``Background`` as is needed."""
+    """The part of ``Background`` that this needs."""
 
-    async def aside(self, call: Any, *arguments: Any) -> Any:
+    async def run_in_thread(self, call: Any, *arguments: Any) -> Any:
         return await trio.to_thread.run_sync(call, *arguments)
 
 
-async def test_a_server_that_says_nothing_is_given_up(mock_clock: trio.testing.MockClock) -> None:
+async def test_silent_server_times_out(mock_clock: trio.testing.MockClock) -> None:
     async def let_time_pass() -> None:
         await trio.to_thread.run_sync(server.is_silent.wait)
         mock_clock.jump(limits.MCP_IMPORT_SECONDS)
@@ -37,12 +37,12 @@ async def test_a_server_that_says_nothing_is_given_up(mock_clock: trio.testing.M
         async with trio.open_nursery() as nursery:
             nursery.start_soon(let_time_pass)
             with pytest.raises(ConversationFailed, match="within 10 s"):
-                await ask_for_tools(asked, parse_networks("127.0.0.0/8"), "1", cast("Background", Threads()))
+                await list_tools(asked, parse_networks("127.0.0.0/8"), "1", cast("Background", Threads()))
         assert [path for _, path, _ in server.asked] == ["/silent"]
 
 
 class NoSockets(trio.abc.SocketFactory):
-    """Connects to nothing, and counts the attempts."""
+    """Refuses all connections and counts the attempts."""
 
     def __init__(self) -> None:
         self.count = 0
@@ -58,12 +58,12 @@ async def test_addresses_outside_the_listed_networks_are_never_dialled(host: str
     trio.socket.set_custom_socket_factory(sockets)
     asked = ToolServer(SSE, f"http://{host}:1/sse", "")
     with pytest.raises(ServerNotAllowed, match="--health-check-networks"):
-        await ask_for_tools(asked, parse_networks("127.0.0.0/8"), "1", cast("Background", Threads()))
+        await list_tools(asked, parse_networks("127.0.0.0/8"), "1", cast("Background", Threads()))
     assert sockets.count == 0
 
 
 class NoNames(trio.abc.HostnameResolver):
-    """Finds nothing, and counts the attempts."""
+    """Resolves no names and counts the attempts."""
 
     def __init__(self) -> None:
         self.count = 0
@@ -73,16 +73,19 @@ class NoNames(trio.abc.HostnameResolver):
         raise OSError("simulated: no name server")
 
     async def getnameinfo(self, *_: Any) -> Any:
-        raise AssertionError("nobody asks for names of addresses")
+        raise AssertionError("reverse lookups are not expected")
 
 
-async def test_without_allowed_networks_no_name_is_looked_up() -> None:
+async def test_without_allowed_networks_no_name_is_resolved() -> None:
     names = NoNames()
     trio.socket.set_custom_hostname_resolver(names)
     asked = ToolServer(STREAMABLE, "http://mcp.invalid/mcp", "")
-    for networks, expected, count in (("", ServerNotAllowed, 0), ("127.0.0.0/8", ConversationFailed, 1)):
-        with pytest.raises(expected):
-            await ask_for_tools(asked, parse_networks(networks), "1", cast("Background", Threads()))
+    for networks, expected, reason, count in (
+        ("", ServerNotAllowed, "--health-check-networks", 0),
+        ("127.0.0.0/8", ConversationFailed, "mcp.invalid is not found", 1),
+    ):
+        with pytest.raises(expected, match=reason):
+            await list_tools(asked, parse_networks(networks), "1", cast("Background", Threads()))
         assert names.count == count
 
 
@@ -90,16 +93,16 @@ EVENTS = ": comment\r\n\r\nevent: a\ndata: 1\ndata:2\nid: 7\n\ndata\r\rdata: ü\
 
 
 @pytest.mark.parametrize("size", [1, 2, 3, 1000])
-def test_events_are_the_same_however_their_bytes_come(size: int) -> None:
+def test_events_do_not_depend_on_chunk_sizes(size: int) -> None:
     stream, sent = EventStream(), EVENTS.encode()
     events = [event for at in range(0, len(sent), size) for event in stream.feed(sent[at : at + size])]
     assert events == [Event("a", "1\n2"), Event("message", ""), Event("message", "ü")]
 
 
-def test_only_the_message_of_its_number_answers_a_question() -> None:
-    assert result_in('{"id":2,"result":{}}', 1) is None
-    assert result_in('{"id":1,"method":"ping"}', 1) is None, "a question of the server's own"
-    assert bytes(result_in(b'{"id":1,"result":{"a":1}}', 1) or b"") == b'{"a":1}'
+def test_response_is_matched_by_its_number() -> None:
+    assert read_result('{"id":2,"result":{}}', 1) is None
+    assert read_result('{"id":1,"method":"ping"}', 1) is None, "a request of the server"
+    assert bytes(read_result(b'{"id":1,"result":{"a":1}}', 1) or b"") == b'{"a":1}'
     for wrong in ("", "[]", "<html>"):
         with pytest.raises(ConversationFailed, match="JSON-RPC"):
-            result_in(wrong, 1)
+            read_result(wrong, 1)

@@ -1,4 +1,4 @@
-"""What a node's process keeps of memory that it needs no more."""
+"""Memory settings of the node's process."""
 
 import ctypes
 import platform
@@ -11,7 +11,7 @@ from support.patience import PATIENCE_S
 
 PROGRAM = """
 import ctypes
-from nacos_core.memory import return_large_buffers
+from nacos_core.system.memory import return_large_buffers
 
 class Usage(ctypes.Structure):
     names = "arena free fast maps mapped fast_top fast_free used rest top"
@@ -30,9 +30,10 @@ print(libc.mallinfo2().mapped - before >= len(second))
 
 
 @pytest.mark.skipif(
-    platform.libc_ver()[0] != "glibc" or not hasattr(ctypes.CDLL(None), "mallinfo2"), reason="glibc 2.33 tells of it"
+    platform.libc_ver()[0] != "glibc" or not hasattr(ctypes.CDLL(None), "mallinfo2"),
+    reason="requires mallinfo2 of glibc 2.33",
 )
-def test_large_buffers_are_mapped_however_many_were_freed_before() -> None:
+def test_large_buffers_are_always_mapped() -> None:
     def are_mapped(is_set: bool) -> bool:
         program = PROGRAM.replace("{is_set}", str(is_set))
         done = subprocess.run(
@@ -41,16 +42,16 @@ def test_large_buffers_are_mapped_however_many_were_freed_before() -> None:
         return done.stdout.strip() == "True"
 
     assert are_mapped(True)
-    assert not are_mapped(False), "then the setting is not needed any more"
+    assert not are_mapped(False), "otherwise the setting is unnecessary"
 
 
-def test_what_is_there_is_not_collected_again() -> None:
+def test_freeze_gc_excludes_existing_objects() -> None:
     program = """
 import gc
 import nacos_core.node
-from nacos_core.memory import keep_what_is_there
+from nacos_core.system.memory import freeze_gc
 before = len(gc.get_objects())
-keep_what_is_there()
+freeze_gc()
 assert gc.get_freeze_count() >= before > 10_000 > len(gc.get_objects())
 """
     subprocess.run([sys.executable, "-c", program], timeout=PATIENCE_S, check=True)

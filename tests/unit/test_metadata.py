@@ -10,8 +10,7 @@ import msgspec
 import pytest
 import trio
 
-from nacos_core import _core, commands, limits
-from nacos_core.commands import ChangeMetadata, DeregisterPersistent, RegisterPersistent
+from nacos_core import _core, limits
 from nacos_core.drivers.metadata import run_metadata_expiry
 from nacos_core.errors import CommandRefused
 from nacos_core.naming.changes import (
@@ -31,13 +30,15 @@ from nacos_core.naming.changes import (
     UpdateService,
     write_change,
 )
-from nacos_core.state_machine import Outcome, StateMachine, read_outcome
+from nacos_core.replication import commands
+from nacos_core.replication.commands import ChangeMetadata, DeregisterPersistent, RegisterPersistent
+from nacos_core.replication.state_machine import Outcome, StateMachine, read_outcome
 
 if TYPE_CHECKING:
     from trio.testing import MockClock
 
-    from nacos_core.commands import Command
-    from nacos_core.proposals import Complete
+    from nacos_core.replication.commands import Command
+    from nacos_core.replication.proposals import Complete
 
 SERVICE = ("public", "DEFAULT_GROUP", "orders")
 NAME = InstanceName("10.0.0.1", 80, "DEFAULT")
@@ -119,12 +120,12 @@ def test_every_change_has_its_effect() -> None:
     (shown,) = msgspec.json.decode(replica.hub.naming.all_instances(*SERVICE))
     assert (shown["enabled"], shown["weight"], shown["healthy"]) == (False, 0.1 + 0.2, False)
     assert shown["metadata"] == {"a": "0", "c": "1"}
-    assert b"10.0.0.2" not in replica.snapshot(), "it has expired"
+    assert b"10.0.0.2" not in replica.snapshot(), "expired metadata is removed"
 
 
-def test_nodes_that_were_fed_alike_write_the_same_whatever_else_they_hold() -> None:
+def test_equal_commands_result_in_equal_snapshots() -> None:
     one, other = with_every_change(), Replica()
-    # Ephemeral instances differ from node to node, in the same services too.
+    # Ephemeral instances differ between nodes, even in the same services.
     local = other.hub.naming.open_publisher()
     other.hub.naming.register(local, *SERVICE, b'[{"ip": "10.0.0.1", "port": 80}, {"ip": "10.0.0.9", "port": 80}]', 1)
     other.change(EVERY_CHANGE[0])
@@ -134,12 +135,12 @@ def test_nodes_that_were_fed_alike_write_the_same_whatever_else_they_hold() -> N
     assert other.snapshot() == one.snapshot()
 
 
-def test_a_restored_node_goes_on_like_the_others() -> None:
+def test_restored_node_continues_like_the_others() -> None:
     one, other = with_every_change(), Replica()
     other.change(CreateService(True, 0.0, {}, NO_SELECTOR), ("public", "g", "only-here"))
     other.machine.restore(one.snapshot())
     assert other.detail() == one.detail()
-    assert other.hub.naming.service_detail("public", "g", "only-here") is not None, "listed until it is cleaned away"
+    assert other.hub.naming.service_detail("public", "g", "only-here") is not None, "it is listed until the cleanup"
     for change in (UpdateInstance(NAME, enabled=True), Expire(2, [])):
         for replica in (one, other):
             replica.change(change)
@@ -158,7 +159,7 @@ def test_a_restored_node_goes_on_like_the_others() -> None:
         write_change(UpdateCluster("a,b", CLUSTER)),
     ],
 )
-def test_a_change_that_makes_no_sense_is_refused_and_changes_nothing(change: bytes) -> None:
+def test_invalid_change_is_refused_and_changes_nothing(change: bytes) -> None:
     replica = with_every_change()
     before = replica.snapshot()
     assert isinstance(replica.apply(ChangeMetadata(*SERVICE, change)), CommandRefused)
@@ -167,7 +168,7 @@ def test_a_change_that_makes_no_sense_is_refused_and_changes_nothing(change: byt
         _core.Naming.check_metadata_change(change)
 
 
-def test_a_service_is_created_once_and_deleted_only_when_empty() -> None:
+def test_service_is_created_once_and_deleted_only_when_empty() -> None:
     replica = with_every_change()
     assert "already exists" in str(replica.change(EVERY_CHANGE[0]))
     assert "is not empty" in str(replica.change(DeleteService()))
@@ -177,7 +178,7 @@ def test_a_service_is_created_once_and_deleted_only_when_empty() -> None:
     assert replica.change(EVERY_CHANGE[0]) is None
 
 
-def test_a_snapshot_from_before_there_was_metadata_is_read() -> None:
+def test_snapshot_without_metadata_is_readable() -> None:
     replica = Replica()
     stores = replica.hub.freeze().encode()
     sections = int.from_bytes(stores[:8], "little")
@@ -203,7 +204,7 @@ async def test_metadata_is_dropped_some_time_after_its_instance(autojump_clock: 
             propose=propose,
             wall_clock=lambda: round(trio.current_time() * 1000),
             sees_all=lambda: True,
-            settle=lambda: None,
+            process_events=lambda: None,
         )
         nursery.start_soon(run)
         replica.apply(RegisterPersistent(*SERVICE, instance()))

@@ -1,4 +1,4 @@
-"""Namespaces: what the log makes of them, and what they may be called."""
+"""Namespaces: commands of the log, and rules for names."""
 
 from __future__ import annotations
 
@@ -7,13 +7,14 @@ import re
 import msgspec
 import pytest
 
-from nacos_core import _core, commands
-from nacos_core.commands import Command, CreateNamespace, RemoveNamespace, UpdateNamespace
+from nacos_core import _core
 from nacos_core.errors import InvalidParameter
 from nacos_core.namespaces.rules import NamespaceAbsent, NamespaceExists, NamespaceRefused
 from nacos_core.namespaces.service import NamespaceService
 from nacos_core.namespaces.state import Namespace
-from nacos_core.state_machine import Outcome, StateMachine, read_outcome
+from nacos_core.replication import commands
+from nacos_core.replication.commands import Command, CreateNamespace, RemoveNamespace, UpdateNamespace
+from nacos_core.replication.state_machine import Outcome, StateMachine, read_outcome
 
 
 def a_machine() -> StateMachine:
@@ -36,7 +37,7 @@ def apply(machine: StateMachine, command: Command) -> Outcome:
     return read_outcome(raw)
 
 
-def test_a_namespace_is_made_changed_and_removed(machine: StateMachine) -> None:
+def test_namespace_is_created_updated_and_removed(machine: StateMachine) -> None:
     assert apply(machine, CreateNamespace("dev", "Development", "for all")) is True
     assert apply(machine, CreateNamespace("prod", "Production")) is True
     assert list(machine.namespaces) == [
@@ -45,21 +46,21 @@ def test_a_namespace_is_made_changed_and_removed(machine: StateMachine) -> None:
     ]
     assert apply(machine, UpdateNamespace("dev", "Dev", None)) is True
     assert machine.namespaces.get("dev") == Namespace("dev", "Dev", None)
-    assert [each.namespace for each in machine.namespaces] == ["dev", "prod"], "a change moves none"
+    assert [each.namespace for each in machine.namespaces] == ["dev", "prod"], "an update keeps the order"
     assert apply(machine, RemoveNamespace("dev")) is True
     assert apply(machine, RemoveNamespace("dev")) is False
     assert apply(machine, UpdateNamespace("dev", "Dev", None)) is False
     assert [each.namespace for each in machine.namespaces] == ["prod"]
 
 
-def test_an_id_is_taken_where_the_command_stands_in_the_log(machine: StateMachine) -> None:
+def test_second_creation_with_the_same_id_is_refused(machine: StateMachine) -> None:
     assert apply(machine, CreateNamespace("dev", "first")) is True
     assert apply(machine, CreateNamespace("dev", "second")) is False
     assert apply(machine, CreateNamespace("public", "mine")) is False
     assert [each.name for each in machine.namespaces] == ["first"]
 
 
-def test_a_snapshot_keeps_them_in_order_and_stays_as_it_was(machine: StateMachine) -> None:
+def test_snapshot_keeps_the_order(machine: StateMachine) -> None:
     for name in ("b", "a", "c"):
         apply(machine, CreateNamespace(name, name))
     frozen = machine.freeze()
@@ -68,64 +69,62 @@ def test_a_snapshot_keeps_them_in_order_and_stays_as_it_was(machine: StateMachin
     apply(other, CreateNamespace("stale", "stale"))
     restored_into = other.namespaces
     other.restore(frozen.encode())
-    assert [each.namespace for each in restored_into] == ["b", "a", "c"], "who holds them sees them change"
+    assert [each.namespace for each in restored_into] == ["b", "a", "c"], "the same object is updated"
     assert other.freeze().encode() == frozen.encode() != machine.freeze().encode()
 
 
-def test_a_snapshot_of_the_version_before_is_refused(machine: StateMachine) -> None:
+def test_snapshot_of_an_older_version_is_refused(machine: StateMachine) -> None:
     version, *rest = msgspec.msgpack.decode(machine.freeze().encode())
     with pytest.raises(ValueError, match="version 1"):
         machine.restore(msgspec.msgpack.encode([version - 1, *rest]))
 
 
-def test_the_default_one_comes_first_and_cannot_be_changed(machine: StateMachine, service: NamespaceService) -> None:
+def test_default_namespace_is_first_and_cannot_be_changed(machine: StateMachine, service: NamespaceService) -> None:
     apply(machine, CreateNamespace("dev", "Development"))
     assert [each.namespace for each in service.all()] == ["public", "dev"]
     assert service.find("public") == Namespace("public", "public", "Default Namespace")
     assert service.find(" ").name == "public"
-    assert not service.is_made("public")
+    assert not service.is_created("public")
     with pytest.raises(NamespaceExists, match=re.escape("namespaceId [public] is default namespace id")):
-        service.creation("public", "mine", None)
+        service.build_create("public", "mine", None)
     with pytest.raises(NamespaceRefused):
-        service.change("public", "mine", None)
+        service.build_update("public", "mine", None)
     with pytest.raises(NamespaceRefused):
-        service.removal("public")
+        service.build_remove("public")
 
 
-def test_what_is_there_already_is_refused_before_it_is_proposed(
-    machine: StateMachine, service: NamespaceService
-) -> None:
+def test_existing_and_unknown_ids_are_refused_before_the_log(machine: StateMachine, service: NamespaceService) -> None:
     apply(machine, CreateNamespace("dev", "Development"))
     with pytest.raises(NamespaceExists, match=re.escape("namespaceId [dev] already exist.")):
-        service.creation(" dev ", "again", None)
+        service.build_create(" dev ", "again", None)
     with pytest.raises(NamespaceAbsent, match=re.escape("namespaceId [ none ] not exist")):
         service.find("none")
 
 
-def test_an_id_is_made_up_where_none_is_given(service: NamespaceService) -> None:
+def test_missing_id_is_generated(service: NamespaceService) -> None:
     for given in (None, "", "  "):
-        assert service.creation(given, "a", None).namespace == "ffffffff-ffff-4fff-bfff-ffffffffffff"
+        assert service.build_create(given, "a", None).namespace == "ffffffff-ffff-4fff-bfff-ffffffffffff"
 
 
 @pytest.mark.parametrize("id", ["a b", "ä", "a/b", "a.b", "a" * 65, "a\n"])
-def test_an_id_of_other_characters_is_refused(service: NamespaceService, id: str) -> None:
+def test_invalid_id_is_refused(service: NamespaceService, id: str) -> None:
     with pytest.raises(NamespaceRefused, match=r"mismatch the pattern|over 64"):
-        service.creation(f"x{id}x" if id == "a\n" else id, "a", None)
+        service.build_create(f"x{id}x" if id == "a\n" else id, "a", None)
 
 
-def test_ids_of_these_characters_are_taken(service: NamespaceService) -> None:
+def test_valid_id_is_accepted(service: NamespaceService) -> None:
     for id in ("a", "A-b_9", "a" * 64):
-        assert service.creation(id, "a", None).namespace == id
+        assert service.build_create(id, "a", None).namespace == id
 
 
 @pytest.mark.parametrize("name", ["", *(f"a{sign}" for sign in "@#$%^&*"), "a" * 257])
-def test_a_name_of_these_characters_is_refused(service: NamespaceService, name: str) -> None:
-    for make in (service.creation, service.change):
+def test_invalid_name_is_refused(service: NamespaceService, name: str) -> None:
+    for make in (service.build_create, service.build_update):
         with pytest.raises(InvalidParameter, match="namespaceName"):
             make("dev", name, None)
 
 
-def test_a_description_has_a_limit(service: NamespaceService) -> None:
-    assert service.creation("dev", "Ä b!", "x" * 256).description == "x" * 256
+def test_description_length_is_limited(service: NamespaceService) -> None:
+    assert service.build_create("dev", "Ä b!", "x" * 256).description == "x" * 256
     with pytest.raises(InvalidParameter, match="too long namespaceDesc, over 256"):
-        service.creation("dev", "a", "x" * 257)
+        service.build_create("dev", "a", "x" * 257)

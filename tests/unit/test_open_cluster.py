@@ -1,4 +1,4 @@
-"""A whole cluster in one program: it serves, loses nodes, gets them back, and forgets nothing."""
+"""A cluster in one process: replication, failures and recovery."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ async def content_at(node: nacos_core.Node, data_id: str, wanted: bytes | None) 
             await trio.sleep(0.01)
 
 
-async def test_what_one_node_takes_all_have() -> None:
+async def test_changes_at_one_node_reach_all_nodes() -> None:
     with trio.fail_after(PATIENCE_S):
         async with nacos_core.open_cluster(3) as cluster:
             for number, node in enumerate(cluster.nodes):
@@ -46,7 +46,7 @@ async def test_what_one_node_takes_all_have() -> None:
                 await content_at(node, "a-1", None)
 
 
-async def test_a_linearizable_read_sees_what_was_acknowledged_elsewhere() -> None:
+async def test_linearizable_read_sees_acknowledged_writes() -> None:
     with trio.fail_after(PATIENCE_S):
         async with nacos_core.open_cluster(3) as cluster:
             for turn in range(20):
@@ -57,7 +57,7 @@ async def test_a_linearizable_read_sees_what_was_acknowledged_elsewhere() -> Non
                 assert view.content == str(turn).encode()
 
 
-async def test_compare_and_set_is_decided_once_for_all_nodes() -> None:
+async def test_compare_and_set_succeeds_at_only_one_node() -> None:
     with trio.fail_after(PATIENCE_S):
         async with nacos_core.open_cluster(3) as cluster:
             first = await cluster.nodes[0].config.publish("a", "1")
@@ -78,7 +78,7 @@ async def test_compare_and_set_is_decided_once_for_all_nodes() -> None:
                 await content_at(node, "a", f"by {won[0]}".encode())
 
 
-async def test_the_cluster_goes_on_without_its_leader_and_the_leader_comes_back() -> None:
+async def test_cluster_survives_the_loss_of_its_leader() -> None:
     with trio.fail_after(PATIENCE_S):
         async with nacos_core.open_cluster(3) as cluster:
             await cluster.nodes[0].config.publish("before", "1")
@@ -93,7 +93,7 @@ async def test_the_cluster_goes_on_without_its_leader_and_the_leader_comes_back(
                 await content_at(other, "after", b"3")
 
 
-async def test_a_minority_acknowledges_nothing_and_still_answers_reads() -> None:
+async def test_minority_refuses_writes_and_still_serves_reads() -> None:
     with trio.fail_after(PATIENCE_S):
         async with nacos_core.open_cluster(3) as cluster:
             await cluster.nodes[0].config.publish("a", "1")
@@ -109,7 +109,7 @@ async def test_a_minority_acknowledges_nothing_and_still_answers_reads() -> None
             assert left.is_ready, "readiness never waits for a leader"
 
 
-async def test_all_at_once_and_back() -> None:
+async def test_data_survives_a_restart_of_all_nodes() -> None:
     with trio.fail_after(PATIENCE_S):
         async with nacos_core.open_cluster(3) as cluster:
             await cluster.nodes[1].config.publish("a", "1")
@@ -122,7 +122,7 @@ async def test_all_at_once_and_back() -> None:
             await cluster.nodes[2].config.publish("a", "2")
 
 
-async def test_listeners_on_a_follower_hear_of_a_change_elsewhere() -> None:
+async def test_listener_on_a_follower_receives_changes() -> None:
     with trio.fail_after(PATIENCE_S):
         async with nacos_core.open_cluster(3) as cluster:
             leader = await cluster.leader()
@@ -135,7 +135,7 @@ async def test_listeners_on_a_follower_hear_of_a_change_elsewhere() -> None:
                 assert state.content == b"1"
 
 
-async def test_persistent_instances_are_everywhere() -> None:
+async def test_persistent_instances_are_on_all_nodes() -> None:
     with trio.fail_after(PATIENCE_S):
         async with nacos_core.open_cluster(3) as cluster:
             await cluster.nodes[1].naming.register("orders", "10.0.0.1", 80, ephemeral=False)
@@ -153,12 +153,12 @@ async def ask(node: nacos_core.Node, path: str, **query: str) -> Any:
     assert node.http_port is not None
     get = partial(call_http, node.http_port, "GET", f"/nacos/v3/admin{path}", query)
     # A node that has just started still loads instances from the others.
-    while (answer := await trio.to_thread.run_sync(get)).status == 503:  # noqa: ASYNC110
+    while (response := await trio.to_thread.run_sync(get)).status == 503:  # noqa: ASYNC110
         await trio.sleep(0.05)
-    return answer.json["data"]
+    return response.json["data"]
 
 
-async def test_namespaces_and_history_are_everywhere_also_where_a_snapshot_brought_them(
+async def test_namespaces_and_history_are_on_all_nodes(
     monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
 ) -> None:
     monkeypatch.setattr(limits, "SNAPSHOT_LOG_BYTES", 20_000)
@@ -166,8 +166,8 @@ async def test_namespaces_and_history_are_everywhere_also_where_a_snapshot_broug
     caplog.set_level(logging.INFO, "nacos_core.drivers.raft")
     key = {"dataId": "a", "groupName": "DEFAULT_GROUP", "namespaceId": "dev"}
 
-    async def tell(node: nacos_core.Node) -> Any:
-        """The same at every node, once it has caught up."""
+    async def load_lists(node: nacos_core.Node) -> Any:
+        """Return the node's lists once it has caught up. They must be the same on all nodes."""
         while (view := node.config.get("last")) is None or view.content != b"done":  # noqa: ASYNC110
             await trio.sleep(0.01)
         return await ask(node, "/core/namespace/list"), await ask(node, "/cs/history/list", **key)
@@ -188,25 +188,25 @@ async def test_namespaces_and_history_are_everywhere_also_where_a_snapshot_broug
             await here.config.remove("a", namespace="dev")
             await here.config.publish("last", "done")
             back = await cluster.restart(away)
-            told = [await tell(node) for node in cluster.nodes]
-            assert "from the leader, up to entry" in caplog.text
-            assert told[0] == told[1] == told[2]
-            namespaces, history = told[0]
+            lists = [await load_lists(node) for node in cluster.nodes]
+            assert "installed a snapshot of the leader" in caplog.text
+            assert lists[0] == lists[1] == lists[2]
+            namespaces, history = lists[0]
             assert [(each["namespace"], each["configCount"]) for each in namespaces] == [("public", 2), ("dev", 0)]
             assert [each["opType"] for each in history["pageItems"]] == ["D", "U", "I"]
             whole = await ask(back, "/cs/history", nid=history["pageItems"][1]["id"], **key)
             assert whole["content"] == "1"
 
 
-async def test_what_operators_say_at_one_node_is_in_the_lists_of_all() -> None:
+async def test_metadata_changes_reach_all_nodes() -> None:
     with trio.fail_after(PATIENCE_S):
         async with nacos_core.open_cluster(3) as cluster:
             await cluster.leader()
             await cluster.nodes[0].naming.register("orders", "10.0.0.1", 80, ephemeral=False, metadata={"a": "1"})
-            said = {"serviceName": "orders", "ip": "10.0.0.1", "port": "80", "weight": "3", "metadata": "b=2"}
+            form = {"serviceName": "orders", "ip": "10.0.0.1", "port": "80", "weight": "3", "metadata": "b=2"}
             for number in range(3):
-                node, said["weight"] = cluster.nodes[number], str(number + 2)
-                while (await call(node, "PUT", "/nacos/v1/ns/instance", form=said)).status != 200:  # noqa: ASYNC110
+                node, form["weight"] = cluster.nodes[number], str(number + 2)
+                while (await call(node, "PUT", "/nacos/v1/ns/instance", form=form)).status != 200:  # noqa: ASYNC110
                     await trio.sleep(0.01)
                 with trio.fail_after(PATIENCE_S):
                     for other in cluster.nodes:
@@ -217,16 +217,16 @@ async def test_what_operators_say_at_one_node_is_in_the_lists_of_all() -> None:
                 assert host.metadata == {"a": "1", "b": "2"}
 
 
-async def test_a_token_of_one_node_is_good_at_all() -> None:
+async def test_token_of_one_node_is_valid_on_all() -> None:
     with trio.fail_after(PATIENCE_S):
         async with nacos_core.open_cluster(3, auth=True, admin_password="over-there") as cluster:
             await cluster.leader()
             login = {"username": "nacos", "password": "over-there"}
             token = ""
             while not token:
-                answer = await call(cluster[0], "POST", "/nacos/v1/auth/login", form=login)
-                assert answer.status in (200, 429), "429 until the leader has set the password"
-                token = answer.json.get("accessToken", "")
+                response = await call(cluster[0], "POST", "/nacos/v1/auth/login", form=login)
+                assert response.status in (200, 429), "429 until the leader has set the password"
+                token = response.json.get("accessToken", "")
                 await trio.sleep(0.05)
             for node in cluster.nodes:
                 config = {"dataId": "a", "group": "G", "content": "1"}
@@ -236,13 +236,13 @@ async def test_a_token_of_one_node_is_good_at_all() -> None:
                     await trio.sleep(0.01)
 
 
-async def test_a_new_cluster_with_authentication_wants_a_password() -> None:
+async def test_new_cluster_with_authentication_requires_a_password() -> None:
     with pytest.raises(nacos_core.SettingsError, match="NACOS_CORE_ADMIN_PASSWORD"):
         async with nacos_core.open_cluster(3, auth=True):
             pass
 
 
-async def test_a_cluster_that_begins_is_ready_before_anybody_leads(tmp_path: Path) -> None:
+async def test_new_cluster_is_ready_before_it_has_a_leader(tmp_path: Path) -> None:
     ports = _free_ports(3)
     listed = ",".join(f"127.0.0.1:{port}" for port in ports)
     settings = [
@@ -260,8 +260,8 @@ async def test_a_cluster_that_begins_is_ready_before_anybody_leads(tmp_path: Pat
             nursery.cancel_scope.cancel()
 
 
-async def test_only_the_node_that_is_asked_checks_a_content_against_its_schema(tmp_path: Path) -> None:
-    """Whoever leads, and whatever the settings of those that apply what is in the log."""
+async def test_schema_is_checked_only_by_the_receiving_node(tmp_path: Path) -> None:
+    """The settings of the leader and of the nodes that apply the entry do not matter."""
     ports = _free_ports(3)
     listed = ",".join(f"127.0.0.1:{port}" for port in ports)
     settings = [
@@ -284,7 +284,7 @@ async def test_only_the_node_that_is_asked_checks_a_content_against_its_schema(t
             nursery.cancel_scope.cancel()
 
 
-async def test_quotas_are_those_of_the_leader_and_hold_at_every_node(tmp_path: Path) -> None:
+async def test_quotas_of_the_leader_apply_to_all_nodes(tmp_path: Path) -> None:
     ports = _free_ports(3)
     listed = ",".join(f"127.0.0.1:{port}" for port in ports)
     settings = [

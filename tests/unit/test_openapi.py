@@ -1,136 +1,76 @@
-"""The API document is valid, whole, and says what the handlers read."""
+"""The API document is valid and complete, and describes what the server reads and returns."""
 
 from __future__ import annotations
 
 import re
-from typing import Any
+from types import SimpleNamespace
+from typing import TYPE_CHECKING, Any
+from urllib.parse import urlencode
 
 import msgspec
 import pytest
 from openapi_spec_validator import OpenAPIV31SpecValidator
 
-from nacos_core.server import openapi
-from nacos_core.server.compatibility import audience_of
-from nacos_core.server.core_routes import CORE_ROUTES
-from nacos_core.server.description import Description, description_of, handler_of
-from nacos_core.server.http_api import ROUTES
-from nacos_core.server.parameters import HEADERS, PARAMETERS
-from nacos_core.server.versions import V1, V2, V3
+from nacos_core import _core
+from nacos_core.server.openapi import document
+from nacos_core.server.parameters import ALWAYS, Input, Parameters, composed, flag, plan, text
+from nacos_core.server.routes import OPERATIONS
+from nacos_core.server.writers import InvalidFlag, MissingParameter
+from support import api
+from support.api import DOCUMENT, operation
 from support.fuzz_words import DICTIONARY
-from support.parameters_read import read_by_core, read_by_handler
 from unit.test_compatibility import BESIDE, NEEDED
 
-DESCRIPTIONS = {path: description_of(route.handler) for path, route in ROUTES.items()}
-OPEN = {path for path, route in ROUTES.items() if route.is_open}
-ALL = {path: (each, path in OPEN) for path, each in {**DESCRIPTIONS, **CORE_ROUTES}.items()}
-DOCUMENT: dict[str, Any] = msgspec.to_builtins(openapi.document(ALL, "1.2.3"))
-OPERATIONS = [(path, method, each) for path, item in DOCUMENT["paths"].items() for method, each in item.items()]
+if TYPE_CHECKING:
+    from collections.abc import Mapping
 
-CORE_FUNCTIONS = {
-    ("POST", "/nacos/v1/ns/instance"): "register_v1",
-    ("DELETE", "/nacos/v1/ns/instance"): "deregister_v1",
-    ("PUT", "/nacos/v1/ns/instance/beat"): "beat",
-    ("GET", "/nacos/v1/ns/instance/list"): "list_v1",
-    ("GET", "/nacos/v1/ns/service/list"): "service_list",
-    ("POST", "/nacos/v1/cs/configs/listener"): "listen",
-    ("POST", "/nacos/v2/ns/instance"): "register_v2",
-    ("DELETE", "/nacos/v2/ns/instance"): "deregister_v3",
-    ("PUT", "/nacos/v2/ns/instance/beat"): "beat",
-    ("GET", "/nacos/v2/ns/instance/list"): "list_v2",
-    ("POST", "/nacos/v3/client/ns/instance"): "register_v3",
-    ("DELETE", "/nacos/v3/client/ns/instance"): "deregister_v3",
-    ("GET", "/nacos/v3/client/ns/instance/list"): "list_v3",
-    ("POST", "/nacos/v3/admin/ns/instance"): "register_v3",
-    ("DELETE", "/nacos/v3/admin/ns/instance"): "deregister_v3",
-}
-"""Of rust/core/src/serve."""
-
-BEFORE_HANDLERS = {("GET", "/nacos/v1/cs/configs"): "get_v1", ("GET", "/nacos/v3/client/cs/config"): "get_v3"}
-"""What the core answers if it can, and else hands up."""
+ITEMS = [(path, method, each) for path, item in DOCUMENT["paths"].items() for method, each in item.items()]
+RESULT = {"$ref": "#/components/schemas/Result"}
 
 
-def told(description: Description, path: str) -> set[str]:
-    """As `read_by_handler` names them, with the names of the version of this path."""
-    version = openapi.version_of(path)
-    names = openapi.wire_names(description.names(version.number), version)
-    return {*names, *(f"header {name}" for name in description.headers)}
-
-
-def of_other_versions(number: int) -> set[str]:
-    """What the sources read for another version alone, and what the others call the same thing."""
-    by_version = [each.only_in for each in DESCRIPTIONS.values()]
-    only = {name for only_in in by_version for version, own in only_in.items() if version != number for name in own}
-    return only | {name for each in (V1, V2, V3) for name in (each.namespace, each.group) if each.number != number}
-
-
-def test_it_is_valid() -> None:
+def test_document_is_valid() -> None:
     OpenAPIV31SpecValidator(DOCUMENT).validate()
 
 
-def test_every_route_is_in_it_and_nothing_else() -> None:
-    described = {f"{method.upper()} {path}" for path, method, _ in OPERATIONS}
+def test_document_has_exactly_the_built_endpoints() -> None:
+    described = {f"{method.upper()} {path}" for path, method, _ in ITEMS}
     assert described == {what for what, (is_built, _) in (NEEDED | BESIDE).items() if is_built}
 
 
-@pytest.mark.parametrize(("method", "path"), sorted(ROUTES))
-def test_a_handler_reads_what_its_route_says(method: str, path: str) -> None:
-    handler = handler_of(ROUTES[method, path].handler)
-    version = openapi.version_of(path)
-    found = read_by_handler(handler.__module__.rpartition(".")[2], handler.__name__)
-    if function := BEFORE_HANDLERS.get((method, path)):
-        found |= read_by_core(function)
-    read = set(openapi.wire_names(found, version))
-    described = told(DESCRIPTIONS[method, path], path)
-    assert described - read == set(), "described, and not read"
-    assert read - described - of_other_versions(version.number) == set(), "read, and not described"
-
-
-@pytest.mark.parametrize(("method", "path"), sorted(CORE_ROUTES))
-def test_the_core_reads_what_its_route_says(method: str, path: str) -> None:
-    assert told(CORE_ROUTES[method, path], path) == read_by_core(CORE_FUNCTIONS[method, path])
-
-
-def test_what_the_core_answers_is_what_it_routes() -> None:
-    assert CORE_FUNCTIONS.keys() == CORE_ROUTES.keys()
-
-
-def test_each_operation_has_a_name_of_its_own_and_says_what_it_does() -> None:
-    ids = [operation["operationId"] for _, _, operation in OPERATIONS]
+def test_operations_have_unique_ids_and_summaries() -> None:
+    ids = [each["operationId"] for _, _, each in ITEMS]
     assert len(set(ids)) == len(ids)
     assert all(re.fullmatch(r"[a-z][A-Za-z0-9]+", each) for each in ids)
-    assert all(operation["summary"].endswith(".") for _, _, operation in OPERATIONS)
+    assert all(re.fullmatch(r"[A-Z].*\.", each["summary"]) for _, _, each in ITEMS)
 
 
-def test_only_what_routes_take_has_a_meaning() -> None:
-    taken = set().union(*(told(each, path) for (_, path), (each, _) in ALL.items()))
-    assert taken == {*PARAMETERS, *(f"header {name}" for name in HEADERS)}
-    assert all(each.meaning.endswith(".") for each in PARAMETERS.values())
+def test_parameters_have_meanings() -> None:
+    for path, method, each in ITEMS:
+        form = each.get("requestBody", {}).get("content", {}).get("application/x-www-form-urlencoded", {})
+        described = [*each["parameters"], *form.get("schema", {}).get("properties", {}).values()]
+        assert all(parameter["description"].endswith(".") for parameter in described), (method, path)
 
 
-def test_what_is_fuzzed_with_words_is_a_parameter() -> None:
-    assert DICTIONARY.keys() - PARAMETERS.keys() == set()
+def test_fuzzed_names_are_parameters() -> None:
+    assert DICTIONARY.keys() - api.ALL_PARAMETERS == set()
 
 
-def operation(method: str, path: str) -> dict[str, Any]:
-    return DOCUMENT["paths"][path][method.lower()]  # type: ignore[no-any-return]
-
-
-def test_names_are_those_of_the_version() -> None:
-    places = {
-        version: [each["name"] for each in operation("DELETE", path)["parameters"]]
+def test_parameters_have_the_names_of_the_version() -> None:
+    names = {
+        version: {each["name"] for each in operation("DELETE", path)["parameters"]}
         for version, path in ((1, "/nacos/v1/cs/configs"), (2, "/nacos/v2/cs/config"), (3, "/nacos/v3/admin/cs/config"))
     }
-    assert {"tenant", "group", "src_user"} <= set(places[1])
-    assert set(places[2]) == {"dataId", "group", "namespaceId", "tag", "srcUser"}
-    assert set(places[3]) == {"dataId", "groupName", "namespaceId", "tag", "srcUser"}
+    assert {"tenant", "group", "src_user"} <= names[1]
+    assert names[2] == {"dataId", "group", "namespaceId", "tag", "srcUser"}
+    assert names[3] == {"dataId", "groupName", "namespaceId", "tag", "srcUser"}
 
 
-def test_what_is_published_is_a_form_and_what_is_imported_an_archive() -> None:
+def test_publication_is_a_form_and_import_an_archive() -> None:
     form = operation("POST", "/nacos/v3/admin/cs/config")["requestBody"]
     schema = form["content"]["application/x-www-form-urlencoded"]["schema"]
     assert (form["required"], schema["required"]) == (True, ["dataId", "groupName", "content"])
     assert "grayLabels" in schema["properties"]
-    assert "grayLabels" not in str(operation("POST", "/nacos/v2/cs/config")), "version 3 alone has it"
+    assert "grayLabels" not in str(operation("POST", "/nacos/v2/cs/config")), "only version 3 has it"
     imported = operation("POST", "/nacos/v3/admin/cs/config/import")
     assert list(imported["requestBody"]["content"]) == ["multipart/form-data"]
     assert {"policy", "namespaceId"} <= {each["name"] for each in imported["parameters"]}
@@ -138,7 +78,7 @@ def test_what_is_published_is_a_form_and_what_is_imported_an_archive() -> None:
     assert list(shared["content"]) == ["application/x-www-form-urlencoded", "application/json", "multipart/form-data"]
 
 
-def test_what_only_some_versions_want_is_required_there() -> None:
+def test_parameters_can_be_required_in_some_versions() -> None:
     def required(path: str) -> set[str]:
         return {each["name"] for each in operation("GET", path)["parameters"] if each.get("required")}
 
@@ -146,40 +86,157 @@ def test_what_only_some_versions_want_is_required_there() -> None:
     assert required("/nacos/v2/cs/config/searchDetail") == {"dataId", "group", "pageNo", "pageSize"}
 
 
-def test_answers_have_the_shape_of_their_version() -> None:
+def test_responses_have_the_shape_of_the_version() -> None:
     def shape(method: str, path: str) -> object:
         return operation(method, path)["responses"]["200"]["content"]
 
-    result = {"application/json": {"schema": {"$ref": "#/components/schemas/Result"}}}
+    detail = {"data": {"$ref": "#/components/schemas/ServiceDetail"}}
+    result = {"application/json": {"schema": {"allOf": [RESULT], "properties": detail}}}
     assert shape("GET", "/nacos/v3/admin/ns/service") == result
     assert shape("GET", "/nacos/v1/ns/service") == {"*/*": {}}
     assert shape("GET", "/nacos/v3/admin/cs/config/export") == {"application/octet-stream": {}}
 
 
-def test_what_is_not_there_is_a_result_for_generated_clients() -> None:
+def test_not_found_is_a_result_for_generated_clients() -> None:
     def absent(method: str, path: str) -> object:
         name = operation(method, path)["responses"]["404"]["$ref"].rpartition("/")[2]
         return DOCUMENT["components"]["responses"][name]["content"]
 
-    result = {"application/json": {"schema": {"$ref": "#/components/schemas/Result"}}}
+    result = {"application/json": {"schema": RESULT}}
     assert absent("GET", "/nacos/v3/admin/cs/config") == absent("GET", "/nacos/v2/cs/config") == result
     assert absent("GET", "/nacos/v1/cs/configs") == {"*/*": {}}, "a text"
 
 
-def test_only_open_routes_ask_for_nobody() -> None:
-    without = {(method.upper(), path) for path, method, each in OPERATIONS if each.get("security") == []}
-    assert without == OPEN
-    assert ("GET", "/nacos/v3/api-docs") in OPEN
+def test_only_open_routes_need_no_security() -> None:
+    without = {(method.upper(), path) for path, method, each in ITEMS if each.get("security") == []}
+    assert without == api.OPEN
+    assert ("GET", "/nacos/v3/api-docs") in api.OPEN
     assert DOCUMENT["security"] == [{"basic": []}, {"bearer": []}, {"header": []}, {"parameter": []}]
 
 
-def test_a_patch_release_is_not_told() -> None:
-    assert DOCUMENT["info"]["version"] == "1.2"
+def test_version_omits_the_patch_release() -> None:
+    assert document(OPERATIONS, "1.2.3")["info"]["version"] == "1.2"
 
 
-def test_old_paths_are_deprecated_and_may_be_gone() -> None:
-    deprecated = {(method.upper(), path) for path, method, each in OPERATIONS if each.get("deprecated")}
-    assert deprecated == {route for route in ALL if audience_of(*route) is not None}
-    assert {(method.upper(), path) for path, method, each in OPERATIONS if "410" in each["responses"]} == deprecated
+def test_old_routes_are_deprecated_and_may_be_gone() -> None:
+    deprecated = {(method.upper(), path) for path, method, each in ITEMS if each.get("deprecated")}
+    assert deprecated == {route for route, audience in api.AUDIENCES.items() if audience is not None}
+    assert {(method.upper(), path) for path, method, each in ITEMS if "410" in each["responses"]} == deprecated
     assert ("GET", "/nacos/v1/cs/configs") in deprecated
     assert ("GET", "/nacos/v3/admin/cs/config") not in deprecated
+
+
+# --- parameters of the endpoints that the core answers itself
+
+CORE_ROUTES = [route for route, operations in OPERATIONS.items() if operations.default.endpoint.handler is None]
+VALID = {
+    **dict.fromkeys(("pageNo", "pageSize"), "1"),
+    "serviceName": "orders",
+    "ip": "10.0.0.1",
+    "port": "80",
+    "Listening-Configs": "a\x02G\x02202cb962ac59075b964b07152d234b70\x01",
+}
+ODD = ("a b", "other", "false", "true", "7", "{", "t")
+"""Values of which at least one changes the response to a request, if the core reads the parameter."""
+HEADERS = ("Long-Pulling-Timeout", "Long-Pulling-Timeout-No-Hangup", "Vipserver-Tag")
+
+
+def send(
+    hub: _core.Hub, method: str, path: str, query: Mapping[str, str], headers: Mapping[str, str]
+) -> tuple[bytes, list[object]]:
+    """Return the response of the core, and the events that it passes to Python."""
+    connection = hub.connections.open("127.0.0.1", 1, grpc=False, now_ms=1)
+    lines = [f"{method} {path}?{urlencode(query)} HTTP/1.1", "Host: a", "User-Agent: Nacos-Java-Client:v1.4.1"]
+    lines += [f"{name}: {value}" for name, value in headers.items()]
+    lines += [] if method == "GET" else ["Content-Length: 0"]
+    events = hub.connections.feed(connection, "\r\n".join([*lines, "", ""]).encode(), 2)
+    return hub.connections.take_output(connection), [
+        (type(event).__name__, {name: getattr(event, name) for name in dir(event) if name[0] != "_"})
+        for event in events
+    ]
+
+
+def outcome(method: str, path: str, query: Mapping[str, str], headers: Mapping[str, str]) -> object:
+    """Return everything that a request leads to in a new core: response, events and registered instances."""
+    hub = _core.Hub(digest_key=bytes(16), abilities={}, require_tokens=False)
+    hub.set_ready(True)
+    hub.configs.put("public", "G", "a", b"123", type="text", now_ms=1)
+    hub.configs.publish_gray("public", "G", "a", "tag_t", 1, "tag", "t", b"4", "text", now_ms=1)
+    for instance in ({"ip": "10.0.0.1", "healthy": "false"}, {"ip": "10.0.0.2", "clusterName": "other"}):
+        send(hub, "POST", "/nacos/v1/ns/instance", {"serviceName": "orders", "port": "80", **instance}, {})
+    response = send(hub, method, path, query, headers)
+    keys, _ = hub.naming.service_keys(0, 100)
+    return response, [hub.naming.all_instances(*key) for key in keys]
+
+
+@pytest.mark.parametrize(("method", "path"), CORE_ROUTES)
+def test_core_reads_exactly_the_declared_parameters(method: str, path: str) -> None:
+    declared = api.parameters(method, path)
+    valid = {name: VALID[name] for name in declared if name in VALID}
+    headers = {"Long-Pulling-Timeout": "30000"}
+    plain = outcome(method, path, valid, headers)
+    read = {
+        name
+        for name in api.ALL_PARAMETERS
+        if any(outcome(method, path, valid | {name: value}, headers) != plain for value in ODD)
+    }
+    assert read == declared.keys()
+    read_headers = {
+        name for name in HEADERS if any(outcome(method, path, valid, headers | {name: value}) != plain for value in ODD)
+    }
+    described = operation(method, path)["parameters"]
+    assert read_headers == {each["name"] for each in described if each["in"] == "header"}
+
+
+# --- parameters of the endpoints in Python
+
+
+def read(parameters: type[Parameters], version: int, query: dict[str, str], **headers: str) -> list[object]:
+    call: Any = SimpleNamespace(version=version, request=SimpleNamespace(parameters=query, headers=headers))
+    return list(msgspec.structs.astuple(plan(parameters, version).read(call)))
+
+
+class Example(Parameters):
+    namespace: str = text("namespaceId", "Namespace.", v1="tenant")
+    group: str = text("groupName", "Group.", v1="group", v2="group", required=(3,))
+    cluster: str = text("clusterName", "Cluster.", also=("cluster",), default="DEFAULT")
+    md5: str = text("casMd5", "MD5.", header="casMd5")
+    both: str = composed(lambda call, new, old: f"{new} {old}", Input("new", "", versions=(3,)), Input("old", ""))
+    tag: str = composed(lambda call, tag: f"tag {tag}", Input("", "", header="Client-Tag"), default="no tag")
+
+
+def test_parameters_are_read_under_the_names_of_all_versions() -> None:
+    query = {"tenant": "n", "group": "g", "new": "x", "old": "y"}
+    assert read(Example, 1, query) == ["n", "g", "DEFAULT", "", "None y", "no tag"]
+    assert read(Example, 3, query) == ["n", "g", "DEFAULT", "", "x y", "no tag"]
+    own = {"namespaceId": "own", "groupName": "g", "cluster": "c", "casMd5": "1"}
+    assert read(Example, 3, query | own, casmd5="2")[:4] == ["own", "g", "c", "2"]
+    assert read(Example, 3, {"groupName": "", "group": "g", "Client-Tag": "t"})[1:] == [
+        "g",
+        "DEFAULT",
+        "",
+        "None None",
+        "no tag",
+    ]
+
+
+def test_headers_are_read_without_parameters() -> None:
+    assert read(Example, 1, {}, **{"client-tag": "t", "casmd5": "2"})[3:] == ["2", "None None", "tag t"]
+    assert read(Example, 1, {"casMd5": "1"}, **{"client-tag": "", "casmd5": ""})[3:] == ["1", "None None", "tag "]
+
+
+def test_first_wrong_field_decides_the_error() -> None:
+    class Two(Parameters):
+        first: bool = flag("first", "")
+        second: str = text("second", "", required=ALWAYS)
+
+    with pytest.raises(MissingParameter, match="'second'"):
+        read(Two, 1, {})
+    with pytest.raises(InvalidFlag, match="'first'"):
+        read(Two, 1, {"first": "x"})
+
+
+def test_missing_parameter_is_named_as_in_the_version() -> None:
+    assert read(Example, 2, {})[1] == ""
+    with pytest.raises(MissingParameter, match="'groupName'"):
+        read(Example, 3, {"groupName": ""})

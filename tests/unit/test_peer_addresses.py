@@ -1,4 +1,4 @@
-"""The names of members, and what must hold between them."""
+"""Member addresses and member lists."""
 
 from __future__ import annotations
 
@@ -34,13 +34,13 @@ from nacos_core.peers.addresses import (
         ("a" * 63 + ":8848", Member("a" * 63, 8848, 9849)),
     ],
 )
-def test_names_of_members(text: str, member: Member) -> None:
+def test_valid_member_addresses_are_parsed(text: str, member: Member) -> None:
     assert parse_member(text) == member
     assert parse_member(str(member)) == member
     assert member.peer_address == PeerAddress(member.host, member.peer_port)
 
 
-def test_names_as_they_are_shown() -> None:
+def test_member_addresses_are_formatted() -> None:
     assert str(parse_member("[::1]:8848")) == "[::1]:8848"
     assert str(parse_member("h:8848@7000")) == "h:8848@7000"
     assert parse_member("h:8848@7000").name == "h:8848"
@@ -59,7 +59,7 @@ def test_names_as_they_are_shown() -> None:
         ("host:٣", "is not a port"),
         ("host:64536", "'64536' is not a port from 1 to 64535"),
         ("host:999999999999", "is not a port"),
-        ("host:64535", "the peer port would be 65536; name another one: host:64535@PEER_PORT"),
+        ("host:64535", "the default peer port would be 65536; specify another one: host:64535@PEER_PORT"),
         ("host:8848@", "'' is not a port from 1 to 65535"),
         ("host:8848@65536", "is not a port"),
         ("host:8848@1@2", "is not a port"),
@@ -77,12 +77,12 @@ def test_names_as_they_are_shown() -> None:
         ("hôte:8848", "is not a host name"),
     ],
 )
-def test_what_is_no_name(text: str, problem: str) -> None:
+def test_invalid_member_addresses_are_refused(text: str, problem: str) -> None:
     with pytest.raises(WrongAddress, match=problem):
         parse_member(text)
 
 
-def test_the_order_of_the_list_does_not_matter() -> None:
+def test_member_list_does_not_depend_on_its_order() -> None:
     entries = ["b:8848", "a:8850", "a:8848@7000"]
     lists = {parse_members(",".join(order)) for order in permutations(entries)}
     assert lists == {(Member("a", 8848, 7000), Member("a", 8850, 9851), Member("b", 8848, 9849))}
@@ -103,12 +103,12 @@ def test_the_order_of_the_list_does_not_matter() -> None:
         ("a:8848,", "'' is not host:port"),
     ],
 )
-def test_lists_that_do_not_go_together(text: str, problem: str) -> None:
+def test_conflicting_member_lists_are_refused(text: str, problem: str) -> None:
     with pytest.raises(SettingsError, match=re.escape(problem)):
         parse_members(text)
 
 
-def test_lists_that_go_together() -> None:
+def test_members_without_conflicts_are_accepted() -> None:
     check_overlaps(parse_members("a:8848,a:8850,a:8852"))
     check_overlaps(parse_members("a:8848,b:8848,127.0.0.1:8848,127.0.0.2:8848"))
 
@@ -116,7 +116,7 @@ def test_lists_that_go_together() -> None:
 MEMBERS = parse_members("a:8848,127.0.0.1:8850,[::1]:8852,c:8848@7000")
 
 
-def test_this_node_is_found_in_the_list() -> None:
+def test_own_entry_is_found_in_the_list() -> None:
     assert find_self(MEMBERS, host="127.0.0.1", port=8850) == Member("127.0.0.1", 8850, 9851)
     assert find_self(MEMBERS, host="::1", port=8852) == Member("::1", 8852, 9853)
     assert find_self(MEMBERS, host="0.0.0.0", port=8848, advertise="A:8848") == Member("a", 8848, 9849)
@@ -132,7 +132,7 @@ def test_this_node_is_found_in_the_list() -> None:
         ),
         ({"host": "a", "port": 8849}, "a:8849 of --host and --port matches 0 members"),
         ({"host": "a", "port": 8848, "advertise": "z:1"}, "z:1 of --advertise matches 0 members"),
-        ({"host": "0.0.0.0", "port": 8848}, "listens on 0.0.0.0, that is everywhere, so --advertise host:port must"),
+        ({"host": "0.0.0.0", "port": 8848}, "listens on all addresses (0.0.0.0), so --advertise host:port must"),
         (
             {"host": "::", "port": 8848},
             "so --advertise host:port must say which member it is: 127.0.0.1:8850, [::1]:8852",
@@ -148,7 +148,7 @@ def test_this_node_is_found_in_the_list() -> None:
         ),
     ],
 )
-def test_this_node_must_be_exactly_one_of_the_list(where: dict[str, object], problem: str) -> None:
+def test_own_entry_must_match_exactly_once(where: dict[str, object], problem: str) -> None:
     with pytest.raises(WrongAddress, match=re.escape(problem)):
         find_self(MEMBERS, **where)  # type: ignore[arg-type]
 
@@ -168,5 +168,5 @@ def test_this_node_must_be_exactly_one_of_the_list(where: dict[str, object], pro
         ("fe80::1%eth0", False),
     ],
 )
-def test_what_stays_on_one_machine(host: str, expected: bool) -> None:
+def test_loopback_hosts_are_recognized(host: str, expected: bool) -> None:
     assert is_loopback_host(host) is expected

@@ -1,4 +1,4 @@
-"""Who may become a peer."""
+"""Mutual authentication of peers."""
 
 from __future__ import annotations
 
@@ -43,16 +43,16 @@ def accepting(identity: Identity = B, **more: Any) -> Handshake:
     return side(identity, is_dialling=False, **more)
 
 
-def talk(one: Handshake, other: Handshake) -> list[bytes]:
-    """Lets two sides talk until neither says anything; gives what was said, in turns."""
-    said: list[bytes] = []
+def exchange(one: Handshake, other: Handshake) -> list[bytes]:
+    """Pass bytes between both sides until neither sends any more, and return them in order."""
+    frames: list[bytes] = []
     data = one.start()
     speaker, listener = one, other
     while data:
-        said.append(data)
+        frames.append(data)
         data = listener.feed(data)
         speaker, listener = listener, speaker
-    return said
+    return frames
 
 
 def decode(data: bytes) -> Any:
@@ -61,16 +61,16 @@ def decode(data: bytes) -> Any:
 
 
 @pytest.mark.parametrize("cluster_ids", [("", ""), ("red", ""), ("", "red"), ("red", "red")])
-def test_two_nodes_with_one_secret_know_each_other(cluster_ids: tuple[str, str]) -> None:
+def test_nodes_with_the_same_secret_accept_each_other(cluster_ids: tuple[str, str]) -> None:
     a, b = (replace_cluster(who, id_) for who, id_ in zip((A, B), cluster_ids, strict=True))
     one, other = dialling(a), accepting(b)
-    said = talk(one, other)
-    assert [type(decode(data)) for data in said] == [Hello, Challenge, Proof, Welcome]
+    frames = exchange(one, other)
+    assert [type(decode(data)) for data in frames] == [Hello, Challenge, Proof, Welcome]
     assert (one.peer, other.peer) == (b, a)
     assert one.refusal == other.refusal == ""
     assert one.is_over
     assert other.is_over
-    assert not any(SECRET in data for data in said)
+    assert not any(SECRET in data for data in frames)
 
 
 def replace_cluster(identity: Identity, cluster_id: str) -> Identity:
@@ -78,38 +78,38 @@ def replace_cluster(identity: Identity, cluster_id: str) -> Identity:
 
 
 def refused(one: Handshake, other: Handshake) -> str:
-    said = talk(one, other)
+    frames = exchange(one, other)
     assert one.peer is None
     assert other.peer is None
     assert one.is_over
     assert other.is_over
     assert one.refusal == other.refusal, "both sides can log it"
-    assert isinstance(decode(said[-1]), Refused)
+    assert isinstance(decode(frames[-1]), Refused)
     return one.refusal
 
 
-def test_who_the_accepting_side_is_is_told_to_a_proven_peer_only() -> None:
+def test_identity_is_revealed_only_to_an_authenticated_peer() -> None:
     one, other = dialling(secret=b"another secret!!"), accepting()
-    said = talk(one, other)
-    assert not any(B.node_id.encode() in data for data in said[1::2] if isinstance(decode(data), Challenge | Welcome))
-    assert not any(B.address.encode() in data for data in said)
+    frames = exchange(one, other)
+    assert not any(B.node_id.encode() in data for data in frames[1::2] if isinstance(decode(data), Challenge | Welcome))
+    assert not any(B.address.encode() in data for data in frames)
 
 
-def test_a_wrong_secret_is_refused_and_nothing_else_is_said() -> None:
+def test_wrong_secret_is_refused_without_details() -> None:
     assert refused(dialling(secret=b"another secret!!"), accepting()) == SECRET_DIFFERS
     assert refused(dialling(secret=SECRET + b"x"), accepting(replace_cluster(B, "red"))) == SECRET_DIFFERS
 
 
-def test_a_secret_on_one_side_only_names_the_side() -> None:
+def test_missing_secret_names_the_side_without_one() -> None:
     one_sided = "the dialling side has a cluster secret and the accepting side has none"
     assert refused(dialling(), accepting(secret=None, is_local=True)) == one_sided
     one_sided = "the accepting side has a cluster secret and the dialling side has none"
     assert refused(dialling(secret=None, is_local=True), accepting()) == one_sided
 
 
-def test_no_secret_at_all_is_for_one_machine_only() -> None:
+def test_no_secret_is_accepted_only_on_one_machine() -> None:
     one, other = dialling(secret=None, is_local=True), accepting(secret=None, is_local=True)
-    talk(one, other)
+    exchange(one, other)
     assert (one.peer, other.peer) == (B, A)
     no_secret = "there is no cluster secret, and the connection does not stay on one machine"
     assert refused(dialling(secret=None), accepting(secret=None)) == no_secret
@@ -117,12 +117,12 @@ def test_no_secret_at_all_is_for_one_machine_only() -> None:
     assert refused(dialling(secret=None), accepting(secret=None, is_local=True)) == no_secret
 
 
-def test_two_clusters_are_named() -> None:
+def test_nodes_of_different_clusters_refuse_each_other() -> None:
     reason = refused(dialling(replace_cluster(A, "red")), accepting(replace_cluster(B, "blue")))
     assert reason == "the dialling side belongs to cluster red, the accepting side to cluster blue"
 
 
-def test_the_dialling_side_looks_at_the_cluster_too() -> None:
+def test_dialling_side_also_checks_the_cluster() -> None:
     class Careless(Handshake):
         def _reason_against_identity(self, other: Identity) -> str:
             return ""
@@ -130,32 +130,32 @@ def test_the_dialling_side_looks_at_the_cluster_too() -> None:
     one = dialling(replace_cluster(A, "red"))
     blue = replace_cluster(B, "blue")
     other = Careless(identity=blue, secret=SECRET, nonce=bytes(NONCE_BYTES), is_dialling=False, is_local=False)
-    talk(one, other)
-    assert other.peer == one.identity, "it does not look"
+    exchange(one, other)
+    assert other.peer == one.identity, "it does not check the cluster"
     assert one.peer is None
     assert one.refusal == "the dialling side belongs to cluster red, the accepting side to cluster blue"
 
 
-def test_a_node_that_meets_itself_refuses() -> None:
+def test_node_refuses_to_connect_to_itself() -> None:
     assert (
         refused(dialling(), accepting(A))
         == "both sides are node a: a node has met itself, or a copy of its data folder"
     )
 
 
-def test_other_versions_are_named() -> None:
+def test_different_protocol_versions_are_refused() -> None:
     other = accepting()
     hello = Hello(VERSION + 1, True, bytes(NONCE_BYTES), A)
-    answer = decode(other.feed(encode(hello)))
-    assert answer == Refused("the dialling side speaks version 2 of the peer protocol, the accepting side version 1")
+    response = decode(other.feed(encode(hello)))
+    assert response == Refused("the dialling side speaks version 2 of the peer protocol, the accepting side version 1")
     one = dialling()
     one.start()
-    answer = decode(one.feed(encode(Challenge(VERSION + 1, True, bytes(NONCE_BYTES)))))
-    assert answer == Refused("the dialling side speaks version 1 of the peer protocol, the accepting side version 2")
+    response = decode(one.feed(encode(Challenge(VERSION + 1, True, bytes(NONCE_BYTES)))))
+    assert response == Refused("the dialling side speaks version 1 of the peer protocol, the accepting side version 2")
 
 
-def test_a_replayed_conversation_proves_nothing() -> None:
-    hello, old_challenge, proof, welcome = talk(dialling(), accepting())
+def test_replayed_handshake_is_refused() -> None:
+    hello, old_challenge, proof, welcome = exchange(dialling(), accepting())
     other = accepting()
     other.feed(hello)
     assert decode(other.feed(proof)) == Refused(SECRET_DIFFERS)
@@ -174,14 +174,14 @@ def test_a_replayed_conversation_proves_nothing() -> None:
     assert again.refusal == SECRET_DIFFERS
 
 
-def test_a_reflected_proof_proves_nothing() -> None:
-    """An attacker without the secret dials a node that dials it, and hands each side's frames to the other."""
+def test_reflected_proof_is_refused() -> None:
+    """An attacker without the secret connects to a node that connects to it, and relays the frames of each side."""
     victim_dials, victim_accepts = dialling(A), accepting(A)
     challenge = victim_accepts.feed(victim_dials.start())
     proof = victim_dials.feed(challenge)
-    answer = decode(victim_accepts.feed(proof))
-    assert isinstance(answer, Refused), "it has met itself"
-    # The dialling side's own proof is no welcome, whatever identity is put before it.
+    response = decode(victim_accepts.feed(proof))
+    assert isinstance(response, Refused), "both sides have the same identity"
+    # The proof of the dialling side is never a valid welcome, whatever identity is sent with it.
     mac = decode(proof).mac
     for identity in (A, B, Identity("c", "c:1")):
         one = dialling(A)
@@ -194,16 +194,16 @@ def test_a_reflected_proof_proves_nothing() -> None:
 @pytest.mark.parametrize(
     "forged", [A, Identity("c", A.address), Identity("a", "10.9.9.9:1"), Identity("a", A.address, "x")]
 )
-def test_a_proof_holds_for_one_identity(forged: Identity) -> None:
-    """Somebody between the two changes who the dialling side says it is."""
+def test_proof_is_valid_for_only_one_identity(forged: Identity) -> None:
+    """A relay changes the identity that the dialling side sends."""
     one, other = dialling(), accepting()
     hello = decode(one.start())
     challenge = other.feed(encode(msgspec.structs.replace(hello, identity=forged)))
-    answer = decode(other.feed(one.feed(challenge)))
-    assert isinstance(answer, Welcome) == (forged == A)
+    response = decode(other.feed(one.feed(challenge)))
+    assert isinstance(response, Welcome) == (forged == A)
 
 
-def test_a_welcome_holds_for_one_identity() -> None:
+def test_welcome_is_valid_for_only_one_identity() -> None:
     one, other = dialling(), accepting()
     welcome = decode(other.feed(one.feed(other.feed(one.start()))))
     one.feed(encode(msgspec.structs.replace(welcome, identity=Identity("c", B.address))))
@@ -212,21 +212,21 @@ def test_a_welcome_holds_for_one_identity() -> None:
 
 
 @pytest.mark.parametrize("mac", [b"", b"\0" * 32, b"x"])
-def test_nothing_is_no_proof(mac: bytes) -> None:
+def test_empty_or_invalid_proof_is_refused(mac: bytes) -> None:
     other = accepting()
     other.feed(dialling().start())
     assert decode(other.feed(encode(Proof(mac)))) == Refused(SECRET_DIFFERS)
 
 
-def test_a_node_with_a_secret_cannot_be_talked_into_going_without() -> None:
+def test_node_with_a_secret_never_connects_without_it() -> None:
     one = dialling(is_local=True)
     one.start()
-    answer = decode(one.feed(encode(Challenge(VERSION, False, bytes(NONCE_BYTES)))))
-    assert answer == Refused("the dialling side has a cluster secret and the accepting side has none")
+    response = decode(one.feed(encode(Challenge(VERSION, False, bytes(NONCE_BYTES)))))
+    assert response == Refused("the dialling side has a cluster secret and the accepting side has none")
 
 
-def test_frames_out_of_turn_are_refused() -> None:
-    hello, challenge, proof, welcome = talk(dialling(), accepting())
+def test_frames_out_of_order_are_refused() -> None:
+    hello, challenge, proof, welcome = exchange(dialling(), accepting())
     for wrong in (challenge, proof, welcome):
         assert "was not expected" in decode(accepting().feed(wrong)).reason
     for wrong in (hello, proof, welcome):
@@ -235,7 +235,7 @@ def test_frames_out_of_turn_are_refused() -> None:
         assert "was not expected" in decode(one.feed(wrong)).reason
 
 
-def test_no_more_is_taken_than_the_limit() -> None:
+def test_handshake_size_is_limited() -> None:
     other = accepting()
     assert other.feed((limits.PEER_HANDSHAKE_BYTES_MAX - 4).to_bytes(4, "big")) == b""
     assert other.feed(bytes(limits.PEER_HANDSHAKE_BYTES_MAX - 5)) == b""
@@ -254,8 +254,8 @@ def test_no_more_is_taken_than_the_limit() -> None:
     )
 
 
-def test_what_follows_too_early_is_refused() -> None:
-    hello, _, _, _ = talk(dialling(), accepting())
+def test_data_sent_before_the_end_of_the_handshake_is_refused() -> None:
+    hello, _, _, _ = exchange(dialling(), accepting())
     for extra in (b"\0", hello, b"\xff\xff\xff\xff"):
         one, other = dialling(), accepting()
         proof = one.feed(other.feed(one.start()))
@@ -274,37 +274,37 @@ def test_what_follows_too_early_is_refused() -> None:
         Identity("a\n", "h:1"),
     ],
 )
-def test_names_that_would_spoil_a_log_are_refused(identity: Identity) -> None:
+def test_identity_with_control_characters_is_refused(identity: Identity) -> None:
     other = accepting()
-    answer = decode(other.feed(encode(Hello(VERSION, True, bytes(NONCE_BYTES), identity))))
-    assert "cannot be read" in answer.reason
+    response = decode(other.feed(encode(Hello(VERSION, True, bytes(NONCE_BYTES), identity))))
+    assert "cannot be read" in response.reason
 
 
-def test_a_refusal_that_would_spoil_a_log_is_not_shown() -> None:
+def test_refusal_with_control_characters_is_not_shown() -> None:
     one = dialling()
     one.start()
     one.feed(encode(Refused("no\nERROR forged")))
     assert "forged" not in one.refusal
 
 
-def test_somebody_who_only_asks_needs_no_address() -> None:
+def test_client_needs_no_address() -> None:
     one, other = dialling(Identity("command-line-1", "")), accepting()
-    talk(one, other)
+    exchange(one, other)
     assert other.peer == Identity("command-line-1", "")
 
 
-def test_a_short_nonce_or_an_empty_secret_is_a_mistake() -> None:
+def test_short_nonce_and_empty_secret_are_errors() -> None:
     with pytest.raises(ValueError, match="nonce"):
         Handshake(identity=A, secret=SECRET, nonce=b"short", is_dialling=True, is_local=True)
-    with pytest.raises(ValueError, match="empty secret"):
+    with pytest.raises(ValueError, match="must not be empty"):
         dialling(secret=b"")
 
 
-def test_the_secret_is_not_shown() -> None:
+def test_secret_is_not_in_the_representation() -> None:
     assert SECRET.decode() not in repr(dialling())
 
 
-def test_nonces_are_said_as_given() -> None:
+def test_given_nonce_is_sent() -> None:
     one = dialling()
     assert decode(one.start()).nonce == one.nonce
     twin = replace(dialling(), nonce=one.nonce)

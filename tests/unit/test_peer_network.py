@@ -1,4 +1,4 @@
-"""Peers over real sockets."""
+"""Peer connections over real sockets."""
 
 from __future__ import annotations
 
@@ -13,16 +13,16 @@ from nacos_core.errors import OutcomeUnknown, PeerUnreachable, StartError
 from nacos_core.peers.addresses import PeerAddress
 from nacos_core.peers.network import TcpNetwork, _connection
 from support.patience import PATIENCE_S
-from support.peers import Event, Note, Question, Reply, Talker, until
+from support.peers import Event, Note, PeerNode, Question, Reply, until
 
 ANY_PORT = PeerAddress("127.0.0.1", 0)
 
 
-def talker(name: str, **more: object) -> Talker:
-    return Talker(TcpNetwork(), name, address=ANY_PORT, **more)  # type: ignore[arg-type]
+def talker(name: str, **more: object) -> PeerNode:
+    return PeerNode(TcpNetwork(), name, address=ANY_PORT, **more)  # type: ignore[arg-type]
 
 
-async def test_messages_and_questions_over_tcp() -> None:
+async def test_messages_and_requests_are_sent_over_tcp() -> None:
     a, b = talker("a"), talker("b")
     async with a.running(), b.running():
         a.dials(b)
@@ -37,14 +37,14 @@ async def test_messages_and_questions_over_tcp() -> None:
         await a.peers.call(b.address, Question("?"))
 
 
-async def test_a_restarted_node_is_connected_within_a_moment() -> None:
+async def test_restarted_node_is_reconnected_quickly() -> None:
     a, b = talker("a"), talker("b")
     async with a.running():
         async with b.running():
             a.dials(b)
             await until(lambda: a.peers.is_connected("b"))
         await until(lambda: a.of("lost"))
-        again = Talker(TcpNetwork(), "b", address=b.address)
+        again = PeerNode(TcpNetwork(), "b", address=b.address)
         async with again.running():
             again.dials(a)
             await until(lambda: a.peers.is_connected("b"))
@@ -58,19 +58,19 @@ async def test_a_restarted_node_is_connected_within_a_moment() -> None:
     ]
 
 
-async def test_both_ends_are_told_about_the_sockets() -> None:
+async def test_sockets_of_both_ends_detect_dead_peers() -> None:
     network = TcpNetwork()
     listener = network.listen(ANY_PORT)
     accepted = trio.Event()
     options: list[int] = []
     local: list[bool] = []
 
-    async def look(connection: object) -> None:
+    async def record_options(connection: object) -> None:
         options.extend(read_options(connection))
         accepted.set()
 
     async with trio.open_nursery() as nursery:
-        nursery.start_soon(listener.serve, look)
+        nursery.start_soon(listener.serve, record_options)
         connection = await network.dial(listener.address)
         local.append(connection.is_local)
         assert connection.remote == str(listener.address)
@@ -93,7 +93,7 @@ async def test_both_ends_are_told_about_the_sockets() -> None:
         ("127.0.0.1", "10.0.0.1", False),
     ],
 )
-def test_both_ends_must_be_loopback_addresses(here: str, there: str, expected: bool) -> None:
+def test_connection_is_local_only_between_loopback_addresses(here: str, there: str, expected: bool) -> None:
     class Socket:
         def getsockname(self) -> tuple[str, int]:
             return here, 1
@@ -112,7 +112,7 @@ def test_both_ends_must_be_loopback_addresses(here: str, there: str, expected: b
     assert connection.remote == str(PeerAddress(there, 2))
 
 
-async def test_a_connection_that_was_reset_while_it_waited_harms_nobody() -> None:
+async def test_connection_reset_in_the_backlog_is_harmless() -> None:
     b = talker("b")
     listener = TcpNetwork().listen(ANY_PORT)
     with socket.create_connection(listener.address) as gone:
@@ -135,7 +135,7 @@ def read_options(connection: object) -> list[int]:
     return [int(value) for value in options]
 
 
-async def test_a_port_that_is_taken_is_named() -> None:
+async def test_occupied_port_is_named_in_the_error() -> None:
     listener = TcpNetwork().listen(ANY_PORT)
     with pytest.raises(StartError, match=rf"cannot listen on 127\.0\.0\.1:{listener.address.port} for peers: "):
         TcpNetwork().listen(listener.address)
@@ -146,16 +146,16 @@ async def test_a_port_that_is_taken_is_named() -> None:
         TcpNetwork().listen(PeerAddress("no such host", 0))
 
 
-async def test_a_name_that_cannot_be_is_like_nobody_there() -> None:
+async def test_invalid_host_name_is_reported() -> None:
     nowhere = PeerAddress("a" * 64, 9849)
-    with pytest.raises(PeerUnreachable, match="this is no host name"):
+    with pytest.raises(PeerUnreachable, match="invalid host name"):
         await talker("a").peers.call(nowhere, Question("?"))
-    with pytest.raises(StartError, match="this is no host name"):
+    with pytest.raises(StartError, match="invalid host name"):
         TcpNetwork().listen(nowhere)
 
 
-async def test_junk_is_answered_with_a_close_and_harms_nobody(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(limits, "PEER_HANDSHAKE_SECONDS", 3 * PATIENCE_S)  # it is not closed for being slow
+async def test_invalid_data_closes_only_its_connection(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(limits, "PEER_HANDSHAKE_SECONDS", 3 * PATIENCE_S)  # it must not be closed by the time limit
     a, b = talker("a"), talker("b")
     async with a.running(), b.running():
         a.dials(b)
@@ -179,7 +179,7 @@ async def receive(stream: trio.abc.Stream) -> bytes:
         return b""
 
 
-async def test_a_stop_hands_over_the_last_words() -> None:
+async def test_drain_sends_queued_messages_before_a_stop() -> None:
     a, b = talker("a"), talker("b")
     async with b.running():
         async with a.running():
@@ -191,11 +191,11 @@ async def test_a_stop_hands_over_the_last_words() -> None:
         await until(lambda: len(b.messages()) == 1000)
 
 
-async def test_a_node_that_dies_while_it_is_asked_leaves_the_outcome_unknown() -> None:
+async def test_peer_stopped_during_a_request_leaves_it_unknown() -> None:
     a, b = talker("a"), talker("b")
     asked = trio.Event()
 
-    async def never(peer: object, question: Question) -> Reply:
+    async def never(peer: object, request: Question) -> Reply:
         asked.set()
         await trio.sleep_forever()
         raise AssertionError

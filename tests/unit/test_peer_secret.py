@@ -1,4 +1,4 @@
-"""Where the cluster secret comes from."""
+"""Loading and validation of the cluster secret."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ if TYPE_CHECKING:
 SECRET = b"sixteen letters!"
 
 
-def test_a_file_beats_the_environment(tmp_path: Path) -> None:
+def test_secret_file_takes_precedence_over_the_environment(tmp_path: Path) -> None:
     warnings: list[str] = []
     file = tmp_path / "secret"
     file.write_bytes(SECRET + b"\n")
@@ -29,7 +29,7 @@ def test_a_file_beats_the_environment(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize("mode", [0o640, 0o604, 0o644])
-def test_a_file_that_others_can_read_is_warned_of(mode: int, tmp_path: Path) -> None:
+def test_readable_secret_file_causes_a_warning(mode: int, tmp_path: Path) -> None:
     warnings: list[str] = []
     file = tmp_path / "secret"
     file.write_bytes(SECRET)
@@ -40,13 +40,13 @@ def test_a_file_that_others_can_read_is_warned_of(mode: int, tmp_path: Path) -> 
     assert SECRET.decode() not in warnings[0]
 
 
-def test_a_file_that_is_not_there(tmp_path: Path) -> None:
+def test_missing_secret_file_is_an_error(tmp_path: Path) -> None:
     with pytest.raises(SettingsError, match=r"cannot read the cluster secret from .*: No such file"):
         load_secret(tmp_path / "nothing", {}, lambda text: None)
 
 
 @pytest.mark.parametrize("end", [b"", b"\n", b"\r\n"])
-def test_one_line_break_at_the_end_does_not_count(end: bytes) -> None:
+def test_final_line_break_is_not_part_of_the_secret(end: bytes) -> None:
     assert parse_secret(SECRET + end, "x") == SECRET
 
 
@@ -62,19 +62,19 @@ def test_one_line_break_at_the_end_does_not_count(end: bytes) -> None:
         (b"a" * 4097, "longer than 4096 bytes"),
     ],
 )
-def test_what_is_no_secret(data: bytes, problem: str) -> None:
+def test_invalid_secrets_are_refused(data: bytes, problem: str) -> None:
     with pytest.raises(SettingsError, match=problem) as caught:
         parse_secret(data, "x")
     if len(data.strip()) > 5:
-        assert data.decode(errors="replace").strip() not in str(caught.value), "it is not shown"
+        assert data.decode(errors="replace").strip() not in str(caught.value), "the error must not contain it"
 
 
-def test_a_variable_is_named() -> None:
+def test_error_names_the_environment_variable() -> None:
     with pytest.raises(SettingsError, match=f"{SECRET_VARIABLE}: the cluster secret has 5 characters"):
         load_secret(None, {SECRET_VARIABLE: "short"}, lambda text: None)
 
 
-def test_without_a_secret_a_cluster_stays_on_its_machine() -> None:
+def test_cluster_without_secret_must_be_on_one_machine() -> None:
     check_secret(parse_members("127.0.0.1:8848,localhost:8850,[::1]:8852"), None)
     check_secret(parse_members("10.0.0.1:8848"), SECRET)
     with pytest.raises(SettingsError, match=r"the member 10\.0\.0\.1:8848 is not on a loopback address"):

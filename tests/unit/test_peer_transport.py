@@ -1,4 +1,4 @@
-"""Connections between nodes, over memory streams and a clock that jumps."""
+"""Peer connections and messages, over memory streams with a simulated clock."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ from nacos_core.errors import (
 )
 from nacos_core.peers.addresses import PeerAddress
 from nacos_core.peers.handshake import SECRET_DIFFERS
-from support.peers import Event, MemoryNetwork, Note, Question, Reply, Talker, connected, start, until, warnings_of
+from support.peers import Event, MemoryNetwork, Note, PeerNode, Question, Reply, connected, start, until, warnings_of
 
 if TYPE_CHECKING:
     import msgspec
@@ -28,18 +28,18 @@ if TYPE_CHECKING:
     from nacos_core.peers.network import Connection
 
 
-async def test_messages_arrive_in_order_and_a_batch_is_settled_once(network: MemoryNetwork) -> None:
-    a, b = Talker(network, "a"), Talker(network, "b")
+async def test_messages_arrive_in_order_and_are_processed_together(network: MemoryNetwork) -> None:
+    a, b = PeerNode(network, "a"), PeerNode(network, "b")
     async with a.running(), b.running():
         assert not a.peers.send("b", Note(0)), "not a member"
         await connected(a, b)
-        settled = b.settled_count
+        settled = b.process_events_count
         for number in range(1000):
             assert a.peers.send("b", Note(number, b"x"))
         await until(lambda: len(b.messages()) == 1000)
         assert [note.number for note in b.messages()] == list(range(1000))
         assert {event.node_id for event in b.of("message")} == {"a"}
-        assert b.settled_count == settled + 1, "one write, one read, one batch"
+        assert b.process_events_count == settled + 1, "one write, one read, one batch"
         assert a.events == [Event("connected", "b")]
         assert b.events[0] == Event("accepted", "a")
         assert [(state.node_id, state.is_connected, state.dropped_count) for state in a.peers.states()] == [
@@ -48,18 +48,18 @@ async def test_messages_arrive_in_order_and_a_batch_is_settled_once(network: Mem
     assert a.of("lost") == [Event("lost", "b")]
 
 
-async def test_everybody_meets_everybody(network: MemoryNetwork) -> None:
-    talkers = [Talker(network, name) for name in "abcde"]
+async def test_all_members_connect_to_each_other(network: MemoryNetwork) -> None:
+    talkers = [PeerNode(network, name) for name in "abcde"]
     async with AsyncExitStack() as stack:
         await start(stack, *talkers)
         for talker in talkers:
             talker.dials(*talkers)
         await until(lambda: all(len(talker.of("connected")) == 4 for talker in talkers))
-        assert len(network.dialled) == 20, "itself is not dialled"
+        assert len(network.dialled) == 20, "a node does not dial itself"
 
 
-async def test_a_member_that_comes_back_is_found_again(network: MemoryNetwork, autojump_clock: MockClock) -> None:
-    a, b = Talker(network, "a"), Talker(network, "b")
+async def test_restarted_member_is_reconnected(network: MemoryNetwork, autojump_clock: MockClock) -> None:
+    a, b = PeerNode(network, "a"), PeerNode(network, "b")
     async with a.running():
         async with b.running():
             await connected(a, b)
@@ -67,17 +67,17 @@ async def test_a_member_that_comes_back_is_found_again(network: MemoryNetwork, a
         assert not a.peers.send("b", Note(1)), "lost with the connection"
         assert a.peers.states()[0].dropped_count == 1
         await trio.sleep(60)
-        again = Talker(network, "b")
+        again = PeerNode(network, "b")
         async with again.running():
             await until(lambda: a.peers.is_connected("b"), seconds=limits.PEER_BACK_OFF_SECONDS_MAX + 0.1)
             assert a.peers.send("b", Note(2))
             await until(lambda: again.messages() == [Note(2)])
 
 
-async def test_dialling_backs_off_with_jitter_and_starts_anew_after_success(
+async def test_back_off_grows_with_jitter_and_is_reset_by_success(
     network: MemoryNetwork, autojump_clock: MockClock
 ) -> None:
-    a, b = Talker(network, "a"), Talker(network, "b")
+    a, b = PeerNode(network, "a"), PeerNode(network, "b")
     async with a.running():
         a.dials(b)
         await trio.sleep(10)
@@ -99,8 +99,8 @@ def pauses(network: MemoryNetwork) -> list[float]:
     return [later - earlier for earlier, later in pairwise(times)]
 
 
-async def test_a_member_that_dials_is_dialled_at_once(network: MemoryNetwork, autojump_clock: MockClock) -> None:
-    a, b = Talker(network, "a"), Talker(network, "b")
+async def test_member_that_connects_is_dialled_at_once(network: MemoryNetwork, autojump_clock: MockClock) -> None:
+    a, b = PeerNode(network, "a"), PeerNode(network, "b")
     async with a.running():
         a.dials(b)
         await trio.sleep(30)
@@ -111,8 +111,8 @@ async def test_a_member_that_dials_is_dialled_at_once(network: MemoryNetwork, au
             assert trio.current_time() - begun < 0.01, "not after the back-off"
 
 
-async def test_two_nodes_do_not_dial_in_step(network: MemoryNetwork, autojump_clock: MockClock) -> None:
-    a, b, away = Talker(network, "a"), Talker(network, "b"), PeerAddress("away", 1)
+async def test_nodes_do_not_retry_in_step(network: MemoryNetwork, autojump_clock: MockClock) -> None:
+    a, b, away = PeerNode(network, "a"), PeerNode(network, "b"), PeerAddress("away", 1)
     async with a.running(), b.running():
         for talker in (a, b):
             talker.peers.set_members({"away": away})
@@ -121,9 +121,9 @@ async def test_two_nodes_do_not_dial_in_step(network: MemoryNetwork, autojump_cl
     assert len(set(times)) == len(times)
 
 
-async def test_members_come_and_go_and_move(network: MemoryNetwork) -> None:
-    a, b = Talker(network, "a"), Talker(network, "b")
-    moved = Talker(network, "b", address=PeerAddress("elsewhere", 1))
+async def test_set_members_adds_removes_and_moves_connections(network: MemoryNetwork) -> None:
+    a, b = PeerNode(network, "a"), PeerNode(network, "b")
+    moved = PeerNode(network, "b", address=PeerAddress("elsewhere", 1))
     async with a.running(), b.running(), moved.running():
         await connected(a, b)
         a.dials(a, b)
@@ -138,14 +138,14 @@ async def test_members_come_and_go_and_move(network: MemoryNetwork) -> None:
         assert a.peers.states() == []
         assert [event.kind for event in a.events] == ["connected", "lost", "connected", "lost"]
         await trio.testing.wait_all_tasks_blocked(0.01)
-        assert [event.kind for event in a.events] == ["connected", "lost", "connected", "lost"], "told once"
+        assert [event.kind for event in a.events] == ["connected", "lost", "connected", "lost"], "reported once"
     assert b.messages() == []
 
 
-async def test_a_full_queue_drops_and_counts_and_holds_nobody_up(
+async def test_full_queue_drops_messages_to_one_peer_only(
     network: MemoryNetwork, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    a, b, c = Talker(network, "a"), Talker(network, "b"), Talker(network, "c")
+    a, b, c = PeerNode(network, "a"), PeerNode(network, "b"), PeerNode(network, "c")
     monkeypatch.setattr(limits, "PEER_QUEUE_COUNT_MAX", 10)
     async with a.running(), b.running(), c.running():
         a.dials(b, c)
@@ -162,13 +162,13 @@ async def test_a_full_queue_drops_and_counts_and_holds_nobody_up(
         assert a.peers.send("b", Note(1, bytes(900)))
         assert not a.peers.send("b", Note(2, bytes(900)))
         await a.peers.drain()
-        assert a.peers.send("b", Note(3, bytes(900))), "there is room again"
+        assert a.peers.send("b", Note(3, bytes(900))), "there is space again"
 
 
-async def test_what_is_being_written_counts_until_it_is_written(
+async def test_message_being_written_counts_for_the_queue_limit(
     network: MemoryNetwork, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    a, b = Talker(network, "a"), Talker(network, "b")
+    a, b = PeerNode(network, "a"), PeerNode(network, "b")
     monkeypatch.setattr(limits, "PEER_QUEUE_BYTES_MAX", 1000)
     async with a.running(), b.running():
         await connected(a, b)
@@ -185,8 +185,8 @@ async def test_what_is_being_written_counts_until_it_is_written(
         assert a.peers.send("b", Note(3, bytes(900)))
 
 
-async def test_much_is_written_in_portions(network: MemoryNetwork) -> None:
-    a, b = Talker(network, "a"), Talker(network, "b")
+async def test_long_queue_is_written_in_portions(network: MemoryNetwork) -> None:
+    a, b = PeerNode(network, "a"), PeerNode(network, "b")
     writes_count = 0
     async with a.running(), b.running():
         await connected(a, b)
@@ -204,21 +204,23 @@ async def test_much_is_written_in_portions(network: MemoryNetwork) -> None:
             assert a.peers.send("b", Note(number, bytes(100_000)))
         await until(lambda: len(b.messages()) == 100)
         assert 5 <= writes_count <= 20
-        with pytest.raises(FrameError, match="longer than"):
+        with pytest.raises(FrameError, match="exceeds the limit"):
             a.peers.send("b", Note(1, bytes(limits.PEER_FRAME_BYTES_MAX)))
 
 
-async def test_a_node_with_another_id_is_not_taken_for_the_member(
+async def test_node_with_another_id_is_not_accepted_as_the_member(
     network: MemoryNetwork, autojump_clock: MockClock, caplog: pytest.LogCaptureFixture
 ) -> None:
-    a, c = Talker(network, "a"), Talker(network, "c", address=PeerAddress("b", 9849))
+    a, c = PeerNode(network, "a"), PeerNode(network, "c", address=PeerAddress("b", 9849))
     async with a.running(), c.running():
         a.peers.set_members({"b": c.address})
         await trio.sleep(10)
         assert not a.peers.is_connected("b")
         assert len(a.events) > 5
         assert set(a.events) == {Event("mismatch", "b", "c")}
-        assert warnings_of(caplog) == ["no connection to b:9849 (b): b:9849 is node c and not node b"], "said once"
+        assert warnings_of(caplog) == [
+            "no connection to a member: b:9849 is node c and not node b: node=b address=b:9849"
+        ], "logged once"
         assert c.messages() == []
 
 
@@ -235,7 +237,7 @@ async def test_a_node_with_another_id_is_not_taken_for_the_member(
         ),
     ],
 )
-async def test_a_refusal_is_logged_on_both_sides_once(
+async def test_refusal_is_logged_once_on_both_sides(
     mine: dict[str, object],
     yours: dict[str, object],
     reason: str,
@@ -243,23 +245,23 @@ async def test_a_refusal_is_logged_on_both_sides_once(
     autojump_clock: MockClock,
     caplog: pytest.LogCaptureFixture,
 ) -> None:
-    a, b = Talker(network, "a", **mine), Talker(network, "b", **yours)  # type: ignore[arg-type]
+    a, b = PeerNode(network, "a", **mine), PeerNode(network, "b", **yours)  # type: ignore[arg-type]
     async with a.running(), b.running():
         a.dials(b)
         await trio.sleep(10)
         assert a.events == []
         assert b.events == []
-        assert b.settled_count == 0
+        assert b.process_events_count == 0
         assert warnings_of(caplog) == [
-            f"connection of a peer from 127.0.0.1:1: refused: {reason}",
-            f"no connection to b:9849 (b): b:9849: refused: {reason}",
+            f"refused the connection of a peer: {reason}: address=127.0.0.1:1",
+            f"no connection to a member: b:9849: refused: {reason}: node=b address=b:9849",
         ]
         with pytest.raises(HandshakeRefused, match=reason):
             await a.peers.call(b.address, Question("?"))
 
 
-async def test_a_node_that_meets_itself_refuses(network: MemoryNetwork, autojump_clock: MockClock) -> None:
-    a = Talker(network, "a")
+async def test_node_does_not_accept_itself_as_a_peer(network: MemoryNetwork, autojump_clock: MockClock) -> None:
+    a = PeerNode(network, "a")
     async with a.running():
         a.peers.set_members({"b": a.address})
         with pytest.raises(HandshakeRefused, match="a node has met itself"):
@@ -268,10 +270,10 @@ async def test_a_node_that_meets_itself_refuses(network: MemoryNetwork, autojump
         assert a.events == []
 
 
-async def test_without_a_secret_nodes_meet_on_one_machine_only() -> None:
+async def test_nodes_without_a_secret_connect_only_locally() -> None:
     for is_local in (True, False):
         network = MemoryNetwork(is_local=is_local)
-        a, b = Talker(network, "a", secret=None), Talker(network, "b", secret=None)
+        a, b = PeerNode(network, "a", secret=None), PeerNode(network, "b", secret=None)
         async with a.running(), b.running():
             if is_local:
                 assert await a.peers.call(b.address, Question("?")) == Reply("?, a")
@@ -280,8 +282,8 @@ async def test_without_a_secret_nodes_meet_on_one_machine_only() -> None:
                     await a.peers.call(b.address, Question("?"))
 
 
-async def test_an_error_of_a_callback_is_not_hidden(network: MemoryNetwork) -> None:
-    a, b = Talker(network, "a"), Talker(network, "b")
+async def test_error_in_a_callback_is_raised(network: MemoryNetwork) -> None:
+    a, b = PeerNode(network, "a"), PeerNode(network, "b")
 
     def fail(sender: str, message: msgspec.Struct) -> None:
         raise ZeroDivisionError
@@ -294,8 +296,8 @@ async def test_an_error_of_a_callback_is_not_hidden(network: MemoryNetwork) -> N
             await trio.sleep(5)
 
 
-async def test_a_stranger_is_heard_but_not_dialled(network: MemoryNetwork) -> None:
-    a, b = Talker(network, "a"), Talker(network, "b")
+async def test_message_of_a_non_member_is_received(network: MemoryNetwork) -> None:
+    a, b = PeerNode(network, "a"), PeerNode(network, "b")
     async with a.running(), b.running():
         await connected(a, b)
         a.peers.send("b", Note(1))
@@ -304,20 +306,20 @@ async def test_a_stranger_is_heard_but_not_dialled(network: MemoryNetwork) -> No
         assert b.of("connected") == []
 
 
-async def test_a_stranger_is_told_over_its_own_connection(network: MemoryNetwork) -> None:
-    """A removed node that comes back is told so, though nobody dials it any more."""
-    a, b = Talker(network, "a"), Talker(network, "b")
+async def test_message_to_a_non_member_uses_its_connection(network: MemoryNetwork) -> None:
+    """A removed node that reconnects must be notified, although no member dials it any more."""
+    a, b = PeerNode(network, "a"), PeerNode(network, "b")
     async with a.running(), b.running():
         await connected(a, b)
         assert b.peers.send("a", Note(1))
         assert not b.peers.send("c", Note(1))
         await until(lambda: a.messages() == [Note(1)])
         assert a.of("message") == [Event("message", "b", Note(1))]
-    assert not b.peers.send("a", Note(2)), "the connection is over"
+    assert not b.peers.send("a", Note(2)), "the connection is closed"
 
 
-async def test_a_member_that_was_not_reached_yet_is_told_over_its_own_connection(network: MemoryNetwork) -> None:
-    a, b = Talker(network, "a"), Talker(network, "b")
+async def test_message_to_an_unreached_member_uses_its_connection(network: MemoryNetwork) -> None:
+    a, b = PeerNode(network, "a"), PeerNode(network, "b")
     async with a.running(), b.running():
         b.peers.set_members({"a": PeerAddress("nowhere", 1)})
         await connected(a, b)
@@ -327,8 +329,8 @@ async def test_a_member_that_was_not_reached_yet_is_told_over_its_own_connection
         assert b.peers.states()[0].dropped_count == 0
 
 
-async def test_another_cluster_id_is_compared_anew(network: MemoryNetwork, autojump_clock: MockClock) -> None:
-    a, b, c = Talker(network, "a"), Talker(network, "b"), Talker(network, "c", cluster_id="red")
+async def test_renew_compares_the_new_cluster_id(network: MemoryNetwork, autojump_clock: MockClock) -> None:
+    a, b, c = PeerNode(network, "a"), PeerNode(network, "b"), PeerNode(network, "c", cluster_id="red")
     async with a.running(), b.running(), c.running():
         a.dials(b, c)
         b.dials(a)
@@ -342,10 +344,10 @@ async def test_another_cluster_id_is_compared_anew(network: MemoryNetwork, autoj
         assert not a.peers.is_connected("c"), "another cluster"
 
 
-async def test_a_connection_broken_within_the_handshake_is_dialled_again(
+async def test_connection_lost_in_the_handshake_is_dialled_again(
     network: MemoryNetwork, autojump_clock: MockClock
 ) -> None:
-    a = Talker(network, "a")
+    a = PeerNode(network, "a")
     seen: list[Connection] = []
 
     async def hang_up(connection: Connection) -> None:
@@ -358,7 +360,7 @@ async def test_a_connection_broken_within_the_handshake_is_dialled_again(
         nursery.start_soon(listener.serve, hang_up)
         a.peers.set_members({"b": listener.address})
         await until(lambda: len(seen) == 3)
-        with pytest.raises(PeerUnreachable, match="before it had proven"):
+        with pytest.raises(PeerUnreachable, match="during the handshake"):
             await a.peers.call(listener.address, Question("?"))
         nursery.cancel_scope.cancel()
     assert a.events == []

@@ -1,4 +1,4 @@
-"""A persistent instance is what the log says, whatever ephemeral instances a node has of its own."""
+"""Persistent instances are replicated by the log, and do not depend on the ephemeral instances of a node."""
 
 from __future__ import annotations
 
@@ -7,21 +7,21 @@ from typing import TYPE_CHECKING, Any
 import msgspec
 import pytest
 
-from nacos_core import _core, commands
-from nacos_core.config.service import ConfigService
+from nacos_core import _core
+from nacos_core.config.service import ConfigCommands
 from nacos_core.errors import CommandRefused, NacosCoreError, NotReady, OutcomeUnknown
 from nacos_core.mcp.servers import McpServers
 from nacos_core.namespaces.service import NamespaceService
-from nacos_core.server import persistent
-from nacos_core.server.compatibility import Compatibility
+from nacos_core.replication import commands
+from nacos_core.replication.state_machine import StateMachine, read_outcome
 from nacos_core.server.context import Context
+from nacos_core.server.naming import persistent
 from nacos_core.settings import Settings
-from nacos_core.state_machine import StateMachine, read_outcome
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from nacos_core.commands import Command
+    from nacos_core.replication.commands import Command
 
 SERVICE = ("public", "DEFAULT_GROUP", "orders")
 REGISTER = (
@@ -41,7 +41,7 @@ def hosts(hub: _core.Hub) -> list[Any]:
 
 
 class Log:
-    """A log of one voter without a disk: applies at once, in the order of the proposals."""
+    """A log with one voter and no disk. It applies each proposal at once."""
 
     def __init__(self, hub: _core.Hub) -> None:
         self.machine = StateMachine(hub, lambda: 1)
@@ -54,18 +54,17 @@ class Log:
 
 
 class World:
-    """A hub, its log, and one registration that the core has handed up."""
+    """A hub, its log, and one registration that the core has delegated."""
 
     def __init__(self) -> None:
         self.hub = a_hub()
         self.log = Log(self.hub)
         self.context = Context(
             settings=Settings(),
-            compatibility=Compatibility(Settings(), (), {}),
             version="0",
             hub=self.hub,
             wall_clock=lambda: 1,
-            config=ConfigService(),
+            config=ConfigCommands(),
             schemas=None,  # type: ignore[arg-type]
             namespaces=NamespaceService(self.log.machine.namespaces, bytes),
             mcp=McpServers(self.hub, self.log.machine.mcp_servers),
@@ -74,21 +73,25 @@ class World:
             confirm=lambda confirmed: confirmed(None),
             background=None,  # type: ignore[arg-type]
             cluster=None,  # type: ignore[arg-type]
-            gate=None,
+            data_folder=None,  # type: ignore[arg-type]
+            audit=None,  # type: ignore[arg-type]
+            backups=None,  # type: ignore[arg-type]
+            authenticator=None,
             is_ready=lambda: True,
             why_not_ready=lambda: "",
             distro=None,  # type: ignore[arg-type]
             failures={},
             switches=lambda: self.log.machine.switches,
-            quota_defaults=lambda: self.log.machine.quotas.defaults,
-            observing=None,  # type: ignore[arg-type]
+            quotas=self.log.machine.quotas,
+            locks=self.log.machine.locks,
+            cluster_query=None,  # type: ignore[arg-type]
             loads=None,  # type: ignore[arg-type]
             health=None,
             pushes=None,  # type: ignore[arg-type]
         )
         self.connection = self.hub.connections.open("127.0.0.1", 1, grpc=False, now_ms=1)
         (event,) = self.hub.connections.feed(self.connection, REGISTER, 1)
-        assert isinstance(event, _core.PersistentInstance), "the core saw nothing against it"
+        assert isinstance(event, _core.PersistentInstance), "the core must delegate the request"
         self.event = event
 
     def answer(self) -> bytes:
@@ -107,8 +110,8 @@ class World:
 EPHEMERAL = b'[{"ip":"10.0.0.2","port":80}]'
 
 
-def test_what_is_in_the_log_is_applied_beside_an_ephemeral_instance_that_came_first() -> None:
-    """Nodes have different ephemeral instances; what they hold of the log must not differ."""
+def test_persistent_instance_is_applied_beside_an_ephemeral_one() -> None:
+    """Nodes have different ephemeral instances, but their replicated state must be the same."""
     world = World()
     world.hub.naming.register(world.hub.naming.open_publisher(), *SERVICE, EPHEMERAL, 1)
     assert world.answer().endswith(b"\r\n\r\nok")
@@ -117,7 +120,7 @@ def test_what_is_in_the_log_is_applied_beside_an_ephemeral_instance_that_came_fi
     assert world.hub.naming.take_changed() == [SERVICE]
 
 
-def test_a_service_that_is_ephemeral_here_is_refused_before_anything_is_proposed() -> None:
+def test_ephemeral_service_refuses_persistent_instance() -> None:
     hub = a_hub()
     hub.naming.register(hub.naming.open_publisher(), *SERVICE, EPHEMERAL, 1)
     connection = hub.connections.open("127.0.0.1", 1, grpc=False, now_ms=1)
@@ -127,7 +130,7 @@ def test_a_service_that_is_ephemeral_here_is_refused_before_anything_is_proposed
     assert b"is ephemeral service, can't register persistent instance." in answer
 
 
-def test_a_service_with_persistent_instances_takes_no_more_ephemeral_ones() -> None:
+def test_persistent_service_refuses_new_ephemeral_instances() -> None:
     world = World()
     publisher = world.hub.naming.open_publisher()
     world.hub.naming.register(publisher, *SERVICE, EPHEMERAL, 1)
@@ -139,7 +142,7 @@ def test_a_service_with_persistent_instances_takes_no_more_ephemeral_ones() -> N
     assert [host["ip"] for host in hosts(world.hub)] == ["10.0.0.2"]
 
 
-def test_a_snapshot_is_restored_beside_ephemeral_instances() -> None:
+def test_snapshot_is_restored_beside_ephemeral_instances() -> None:
     world, other = World(), a_hub()
     world.answer()
     other.naming.register(other.naming.open_publisher(), *SERVICE, EPHEMERAL, 1)
@@ -154,10 +157,10 @@ def test_a_snapshot_is_restored_beside_ephemeral_instances() -> None:
     [
         (NotReady("there is no leader"), 503),
         (OutcomeUnknown("it is not known"), 504),
-        (CommandRefused("it makes no sense"), 400),
+        (CommandRefused("it is invalid"), 400),
     ],
 )
-def test_what_the_log_does_not_take_is_an_error_with_its_reason(error: NacosCoreError, status: int) -> None:
+def test_failed_write_is_reported_with_its_reason(error: NacosCoreError, status: int) -> None:
     world = World()
     world.context.propose = lambda command, complete: complete(error)
     answer = world.answer()
@@ -165,7 +168,7 @@ def test_what_the_log_does_not_take_is_an_error_with_its_reason(error: NacosCore
     assert str(error).encode() in answer.partition(b"\r\n\r\n")[2]
 
 
-def test_what_was_taken_is_there_after_a_restart() -> None:
+def test_acknowledged_instance_survives_a_restart() -> None:
     world = World()
     assert world.answer().endswith(b"\r\n\r\nok")
     assert [host["ip"] for host in world.after_a_restart()] == ["10.0.0.1"]

@@ -1,4 +1,4 @@
-"""What is pushed when, and what happens to a client that does not acknowledge. Time is trio's, and jumps."""
+"""Times of pushes, and retries for clients that do not acknowledge. The time is simulated."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ CONFIG = ("public", "G", "a.yaml")
 
 
 class Hub:
-    """As much of the hub as pushing uses; writes down what is sent, and when."""
+    """The part of the hub that ``Pushes`` uses. It records all messages with their time."""
 
     def __init__(self) -> None:
         self.sent: list[tuple[float, int, str]] = []
@@ -45,9 +45,9 @@ class Hub:
     def reply_long_poll(self, connection: int, _call: int, changed: object) -> None:
         self.answered_polls.append((connection, changed))
 
-    def _send(self, connection: int, what: str) -> int:
+    def _send(self, connection: int, kind: str) -> int:
         self._ids += 1
-        self.sent.append((trio.current_time(), connection, what))
+        self.sent.append((trio.current_time(), connection, kind))
         return self._ids
 
     def take_changed(self) -> list[tuple[str, str, str]]:
@@ -78,7 +78,7 @@ class Hub:
         return self._send(connection, "config") if connection in self.subscribers else None
 
     def service_info(self, *key_and_view: Any, grouped_name: bool) -> bytes:
-        assert grouped_name, "1.x clients know services so"
+        assert grouped_name, "1.x clients expect grouped names"
         return b"{}"
 
     def close(self, connection: int) -> None:
@@ -87,7 +87,7 @@ class Hub:
 
 
 class Datagrams:
-    """As much of the UDP port as pushing uses; writes down what is sent, and when."""
+    """The part of the UDP port that ``Pushes`` uses. It records all datagrams with their time."""
 
     def __init__(self) -> None:
         self.sent: list[tuple[float, tuple[str, int], bytes]] = []
@@ -103,7 +103,7 @@ class Datagrams:
 
 
 class Configs:
-    """As much of the state machine as pushing uses."""
+    """The part of the state machine that ``Pushes`` uses."""
 
     def __init__(self) -> None:
         self.changed: list[tuple[str, str, str]] = []
@@ -120,7 +120,7 @@ class Configs:
 
 
 class World:
-    """A hub with one subscriber, and the pushes that run over it."""
+    """A hub with one subscriber, and its pushes."""
 
     def __init__(self) -> None:
         self.hub = Hub()
@@ -140,14 +140,14 @@ class World:
 
     def service_changes(self) -> None:
         self.hub.changed_services.append(SERVICE)
-        self.pushes.settle()
+        self.pushes.process_events()
 
     def config_changes(self) -> None:
         self.configs.changed.append(CONFIG)
-        self.pushes.settle()
+        self.pushes.process_events()
 
     def acknowledge(self, request_id: int, succeeded: bool) -> None:
-        self.pushes.acknowledged(SimpleNamespace(connection=7, request_id=request_id, succeeded=succeeded))  # type: ignore[arg-type]
+        self.pushes.record_response(SimpleNamespace(connection=7, request_id=request_id, succeeded=succeeded))  # type: ignore[arg-type]
 
     @property
     def times(self) -> list[float]:
@@ -173,15 +173,15 @@ async def test_changes_are_merged(autojump_clock: trio.testing.MockClock) -> Non
         assert world.times == [0.0, 0.1, 0.2]
 
 
-async def test_a_subscription_is_pushed_to_once(autojump_clock: trio.testing.MockClock) -> None:
+async def test_new_subscription_gets_one_push(autojump_clock: trio.testing.MockClock) -> None:
     async with a_world() as world:
         world.hub.new_subscriptions.append((7, *SERVICE))
-        world.pushes.settle()
+        world.pushes.process_events()
         await trio.sleep(1)
         assert world.times == [0.1]
 
 
-async def test_a_service_is_pushed_again_until_it_is_acknowledged(autojump_clock: trio.testing.MockClock) -> None:
+async def test_service_is_pushed_until_acknowledged(autojump_clock: trio.testing.MockClock) -> None:
     async with a_world() as world:
         world.service_changes()
         await trio.sleep(16)
@@ -193,14 +193,14 @@ async def test_a_service_is_pushed_again_until_it_is_acknowledged(autojump_clock
 
 
 @pytest.mark.parametrize("is_acknowledged", [True, False])
-async def test_a_datagram_is_sent_once_more_if_nobody_acknowledges_it(
+async def test_datagram_without_acknowledgement_is_sent_once_more(
     autojump_clock: trio.testing.MockClock, is_acknowledged: bool
 ) -> None:
     address = ("10.0.0.1", 9)
     fields = dict(zip(("namespace", "group", "service"), SERVICE, strict=True))
     async with a_world() as world:
         subscribed = SimpleNamespace(**fields, ip=address[0], port=address[1], clusters="", agent="a", user=None)
-        world.pushes.udp_subscribed(subscribed)  # type: ignore[arg-type]
+        world.pushes.add_udp_subscription(subscribed)  # type: ignore[arg-type]
         world.service_changes()
         if is_acknowledged:
             world.datagrams.on_acknowledged(address, 0)
@@ -209,14 +209,14 @@ async def test_a_datagram_is_sent_once_more_if_nobody_acknowledges_it(
         assert sent == [(0.0, address, b"0"), (10.0, address, b"0")][: 1 if is_acknowledged else 2]
 
 
-async def test_who_may_not_read_it_any_more_is_told_neither_by_datagram_nor_by_a_poll(
+async def test_users_without_permission_get_no_notification(
     autojump_clock: trio.testing.MockClock,
 ) -> None:
     fields = dict(zip(("namespace", "group", "service"), SERVICE, strict=True))
     async with a_world() as world:
         for user, port in (("ann", 1), ("bob", 2)):
             subscribed = SimpleNamespace(**fields, ip="10.0.0.1", port=port, clusters="", agent="a", user=user)
-            world.pushes.udp_subscribed(subscribed)  # type: ignore[arg-type]
+            world.pushes.add_udp_subscription(subscribed)  # type: ignore[arg-type]
             keys = [(CONFIG[2], CONFIG[1], None, "old md5")]
             poll = SimpleNamespace(
                 connection=port,
@@ -227,7 +227,7 @@ async def test_who_may_not_read_it_any_more_is_told_neither_by_datagram_nor_by_a
                 keys=keys,
                 hang_ms=limits.LONG_POLL_HANG_MS_MAX,
             )
-            world.pushes.hang(poll)  # type: ignore[arg-type]
+            world.pushes.add_long_poll(poll)  # type: ignore[arg-type]
         world.hub.denied.add("bob")
         world.service_changes()
         world.config_changes()
@@ -235,7 +235,7 @@ async def test_who_may_not_read_it_any_more_is_told_neither_by_datagram_nor_by_a
         assert world.hub.answered_polls == [(1, [(CONFIG[2], CONFIG[1], None)])]
 
 
-async def test_who_has_unsubscribed_is_not_pushed_to_again(autojump_clock: trio.testing.MockClock) -> None:
+async def test_unsubscribed_client_gets_no_retry(autojump_clock: trio.testing.MockClock) -> None:
     async with a_world() as world:
         world.service_changes()
         del world.hub.subscribers[7]
@@ -243,7 +243,7 @@ async def test_who_has_unsubscribed_is_not_pushed_to_again(autojump_clock: trio.
         assert world.times == [0.0]
 
 
-async def test_a_config_change_is_told_until_the_connection_is_given_up(
+async def test_config_change_is_retried_until_the_connection_is_closed(
     autojump_clock: trio.testing.MockClock,
 ) -> None:
     async with a_world() as world:
@@ -254,21 +254,21 @@ async def test_a_config_change_is_told_until_the_connection_is_given_up(
         assert world.hub.closed == [7]
 
 
-async def test_a_gray_release_is_told_to_listeners_and_not_to_those_who_watch_the_formal_version(
+async def test_gray_release_notifies_listeners_but_not_watchers(
     autojump_clock: trio.testing.MockClock,
 ) -> None:
     async with a_world() as world:
-        told: list[str] = []
-        world.pushes.watch("config", CONFIG, "token", lambda: told.append("watcher"))
+        notified: list[str] = []
+        world.pushes.watch("config", CONFIG, "token", lambda: notified.append("watcher"))
         world.configs.changed_grays.append(CONFIG)
-        world.pushes.settle()
-        assert (world.times, told, world.hub.watchers_asked) == ([0.0], [], [])
+        world.pushes.process_events()
+        assert (world.times, notified, world.hub.watchers_asked) == ([0.0], [], [])
         world.acknowledge(1, True)
         world.config_changes()
-        assert (world.times, told, world.hub.watchers_asked) == ([0.0, 0.0], ["watcher"], [CONFIG])
+        assert (world.times, notified, world.hub.watchers_asked) == ([0.0, 0.0], ["watcher"], [CONFIG])
 
 
-async def test_an_acknowledged_config_change_is_told_once(autojump_clock: trio.testing.MockClock) -> None:
+async def test_acknowledged_config_change_is_sent_once(autojump_clock: trio.testing.MockClock) -> None:
     async with a_world() as world:
         world.config_changes()
         world.acknowledge(1, True)
@@ -276,7 +276,7 @@ async def test_an_acknowledged_config_change_is_told_once(autojump_clock: trio.t
         assert world.times == [0.0]
 
 
-async def test_a_refused_config_change_is_told_again_after_two_seconds(autojump_clock: trio.testing.MockClock) -> None:
+async def test_refused_config_change_is_retried_after_two_seconds(autojump_clock: trio.testing.MockClock) -> None:
     async with a_world() as world:
         world.config_changes()
         await trio.sleep(1)
@@ -285,23 +285,23 @@ async def test_a_refused_config_change_is_told_again_after_two_seconds(autojump_
         assert world.times == [0.0, 3.0]
 
 
-async def test_who_has_gone_is_forgotten(autojump_clock: trio.testing.MockClock) -> None:
+async def test_disconnected_client_is_removed(autojump_clock: trio.testing.MockClock) -> None:
     async with a_world() as world:
         world.service_changes()
         world.config_changes()
-        world.pushes.gone(7)
+        world.pushes.drop_connection(7)
         await trio.sleep(100)
         assert world.times == [0.0, 0.0]
 
 
-async def test_watchers_hear_of_their_key_until_they_leave(autojump_clock: trio.testing.MockClock) -> None:
+async def test_watcher_is_called_until_unwatch(autojump_clock: trio.testing.MockClock) -> None:
     async with a_world() as world:
-        heard: list[str] = []
-        world.pushes.watch("service", SERVICE, "me", lambda: heard.append("service"))
-        world.pushes.watch("config", CONFIG, "me", lambda: heard.append("config"))
+        calls: list[str] = []
+        world.pushes.watch("service", SERVICE, "me", lambda: calls.append("service"))
+        world.pushes.watch("config", CONFIG, "me", lambda: calls.append("config"))
         world.service_changes()
         world.config_changes()
-        assert sorted(heard) == ["config", "service"]
+        assert sorted(calls) == ["config", "service"]
         world.pushes.unwatch("service", SERVICE, "me")
         world.service_changes()
-        assert len(heard) == 2
+        assert len(calls) == 2

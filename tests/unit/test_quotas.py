@@ -1,4 +1,4 @@
-"""Quotas of configurations: what commands of the log do to them, and what settings do."""
+"""Quotas of configurations: commands of the log, and settings."""
 
 from __future__ import annotations
 
@@ -11,8 +11,14 @@ import pytest
 import trio
 import trio.testing
 
-from nacos_core import _core, commands, limits
-from nacos_core.commands import (
+from nacos_core import _core, limits
+from nacos_core.config import copies
+from nacos_core.config.copies import Policy
+from nacos_core.config.quotas import Quota, QuotaDefaults
+from nacos_core.drivers.quotas import QuotaSettings
+from nacos_core.errors import CommandRefused, NotReady, OverQuota, QuotaLevel
+from nacos_core.replication import commands
+from nacos_core.replication.commands import (
     DescribeConfig,
     PromoteGray,
     PublishConfig,
@@ -22,17 +28,12 @@ from nacos_core.commands import (
     SetConfigQuota,
     SetQuotaDefaults,
 )
-from nacos_core.config import copies
-from nacos_core.config.copies import Policy
-from nacos_core.config.quotas import Quota, QuotaDefaults
-from nacos_core.drivers.quotas import QuotaSettings
-from nacos_core.errors import CommandRefused, NotReady, OverQuota, QuotaLevel
+from nacos_core.replication.state_machine import Outcome, StateMachine, read_outcome
 from nacos_core.settings import Settings
-from nacos_core.state_machine import Outcome, StateMachine, read_outcome
-from support.pieces import PiecesAtOnce
+from support.pieces import ImmediateRunner
 
 if TYPE_CHECKING:
-    from nacos_core.commands import Command
+    from nacos_core.replication.commands import Command
 
 ENFORCED = SetQuotaDefaults(True, 6, 3, 10)
 
@@ -58,7 +59,7 @@ def world() -> World:
     return World(ENFORCED)
 
 
-def test_a_batch_that_crosses_a_quota_has_its_first_ones_applied(world: World) -> None:
+def test_batch_over_a_quota_applies_only_the_first_commands(world: World) -> None:
     names = ("1", "2", "1", "3", "4", "2", "5")
     outcomes = world.apply(*(PublishConfig("a", "G", name, b"x", "text") for name in names))
     assert [isinstance(outcome, OverQuota) for outcome in outcomes] == [False, False, False, False, True, False, True]
@@ -67,10 +68,10 @@ def test_a_batch_that_crosses_a_quota_has_its_first_ones_applied(world: World) -
     assert str(outcomes[4]) == "namespace 'a' has 3 configurations, and its quota is 3"
     assert world.machine.take_changed_configs() == [("a", "G", name) for name in ("1", "2", "3")]
     assert isinstance(world.apply(RemoveConfig("a", "G", "1"))[0], bool)
-    assert isinstance(world.publish("4"), str), "what is removed leaves room"
+    assert isinstance(world.publish("4"), str), "a removed configuration frees its place"
 
 
-def test_whatever_is_over_a_quota_is_refused_with_its_level(world: World) -> None:
+def test_every_level_of_quotas_is_enforced(world: World) -> None:
     world.apply(SetConfigQuota("a", "G", 1, None))
     world.publish("1")
     levels = [(outcome := world.publish("2")), (outcome := world.publish("1", "x" * 11))]
@@ -80,13 +81,15 @@ def test_whatever_is_over_a_quota_is_refused_with_its_level(world: World) -> Non
     ]
     release = PublishGray("a", "G", "2", "beta", 1, "beta", "10.0.0.1", b"x", "")
     promoted = world.apply(release, PromoteGray("a", "G", "2", "beta"))
-    assert isinstance(promoted[0], str), "gray releases do not count"
+    assert isinstance(promoted[0], str), "gray releases are not counted"
     assert isinstance(promoted[1], OverQuota)
     large = world.apply(msgspec.structs.replace(release, content=b"x" * 11))
     assert isinstance(large[0], OverQuota)
     world.apply(RemoveConfig("a", "G", "1"))
     world.publish("3")
-    assert isinstance(world.apply(RollbackConfig("a", "G", "1", 1))[0], bool), "it was not there before, and is not now"
+    assert isinstance(world.apply(RollbackConfig("a", "G", "1", 1))[0], bool), (
+        "the rollback removes it, so nothing is added"
+    )
     event_ids = [event.id for event in world.hub.configs.history("a", "G", "1", 0, 10)[1] if event.operation == "D"]
     outcome = world.apply(RollbackConfig("a", "G", "1", event_ids[0]))[0]
     assert isinstance(outcome, OverQuota)
@@ -97,7 +100,7 @@ def test_whatever_is_over_a_quota_is_refused_with_its_level(world: World) -> Non
     assert (outcome.level, str(outcome)) == (QuotaLevel.CLUSTER, "the cluster has 1 configurations, and its quota is 1")
 
 
-def test_what_is_set_for_one_is_kept_until_it_is_set_to_nothing(world: World) -> None:
+def test_own_quota_is_kept_until_it_is_set_to_zero(world: World) -> None:
     assert world.hub.configs.quota("a") == (0, 3, 10)
     world.apply(SetConfigQuota("a", "", 5, None), SetConfigQuota("a", "", None, 20), SetConfigQuota("a", "H", 1, None))
     assert world.hub.configs.quota("a") == (0, 5, 20)
@@ -111,15 +114,15 @@ def test_what_is_set_for_one_is_kept_until_it_is_set_to_nothing(world: World) ->
     assert world.hub.configs.quota("a", "H") == (0, 3, 10)
 
 
-def test_not_more_than_so_many_have_one_of_their_own(world: World, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_number_of_own_quotas_is_limited(world: World, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(limits, "QUOTAS_COUNT_MAX", 2)
     outcomes = world.apply(*(SetConfigQuota(name, "", 5, None) for name in ("a", "b", "c", "a")))
     assert [type(outcome) for outcome in outcomes] == [type(None), type(None), CommandRefused, type(None)]
-    assert str(outcomes[2]) == "2 namespaces and groups have a quota of their own, and no more may have one"
+    assert str(outcomes[2]) == "too many quotas: 2 namespaces and groups have their own; remove one first"
     assert world.hub.configs.quota("c") == (0, 3, 10)
 
 
-def test_snapshots_carry_what_was_set(world: World) -> None:
+def test_snapshot_contains_quotas(world: World) -> None:
     world.apply(SetConfigQuota("a", "G", 1, 7))
     world.publish("1")
     frozen = world.machine.freeze()
@@ -134,7 +137,7 @@ def test_snapshots_carry_what_was_set(world: World) -> None:
     assert (other.hub.configs.quota("a", "G"), other.hub.configs.quota("b")) == ((1, 1, 7), (0, 3, 10))
 
 
-def test_a_snapshot_from_before_there_were_quotas_enforces_none() -> None:
+def test_snapshot_without_quotas_enforces_none() -> None:
     before = World()
     raw: list[Any] = msgspec.msgpack.decode(before.machine.freeze().encode())
     world = World(ENFORCED)
@@ -144,7 +147,7 @@ def test_a_snapshot_from_before_there_were_quotas_enforces_none() -> None:
     assert world.hub.configs.quota("a") == (0, limits.QUOTA_NAMESPACE_COUNT, limits.QUOTA_CONTENT_BYTES)
 
 
-def test_nobody_is_told_of_a_new_description(world: World) -> None:
+def test_new_description_notifies_no_listener(world: World) -> None:
     world.publish("1")
     world.machine.take_changed_configs()
     assert world.apply(DescribeConfig("a", "G", "1", "what for", None, "ann")) == [True]
@@ -155,7 +158,7 @@ def test_nobody_is_told_of_a_new_description(world: World) -> None:
     assert world.machine.take_changed_configs() == []
 
 
-@pytest.mark.parametrize("slice_count", [2, copies.SLICE_COUNT])
+@pytest.mark.parametrize("batch_count", [2, copies.BATCH_COUNT])
 @pytest.mark.parametrize(
     ("policy", "expected"),
     [
@@ -164,27 +167,27 @@ def test_nobody_is_told_of_a_new_description(world: World) -> None:
         (Policy.OVERWRITE, (3, ["3", "4", "5"], [])),
     ],
 )
-async def test_of_many_copies_those_that_are_over_a_quota_are_named(
+async def test_bulk_write_reports_configurations_over_a_quota(
     world: World,
     policy: Policy,
     expected: tuple[int, list[str], list[str]],
-    slice_count: int,
+    batch_count: int,
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    monkeypatch.setattr(copies, "SLICE_COUNT", slice_count)
+    monkeypatch.setattr(copies, "BATCH_COUNT", batch_count)
     world.publish("there")
     run = [PublishConfig("a", "G", name, b"y", "text") for name in ("1", "there", "2", "3", "4", "5")]
-    copied = await copies.write(run, policy, PiecesAtOnce(world.apply))
+    copied = await copies.write(run, policy, ImmediateRunner(world.apply))
     failed = [item.data_id for item in copied.fail_data]
     assert (copied.succ_count, failed, [item.data_id for item in copied.skip_data]) == expected
     assert copied.skip_count == len(copied.skip_data)
-    assert run == [], "what was written is let go"
+    assert run == [], "written commands are removed from the list"
     if policy is not Policy.ABORT:
         assert copied.fail_data[0].message == "namespace 'a' has 3 configurations, and its quota is 3"
 
 
 class Raft:
-    """Who leads, and a log that takes commands at once."""
+    """Raft state, and a log that applies commands at once."""
 
     def __init__(self, world: World, *, is_alone: bool) -> None:
         self.world = world
@@ -208,7 +211,7 @@ def settings_of(raft: Raft, settings: Settings = SETTINGS) -> QuotaSettings:
     return QuotaSettings(settings, raft.world.machine.quotas, raft, raft)  # type: ignore[arg-type]
 
 
-async def test_a_node_alone_has_its_settings_hold_before_it_serves(
+async def test_single_node_applies_its_settings_before_it_is_ready(
     nursery: trio.Nursery, caplog: pytest.LogCaptureFixture
 ) -> None:
     caplog.set_level(logging.INFO)
@@ -218,12 +221,12 @@ async def test_a_node_alone_has_its_settings_hold_before_it_serves(
     assert "is_enforced=True" in caplog.text
     raft = Raft(raft.world, is_alone=True)
     await settings_of(raft).start(nursery)
-    assert raft.applied == [], "they hold already"
+    assert raft.applied == [], "they are already stored"
     await settings_of(raft, replace(SETTINGS, config_quota=False)).start(nursery)
     assert raft.applied == [SetQuotaDefaults(False, 6, 3, 10)]
 
 
-async def test_in_a_cluster_the_settings_of_the_leader_hold(
+async def test_leader_applies_its_settings_in_a_cluster(
     nursery: trio.Nursery, autojump_clock: trio.testing.MockClock
 ) -> None:
     raft = Raft(World(), is_alone=False)

@@ -1,4 +1,4 @@
-"""What a client is told, and when: writes, their sessions, and confirmations of reads (the thesis, chapter 6)."""
+"""Results for clients: writes, sessions and confirmation of reads (the thesis, chapter 6)."""
 
 from __future__ import annotations
 
@@ -10,11 +10,11 @@ import pytest
 from nacos_core import limits
 from nacos_core.errors import NotReady, OutcomeUnknown, Overloaded
 from nacos_core.raft import snapshots
-from nacos_core.raft.confirmations import Confirmations
 from nacos_core.raft.effects import SendSnapshot
 from nacos_core.raft.entries import Request
 from nacos_core.raft.jobs import RestoreSnapshot
 from nacos_core.raft.messages import Forward, ForwardRefused
+from nacos_core.raft.pending_reads import PendingReads
 from nacos_core.raft.sessions import Sessions, Verdict
 from nacos_core.raft.snapshots import Outgoing
 from nacos_core.raft.writes import Writes
@@ -35,47 +35,47 @@ def a_cluster() -> Cluster:
 
 
 def a_write(now: float = 0.0) -> tuple[Writes, list[Any]]:
-    told: list[Any] = []
+    outcomes: list[Any] = []
     writes = Writes()
-    writes.add(COMMAND, told.append, now)
-    return writes, told
+    writes.add(COMMAND, outcomes.append, now)
+    return writes, outcomes
 
 
-def test_a_write_that_never_left_has_not_happened() -> None:
-    writes, told = a_write()
+def test_unsent_write_fails_as_not_applied() -> None:
+    writes, outcomes = a_write()
     writes.expire(limits.WRITE_WAIT_SECONDS)
-    assert isinstance(told[0], NotReady)
+    assert isinstance(outcomes[0], NotReady)
 
 
-def test_a_write_that_left_may_have_happened() -> None:
-    writes, told = a_write()
+def test_sent_write_expires_with_unknown_outcome() -> None:
+    writes, outcomes = a_write()
     assert [sequence for sequence, _ in writes.take_unsent(0.0)] == [1]
     writes.expire(limits.WRITE_WAIT_SECONDS)
-    assert isinstance(told[0], OutcomeUnknown)
-    assert str(told[0]).startswith("outcome unknown: ")
+    assert isinstance(outcomes[0], OutcomeUnknown)
+    assert str(outcomes[0]).startswith("outcome unknown: ")
 
 
-def test_a_write_that_whoever_got_it_refused_has_not_happened() -> None:
-    writes, told = a_write()
+def test_refused_write_fails_as_not_applied() -> None:
+    writes, outcomes = a_write()
     list(writes.take_unsent(0.0))
-    writes.not_taken(1, is_overloaded=False)
+    writes.handle_refusal(1, is_overloaded=False)
     writes.expire(limits.WRITE_WAIT_SECONDS)
-    assert isinstance(told[0], NotReady)
+    assert isinstance(outcomes[0], NotReady)
 
 
-def test_a_write_that_was_sent_twice_and_refused_once_may_have_happened() -> None:
-    writes, told = a_write()
+def test_write_sent_twice_and_refused_once_has_unknown_outcome() -> None:
+    writes, outcomes = a_write()
     list(writes.take_unsent(0.0))
     writes.send_all_again()
     list(writes.take_unsent(0.0))
-    writes.not_taken(1, is_overloaded=True)
-    assert told == [], "the other one may have been taken"
-    writes.not_taken(1, is_overloaded=False)
+    writes.handle_refusal(1, is_overloaded=True)
+    assert outcomes == [], "the other one may have been appended"
+    writes.handle_refusal(1, is_overloaded=False)
     writes.expire(limits.WRITE_WAIT_SECONDS)
-    assert isinstance(told[0], OutcomeUnknown)
+    assert isinstance(outcomes[0], OutcomeUnknown)
 
 
-def test_a_write_is_sent_again_when_nothing_is_heard_of_it() -> None:
+def test_write_without_response_is_sent_again() -> None:
     writes, _ = a_write()
     list(writes.take_unsent(0.0))
     assert writes.deadline == limits.WRITE_RETRY_SECONDS
@@ -83,28 +83,28 @@ def test_a_write_is_sent_again_when_nothing_is_heard_of_it() -> None:
     assert [sequence for sequence, _ in writes.take_unsent(1.0)] == [1]
 
 
-def test_an_outcome_is_told_once() -> None:
-    writes, told = a_write()
+def test_write_is_completed_once() -> None:
+    writes, outcomes = a_write()
     writes.applied(1, "done")
     writes.applied(1, "again")
-    writes.give_up("it stops")
-    assert told == ["done"]
+    writes.fail_all("it stops")
+    assert outcomes == ["done"]
 
 
-def test_writes_that_wait_are_bounded(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_pending_writes_are_limited(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(limits, "PROPOSALS_BYTES_MAX", 2 * len(COMMAND))
-    writes, told = a_write()
-    writes.add(COMMAND, told.append, 0.0)
-    writes.add(COMMAND, told.append, 0.0)
-    assert [type(outcome) for outcome in told] == [Overloaded]
+    writes, outcomes = a_write()
+    writes.add(COMMAND, outcomes.append, 0.0)
+    writes.add(COMMAND, outcomes.append, 0.0)
+    assert [type(outcome) for outcome in outcomes] == [Overloaded]
     writes.applied(1, "done")
-    writes.add(COMMAND, told.append, 0.0)
-    assert [type(outcome) for outcome in told] == [Overloaded, str], "there is room again"
+    writes.add(COMMAND, outcomes.append, 0.0)
+    assert [type(outcome) for outcome in outcomes] == [Overloaded, str], "there is space again"
 
 
-def test_the_oldest_that_is_waited_for_bounds_what_must_be_remembered() -> None:
-    writes, told = a_write()
-    writes.add(COMMAND, told.append, 0.0)
+def test_oldest_open_is_the_first_pending_write() -> None:
+    writes, outcomes = a_write()
+    writes.add(COMMAND, outcomes.append, 0.0)
     assert writes.oldest_open == 1
     writes.applied(2, "done")
     assert writes.oldest_open == 1
@@ -115,15 +115,17 @@ def test_the_oldest_that_is_waited_for_bounds_what_must_be_remembered() -> None:
 # --- sessions ------------------------------------------------------------------------------------------------------
 
 
-def applied(sessions: Sessions, sequence: int, *, boot: int = 1, oldest_open: int = 1, origin: str = "a") -> bool:
-    request = Request(origin, boot, sequence, oldest_open)
+def applied(
+    sessions: Sessions, sequence: int, *, incarnation: int = 1, oldest_open: int = 1, origin: str = "a"
+) -> bool:
+    request = Request(origin, incarnation, sequence, oldest_open)
     if sessions.begin(request) is Verdict.DUPLICATE:
         return False
     sessions.remember(request, f"result {sequence}")
     return True
 
 
-def test_a_request_is_applied_once() -> None:
+def test_request_is_applied_once() -> None:
     sessions = Sessions()
     assert applied(sessions, 1)
     assert not applied(sessions, 1)
@@ -131,14 +133,14 @@ def test_a_request_is_applied_once() -> None:
     assert sessions.results("a", 1) == {1: "result 1"}
 
 
-def test_requests_may_come_in_any_order() -> None:
+def test_requests_are_applied_in_any_order() -> None:
     sessions = Sessions()
     assert applied(sessions, 3)
     assert applied(sessions, 1)
     assert not applied(sessions, 3)
 
 
-def test_results_are_forgotten_when_nobody_waits_for_them_and_still_not_applied_again() -> None:
+def test_forgotten_request_is_not_applied_again() -> None:
     sessions = Sessions()
     applied(sessions, 1)
     applied(sessions, 5, oldest_open=5)
@@ -146,26 +148,38 @@ def test_results_are_forgotten_when_nobody_waits_for_them_and_still_not_applied_
     assert not applied(sessions, 1)
 
 
-def test_a_new_start_of_the_origin_ends_what_was_before() -> None:
+def test_new_incarnation_replaces_the_session() -> None:
     sessions = Sessions()
     applied(sessions, 1)
-    assert applied(sessions, 1, boot=2)
-    assert not applied(sessions, 2, boot=1)
+    assert applied(sessions, 1, incarnation=2)
+    assert not applied(sessions, 2, incarnation=1)
     assert (sessions.results("a", 1), sessions.results("a", 2)) == ({}, {1: "result 1"})
 
 
-def test_a_result_that_nobody_waits_for_by_then_is_not_remembered() -> None:
-    """Requests of one batch are all begun before the first of them has a result."""
+def test_requests_begin_together_only_if_all_are_new() -> None:
+    sessions = Sessions()
+    assert sessions.begin_all("a", 1, [2, 4], 2)
+    sessions.remember_all("a", 1, [2, 4], ["result 2", "result 4"])
+    for known in ([2, 3], [3, 4, 5], [3, 4], [1, 3]):
+        assert not sessions.begin_all("a", 1, known, 2), known
+    assert sessions.begin_all("a", 1, [3, 5], 4)
+    assert sessions.results("a", 1) == {4: "result 4"}
+    sessions.remember_all("a", 1, [3, 5], ["result 3", "result 5"])
+    assert sessions.results("a", 1) == {4: "result 4", 5: "result 5"}
+
+
+def test_result_below_oldest_open_is_not_stored() -> None:
+    """All requests of a batch are registered before the first of them has a result."""
     sessions = Sessions()
     first, second, third = Request("a", 1, 1, 1), Request("a", 1, 5, 5), Request("b", 1, 1, 1)
-    for request in (first, second, third, third._replace(boot=2, sequence=9)):
+    for request in (first, second, third, msgspec.structs.replace(third, incarnation=2, sequence=9)):
         assert sessions.begin(request) is Verdict.APPLY
     for request in (first, second, third):
         sessions.remember(request, "result")
     assert sessions.to_data() == {"a": (1, 5, {5: "result"}), "b": (2, 1, {})}
 
 
-def test_what_a_removed_member_wrote_is_not_applied_again_when_it_is_taken_in_again() -> None:
+def test_request_of_readded_member_is_not_applied_again() -> None:
     sessions = Sessions()
     applied(sessions, 1)
     sessions.members_are(("b",))
@@ -176,7 +190,7 @@ def test_what_a_removed_member_wrote_is_not_applied_again_when_it_is_taken_in_ag
     assert applied(sessions, 2)
 
 
-def test_only_the_last_removed_members_are_remembered_on_all_servers_alike() -> None:
+def test_sessions_of_the_last_removed_members_are_kept() -> None:
     sessions = Sessions()
     names = [f"n{number:02}" for number in range(limits.REMOVED_MEMBERS_SESSIONS_COUNT_MAX + 2)]
     for name in names:
@@ -188,7 +202,7 @@ def test_only_the_last_removed_members_are_remembered_on_all_servers_alike() -> 
     assert list(again.to_data()) == list(sessions.to_data()) == sorted(names, reverse=True)[2:]
 
 
-def test_sessions_go_through_a_snapshot() -> None:
+def test_sessions_survive_a_snapshot() -> None:
     sessions = Sessions()
     applied(sessions, 2, oldest_open=2)
     again = Sessions.from_data(sessions.to_data())
@@ -197,64 +211,64 @@ def test_sessions_go_through_a_snapshot() -> None:
     assert applied(again, 3)
 
 
-# --- confirmations of reads ----------------------------------------------------------------------------------------
+# --- confirmation of reads -----------------------------------------------------------------------------------------
 
 
-def test_a_read_is_answered_after_apply() -> None:
-    told: list[Any] = []
-    reads = Confirmations(boot=1)
-    reads.add(told.append, 0.0)
-    (read_id,) = reads.take_unasked(0.0)
-    reads.decided(read_id, 5)
+def test_read_completes_after_its_index_is_applied() -> None:
+    outcomes: list[Any] = []
+    reads = PendingReads(incarnation=1)
+    reads.add(outcomes.append, 0.0)
+    (read_id,) = reads.take_unsent(0.0)
+    reads.set_index(read_id, 5)
     reads.applied(4)
-    assert (told, reads.may_answer(4), reads.may_answer(5)) == ([], False, True)
+    assert (outcomes, reads.has_ready_reads(4), reads.has_ready_reads(5)) == ([], False, True)
     reads.applied(5)
-    assert told == [None]
+    assert outcomes == [None]
 
 
-def test_a_read_that_could_not_be_confirmed_is_asked_for_again_and_given_up_in_the_end() -> None:
-    told: list[Any] = []
-    reads = Confirmations(boot=1)
-    reads.add(told.append, 0.0)
-    (read_id,) = reads.take_unasked(0.0)
-    reads.decided(read_id, None)
+def test_unconfirmed_read_is_retried_until_it_expires() -> None:
+    outcomes: list[Any] = []
+    reads = PendingReads(incarnation=1)
+    reads.add(outcomes.append, 0.0)
+    (read_id,) = reads.take_unsent(0.0)
+    reads.set_index(read_id, None)
     assert reads.deadline == limits.READ_RETRY_SECONDS
     reads.expire(limits.READ_RETRY_SECONDS)
-    assert reads.take_unasked(limits.READ_RETRY_SECONDS) == [read_id]
+    assert reads.take_unsent(limits.READ_RETRY_SECONDS) == [read_id]
     reads.expire(limits.READ_WAIT_SECONDS)
-    assert isinstance(told[0], NotReady)
+    assert isinstance(outcomes[0], NotReady)
 
 
-def test_an_answer_to_an_earlier_start_is_for_nobody() -> None:
-    before, after = Confirmations(boot=1), Confirmations(boot=2)
+def test_read_ids_differ_between_incarnations() -> None:
+    before, after = PendingReads(incarnation=1), PendingReads(incarnation=2)
     for reads in (before, after):
         reads.add(lambda _: None, 0.0)
-    assert before.take_unasked(0.0) != after.take_unasked(0.0)
+    assert before.take_unsent(0.0) != after.take_unsent(0.0)
 
 
 # --- a whole server ------------------------------------------------------------------------------------------------
 
 
-def test_a_write_at_a_follower_is_answered_when_it_is_applied_there() -> None:
-    cluster, told = a_cluster(), list[Any]()
-    cluster.write("b", "one", told.append)
+def test_write_at_follower_completes_when_applied_there() -> None:
+    cluster, outcomes = a_cluster(), list[Any]()
+    cluster.write("b", "one", outcomes.append)
     cluster.deliver_all()
-    assert told == [1]
+    assert outcomes == [1]
     assert cluster.nodes["b"].words.words == ["one"]
 
 
-def test_a_forwarded_write_that_comes_twice_is_applied_once() -> None:
-    cluster, told = a_cluster(), list[Any]()
-    cluster.write("b", "one", told.append)
+def test_duplicate_forwarded_write_is_applied_once() -> None:
+    cluster, outcomes = a_cluster(), list[Any]()
+    cluster.write("b", "one", outcomes.append)
     (forward,) = [flight for flight in cluster.flights if isinstance(flight.message, Forward)]
     cluster.hand_over(forward)
     cluster.deliver_all()
-    assert cluster.nodes["a"].log.last_index == 4, "it stands in the log twice"
+    assert cluster.nodes["a"].log.last_index == 4, "the log contains it twice"
     assert all(node.words.words in (["one"], []) for node in cluster.nodes.values())
-    assert told == [1]
+    assert outcomes == [1]
 
 
-def test_repetitions_that_are_committed_together_are_applied_once() -> None:
+def test_duplicates_in_one_batch_are_applied_once() -> None:
     cluster = a_cluster()
     cluster.write("b", "one")
     (forward,) = [flight for flight in cluster.flights if isinstance(flight.message, Forward)]
@@ -267,65 +281,65 @@ def test_repetitions_that_are_committed_together_are_applied_once() -> None:
     assert cluster.nodes["a"].words.words == ["one"]
 
 
-def test_who_does_not_lead_refuses_a_forwarded_write() -> None:
+def test_follower_refuses_forwarded_write() -> None:
     cluster = a_cluster()
     cluster.send("b", "c", Forward(1, 1, 1, msgspec.Raw(COMMAND)))
     cluster.deliver(cluster.flights[-1])
     assert cluster.flights[-1].message == ForwardRefused(1, 1, False)
 
 
-def test_a_leader_with_too_much_to_do_says_so(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_overloaded_leader_refuses_forwarded_write(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(limits, "UNCOMMITTED_ENTRIES_MAX", 0)
-    cluster, told = a_cluster(), list[Any]()
+    cluster, outcomes = a_cluster(), list[Any]()
     cluster.write("a", "one")
-    cluster.write("b", "two", told.append)
+    cluster.write("b", "two", outcomes.append)
     (forward,) = [flight for flight in cluster.flights if isinstance(flight.message, Forward)]
     cluster.deliver(forward)
     cluster.deliver_all()
-    assert [type(outcome) for outcome in told] == [Overloaded]
+    assert [type(outcome) for outcome in outcomes] == [Overloaded]
     assert cluster.nodes["a"].words.words == ["one"]
 
 
-def test_what_is_written_while_a_leader_hands_over_waits() -> None:
-    cluster, told = a_cluster(), list[Any]()
+def test_write_during_transfer_goes_to_the_new_leader() -> None:
+    cluster, outcomes = a_cluster(), list[Any]()
     cluster.nodes["a"].replica.transfer("b", cluster.now)
-    cluster.write("a", "one", told.append)
+    cluster.write("a", "one", outcomes.append)
     assert cluster.nodes["a"].log.last_index == 2
     cluster.nodes["a"].work()
     cluster.deliver_all()
-    assert (cluster.leaders, told) == (["b"], [1])
+    assert (cluster.leaders, outcomes) == (["b"], [1])
 
 
-def test_what_was_forwarded_to_a_leader_that_hands_over_is_not_lost_when_that_fails() -> None:
-    cluster, told = a_cluster(), list[Any]()
+def test_forwarded_write_survives_a_failed_transfer() -> None:
+    cluster, outcomes = a_cluster(), list[Any]()
     cluster.nodes["c"].crash()
     cluster.nodes["a"].replica.transfer("c", cluster.now)
-    cluster.write("b", "one", told.append)
+    cluster.write("b", "one", outcomes.append)
     cluster.deliver_all()
     for _ in range(7):
         cluster.tick("a")
         cluster.deliver_all()
-    assert told == [1]
+    assert outcomes == [1]
 
 
-def test_a_write_whose_application_came_by_snapshot_is_answered() -> None:
-    """C wrote, was cut off before it heard of the entry, and gets it within a snapshot."""
-    cluster, told = a_cluster(), list[Any]()
-    cluster.write("c", "one", told.append)
+def test_write_applied_by_snapshot_is_completed() -> None:
+    """C sends a write, is cut off before it receives the entry, and then receives it in a snapshot."""
+    cluster, outcomes = a_cluster(), list[Any]()
+    cluster.write("c", "one", outcomes.append)
     cluster.deliver(cluster.flights[-1])
     cluster.cut_off.add("c")
     cluster.flights = [flight for flight in cluster.flights if flight.to != "c"]
     cluster.deliver_all()
     cluster.nodes["a"].take_snapshot()
-    assert told == []
+    assert outcomes == []
     cluster.cut_off.clear()
     for _ in range(6):
         cluster.tick("a")
         cluster.deliver_all()
-    assert told == [1]
+    assert outcomes == [1]
 
 
-def test_a_snapshot_holds_state_sessions_and_members() -> None:
+def test_snapshot_contains_state_sessions_and_members() -> None:
     cluster = a_cluster()
     cluster.write("a", "one")
     cluster.deliver_all()
@@ -340,13 +354,13 @@ def test_a_snapshot_holds_state_sessions_and_members() -> None:
     assert cluster.nodes["a"].words.words == ["one"]
 
 
-def test_an_unreadable_snapshot_is_named() -> None:
-    with pytest.raises(ValueError, match="this is no snapshot"):
+def test_invalid_snapshot_is_refused() -> None:
+    with pytest.raises(ValueError, match="invalid snapshot"):
         snapshots.decode(b"nonsense")
 
 
-def test_a_leaders_snapshot_waits_until_the_own_one_is_written() -> None:
-    """The log takes no snapshot that is older than the one it has."""
+def test_leader_snapshot_waits_for_the_own_snapshot() -> None:
+    """The log rejects a snapshot older than its latest one."""
     cluster = a_cluster()
     replica = cluster.nodes["b"].replica
     replica._is_saving_snapshot = True
@@ -357,12 +371,12 @@ def test_a_leaders_snapshot_waits_until_the_own_one_is_written() -> None:
     assert replica.take_jobs() == [job]
 
 
-def test_who_begins_gets_the_newest_snapshot_and_no_piece_twice() -> None:
+def test_new_receiver_gets_the_newest_snapshot_once() -> None:
     outgoing = Outgoing()
-    assert outgoing.want(SendSnapshot("b", 2, 0), 5)
-    assert not outgoing.want(SendSnapshot("b", 2, 0), 5), "it is being loaded"
+    assert outgoing.request_piece(SendSnapshot("b", 2, 0), 5)
+    assert not outgoing.request_piece(SendSnapshot("b", 2, 0), 5), "it is being loaded"
     outgoing.loaded((5, 2, b"old"))
     assert [(to, piece.snapshot_index) for to, piece in outgoing.take_pieces()] == [("b", 5)]
-    assert outgoing.want(SendSnapshot("c", 2, 0), 9)
+    assert outgoing.request_piece(SendSnapshot("c", 2, 0), 9)
     outgoing.loaded((9, 2, b"new"))
     assert [(to, piece.snapshot_index) for to, piece in outgoing.take_pieces()] == [("c", 9)]

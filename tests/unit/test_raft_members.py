@@ -1,4 +1,4 @@
-"""Members, handing over and linearizable reads, event by event (the thesis, chapters 3.10, 4 and 6.4)."""
+"""Membership, leadership transfer and linearizable reads, event by event (the thesis, chapters 3.10, 4 and 6.4)."""
 
 from __future__ import annotations
 
@@ -10,14 +10,14 @@ from nacos_core._core import Log
 from nacos_core.raft.configuration import (
     AddMember,
     Change,
-    ChangeRefused,
     Configuration,
     Member,
+    MetadataChangeError,
     MoveMember,
     PromoteMember,
     RemoveMember,
 )
-from nacos_core.raft.effects import ChangeDecided, ConfigurationChanged, ProposalRefused, ReadDecided, Removed, Send
+from nacos_core.raft.effects import ChangeResult, ConfigurationChanged, ProposalRefused, ReadIndexResult, Removed, Send
 from nacos_core.raft.events import ChangeRequested, Proposed, ReadRequested, Received, Tick, TransferRequested
 from nacos_core.raft.machine import bootstrap
 from nacos_core.raft.messages import (
@@ -42,9 +42,9 @@ ABC = ("a", "b", "c")
 D = Member("d", "d:8848", 9849, "joining")
 
 
-def change(server: Server, wanted: Change) -> ChangeDecided:
+def change(server: Server, wanted: Change) -> ChangeResult:
     effects = server.step(ChangeRequested(7, wanted))
-    (decided,) = [effect for effect in effects if isinstance(effect, ChangeDecided)]
+    (decided,) = [effect for effect in effects if isinstance(effect, ChangeResult)]
     return decided
 
 
@@ -60,25 +60,25 @@ def sent(server: Server) -> list[tuple[str, Message]]:
 # --- changes -------------------------------------------------------------------------------------------------------
 
 
-def test_no_change_before_an_entry_of_the_own_term_is_committed() -> None:
+def test_change_waits_for_a_commit_of_the_own_term() -> None:
     server = a_leader(*ABC)
     assert "just been elected" in change(server, RemoveMember("c")).refusal
     server.receives("b", matches(server))
-    assert change(server, RemoveMember("c")) == ChangeDecided(7, 3)
+    assert change(server, RemoveMember("c")) == ChangeResult(7, 3)
 
 
-def test_one_change_at_a_time() -> None:
+def test_only_one_change_at_a_time() -> None:
     server = an_established_leader(*ABC)
     change(server, RemoveMember("c"))
     assert "under way" in change(server, RemoveMember("b")).refusal
 
 
-def test_only_a_leader_changes_members() -> None:
+def test_only_the_leader_changes_members() -> None:
     assert change(a_server(*ABC), RemoveMember("c")).refusal == "this node does not lead"
 
 
-def test_a_change_counts_from_the_append_on() -> None:
-    """Section 4.1 of the thesis: not only once it is committed."""
+def test_change_takes_effect_when_appended() -> None:
+    """It does not have to be committed first (the thesis, section 4.1)."""
     server = an_established_leader(*ABC)
     change(server, RemoveMember("c"))
     assert (voters(server), server.state.commit_index) == (("a", "b"), 2)
@@ -86,7 +86,7 @@ def test_a_change_counts_from_the_append_on() -> None:
     assert [to for to, message in sent(server) if isinstance(message, AppendEntries)] == ["b"]
 
 
-def test_what_was_cut_does_not_count_any_more() -> None:
+def test_truncated_configuration_is_reverted() -> None:
     server = a_follower("a", of="b", members=ABC)
     leader = an_established_leader("b", "a", "c")
     change(leader, RemoveMember("c"))
@@ -103,7 +103,7 @@ def a_log_entry_of(term: int) -> bytes:
     return server.log.pack(server.log.last_index, server.log.last_index, 1000)[1]
 
 
-def test_a_new_member_has_no_vote_until_it_has_caught_up() -> None:
+def test_new_member_becomes_voter_after_catching_up() -> None:
     server = an_established_leader(*ABC)
     change(server, AddMember(D))
     for follower in ("b", "c"):
@@ -115,7 +115,7 @@ def test_a_new_member_has_no_vote_until_it_has_caught_up() -> None:
     assert voters(server) == (*ABC, "d")
 
 
-def test_a_learner_stays_one() -> None:
+def test_learner_is_not_promoted() -> None:
     server = an_established_leader(*ABC, learners=["l"])
     server.receives("l", matches(server))
     server.receives("l", HeartbeatResponse(2, 1))
@@ -128,7 +128,7 @@ def test_learners_do_not_count_for_commits() -> None:
     assert server.state.commit_index == 0
 
 
-def test_a_leader_that_removes_itself_leads_until_that_is_committed_by_the_others() -> None:
+def test_removed_leader_leads_until_the_removal_is_committed() -> None:
     server = an_established_leader(*ABC)
     change(server, RemoveMember("a"))
     server.sync()
@@ -137,11 +137,11 @@ def test_a_leader_that_removes_itself_leads_until_that_is_committed_by_the_other
     server.receives("c", matches(server))
     assert (server.state.role, server.state.commit_index) == (Role.FOLLOWER, 3)
     assert Removed() in server.effects
-    assert [to for to, message in sent(server) if message == TimeoutNow(2)] == ["b"], "one of them goes on at once"
+    assert [to for to, message in sent(server) if message == TimeoutNow(2)] == ["b"], "one of them campaigns at once"
     assert server.machine.deadline == float("inf")
 
 
-def test_whoever_is_removed_is_told_once_that_is_committed() -> None:
+def test_removed_member_is_notified_after_the_commit() -> None:
     server = an_established_leader(*ABC)
     change(server, RemoveMember("c"))
     assert NotMember(2, 3) not in [message for _, message in sent(server)]
@@ -150,25 +150,25 @@ def test_whoever_is_removed_is_told_once_that_is_committed() -> None:
     assert ("c", NotMember(2, 3)) in sent(server)
 
 
-def test_a_removed_node_that_asks_for_votes_is_told() -> None:
+def test_vote_request_of_removed_member_is_answered() -> None:
     server = an_established_leader(*ABC)
     change(server, RemoveMember("c"))
     server.sync()
     server.receives("b", matches(server))
-    answers = server.receives("c", RequestVote(9, 2, 2))
-    assert answers == [("c", VoteResponse(2, False)), ("c", NotMember(2, 3))]
+    responses = server.receives("c", RequestVote(9, 2, 2))
+    assert responses == [("c", VoteResponse(2, False)), ("c", NotMember(2, 3))]
     assert server.machine.current_term == 2
 
 
-def test_what_was_committed_before_the_start_is_told_from_the_start_on() -> None:
+def test_removal_committed_before_the_start_is_announced() -> None:
     log = log_of(1, configuration=members(*ABC))
     log.append(1, [members("a", "b").encode()])
     log.commit(2)
     assert ("c", NotMember(1, 2)) in Server("a", log).receives("c", RequestVote(9, 1, 1, is_pre_vote=True))
 
 
-def test_without_any_configuration_left_nobody_stands() -> None:
-    """The log of a node that joins can be cut to nothing."""
+def test_server_without_configuration_never_campaigns() -> None:
+    """The log of a joining node can be truncated completely."""
     server = a_server("a", is_empty=True)
     server.receives("b", AppendEntries(2, 0, 0, 1, 0, blob_of(2, members("a", "b").encode())))
     assert voters(server) == ("a", "b")
@@ -184,51 +184,51 @@ def blob_of(term: int, payload: bytes) -> bytes:
     return log.pack(1, 1, 1000)[1]
 
 
-def test_whoever_is_a_member_again_takes_part_again() -> None:
+def test_readded_member_takes_part_again() -> None:
     server = a_server(*ABC, node_id="c")
     server.receives("a", NotMember(1, 2))
     assert server.state.is_removed
     leader = an_established_leader(*ABC)
     server.receives("a", AppendEntries(2, 1, 1, 2, 0, leader.log.pack(2, 2, 1000)[1]))
-    assert server.machine.deadline == float("inf"), "entries alone do not say so"
+    assert server.machine.deadline == float("inf"), "entries alone do not make it a member"
     change(leader, AddMember(D))
     server.receives("a", AppendEntries(2, 2, 2, 3, 0, leader.log.pack(3, 3, 1000)[1]))
     assert not server.state.is_removed
     assert server.machine.deadline < float("inf")
 
 
-def test_the_first_configuration_goes_into_an_empty_log_only() -> None:
+def test_bootstrap_requires_an_empty_log() -> None:
     server = a_server(*ABC)
-    with pytest.raises(ValueError, match="only an empty log"):
+    with pytest.raises(ValueError, match="not empty"):
         bootstrap(server.log, members(*ABC))
 
 
 @pytest.mark.parametrize(
     ("wanted", "reason"),
     [
-        (AddMember(Member("d", "d:1", 2, "voter")), "without a vote"),
+        (AddMember(Member("d", "d:1", 2, "voter")), "must not be a voter"),
         (AddMember(Member("a", "d:1", 2, "learner")), "a member already"),
         (PromoteMember("x"), "there is no node x"),
         (RemoveMember("x"), "there is no node x"),
         (MoveMember("a", "b:8848", 9849), "is the address of node b"),
     ],
 )
-def test_changes_that_make_no_sense_say_why(wanted: Change, reason: str) -> None:
-    with pytest.raises(ChangeRefused, match=reason):
+def test_invalid_changes_are_refused_with_a_reason(wanted: Change, reason: str) -> None:
+    with pytest.raises(MetadataChangeError, match=reason):
         members(*ABC).changed(wanted)
 
 
-def test_the_last_voter_cannot_be_removed() -> None:
-    with pytest.raises(ChangeRefused, match="the only voter"):
+def test_last_voter_cannot_be_removed() -> None:
+    with pytest.raises(MetadataChangeError, match="the only voter"):
         members("a", learners=["l"]).changed(RemoveMember("a"))
 
 
-def test_whoever_comes_to_the_address_of_a_dead_member_takes_its_place() -> None:
+def test_new_member_replaces_a_dead_one_at_its_address() -> None:
     changed = members(*ABC).changed(AddMember(Member("new", "b:8848", 9849, "joining")))
     assert (changed.node_ids, changed.voters) == (("a", "c", "new"), ("a", "c"))
 
 
-def test_a_configuration_is_read_as_it_was_written() -> None:
+def test_configuration_survives_encoding() -> None:
     configuration = members(*ABC, learners=["l"])
     assert Configuration.decode(configuration.encode()) == configuration
 
@@ -236,22 +236,22 @@ def test_a_configuration_is_read_as_it_was_written() -> None:
 @pytest.mark.parametrize(
     "payload", [b"\xc1", b"\xc1nonsense", b"\xc1\x92\xa1\xff\x90", Configuration.make("cluster", []).encode()]
 )
-def test_what_is_no_configuration_is_refused(payload: bytes) -> None:
-    """Bytes that mean nothing or are no text; and without voters nobody could ever lead."""
+def test_invalid_configuration_is_refused(payload: bytes) -> None:
+    """Invalid bytes, invalid text, and a configuration without voters, which could never have a leader."""
     with pytest.raises(ValueError, match="configuration"):
         Configuration.decode(payload)
 
 
-# --- handing over --------------------------------------------------------------------------------------------------
+# --- leadership transfer -------------------------------------------------------------------------------------------
 
 
-def test_whoever_has_everything_is_told_to_stand_at_once() -> None:
+def test_transfer_to_up_to_date_voter_is_immediate() -> None:
     server = an_established_leader(*ABC)
     server.step(TransferRequested("c"))
     assert sent(server) == [("c", TimeoutNow(2))]
 
 
-def test_whoever_lacks_entries_gets_them_first_and_nothing_is_appended_meanwhile() -> None:
+def test_transfer_waits_until_the_target_has_all_entries() -> None:
     server = an_established_leader(*ABC)
     server.step(Proposed([b"x"]))
     server.step(TransferRequested("c"))
@@ -262,7 +262,7 @@ def test_whoever_lacks_entries_gets_them_first_and_nothing_is_appended_meanwhile
     assert ("c", TimeoutNow(2)) in sent(server)
 
 
-def test_the_best_voter_is_chosen_if_none_is_named() -> None:
+def test_transfer_without_target_selects_the_best_voter() -> None:
     server = an_established_leader(*ABC, learners=["l"])
     server.step(Proposed([b"x"]))
     for follower in ("l", "c"):
@@ -272,14 +272,14 @@ def test_the_best_voter_is_chosen_if_none_is_named() -> None:
 
 
 @pytest.mark.parametrize("target_id", ["l", "stranger", "a"])
-def test_only_another_voter_can_take_over(target_id: str) -> None:
+def test_transfer_requires_another_voter(target_id: str) -> None:
     server = an_established_leader(*ABC, learners=["l"])
     server.step(TransferRequested(target_id))
     assert server.effects == []
     assert ProposalRefused() not in server.step(Proposed([b"x"]))
 
 
-def test_a_transfer_that_does_not_come_about_ends() -> None:
+def test_failed_transfer_ends_after_a_timeout() -> None:
     server = an_established_leader(*ABC)
     server.step(TransferRequested("c"))
     for _ in range(7):
@@ -291,19 +291,19 @@ def test_a_transfer_that_does_not_come_about_ends() -> None:
 # --- reads ---------------------------------------------------------------------------------------------------------
 
 
-def test_a_read_is_confirmed_by_a_round_begun_after_it() -> None:
+def test_read_is_confirmed_by_a_later_round() -> None:
     server = an_established_leader(*ABC)
     server.times_out()  # round 1
     server.step(ReadRequested([5]))
     assert sent(server) == [("b", Heartbeat(2, 2, 2)), ("c", Heartbeat(2, 2, 2))]
     server.receives("b", HeartbeatResponse(2, 1))
-    assert ReadDecided(5, 2) not in server.effects, "an older round says nothing about now"
+    assert ReadIndexResult(5, 2) not in server.effects, "an older round proves nothing about this read"
     server.receives("b", HeartbeatResponse(2, 2))
-    assert ReadDecided(5, 2) in server.effects
+    assert ReadIndexResult(5, 2) in server.effects
 
 
-def test_reads_before_the_no_op_is_committed_wait_and_share_one_round() -> None:
-    """A new leader does not know what its predecessor has called committed."""
+def test_reads_before_the_first_commit_share_one_round() -> None:
+    """A new leader does not know the commit index of its predecessor."""
     server = a_leader(*ABC)
     server.step(ReadRequested([5, 6]))
     server.receives("c", ReadIndexRequest((9,)))
@@ -312,43 +312,43 @@ def test_reads_before_the_no_op_is_committed_wait_and_share_one_round() -> None:
     rounds = [message for to, message in sent(server) if isinstance(message, Heartbeat) and message.round and to == "b"]
     assert rounds == [Heartbeat(2, 2, 1)]
     server.receives("b", HeartbeatResponse(2, 1))
-    assert [effect for effect in server.effects if isinstance(effect, ReadDecided)] == [
-        ReadDecided(5, 2),
-        ReadDecided(6, 2),
+    assert [effect for effect in server.effects if isinstance(effect, ReadIndexResult)] == [
+        ReadIndexResult(5, 2),
+        ReadIndexResult(6, 2),
     ]
     assert ("c", ReadIndexResponse((9,), 2)) in sent(server)
 
 
-def test_a_learner_confirms_nothing() -> None:
+def test_learner_does_not_confirm_reads() -> None:
     server = an_established_leader(*ABC, learners=["l"])
     server.step(ReadRequested([5]))
     server.receives("l", HeartbeatResponse(2, 1))
-    assert ReadDecided(5, 2) not in server.effects
+    assert ReadIndexResult(5, 2) not in server.effects
 
 
-def test_a_follower_asks_the_leader() -> None:
+def test_follower_requests_the_read_index_from_the_leader() -> None:
     server = a_follower("a", of="b", members=ABC)
     server.step(ReadRequested([5, 6]))
     assert sent(server) == [("b", ReadIndexRequest((5, 6)))], "one message and one round for many"
-    assert server.step(Received("b", ReadIndexResponse((5, 6), 8))) == [ReadDecided(5, 8), ReadDecided(6, 8)]
+    assert server.step(Received("b", ReadIndexResponse((5, 6), 8))) == [ReadIndexResult(5, 8), ReadIndexResult(6, 8)]
 
 
-def test_without_a_leader_a_read_cannot_be_confirmed() -> None:
+def test_read_fails_without_a_leader() -> None:
     server = a_server(*ABC)
-    assert server.step(ReadRequested([5])) == [ReadDecided(5, None)]
+    assert server.step(ReadRequested([5])) == [ReadIndexResult(5, None)]
     assert server.receives("b", ReadIndexRequest((6,))) == [("b", ReadIndexResponse((6,), None))]
 
 
-def test_a_leader_that_steps_down_says_so_to_all_who_wait() -> None:
+def test_leader_that_steps_down_fails_pending_reads() -> None:
     server = an_established_leader(*ABC)
     server.step(ReadRequested([5]))
     server.receives("c", ReadIndexRequest((9,)))
     server.receives("b", HeartbeatResponse(7, 0))
-    assert ReadDecided(5, None) in server.effects
+    assert ReadIndexResult(5, None) in server.effects
     assert ("c", ReadIndexResponse((9,), None)) in sent(server)
 
 
-def test_a_lone_voter_needs_nobody() -> None:
+def test_single_voter_confirms_reads_alone() -> None:
     server = a_server("a")
     server.sync()
-    assert server.step(ReadRequested([5])) == [ReadDecided(5, 2)]
+    assert server.step(ReadRequested([5])) == [ReadIndexResult(5, 2)]

@@ -1,4 +1,4 @@
-"""What the README and the pages under docs/ show is so: examples run, options exist, links lead somewhere."""
+"""The README and the pages under docs/ are correct: examples run, options exist, links have targets."""
 
 from __future__ import annotations
 
@@ -36,19 +36,19 @@ SETTINGS = (ROOT / "docs" / "settings.md").read_text()
 EXAMPLES = re.findall(r"^```python\n(.*?)^```", (ROOT / "README.md").read_text(), re.MULTILINE | re.DOTALL)
 
 
-def test_the_example_runs(tmp_path: Path) -> None:
+def test_readme_example_of_node_runs(tmp_path: Path) -> None:
     example, _ = EXAMPLES
     command = [sys.executable, "-W", "error", "-c", example]
     done = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, timeout=PATIENCE_S, check=False)
     assert (done.returncode, done.stderr) == (0, "")
     assert re.search(r"127\.0\.0\.1:\d+ greeting: hello .*10\.0\.0\.7", done.stdout)
-    assert list(tmp_path.iterdir()) == [], "it leaves nothing behind"
+    assert list(tmp_path.iterdir()) == [], "the example creates no files"
 
 
-def test_the_example_of_a_client_runs(tmp_path: Path) -> None:
+def test_readme_example_of_client_runs(tmp_path: Path) -> None:
     _, example = EXAMPLES
     with NodeThread(tmp_path / "node") as node:
-        command = [sys.executable, "-W", "error", "-c", example.replace("http://127.0.0.1:8848", node.url)]
+        command = [sys.executable, "-W", "error", "-c", example.replace("127.0.0.1:8848", node.url)]
         done = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, timeout=PATIENCE_S, check=False)
     assert (done.returncode, done.stderr) == (0, "")
     assert done.stdout.startswith("greeting: hi False\n")
@@ -65,22 +65,22 @@ def test_examples_pass_the_type_checker(tmp_path: Path) -> None:
     assert done.returncode == 0, done.stdout
 
 
-def test_the_first_commands_are_answered(tmp_path: Path) -> None:
+def test_first_commands_of_readme_work(tmp_path: Path) -> None:
     blocks = [block for _, block in BLOCK.findall((ROOT / "README.md").read_text())]
     activate, *commands = blocks[1].splitlines()
     assert (blocks[0], activate) == ("make serve\n", ". .venv/bin/activate")
     with NodeThread(tmp_path / "node") as node:
         environment = os.environ | {"NACOS_CORE_SERVER": node.url}
-        told = [
+        outputs = [
             subprocess.check_output(
                 [sys.executable, *shlex.split(line)[1:]], env=environment, text=True, timeout=PATIENCE_S
             )
             for line in commands
         ]
-    assert told[-1] == "hello"
+    assert outputs[-1] == "hello"
 
 
-def test_every_page_is_in_the_readme_and_every_link_leads_to_one() -> None:
+def test_links_exist_and_readme_lists_all_pages() -> None:
     links = {path: re.findall(r"\]\(([^):#]+)(?:#[^)]*)?\)", path.read_text()) for path in DOCUMENTS}
     assert [
         (path.name, link) for path, found in links.items() for link in found if not (path.parent / link).exists()
@@ -89,40 +89,40 @@ def test_every_page_is_in_the_readme_and_every_link_leads_to_one() -> None:
     assert set((ROOT / "docs").glob("*.md")) - listed == set()
 
 
-def test_the_errors_of_the_client_are_where_it_says() -> None:
+def test_documented_client_errors_exist() -> None:
     named = re.findall(r"^\| `(\w+)` \|", (ROOT / "docs" / "client.md").read_text(), re.MULTILINE)
-    assert len(named) == 8
+    assert len(named) == 9
     assert {name for name in named if not issubclass(getattr(client, name), Exception)} == set()
 
 
-def test_the_options_are_those_of_the_command_line() -> None:
-    told = subprocess.check_output([sys.executable, "-m", "nacos_core", "--help"], text=True)
-    offered = set(re.findall(r"--[a-z-]+", told)) - {"--help", "--version"}
+def test_documented_options_match_help() -> None:
+    help_text = subprocess.check_output([sys.executable, "-m", "nacos_core", "--help"], text=True)
+    offered = set(re.findall(r"--[a-z-]+", help_text)) - {"--help", "--version"}
     assert set(re.findall(r"^\| `(--[a-z-]+)`", SETTINGS, re.MULTILINE)) == offered
 
 
-def test_the_defaults_are_those_of_the_settings() -> None:
+def test_documented_defaults_match_settings() -> None:
     table = re.findall(r"^\| `--([a-z-]+)` \| ([^|]*?) ?\|", SETTINGS, re.MULTILINE)
-    told = {name.replace("-", "_"): default for name, default in table if re.fullmatch(r"\d+|on|off", default)}
+    documented = {name.replace("-", "_"): default for name, default in table if re.fullmatch(r"\d+|on|off", default)}
     defaults = {field.name: getattr(field.default, "value", field.default) for field in fields(Settings)}
     as_text = {name: {True: "on", False: "off"}.get(default, str(default)) for name, default in defaults.items()}
-    assert len(told) > 15
-    assert told == {name: as_text[name] for name in told}
+    assert len(documented) > 15
+    assert documented == {name: as_text[name] for name in documented}
     in_help = {option.name: re.findall(r"\((\w+)\)", option.help) for option in OPTIONS}
-    assert {name: [default] for name, default in told.items()} == {name: in_help[name][-1:] for name in told}
+    assert {name: in_help[name][-1:] for name in documented} == {name: [value] for name, value in documented.items()}
 
 
 @pytest.mark.parametrize("line", COMMANDS)
-def test_the_commands_are_such_that_there_are(line: str, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Whether their arguments are understood; tests/process has them do what they are for."""
+def test_documented_command_is_valid(line: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Only parse the arguments. tests/process runs the commands."""
     arguments = shlex.split(line.partition("nacos_core" if "nacos_core" in line else "nacos-core")[2])
     tool = cli.TOOLS.get(arguments[0]) if arguments else None
     parser: Any = cli
     if tool is not None:
         parser, arguments = import_module(tool), arguments[1:]
     if parser is simulate:
-        monkeypatch.setattr(simulate, "_play_one", lambda chosen: 0)
-        monkeypatch.setattr(simulate, "_play_many", lambda chosen: 0)
+        monkeypatch.setattr(simulate, "_run_one", lambda args: 0)
+        monkeypatch.setattr(simulate, "_run_many", lambda args: 0)
         assert simulate.main(arguments) == 0
     else:
         assert parser.build_parser().parse_args(arguments)

@@ -1,4 +1,4 @@
-"""Programs and scripts written for the released version keep working: `released/surface.json` is its interface."""
+"""The interface of the released version stays available: `released/surface.json` describes it."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ def now() -> dict[str, dict[str, object]]:
     return surface.describe()
 
 
-def test_released_names_take_their_released_parameters(now) -> None:
+def test_released_names_accept_released_parameters(now) -> None:
     gone = {name: "it is gone" for name in RELEASED["names"] if name not in now["names"]}
     broken = {
         name: breaks
@@ -36,7 +36,7 @@ def test_released_options_are_accepted(now) -> None:
     assert missing == {}
 
 
-def test_released_routes_take_their_released_parameters(now) -> None:
+def test_released_routes_accept_released_parameters(now) -> None:
     missing = {
         route: names
         for route, released in RELEASED["routes"].items()
@@ -57,13 +57,13 @@ def test_released_routes_take_their_released_parameters(now) -> None:
         (None, ["it cannot be called any more"]),
     ],
 )
-def test_a_changed_function_is_reported(changed, complaint) -> None:
+def test_incompatible_function_is_reported(changed, complaint) -> None:
     released = [["a", "POSITIONAL_OR_KEYWORD", False], ["b", "KEYWORD_ONLY", True]]
     assert surface.breaks(released, released) == []
     assert surface.breaks(released, changed) == complaint
 
 
-def test_a_missing_option_is_reported() -> None:
+def test_missing_option_is_reported() -> None:
     released = ["--flag", "--name=", "--type=json|yaml"]
     assert surface.missing_options(released, ["--flag", "--name=", "--type=json|yaml|yml", "--new"]) == []
     assert surface.missing_options(released, ["--flag=", "--name=", "--type=yaml"]) == ["--flag", "--type=json|yaml"]

@@ -1,4 +1,4 @@
-"""What the system lets a node use, and what it makes of that."""
+"""Resource limits of the system and the limits derived from them."""
 
 from __future__ import annotations
 
@@ -10,13 +10,14 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from nacos_core import limits, resources
+from nacos_core import limits
+from nacos_core.system import resources
 
 if TYPE_CHECKING:
     from pathlib import Path
 
 
-def test_shortage_of_this_host_is_found_behind_other_errors() -> None:
+def test_resource_shortage_is_found_in_the_cause_of_an_error() -> None:
     error = RuntimeError("no connection")
     error.__cause__ = OSError(errno.EMFILE, "Too many open files")
     assert resources.is_shortage(error)
@@ -25,7 +26,7 @@ def test_shortage_of_this_host_is_found_behind_other_errors() -> None:
 
 
 @pytest.mark.parametrize(("soft", "most"), [(64, 32), (1024, 512), (65536, 65536 - limits.DESCRIPTORS_RESERVED_COUNT)])
-def test_clients_leave_descriptors_for_the_rest(
+def test_client_limit_reserves_descriptors(
     soft: int, most: int, monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
 ) -> None:
     monkeypatch.setattr(resource, "getrlimit", lambda which: (soft, soft))
@@ -34,15 +35,15 @@ def test_clients_leave_descriptors_for_the_rest(
     assert ("raise the limit" in caplog.text) == (soft < limits.CLIENTS_FEW_COUNT)
 
 
-def test_soft_limit_of_descriptors_is_raised_to_the_hard_one() -> None:
+def test_descriptor_limit_is_raised_to_the_hard_limit() -> None:
     program = (
-        "import resource as r; from nacos_core.resources import raise_descriptor_limit as f;"
+        "import resource as r; from nacos_core.system.resources import raise_descriptor_limit as f;"
         "r.setrlimit(r.RLIMIT_NOFILE, (100, 200)); f(); print(r.getrlimit(r.RLIMIT_NOFILE))"
     )
     assert subprocess.run([sys.executable, "-c", program], capture_output=True, check=True).stdout == b"(200, 200)\n"
 
 
-def test_memory_limits_of_all_control_groups_count(tmp_path: Path) -> None:
+def test_memory_limits_include_all_control_groups(tmp_path: Path) -> None:
     membership, root = tmp_path / "cgroup", tmp_path / "fs"
     for place, text in {
         "memory.max": "max\n",
@@ -60,7 +61,7 @@ def test_memory_limits_of_all_control_groups_count(tmp_path: Path) -> None:
     assert list(resources._cgroup_limits(tmp_path / "missing", root)) == []
 
 
-def test_unfinished_requests_take_a_quarter_of_the_memory(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_incomplete_requests_get_a_quarter_of_the_memory(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(resources, "_memory_limits", lambda: iter([64 << 30, 1 << 30]))
     assert resources.unfinished_requests_bytes_max() == 1 << 28
     monkeypatch.setattr(resources, "_memory_limits", lambda: iter([64 << 30]))

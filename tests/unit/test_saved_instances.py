@@ -1,4 +1,4 @@
-"""A node that stands alone lists its ephemeral instances again after a restart, until their grace ends."""
+"""A single node restores its ephemeral instances after a restart, until their grace period ends."""
 
 from __future__ import annotations
 
@@ -14,9 +14,9 @@ import nacos_core
 from nacos_core import limits
 from nacos_core.drivers.saved_instances import INSTANCES_FILE, SavedInstances
 from nacos_core.node import run_node
+from nacos_core.runtime import Runtime
 from nacos_core.settings import Settings
-from nacos_core.storage import Folder
-from nacos_core.surroundings import Surroundings
+from nacos_core.system.storage import Folder
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable
@@ -38,11 +38,11 @@ def run_in_virtual_time(main: Callable[[], Awaitable[None]]) -> None:
 
 
 def open_node(data: Path) -> object:
-    return run_node(Settings(port=None, data=data), surroundings=Surroundings(wall_clock=wall_clock))
+    return run_node(Settings(port=None, data=data), runtime=Runtime(wall_clock=wall_clock))
 
 
 class Client:
-    """A client over HTTP, or over a gRPC connection as far as the registry is concerned."""
+    """An HTTP client. ``connect`` simulates a gRPC client."""
 
     def __init__(self, node: nacos_core.Node) -> None:
         self.node = node
@@ -52,7 +52,7 @@ class Client:
         head = f"{method} /nacos/v1/ns/{path} HTTP/1.1\r\nHost: a\r\nContent-Length: {len(form)}\r\n"
         request = f"{head}Content-Type: application/x-www-form-urlencoded\r\n\r\n{form}".encode()
         self.node._hub.connections.feed(self.connection, request, wall_clock())
-        self.node._settle()
+        self.node._process_events()
         return self.node._hub.connections.take_output(self.connection)
 
     def register(self, ip: str) -> None:
@@ -63,10 +63,10 @@ class Client:
 
 
 def connect(node: nacos_core.Node, ip: str) -> int:
-    """Register over a connection of its own, and return that."""
+    """Register an instance over a new connection and return the connection."""
     connection = node._hub.naming.open_publisher()
     node._hub.naming.register(connection, *KEY, f'[{{"ip":"{ip}","port":80}}]'.encode(), wall_clock())
-    node._settle()
+    node._process_events()
     return connection
 
 
@@ -74,7 +74,7 @@ def listed(node: nacos_core.Node) -> list[str]:
     return sorted(host.ip for host in node.naming.list("orders").hosts)
 
 
-def test_instances_survive_a_clean_restart_until_their_grace_ends(tmp_path: Path) -> None:
+def test_instances_survive_a_restart_until_their_grace_ends(tmp_path: Path) -> None:
     async def main() -> None:
         async with open_node(tmp_path) as node:
             for ip in ("10.0.0.1", "10.0.0.2"):
@@ -91,7 +91,7 @@ def test_instances_survive_a_clean_restart_until_their_grace_ends(tmp_path: Path
                 client.beat("10.0.0.1")
                 await trio.sleep(5)
             assert listed(node) == ["10.0.0.1", "10.0.1.1"]
-            assert [holder.is_own for holder in node._distro.consistency().holders] == [True]
+            assert [owner.is_own for owner in node._distro.consistency().owners] == [True]
 
     run_in_virtual_time(main)
 
@@ -106,7 +106,7 @@ def test_instances_survive_a_crash(tmp_path: Path) -> None:
             client.ask("DELETE", "instance", "serviceName=orders&ip=10.0.0.2&port=80")
             await trio.sleep(2 * limits.SAVED_INSTANCES_GATHER_SECONDS)
             await trio.testing.wait_all_tasks_blocked()
-            # What a killed process leaves behind.
+            # The files that a killed process leaves.
             shutil.copytree(tmp_path / "first", tmp_path / "second")
         async with open_node(tmp_path / "second") as node:
             assert listed(node) == ["10.0.0.1", "10.0.1.1"]
@@ -125,7 +125,7 @@ def test_deregistration_after_a_restart_is_final(tmp_path: Path) -> None:
             assert listed(node) == ["10.0.1.1"]
             await trio.sleep(2 * limits.DISTRO_HEARTBEAT_SECONDS)
             node._hub.connections.close(connection)
-            node._settle()
+            node._process_events()
             assert listed(node) == []
             await trio.sleep(GRACE_SECONDS + ADOPTED_SECONDS)
         async with open_node(tmp_path) as node:
@@ -188,14 +188,14 @@ def test_file_is_rewritten_when_it_has_grown(tmp_path: Path, monkeypatch: pytest
     run_in_virtual_time(main)
 
 
-def test_thread_that_comes_late_writes_nothing_and_its_records_are_saved(tmp_path: Path) -> None:
+def test_write_of_an_abandoned_thread_is_harmless(tmp_path: Path) -> None:
     late = []
 
     async def run_in_thread(call: Callable[..., None], *arguments: object, abandon_on_cancel: bool) -> None:
         if arguments[0] == INSTANCES_FILE:
             late.append(partial(call, *arguments))
             await trio.sleep_forever()
-        call(*arguments)  # the file is written anew at the start
+        call(*arguments)  # the file is rewritten at the start
 
     async def main() -> None:
         hub = SimpleNamespace(distro=SimpleNamespace(load=lambda _cursor, _size: (b"", b"")))

@@ -1,4 +1,4 @@
-"""Contents are checked against the JSON Schema of their configuration, by a process that cannot hold up the node."""
+"""Validation of contents against the JSON Schema of their configuration, in a separate process."""
 
 from __future__ import annotations
 
@@ -15,21 +15,22 @@ import pytest
 import trio
 
 from nacos_core import _core, limits
-from nacos_core.commands import PublishConfig, RemoveConfig
+from nacos_core.config.attributes import ATTRIBUTES
 from nacos_core.config.rules import ConfigRefused
 from nacos_core.config.schema import Subject, Verdict
 from nacos_core.config.validation import Strictness
-from nacos_core.drivers.schemas import SchemaGate, SchemaProcess
+from nacos_core.drivers.schemas import ContentValidator, SchemaProcess
 from nacos_core.errors import NacosCoreError, NotReady, Overloaded
 from nacos_core.node import Node, run_node
+from nacos_core.replication.commands import PublishConfig, RemoveConfig
+from nacos_core.runtime import Runtime
 from nacos_core.settings import Settings
-from nacos_core.surroundings import Surroundings
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator
 
-    from nacos_core.commands import Command
-    from nacos_core.surroundings import OpenProcess
+    from nacos_core.replication.commands import Command
+    from nacos_core.runtime import OpenProcess
 
 PORT = json.dumps(
     {"type": "object", "properties": {"port": {"type": "integer", "maximum": 65535}}, "required": ["port"]}
@@ -37,13 +38,13 @@ PORT = json.dumps(
 
 
 def branching(keyword: str, depth: int = 60) -> str:
-    """Every level is looked at twice by the one before it."""
+    """Build a schema in which each level refers to the next one twice."""
     levels: dict[str, Any] = {str(level): {keyword: [{"$ref": f"#/$defs/{level + 1}"}] * 2} for level in range(depth)}
     return json.dumps({"$ref": "#/$defs/0", "$defs": levels | {str(depth): {"maximum": 1}}})
 
 
 def going_deep() -> str:
-    """Each level of a document is another 600 levels of the schema."""
+    """Build a schema in which each level of a document needs another 600 levels."""
     levels: dict[str, Any] = {
         str(level): {"anyOf": [{"const": level}, {"$ref": f"#/$defs/{level + 1}"}]} for level in range(600)
     }
@@ -57,8 +58,8 @@ LAUGHS = "a0: &a0 [1, 1, 1, 1, 1, 1, 1, 1, 1, 1]\n" + "".join(
 )
 UNIQUE = '{"properties": {"b": {"uniqueItems": true}}}'
 HEAVY = f"a: &a {'x' * 120_000}\nb: [{', '.join(['*a'] * 20_000)}]"
-"""To be compared, each mention is another 120,000 characters."""
-ON_LINUX = pytest.mark.skipif(sys.platform != "linux", reason="elsewhere the memory of a process has no limit")
+"""Comparing the values expands every alias to 120,000 characters."""
+ON_LINUX = pytest.mark.skipif(sys.platform != "linux", reason="other systems do not limit the memory of a process")
 
 
 def subject(type: str, schema: str, content: str) -> Subject:
@@ -91,7 +92,7 @@ FITTING = [
     ("toml", {"properties": {"day": {"const": "2026-01-31"}}}, "day = 2026-01-31"),
     ("json", {"$schema": "http://json-schema.org/draft-04/schema#", "maximum": 5, "exclusiveMaximum": True}, "4"),
     ("json", {"$defs": {"p": {"$id": "http://x/p", "type": "integer"}}, "$ref": "http://x/p"}, "1"),
-    ("", PORT, "not looked at"),
+    ("", PORT, "not checked"),
 ]
 UNFIT = [
     ("json", PORT, '{"port": "secret"}', 'at /port: value is not of type "integer"'),
@@ -116,53 +117,53 @@ NO_SCHEMAS = [
     ('{"properties": {"a": {"type": "strin"}}}', 'at /properties/a/type: "strin" is not valid'),
     ('{"$ref": "#/$defs/none"}', "Pointer '/$defs/none' does not exist"),
     ('{"pattern": "("}', 'at /pattern: "(" is not a "regex"'),
-    ('{"pattern": "(?=a)b"}', "that takes linear time: it cannot look around or back, and must be small"),
-    ('{"pattern": "((a{1,100}){1,100}){1,100}"}', "and must be small"),
+    ('{"pattern": "(?=a)b"}', "patterns must be small, without look-around and backreferences"),
+    ('{"pattern": "((a{1,100}){1,100}){1,100}"}', "patterns must be small"),
     ('{"not":' * 3000 + "{}" + "}" * 3000, "it is not JSON: maximum recursion depth"),
 ]
 
 
 @pytest.mark.parametrize(("type", "schema", "content"), FITTING)
-async def test_what_conforms_fits(type: str, schema: str | dict[str, Any], content: str) -> None:
+async def test_matching_content_is_accepted(type: str, schema: str | dict[str, Any], content: str) -> None:
     assert await checked(type, schema, content) == (Verdict.FITS, "")
 
 
 @pytest.mark.parametrize(("type", "schema", "content", "why"), UNFIT)
-async def test_what_does_not_conform_is_told_by_its_place_without_its_value(
+async def test_error_names_the_position_but_not_the_value(
     type: str, schema: str | dict[str, Any], content: str, why: str
 ) -> None:
-    verdict, told = await checked(type, schema, content)
+    verdict, reason = await checked(type, schema, content)
     assert verdict is Verdict.CONTENT
-    assert why in told
-    assert "secret" not in told
-    assert len(told) < 400
+    assert why in reason
+    assert "secret" not in reason
+    assert len(reason) < 400
 
 
 @pytest.mark.parametrize(("type", "content", "why"), UNREADABLE)
-async def test_content_that_cannot_be_read_is_not_of_its_type(type: str, content: str, why: str) -> None:
-    verdict, told = await checked(type, PORT, content)
+async def test_unreadable_content_does_not_match_its_type(type: str, content: str, why: str) -> None:
+    verdict, reason = await checked(type, PORT, content)
     assert verdict is Verdict.TYPE
-    assert why in told
+    assert why in reason
 
 
 @pytest.mark.parametrize(("schema", "why"), NO_SCHEMAS)
-async def test_what_is_no_schema_is_said_to_be_none(schema: str, why: str) -> None:
-    verdict, told = await checked("", schema, "")
+async def test_invalid_schema_is_refused_with_the_reason(schema: str, why: str) -> None:
+    verdict, reason = await checked("", schema, "")
     assert verdict is Verdict.SCHEMA
-    assert why in told
+    assert why in reason
 
 
-async def test_nothing_is_fetched_for_a_schema() -> None:
+async def test_schema_references_are_never_fetched() -> None:
     with socket.create_server(("127.0.0.1", 0)) as server:
         server.settimeout(0.2)
         address = f"http://127.0.0.1:{server.getsockname()[1]}/a.json"
         for reference in (address, "file:///etc/hostname"):
-            verdict, told = await checked("json", {"$ref": reference}, "1")
+            verdict, reason = await checked("json", {"$ref": reference}, "1")
             assert verdict is Verdict.SCHEMA
-            assert f"{reference} is not part of the schema, and nothing is fetched" in told
-        verdict, told = await checked("json", {"$schema": address}, "1")
+            assert f"{reference} is not part of the schema: external references are not supported" in reason
+        verdict, reason = await checked("json", {"$schema": address}, "1")
         assert verdict is Verdict.SCHEMA
-        assert address in told
+        assert address in reason
         with pytest.raises(TimeoutError):
             server.accept()
 
@@ -177,11 +178,11 @@ async def test_nothing_is_fetched_for_a_schema() -> None:
         pytest.param("yaml", UNIQUE, HEAVY, "takes", marks=ON_LINUX),  # too much memory, or too much time before
     ],
 )
-async def test_what_costs_too_much_ends_the_process_and_the_next_check_gets_another(
+async def test_expensive_check_ends_the_process_and_the_next_one_works(
     type: str, schema: str, content: str, why: str
 ) -> None:
-    """While it goes on, the tasks of the node go on."""
-    assert len(schema) <= limits.SCHEMA_CHARACTERS_MAX
+    """Other tasks of the node continue during the check."""
+    assert len(schema) <= ATTRIBUTES["schema"].characters_max
     turns = 0
 
     async def stand_by() -> None:
@@ -192,26 +193,26 @@ async def test_what_costs_too_much_ends_the_process_and_the_next_check_gets_anot
 
     async with a_process() as process, trio.open_nursery() as nursery:
         nursery.start_soon(stand_by)
-        verdict, told = await process.check(subject(type, schema, content))
+        verdict, reason = await process.check(subject(type, schema, content))
         assert verdict is Verdict.UNKNOWN
-        assert why in told
-        assert turns > 5, "the loop stood still during the check"
+        assert why in reason
+        assert turns > 5, "the check blocked the event loop"
         assert await process.check(subject("json", PORT, '{"port": 1}')) == (Verdict.FITS, "")
         nursery.cancel_scope.cancel()
 
 
-async def test_a_process_that_was_ended_or_stands_still_is_replaced(monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_killed_or_stopped_process_is_replaced(monkeypatch: pytest.MonkeyPatch) -> None:
     fitting = subject("json", PORT, '{"port": 1}')
     async with a_process() as process:
         await process.check(fitting)
-        assert os.getsid(pid_of(process)) == pid_of(process), "it does not hear Ctrl-C at the terminal of the node"
+        assert os.getsid(pid_of(process)) == pid_of(process), "Ctrl+C at the node's terminal must not reach it"
         os.kill(pid_of(process), signal.SIGTERM)
-        assert await process.check(fitting) == (Verdict.UNKNOWN, "the process that checks it ended with -15")
+        assert await process.check(fitting) == (Verdict.UNKNOWN, "the validation process ended with -15")
         assert await process.check(fitting) == (Verdict.FITS, "")
         monkeypatch.setattr(limits, "SCHEMA_ANSWER_SECONDS", 0.1)
         stopped = pid_of(process)
         os.kill(stopped, signal.SIGSTOP)
-        assert await process.check(fitting) == (Verdict.UNKNOWN, "nothing was heard for 0.1 s")
+        assert await process.check(fitting) == (Verdict.UNKNOWN, "the validation process did not respond within 0.1 s")
         monkeypatch.undo()
         with pytest.raises(ProcessLookupError):
             os.kill(stopped, 0)
@@ -223,13 +224,13 @@ def pid_of(process: SchemaProcess) -> int:
     return process._process.pid
 
 
-async def test_without_an_interpreter_nothing_is_started(monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_check_without_an_interpreter_has_no_verdict(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(sys, "executable", "")
-    verdict, told = await checked("json", PORT, "{}")
-    assert (verdict, told) == (Verdict.UNKNOWN, "this program has no interpreter to start a process with")
+    verdict, reason = await checked("json", PORT, "{}")
+    assert (verdict, reason) == (Verdict.UNKNOWN, "there is no Python interpreter to start the validation process")
 
 
-# --- in front of the log ---------------------------------------------------------------------------------------------
+# --- validation before the log
 
 
 @asynccontextmanager
@@ -237,11 +238,11 @@ async def a_node(
     strictness: Strictness = Strictness.ERROR, open_process: OpenProcess = trio.lowlevel.open_process
 ) -> AsyncIterator[Node]:
     settings = Settings(port=None, data=None, config_validation=strictness)
-    async with run_node(settings, surroundings=Surroundings(open_process=open_process)) as node:
+    async with run_node(settings, runtime=Runtime(open_process=open_process)) as node:
         yield node
 
 
-async def test_a_node_refuses_what_does_not_conform_and_keeps_what_was_there() -> None:
+async def test_node_refuses_mismatching_content_and_keeps_the_old_one() -> None:
     async with a_node() as node:
         await node.config.publish("a", '{"port": 1}', type="json", schema=PORT)
         with pytest.raises(
@@ -255,7 +256,7 @@ async def test_a_node_refuses_what_does_not_conform_and_keeps_what_was_there() -
         assert (kept.content, kept.schema) == (b'{"port": 1}', PORT)
 
 
-async def test_a_schema_holds_for_who_knows_of_none_until_it_is_taken_away() -> None:
+async def test_schema_applies_until_it_is_removed() -> None:
     async with a_node() as node:
         await node.config.publish("a", '{"port": 1}', type="json", schema=PORT, description="d")
         for type in (None, "text", "json"):
@@ -272,7 +273,7 @@ async def test_a_schema_holds_for_who_knows_of_none_until_it_is_taken_away() -> 
         await node.config.publish("a", "{}", type="json")
 
 
-async def test_of_other_types_only_the_schema_is_checked() -> None:
+async def test_content_of_other_types_is_not_checked() -> None:
     async with a_node() as node:
         await node.config.publish("a", "port: x", type="properties", schema=PORT)
         with pytest.raises(ConfigRefused, match="cannot be used"):
@@ -286,20 +287,20 @@ async def test_with_warnings_only_a_bad_schema_is_refused(caplog: pytest.LogCapt
             (
                 "nacos_core.drivers.schemas",
                 logging.WARNING,
-                "public: the content of DEFAULT_GROUP/a does not conform to its schema: "
-                'at /port: value is not of type "integer"',
+                "validation failed: the content of DEFAULT_GROUP/a does not conform to its schema: "
+                'at /port: value is not of type "integer" config=public/DEFAULT_GROUP/a',
             )
         ]
         await node.config.publish("b", "1", type="json", schema=branching("allOf"))
         assert caplog.messages[1:] == [
-            "public: the content of DEFAULT_GROUP/b cannot be checked against its schema: "
-            "it takes more than 1 s of processor time"
+            "validation failed: the content of DEFAULT_GROUP/b cannot be checked against its schema: "
+            "it takes more than 1 s of processor time config=public/DEFAULT_GROUP/b"
         ]
         with pytest.raises(ConfigRefused, match="cannot be used"):
             await node.config.publish("a", "{}", type="json", schema='{"type": 1}')
 
 
-async def test_where_nothing_is_checked_a_schema_is_kept_as_it_is(caplog: pytest.LogCaptureFixture) -> None:
+async def test_without_validation_any_schema_is_stored(caplog: pytest.LogCaptureFixture) -> None:
     async with a_node(Strictness.OFF, no_process) as node:
         await node.config.publish("a", "{}", type="json", schema="{")
         kept = node.config.get("a")
@@ -308,7 +309,7 @@ async def test_where_nothing_is_checked_a_schema_is_kept_as_it_is(caplog: pytest
     assert caplog.messages == []
 
 
-async def test_a_process_that_cannot_be_started_is_like_a_check_that_takes_too_much() -> None:
+async def test_process_that_cannot_start_refuses_the_content() -> None:
     async with a_node(Strictness.ERROR, no_process) as node:
         await node.config.publish("a", "{}", type="text")
         with pytest.raises(ConfigRefused, match=r"cannot be checked as json: no more processes$"):
@@ -321,7 +322,7 @@ async def no_process(*_: object, **__: object) -> trio.Process:
     raise OSError("no more processes")
 
 
-async def test_the_process_ends_with_the_node() -> None:
+async def test_process_ends_with_the_node() -> None:
     async with a_node() as node:
         await node.config.publish("a", "{}", type="json", schema="{}")
         pid = pid_of(node._schemas._large.process)
@@ -330,9 +331,7 @@ async def test_the_process_ends_with_the_node() -> None:
 
 
 @pytest.mark.parametrize("strictness", [Strictness.WARN, Strictness.ERROR])
-async def test_without_the_library_a_schema_cannot_be_set(
-    strictness: Strictness, monkeypatch: pytest.MonkeyPatch
-) -> None:
+async def test_schema_needs_its_library(strictness: Strictness, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setitem(sys.modules, "jsonschema_rs", None)
     async with a_node(strictness) as node:
         with pytest.raises(ConfigRefused, match=r"install nacos-core\[schema\]$"):
@@ -340,7 +339,7 @@ async def test_without_the_library_a_schema_cannot_be_set(
         await node.config.publish("a", "{}", type="json")
 
 
-async def test_long_contents_are_refused_as_unchecked_and_their_schema_is_looked_at() -> None:
+async def test_too_long_content_is_refused_but_its_schema_is_checked() -> None:
     long = json.dumps("x" * limits.SCHEMA_FAST_BYTES_MAX)
     async with a_node() as node:
         with pytest.raises(ConfigRefused, match=r"json of more than 1048576 bytes takes too long$"):
@@ -352,17 +351,17 @@ async def test_long_contents_are_refused_as_unchecked_and_their_schema_is_looked
 
 
 class Gate:
-    """A gate before a log that only remembers."""
+    """A ``ContentValidator`` before a log that only records commands."""
 
     def __init__(self) -> None:
         self.passed: list[Command] = []
-        self.told: list[Any] = []
-        self.settled = 0
+        self.results: list[Any] = []
+        self.processed = 0
         hub = _core.Hub(digest_key=bytes(16), abilities={}, require_tokens=False)
-        self.gate = SchemaGate(Strictness.ERROR, hub, self.take, self.settle, trio.lowlevel.open_process)
+        self.gate = ContentValidator(Strictness.ERROR, hub, self.take, self.process_events, trio.lowlevel.open_process)
 
-    def settle(self) -> None:
-        self.settled = len(self.told)
+    def process_events(self) -> None:
+        self.processed = len(self.results)
 
     def take(self, command: Command, complete: Any) -> None:
         self.passed.append(command)
@@ -370,28 +369,28 @@ class Gate:
 
     def propose(self, content: str, schema: str | None = PORT) -> PublishConfig:
         command = PublishConfig("public", "G", "a", content.encode(), "json" if schema else "text", schema=schema)
-        self.gate.propose(command, self.told.append)
+        self.gate.propose(command, self.results.append)
         return command
 
 
-async def test_what_needs_no_check_passes_at_once_and_what_waits_too_long_in_line_is_refused() -> None:
+async def test_unchecked_commands_pass_and_a_full_queue_refuses() -> None:
     world = Gate()
     plain = world.propose("{}", None)
-    world.gate.propose(removal := RemoveConfig("public", "G", "a"), world.told.append)
+    world.gate.propose(removal := RemoveConfig("public", "G", "a"), world.results.append)
     assert world.passed == [plain, removal]
     waiting = [world.propose('{"port": 1}') for _ in range(limits.CHECKS_WAITING_COUNT_MAX)]
-    assert world.told == [None, None]
+    assert world.results == [None, None]
     world.propose('{"port": 1}')
-    assert isinstance(world.told.pop(), Overloaded)
+    assert isinstance(world.results.pop(), Overloaded)
     async with trio.open_nursery() as nursery:
         nursery.start_soon(world.gate.run)
-        await world.gate.check_all(waiting[:1])  # it stands behind all the others
+        await world.gate.check_all(waiting[:1])  # it waits for all the others
         nursery.cancel_scope.cancel()
     assert world.passed[2:] == waiting
-    assert world.settled == len(world.told), "whoever waits is answered after each check"
+    assert world.processed == len(world.results), "each result is sent at once"
 
 
-async def test_checks_that_a_stopping_node_does_not_make_are_told_so() -> None:
+async def test_stopping_node_refuses_waiting_checks() -> None:
     world = Gate()
     outcomes: list[NacosCoreError] = []
 
@@ -404,7 +403,7 @@ async def test_checks_that_a_stopping_node_does_not_make_are_told_so() -> None:
     async with trio.open_nursery() as nursery, trio.open_nursery() as running:
         running.start_soon(world.gate.run)
         hard = PublishConfig("public", "G", "a", b"1", "json", schema=branching("allOf"))
-        world.gate.propose(hard, world.told.append)
+        world.gate.propose(hard, world.results.append)
         await trio.testing.wait_all_tasks_blocked(0.05)
         world.propose('{"port": 1}')
         nursery.start_soon(check_all, hard)
@@ -412,5 +411,5 @@ async def test_checks_that_a_stopping_node_does_not_make_are_told_so() -> None:
         running.cancel_scope.cancel()
     await check_all(hard)
     world.propose('{"port": 1}')
-    assert [type(each) for each in world.told + outcomes] == [NotReady] * 5
+    assert [type(each) for each in world.results + outcomes] == [NotReady] * 5
     assert world.passed == []

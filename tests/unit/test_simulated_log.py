@@ -1,4 +1,4 @@
-"""The log on a simulated disk, synced by hand: what a simulation of a cluster stands on."""
+"""The log on a simulated disk, synced by explicit calls. Cluster simulations use it in this way."""
 
 import pytest
 
@@ -7,7 +7,7 @@ from nacos_core._core import Log, LogCorrupt, LogError, LogFailed, LogFull, LogL
 SECTOR_BYTES = 512
 
 
-def opened(disk: SimulatedDisk, segment_bytes: int | None = None) -> Log:
+def open_log(disk: SimulatedDisk, segment_bytes: int | None = None) -> Log:
     return Log.open_simulated(disk, segment_bytes=segment_bytes, salt=7)
 
 
@@ -23,8 +23,8 @@ def payloads(log: Log) -> list[bytes]:
     return found
 
 
-def test_a_group_is_durable_when_its_sync_is_complete() -> None:
-    log = opened(SimulatedDisk(1))
+def test_group_is_durable_after_complete_sync() -> None:
+    log = open_log(SimulatedDisk(1))
     assert not log.has_work
     assert not log.begin_sync()
     log.append(1, [b"a"])
@@ -44,19 +44,19 @@ def test_a_group_is_durable_when_its_sync_is_complete() -> None:
     assert not log.has_work
 
 
-def test_only_a_simulated_log_is_synced_by_hand() -> None:
+def test_begin_sync_without_simulated_disk_is_refused() -> None:
     log = Log.in_memory()
     with pytest.raises(LogError, match="only a simulated log"):
         log.begin_sync()
     with pytest.raises(LogError, match="only a simulated log"):
         log.complete_sync()
     with pytest.raises(LogError, match="no descriptor"):
-        opened(SimulatedDisk(1)).fileno()
+        open_log(SimulatedDisk(1)).fileno()
 
 
-def test_sync_and_close_write_at_once() -> None:
+def test_sync_and_close_write_pending_entries() -> None:
     disk = SimulatedDisk(1)
-    log = opened(disk)
+    log = open_log(disk)
     log.append(1, [b"a"])
     assert log.begin_sync()
     log.append(1, [b"b"])
@@ -66,30 +66,30 @@ def test_sync_and_close_write_at_once() -> None:
     log.commit(2)
     log.close()
     disk.cut_power()
-    log = opened(disk)
+    log = open_log(disk)
     assert (payloads(log), log.committed_index, log.recovery_report) == ([b"a", b"b", b"c"], 2, None)
 
 
 @pytest.mark.parametrize("seed", range(40))
-def test_a_power_cut_leaves_what_was_synced_and_nothing_that_was_not_written(seed: int) -> None:
+def test_power_failure_keeps_only_synced_entries(seed: int) -> None:
     disk = SimulatedDisk(seed)
-    log = opened(disk, segment_bytes=4096)
-    kept = [b"%d" % number * 100 for number in range(30)]
-    for payload in kept:
+    log = open_log(disk, segment_bytes=4096)
+    synced = [b"%d" % number * 100 for number in range(30)]
+    for payload in synced:
         log.append(3, [payload])
         sync(log)
     log.append(3, [b"not written"])
     disk.cut_power()
-    recovered = opened(disk, segment_bytes=4096)
-    assert payloads(recovered) == kept
+    recovered = open_log(disk, segment_bytes=4096)
+    assert payloads(recovered) == synced
     assert recovered.recovery_report is None
 
 
-def test_a_group_whose_sync_was_cut_short_is_there_or_cut_and_reported() -> None:
+def test_interrupted_sync_keeps_group_or_reports_cut() -> None:
     found = set()
     for seed in range(40):
         disk = SimulatedDisk(seed)
-        log = opened(disk)
+        log = open_log(disk)
         log.append(1, [b"a" * 700])
         sync(log)
         log.append(1, [b"b" * 700])
@@ -98,20 +98,20 @@ def test_a_group_whose_sync_was_cut_short_is_there_or_cut_and_reported() -> None
         with pytest.raises(LogFailed):
             log.complete_sync()
         disk.cut_power()
-        log = opened(disk)
+        log = open_log(disk)
         found.add((log.last_index, log.recovery_report is None))
     assert {(1, False), (2, True)} <= found
 
 
-def test_a_failed_sync_fails_the_log_for_good_and_its_pages_are_lost() -> None:
+def test_failed_sync_stops_log_and_loses_pages() -> None:
     disk = SimulatedDisk(5)
-    log = opened(disk)
+    log = open_log(disk)
     log.append(1, [b"a"])
     sync(log)
     disk.set_faults(fail_sync=1)
     log.append(1, [b"b" * 2000])
     assert log.begin_sync()
-    with pytest.raises(LogFailed, match="the disk has failed to write"):
+    with pytest.raises(LogFailed, match="the disk failed to write"):
         log.complete_sync()
     operations = disk.operations
     for attempt in (log.begin_sync, log.poll, log.sync, lambda: log.append(1, [b"c"]), log.close):
@@ -119,12 +119,12 @@ def test_a_failed_sync_fails_the_log_for_good_and_its_pages_are_lost() -> None:
             attempt()
     assert disk.operations == operations
     disk.cut_power()
-    assert payloads(opened(disk)) == [b"a"]
+    assert payloads(open_log(disk)) == [b"a"]
 
 
-def test_log_with_full_disk_goes_on_once_there_is_room() -> None:
+def test_log_with_full_disk_resumes_after_space_is_freed() -> None:
     disk = SimulatedDisk(1)
-    log = opened(disk)
+    log = open_log(disk)
     log.append(1, [b"a"])
     sync(log)
     disk.set_faults(capacity_bytes=sum(length for _, length in disk.files()))
@@ -143,18 +143,18 @@ def test_log_with_full_disk_goes_on_once_there_is_room() -> None:
 
 
 @pytest.mark.parametrize("crash", [SimulatedDisk.cut_power, SimulatedDisk.kill_process])
-def test_the_log_of_a_crashed_process_touches_the_disk_no_more(crash: object) -> None:
+def test_log_of_crashed_process_cannot_change_disk(crash: object) -> None:
     assert callable(crash)
     disk = SimulatedDisk(1)
-    crashed = opened(disk, segment_bytes=4096)
+    crashed = open_log(disk, segment_bytes=4096)
     crashed.append(1, [b"a" * 3000])
     sync(crashed)
     crashed.append(1, [b"b"])
     crash(disk)
-    log = opened(disk, segment_bytes=4096)
+    log = open_log(disk, segment_bytes=4096)
     files, operations = disk.files(), disk.operations
     assert crashed.begin_sync()
-    with pytest.raises(LogFailed, match="process that used the disk is gone"):
+    with pytest.raises(LogFailed, match="process that used the disk has ended"):
         crashed.complete_sync()
     with pytest.raises(LogError):
         crashed.save_snapshot(1, 1, b"state")
@@ -166,23 +166,23 @@ def test_the_log_of_a_crashed_process_touches_the_disk_no_more(crash: object) ->
     sync(log)
     assert payloads(log) == [b"a" * 3000, b"c"]
     with pytest.raises(LogLocked):
-        opened(disk)
+        open_log(disk)
 
 
-def test_a_log_that_is_dropped_writes_nothing() -> None:
+def test_dropped_log_writes_nothing() -> None:
     disk = SimulatedDisk(1)
-    log = opened(disk)
+    log = open_log(disk)
     log.append(1, [b"a"])
     assert log.begin_sync()
     operations = disk.operations
     del log
     assert disk.operations == operations
-    assert opened(disk).last_index == 0, "and the next may have the disk"
+    assert open_log(disk).last_index == 0, "the disk can be open_log again"
 
 
-def test_snapshots_and_compaction_work_at_once() -> None:
+def test_snapshot_and_compaction_survive_power_failure() -> None:
     disk = SimulatedDisk(2)
-    log = opened(disk, segment_bytes=2048)
+    log = open_log(disk, segment_bytes=2048)
     for number in range(20):
         log.append(1, [b"%d" % number * 400])
         sync(log)
@@ -194,16 +194,16 @@ def test_snapshots_and_compaction_work_at_once() -> None:
     sync(log)
     assert len(disk.files()) < 4
     disk.cut_power()
-    log = opened(disk, segment_bytes=2048)
+    log = open_log(disk, segment_bytes=2048)
     assert log.load_snapshot() == (18, 1, b"the state")
     assert (log.last_index, log.committed_index) == (20, 19)
     log.save_snapshot(40, 5, b"from a leader")
     assert (log.first_index, log.last_index) == (41, 40)
 
 
-def test_a_flipped_bit_is_refused() -> None:
+def test_flipped_bit_is_refused() -> None:
     disk = SimulatedDisk(3)
-    log = opened(disk)
+    log = open_log(disk)
     log.append(1, [b"a" * 100])
     sync(log)
     [(name, length)] = disk.files()
@@ -211,22 +211,22 @@ def test_a_flipped_bit_is_refused() -> None:
     disk.kill_process()
     disk.flip_bit(name, SECTOR_BYTES + 50, 3)
     with pytest.raises(LogCorrupt, match=rf"{name} is damaged at offset {SECTOR_BYTES}"):
-        opened(disk)
+        open_log(disk)
     disk.kill_process()
     disk.flip_bit(name, SECTOR_BYTES + 50, 3)
-    assert opened(disk).last_index == 1
+    assert open_log(disk).last_index == 1
     with pytest.raises(ValueError, match="no file"):
         disk.flip_bit("other", 0, 0)
     with pytest.raises(IndexError):
         disk.flip_bit(name, length, 0)
 
 
-def test_one_seed_gives_one_disk() -> None:
+def test_same_seed_gives_same_disk() -> None:
     def outcome(seed: int) -> list[object]:
         disk = SimulatedDisk(seed)
         found: list[object] = []
         for _ in range(5):
-            log = opened(disk, segment_bytes=3000)
+            log = open_log(disk, segment_bytes=3000)
             found.append((log.last_index, log.recovery_report))
             for number in range(4):
                 log.append(1, [bytes([number]) * 900])

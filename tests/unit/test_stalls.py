@@ -1,4 +1,4 @@
-"""A node says when it stood still, and whether that came from outside."""
+"""Warnings about pauses of the process and slow syncs."""
 
 from __future__ import annotations
 
@@ -21,42 +21,40 @@ def warnings(caplog: pytest.LogCaptureFixture) -> list[str]:
     return [record.getMessage() for record in caplog.records if record.levelname == "WARNING"]
 
 
-def test_a_timer_that_is_late_is_told(caplog: pytest.LogCaptureFixture, cpu: list[float]) -> None:
+def test_late_timer_causes_a_warning(caplog: pytest.LogCaptureFixture, cpu: list[float]) -> None:
     stalls = Stalls(lambda: cpu[0])
-    stalls.sleeps(4.9)
-    stalls.woke(due=5.0, now=5.149)
+    stalls.record_sleep(4.9)
+    stalls.record_wakeup(due=5.0, now=5.149)
     assert warnings(caplog) == []
     cpu[0] += 0.01
-    stalls.woke(due=5.0, now=5.21)
+    stalls.record_wakeup(due=5.0, now=5.21)
     (warning,) = warnings(caplog)
     assert warning.startswith("stall: the timer woke 210 ms late; the process did not run for 200 ms of that. If")
-    assert "--election-timeout-ms" in warning, "it says what to do"
+    assert "--election-timeout-ms" in warning, "the warning suggests a solution"
 
 
-def test_what_the_process_did_itself_does_not_come_from_outside(
-    caplog: pytest.LogCaptureFixture, cpu: list[float]
-) -> None:
+def test_own_cpu_time_does_not_count_as_a_pause(caplog: pytest.LogCaptureFixture, cpu: list[float]) -> None:
     stalls = Stalls(lambda: cpu[0])
-    cpu[0] += 7  # before it went to sleep
-    stalls.sleeps(4.9)
-    cpu[0] += 0.4  # more than it was late, as several threads may use
-    stalls.woke(due=5.0, now=5.3)
+    cpu[0] += 7  # used before the timer task slept
+    stalls.record_sleep(4.9)
+    cpu[0] += 0.4  # more than the delay, which is possible with several threads
+    stalls.record_wakeup(due=5.0, now=5.3)
     (warning,) = warnings(caplog)
     assert warning.startswith("stall: the timer woke 300 ms late; the process did not run for 0 ms of that. If")
 
 
-def test_a_sync_that_hangs_is_told_from_when_it_was_written(caplog: pytest.LogCaptureFixture, cpu: list[float]) -> None:
+def test_slow_sync_is_measured_from_the_write(caplog: pytest.LogCaptureFixture, cpu: list[float]) -> None:
     stalls = Stalls(lambda: cpu[0])
-    stalls.written(3, 1.0)
-    stalls.written(4, 1.1)
-    stalls.synced(2, 4, 1.12)  # of something older
-    stalls.synced(3, 4, 1.14)
+    stalls.record_write(3, 1.0)
+    stalls.record_write(4, 1.1)
+    stalls.record_sync(2, 4, 1.12)  # a sync of older writes
+    stalls.record_sync(3, 4, 1.14)
     assert warnings(caplog) == []
-    stalls.synced(4, 4, 1.2)  # waited for since the one before it was done
+    stalls.record_sync(4, 4, 1.2)  # measured from the end of the previous sync
     assert warnings(caplog) == []
-    stalls.written(5, 2.0)
-    stalls.synced(5, 5, 2.3)
-    stalls.synced(5, 5, 9.0)
+    stalls.record_write(5, 2.0)
+    stalls.record_sync(5, 5, 2.3)
+    stalls.record_sync(5, 5, 9.0)
     (warning,) = warnings(caplog)
     assert warning.startswith("stall: a sync of the log took 300 ms. If")
 
@@ -78,14 +76,14 @@ trio.run(main)
 
 
 @pytest.mark.skipif(not hasattr(signal, "SIGSTOP"), reason="there is no such signal on this system")
-def test_a_process_that_was_halted_says_so() -> None:
+def test_paused_process_logs_a_warning() -> None:
     with subprocess.Popen([sys.executable, "-c", HALTED], stdout=subprocess.PIPE, text=True) as process:
         assert process.stdout is not None
         while (line := process.stdout.readline()) != "ready\n":
-            assert "stall" in line, "a busy machine has some of its own"
+            assert "stall" in line, "only stall warnings are expected, on a busy machine"
         os.kill(process.pid, signal.SIGSTOP)
         subprocess.run(["sleep", "0.5"], check=True)
         os.kill(process.pid, signal.SIGCONT)
-        said = process.stdout.read()
+        output = process.stdout.read()
     assert process.returncode == 0
-    assert "the process did not run for" in said
+    assert "the process did not run for" in output

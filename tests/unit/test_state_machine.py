@@ -1,12 +1,16 @@
-"""What committed commands do to the stores, and that none of them can stop what follows."""
+"""Effects of committed commands on the stores. No command can prevent the next ones."""
 
 from __future__ import annotations
 
 import msgspec
 import pytest
 
-from nacos_core import _core, commands
-from nacos_core.commands import (
+from nacos_core import _core
+from nacos_core.errors import AlreadyExists, CasMismatch, CommandRefused
+from nacos_core.raft import entries
+from nacos_core.raft.entries import Entry
+from nacos_core.replication import commands
+from nacos_core.replication.commands import (
     DeregisterPersistent,
     PublishConfig,
     RegisterPersistent,
@@ -15,8 +19,7 @@ from nacos_core.commands import (
     RollbackConfig,
     SetAdministrator,
 )
-from nacos_core.errors import AlreadyExists, CasMismatch, CommandRefused
-from nacos_core.state_machine import Administrator, Outcome, StateMachine, read_outcome
+from nacos_core.replication.state_machine import Administrator, Outcome, StateMachine, read_outcome
 
 KEY = ("public", "DEFAULT_GROUP", "a.yaml")
 MD5_OF_A1 = "270f9e65a80226eccd82c99cdd0dd2fb"  # protocol/answers, "cs get"
@@ -49,7 +52,7 @@ def instance(ip: str = "10.0.0.1") -> bytes:
     return msgspec.json.encode({"ip": ip, "port": 80, "ephemeral": False})
 
 
-def test_a_publication_is_there_with_its_md5_and_time(machine: StateMachine, hub: _core.Hub) -> None:
+def test_published_configuration_has_its_md5_and_time(machine: StateMachine, hub: _core.Hub) -> None:
     assert apply(machine, publication(description="d", source_ip="10.0.0.9")) == MD5_OF_A1
     view = hub.configs.get(*KEY)
     assert view is not None
@@ -59,14 +62,14 @@ def test_a_publication_is_there_with_its_md5_and_time(machine: StateMachine, hub
     assert machine.take_changed_configs() == []
 
 
-def test_the_same_content_again_is_no_change(machine: StateMachine) -> None:
+def test_unchanged_content_is_not_reported_as_a_change(machine: StateMachine) -> None:
     apply(machine, publication())
     machine.take_changed_configs()
     assert apply(machine, publication()) == MD5_OF_A1
     assert machine.take_changed_configs() == []
 
 
-def test_compare_and_set_is_decided_where_it_stands_in_the_log(machine: StateMachine, hub: _core.Hub) -> None:
+def test_compare_and_set_is_decided_in_log_order(machine: StateMachine, hub: _core.Hub) -> None:
     assert apply(machine, publication("a: 0", cas_md5="anything")) != "", "there was nothing to compare with"
     apply(machine, publication("a: 1"))
     assert isinstance(apply(machine, publication("a: 2", cas_md5="0" * 32)), CasMismatch)
@@ -80,7 +83,7 @@ def test_create_only_does_not_replace(machine: StateMachine) -> None:
     assert isinstance(apply(machine, publication("a: 2", create_only=True)), AlreadyExists)
 
 
-def test_a_run_of_publications_is_applied_in_order(machine: StateMachine, hub: _core.Hub) -> None:
+def test_publications_of_a_batch_are_applied_in_order(machine: StateMachine, hub: _core.Hub) -> None:
     run: list[commands.Command] = [
         publication("1"),
         publication("2", create_only=True),
@@ -100,7 +103,56 @@ def test_a_run_of_publications_is_applied_in_order(machine: StateMachine, hub: _
     assert (view.content, view.created_ms, view.last_modified_ms) == (b"4", 4, 5)
 
 
-def test_a_publication_that_makes_no_sense_stops_none_of_its_run(machine: StateMachine, hub: _core.Hub) -> None:
+def test_run_of_the_log_is_applied_like_single_commands() -> None:
+    """The core reads publications of a run itself, but leaves unusual ones and all other commands to Python."""
+    full = PublishConfig(
+        *("public", "g", "full", b"1", "yaml"),
+        encrypted_data_key="key",
+        description="description",
+        application="application",
+        tags="tags",
+        use="use",
+        effect="effect",
+        schema="{}",
+        source_user="user",
+        source_ip="10.0.0.9",
+        omitted=commands.Omitted.EFFECT,
+    )
+    newer = [*msgspec.to_builtins(full, builtin_types=(bytes,)), "a field of a newer version"]
+    encoded = [
+        *map(commands.encode, (full, publication("1"), publication("2", create_only=True), RemoveConfig(*KEY))),
+        *(msgspec.msgpack.encode(each) for each in (["config.publish", *KEY, b"3", "text"], newer)),
+        *(msgspec.msgpack.encode(each) for each in (["config.publish", *KEY, "no bytes", "text"], ["unknown"])),
+        commands.encode(publication("4")),
+    ]
+    log = _core.Log.in_memory()
+    log.append(
+        1, [entries.encode(Entry("a", 1, at, 1, 1000 + at, msgspec.Raw(each))) for at, each in enumerate(encoded, 1)]
+    )
+    (run,) = log.runs(1, log.last_index, 1 << 20)
+    assert (len(run), run.origin, run.last_index) == (len(encoded), ("a", 1, 1), len(encoded))
+    at_once, one_by_one = StateMachine(a_hub(), lambda: 1000), StateMachine(a_hub(), lambda: 1000)
+    outcomes = at_once.apply(run)
+    assert outcomes == [one_by_one.apply([each])[0] for each in run]
+    assert [type(outcome) for outcome in outcomes] == [str, str, list, bool, str, str, list, list, str]
+    assert at_once.take_changed_configs() == one_by_one.take_changed_configs() == [("public", "g", "full"), KEY]
+    assert at_once.freeze().encode() == one_by_one.freeze().encode()
+
+
+def test_publication_keeps_all_its_attributes(machine: StateMachine, hub: _core.Hub) -> None:
+    attributes = {
+        name: f"value of {name}"
+        for name in PublishConfig.__struct_fields__[8:]
+        if name not in ("omitted", "source_user", "source_ip")
+    }
+    apply(machine, publication(encrypted_data_key="key", source_user="u", source_ip="i", **attributes))
+    view = hub.configs.get(*KEY)
+    assert view is not None
+    assert view.attributes() == attributes
+    assert (view.encrypted_data_key, view.source_user, view.source_ip) == ("key", "u", "i")
+
+
+def test_invalid_publication_does_not_affect_its_batch(machine: StateMachine, hub: _core.Hub) -> None:
     run = [(1, stamped_ms, msgspec.Raw(commands.encode(publication(str(stamped_ms))))) for stamped_ms in (1, -1, 3)]
     outcomes = [read_outcome(raw) for raw in machine.apply(run)]
     assert [type(outcome) for outcome in outcomes] == [str, CommandRefused, str]
@@ -109,7 +161,7 @@ def test_a_publication_that_makes_no_sense_stops_none_of_its_run(machine: StateM
     assert view.content == b"3"
 
 
-def test_what_was_frozen_stays_as_it_was(machine: StateMachine, hub: _core.Hub) -> None:
+def test_frozen_state_does_not_change(machine: StateMachine, hub: _core.Hub) -> None:
     apply(machine, publication("old"))
     apply(machine, PublishConfig("public", "g", "gone", b"1", "text"))
     apply(machine, RegisterPersistent("public", "g", "orders", instance()))
@@ -132,7 +184,7 @@ def test_what_was_frozen_stays_as_it_was(machine: StateMachine, hub: _core.Hub) 
     assert other.freeze().encode() == frozen.encode() != machine.freeze().encode()
 
 
-def test_a_removal_says_whether_there_was_anything(machine: StateMachine, hub: _core.Hub) -> None:
+def test_removal_returns_whether_the_configuration_existed(machine: StateMachine, hub: _core.Hub) -> None:
     apply(machine, publication())
     machine.take_changed_configs()
     assert apply(machine, RemoveConfig(*KEY)) is True
@@ -142,13 +194,13 @@ def test_a_removal_says_whether_there_was_anything(machine: StateMachine, hub: _
     assert hub.configs.count() == 0
 
 
-def test_a_rollback_is_decided_where_it_stands_in_the_log(machine: StateMachine, hub: _core.Hub) -> None:
+def test_rollback_is_decided_in_log_order(machine: StateMachine, hub: _core.Hub) -> None:
     for content in ("a: 1", "a: 2"):
         apply(machine, publication(content))
     machine.take_changed_configs()
     assert apply(machine, RollbackConfig(*KEY, 2, "ann", "10.0.0.9"), 7) == MD5_OF_A1
     assert machine.take_changed_configs() == [KEY]
-    assert apply(machine, RollbackConfig(*KEY, 2, "ann", "10.0.0.9")) == MD5_OF_A1, "it is there already"
+    assert apply(machine, RollbackConfig(*KEY, 2, "ann", "10.0.0.9")) == MD5_OF_A1, "the content is already current"
     assert machine.take_changed_configs() == []
     view = hub.configs.get(*KEY)
     assert view is not None
@@ -160,7 +212,7 @@ def test_a_rollback_is_decided_where_it_stands_in_the_log(machine: StateMachine,
         assert isinstance(apply(machine, command), CommandRefused)
 
 
-def test_persistent_instances_come_and_go(machine: StateMachine, hub: _core.Hub) -> None:
+def test_persistent_instance_is_registered_and_deregistered(machine: StateMachine, hub: _core.Hub) -> None:
     service = ("public", "DEFAULT_GROUP", "orders")
     assert apply(machine, RegisterPersistent(*service, instance())) is None
     assert b"10.0.0.1" in hub.naming.service_info(*service, "", False, 1000)
@@ -178,14 +230,12 @@ def test_persistent_instances_come_and_go(machine: StateMachine, hub: _core.Hub)
         DeregisterPersistent("public", "G", "orders", b"[]"),
     ],
 )
-def test_a_command_that_makes_no_sense_is_refused_and_the_next_one_follows(
-    machine: StateMachine, command: commands.Command
-) -> None:
+def test_invalid_command_is_refused_and_the_next_one_applied(machine: StateMachine, command: commands.Command) -> None:
     assert isinstance(apply(machine, command), CommandRefused)
     assert apply(machine, publication()) == MD5_OF_A1
 
 
-def test_an_unforeseen_error_refuses_one_command_and_the_next_one_follows(
+def test_unexpected_error_refuses_only_one_command(
     machine: StateMachine, monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
 ) -> None:
     def fail(namespace: str) -> None:
@@ -195,25 +245,25 @@ def test_an_unforeseen_error_refuses_one_command_and_the_next_one_follows(
     outcome = apply(machine, RemoveNamespace("dev"))
     assert isinstance(outcome, CommandRefused)
     assert "broken store for dev" in str(outcome)
-    assert "cannot be applied" in caplog.text
+    assert "cannot apply a command of the log" in caplog.text
     assert apply(machine, publication()) == MD5_OF_A1
 
 
 @pytest.mark.parametrize("stamped_ms", [-1, 2**70])
-def test_a_stamp_that_makes_no_sense_is_refused(machine: StateMachine, stamped_ms: int) -> None:
+def test_invalid_timestamp_is_refused(machine: StateMachine, stamped_ms: int) -> None:
     assert isinstance(apply(machine, publication(), stamped_ms), CommandRefused)
     assert apply(machine, publication()) == MD5_OF_A1
 
 
 @pytest.mark.parametrize("payload", [b"\xc1", b"junk", msgspec.msgpack.encode(["config.unheard", 1]), b"\x91\x01"])
-def test_bytes_that_are_no_command_are_refused_and_the_next_one_follows(machine: StateMachine, payload: bytes) -> None:
+def test_unknown_command_is_refused_and_the_next_one_applied(machine: StateMachine, payload: bytes) -> None:
     batch = [(1, 1000, msgspec.Raw(payload)), (2, 1000, msgspec.Raw(commands.encode(publication())))]
     refused, published = machine.apply(batch)
     assert isinstance(read_outcome(refused), CommandRefused)
     assert published == MD5_OF_A1
 
 
-def test_commands_read_back_as_they_were_written() -> None:
+def test_commands_survive_encoding() -> None:
     for command in (
         publication(cas_md5="x", tags="a", source_user="me"),
         RemoveConfig(*KEY),
@@ -224,12 +274,12 @@ def test_commands_read_back_as_they_were_written() -> None:
         assert commands.decode(commands.encode(command)) == command
 
 
-def test_a_command_without_the_fields_that_came_later_is_read() -> None:
+def test_command_without_newer_fields_is_decoded() -> None:
     old = msgspec.msgpack.encode(["config.publish", "n", "g", "d", b"x", "text"])
     assert commands.decode(old) == PublishConfig("n", "g", "d", b"x", "text")
 
 
-def test_a_snapshot_holds_everything(machine: StateMachine) -> None:
+def test_snapshot_contains_all_state(machine: StateMachine) -> None:
     apply(machine, publication(description="d"))
     apply(machine, RegisterPersistent("public", "DEFAULT_GROUP", "orders", instance()))
     apply(machine, SetAdministrator("nacos", "hash", b"key"))
@@ -244,13 +294,13 @@ def test_a_snapshot_holds_everything(machine: StateMachine) -> None:
     assert isinstance(apply(restored, publication(cas_md5="0")), CasMismatch)
 
 
-def test_a_snapshot_of_another_version_is_refused(machine: StateMachine) -> None:
+def test_snapshot_of_another_version_is_refused(machine: StateMachine) -> None:
     unreadable = msgspec.msgpack.encode([99, None, b""])
     with pytest.raises(ValueError, match="99"):
         machine.restore(unreadable)
 
 
-def test_a_snapshot_that_a_leader_sends_tells_listeners_what_it_changes(machine: StateMachine) -> None:
+def test_restored_snapshot_reports_changed_configurations(machine: StateMachine) -> None:
     for name, content in (("same", "1"), ("other", "1"), ("gone", "1")):
         apply(machine, PublishConfig("public", "G", name, content.encode(), "text"))
     machine.take_changed_configs()
@@ -260,3 +310,12 @@ def test_a_snapshot_that_a_leader_sends_tells_listeners_what_it_changes(machine:
     machine.restore(leader.freeze().encode())
     changed = sorted(name for _, _, name in machine.take_changed_configs())
     assert changed == ["gone", "new", "other"]
+
+
+def test_core_restores_only_from_memory_that_cannot_change() -> None:
+    hub = a_hub()
+    data = hub.freeze().encode()
+    assert hub.restore_snapshot(memoryview(b"head" + data)[4:], 1) == []
+    for refused in (memoryview(bytearray(data)).toreadonly(), memoryview(data)[::2]):
+        with pytest.raises(TypeError, match="contiguous memoryview of bytes"):
+            hub.restore_snapshot(refused, 1)

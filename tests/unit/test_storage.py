@@ -1,4 +1,4 @@
-"""Folders and small files of a node are durable, or not there."""
+"""Durability of the node's folders and small files."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 import pytest
 
 from nacos_core import limits
-from nacos_core.storage import RESERVE_FILE, Folder
+from nacos_core.system.storage import RESERVE_FILE, Folder
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -24,7 +24,7 @@ def test_parents_of_new_folders_are_synced(tmp_path: Path, monkeypatch: pytest.M
     assert synced == []
 
 
-def test_small_file_is_written_whole_or_not_at_all(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_small_file_is_replaced_completely_or_not_at_all(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     folder = Folder(tmp_path / "data")
     folder.replace("name", b"before")
     content = b"x" * 100_000

@@ -1,4 +1,4 @@
-"""Unexpected errors end neither a node nor its other tasks."""
+"""Supervision: unexpected errors end neither the node nor other tasks."""
 
 from __future__ import annotations
 
@@ -11,10 +11,10 @@ import trio.testing
 
 from nacos_core import limits
 from nacos_core._core import LogFailed
-from nacos_core.supervision import Supervisor
+from nacos_core.system.supervision import Supervisor
 
 
-async def test_failed_task_runs_again_after_growing_pauses(autojump_clock: trio.testing.MockClock) -> None:
+async def test_failed_task_is_restarted_with_growing_delays(autojump_clock: trio.testing.MockClock) -> None:
     supervisor = Supervisor()
     starts: list[float] = []
 
@@ -30,7 +30,7 @@ async def test_failed_task_runs_again_after_growing_pauses(autojump_clock: trio.
     assert supervisor.failures == {"work": 11}
 
 
-async def test_pause_is_short_again_after_a_long_run(autojump_clock: trio.testing.MockClock) -> None:
+async def test_restart_delay_is_reset_after_a_long_run(autojump_clock: trio.testing.MockClock) -> None:
     starts: list[float] = []
 
     async def work() -> None:
@@ -55,7 +55,7 @@ async def test_failed_log_ends_the_node() -> None:
         Supervisor().attempt("work", _raise, LogFailed())
 
 
-async def test_cancelled_task_ends_though_it_fails_meanwhile() -> None:
+async def test_cancelled_task_ends_even_if_it_fails() -> None:
     supervisor = Supervisor()
 
     async def work() -> None:
@@ -72,7 +72,7 @@ async def test_cancelled_task_ends_though_it_fails_meanwhile() -> None:
     assert supervisor.failures == {"work": 1}
 
 
-async def test_many_errors_are_counted_and_few_are_logged(
+async def test_errors_are_counted_and_logging_is_limited(
     autojump_clock: trio.testing.MockClock, caplog: pytest.LogCaptureFixture
 ) -> None:
     supervisor = Supervisor()
@@ -87,7 +87,7 @@ async def test_many_errors_are_counted_and_few_are_logged(
     assert "datagrams failed, 1000 times since the last report" in caplog.records[-1].message
 
 
-async def test_tasks_of_a_nursery_do_not_end_it() -> None:
+async def test_failed_tasks_do_not_end_their_nursery() -> None:
     supervisor = Supervisor()
     is_done = trio.Event()
 

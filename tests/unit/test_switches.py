@@ -1,14 +1,15 @@
-"""What operators set for all nodes, by the names of the protocol."""
+"""Switches: settings for all nodes, with the names of the protocol."""
 
 from __future__ import annotations
 
 import msgspec
 import pytest
 
-from nacos_core import _core, commands
-from nacos_core.commands import SetSwitch
-from nacos_core.naming.switches import Switches, with_entry
-from nacos_core.state_machine import StateMachine, read_outcome
+from nacos_core import _core
+from nacos_core.naming.switches import Switches, with_switch
+from nacos_core.replication import commands
+from nacos_core.replication.commands import SetSwitch
+from nacos_core.replication.state_machine import StateMachine, read_outcome
 
 BEAT = b"PUT /nacos/v1/ns/instance/beat?serviceName=a&ip=10.0.0.1&port=80 HTTP/1.1\r\nHost: a\r\n\r\n"
 
@@ -29,14 +30,14 @@ BEAT = b"PUT /nacos/v1/ns/instance/beat?serviceName=a&ip=10.0.0.1&port=80 HTTP/1
         ("overriddenServerStatus", "null", "overridden_server_status", None),
     ],
 )
-def test_an_entry_sets_what_it_names(entry: str, value: str, field: str, expected: object) -> None:
-    assert getattr(with_entry(Switches(), entry, value), field) == expected
+def test_switch_sets_its_field(entry: str, value: str, field: str, expected: object) -> None:
+    assert getattr(with_switch(Switches(), entry, value), field) == expected
 
 
-def test_the_pace_of_checks_is_set_as_json() -> None:
-    changed = with_entry(Switches(), "tcpHealthParams", '{"max":9000,"min":200,"factor":0.5}')
-    pace = changed.tcp_health_params
-    assert (pace.max_ms, pace.min_ms, pace.factor) == (9000, 200, 0.5)
+def test_health_check_interval_is_set_as_json() -> None:
+    changed = with_switch(Switches(), "tcpHealthParams", '{"max":9000,"min":200,"factor":0.5}')
+    settings = changed.tcp_health_params
+    assert (settings.max_ms, settings.min_ms, settings.factor) == (9000, 200, 0.5)
 
 
 @pytest.mark.parametrize(
@@ -55,9 +56,9 @@ def test_the_pace_of_checks_is_set_as_json() -> None:
         ("limitedUrlMap", "/a"),
     ],
 )
-def test_what_is_wrong_is_named(entry: str, value: str) -> None:
+def test_invalid_switch_is_refused_with_its_name(entry: str, value: str) -> None:
     with pytest.raises(ValueError, match=entry):
-        with_entry(Switches(), entry, value)
+        with_switch(Switches(), entry, value)
 
 
 class Node:
@@ -84,7 +85,7 @@ class Node:
         return msgspec.json.decode(self.hub.naming.service_info("public", "g", "a", "", False, 1))["cacheMillis"]
 
 
-def test_clients_are_told_what_was_set() -> None:
+def test_responses_contain_the_switches() -> None:
     node = Node()
     assert (node.beat()["lightBeatEnabled"], node.cache_ms()) == (True, 10_000)
     assert node.set("lightBeatEnabled", "false") is None
@@ -92,7 +93,7 @@ def test_clients_are_told_what_was_set() -> None:
     assert (node.beat()["lightBeatEnabled"], node.cache_ms()) == (False, 2000)
 
 
-def test_an_instance_that_says_nothing_beats_as_operators_want() -> None:
+def test_default_heartbeat_interval_is_configurable() -> None:
     node = Node()
     node.set("clientBeatInterval", "1500")
     for port, metadata, interval_ms in ((80, "", 1500), (81, "preserved.heart.beat.interval=700", 700)):
@@ -106,8 +107,8 @@ def test_an_instance_that_says_nothing_beats_as_operators_want() -> None:
         assert msgspec.json.decode(answer)["clientBeatInterval"] == interval_ms
 
 
-def test_instances_without_a_word_of_their_kind_are_as_operators_want() -> None:
-    def handed_up(node: Node, method: str, more: str = "") -> list[str]:
+def test_default_type_of_instances_is_configurable() -> None:
+    def delegated(node: Node, method: str, more: str = "") -> list[str]:
         request = f"{method} /nacos/v1/ns/instance?serviceName=a&ip=10.0.0.1&port=80{more}"
         connection = node.hub.connections.open("127.0.0.1", 1, grpc=False, now_ms=1)
         events = node.hub.connections.feed(connection, f"{request} HTTP/1.1\r\nHost: a\r\n\r\n".encode(), 1)
@@ -115,20 +116,20 @@ def test_instances_without_a_word_of_their_kind_are_as_operators_want() -> None:
 
     node = Node()
     for more in ("", "&ephemeral=false"):
-        assert handed_up(node, "DELETE", more) == ["PersistentInstance"] * bool(more)
+        assert delegated(node, "DELETE", more) == ["PersistentInstance"] * bool(more)
     node.set("defaultInstanceEphemeral", "false")
     for method in ("POST", "DELETE"):
-        assert handed_up(node, method) == ["PersistentInstance"]
-        assert handed_up(node, method, "&ephemeral=true") == []
+        assert delegated(node, method) == ["PersistentInstance"]
+        assert delegated(node, method, "&ephemeral=true") == []
 
 
-def test_what_makes_no_sense_is_refused_and_changes_nothing() -> None:
+def test_unknown_switch_is_refused_and_changes_nothing() -> None:
     node = Node()
     assert "unheard" in str(node.set("unheard", "1"))
     assert node.machine.switches == Switches()
 
 
-def test_a_node_that_takes_a_snapshot_has_the_switches() -> None:
+def test_snapshot_contains_the_switches() -> None:
     node, other = Node(), Node()
     node.set("lightBeatEnabled", "false")
     node.set("healthCheckTimes", "7")

@@ -1,4 +1,4 @@
-"""Files are read as people save them, or refused with the cause: never misread."""
+"""Text files are decoded as editors save them, or refused with the cause. They are never misread."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Rules about the tree itself, so that they hold without anybody watching."""
+"""Rules for the source tree."""
 
 from __future__ import annotations
 
@@ -22,20 +22,20 @@ ROOT = Path(__file__).parents[2]
 CORE = ROOT / "rust" / "core" / "src"
 SOURCE_FOLDERS = ("rust", "python", "tests", "benches", "docs")
 BUILT = {"target", "node_modules", "__pycache__", "build"}
-"""Beside hidden folders, where the tests keep environments of the client libraries."""
+"""Build output. Hidden folders are skipped, too: tests keep environments of client libraries there."""
 LINES_MAX = 700
 STUB_LINES_MAX = 1200
-"""The stub of the core is one file, as the module is."""
+"""The stub describes the whole extension module in one file."""
 
-RUST_WORLD = {
-    "time": (re.compile(r"\b(SystemTime|Instant)::now\b"), ("reactor/", "log/shared.rs")),
+RUST_EFFECTS = {
+    "time": (re.compile(r"\b(SystemTime|Instant)::now\b"), ("reactor/", "log/shared.rs", "serve/metrics.rs")),
     "sockets": (re.compile(r"\b(TcpListener|TcpStream|UdpSocket|UnixStream|mio)::"), ("reactor/",)),
-    "threads": (re.compile(r"\bthread::(spawn|Builder)\b"), ("log/",)),
+    "threads": (re.compile(r"\bthread::(spawn|Builder)\b"), ("log/", "reactor/threads")),
     "files": (re.compile(r"\b(std::fs|fs::File|File::(open|create)|OpenOptions)\b"), ("log/",)),
-    "chance": (re.compile(r"\b(thread_rng|rand::|getrandom)\b"), ()),
+    "random numbers": (re.compile(r"\b(thread_rng|rand::|getrandom)\b"), ()),
 }
-"""What only some places of the core may do: the reactor owns sockets and measures its budget; the log owns files and a
-thread, and limits how long a caller waits for it."""
+"""Effects and the folders of the core that may use them. The reactor owns sockets and threads, and measures its budget.
+The log owns files and a thread, and limits how long callers wait for it. Metrics measure requests."""
 
 REGISTRY_HOSTS = re.compile(
     r"https?://[^\s\"'<>]*(pypi|pythonhosted|npmjs|npmmirror|registry|maven|goproxy|proxy\.golang|sonatype|artifactory|nexus)"
@@ -75,20 +75,19 @@ def read_toml(name: str) -> dict[str, Any]:
     return tomllib.loads((ROOT / name).read_text())
 
 
-@pytest.mark.parametrize("what", RUST_WORLD)
-def test_the_core_touches_the_world_only_where_it_may(what: str) -> None:
-    pattern, allowed = RUST_WORLD[what]
+@pytest.mark.parametrize("effect", RUST_EFFECTS)
+def test_core_uses_effect_only_in_allowed_folders(effect: str) -> None:
+    pattern, allowed = RUST_EFFECTS[effect]
     paths = [path for path in CORE.rglob("*.rs") if not path.relative_to(CORE).as_posix().startswith(allowed)]
     product = [path for path in paths if "test" not in str(path.relative_to(CORE))]
     assert [path for path in product if pattern.search(without_tests(path.read_text()))] == []
 
 
-def test_the_core_knows_nothing_of_python() -> None:
+def test_core_does_not_depend_on_python() -> None:
     assert "pyo3" not in (ROOT / "rust" / "core" / "Cargo.toml").read_text()
 
 
-def test_no_file_is_too_long_to_be_one_idea() -> None:
-    # Stubs are not looked at: each has to describe a whole extension module.
+def test_files_are_not_too_long() -> None:
     long = {path: len(path.read_text(errors="replace").splitlines()) for path in written_in(".py", ".rs")}
     assert {
         str(path.relative_to(ROOT)): count
@@ -97,8 +96,8 @@ def test_no_file_is_too_long_to_be_one_idea() -> None:
     } == {}
 
 
-def test_nothing_names_a_package_registry() -> None:
-    """Where packages come from is a matter of each machine's own settings."""
+def test_no_file_names_a_package_registry() -> None:
+    """Each machine has its own settings for package registries."""
     found = lines_with(REGISTRY_HOSTS, [path for path in sources() if path != Path(__file__)])
     assert [line for line in found if "//maven.apache.org/POM/" not in line and "/xsd/maven-" not in line] == []
 
@@ -108,7 +107,7 @@ def test_no_notes_to_self() -> None:
     assert list(lines_with(NOTES_TO_SELF, paths)) == []
 
 
-def test_the_commands_that_the_documents_name_exist() -> None:
+def test_documented_make_targets_exist() -> None:
     targets = set(re.findall(r"^([a-z-]+):", (ROOT / "Makefile").read_text(), re.MULTILINE))
     for name in ("README.md", "ARCHITECTURE.md"):
         named = set(re.findall(r"(?:^|`)make ([a-z-]+)", (ROOT / name).read_text(), re.MULTILINE))
@@ -133,14 +132,14 @@ def runtime_dependencies() -> set[str]:
     return found - {"nacos-core"}
 
 
-def test_every_dependency_has_its_reason() -> None:
+def test_runtime_dependencies_are_explained() -> None:
     table = re.findall(r"^\| `([^`]+)`", (ROOT / "ARCHITECTURE.md").read_text(), re.MULTILINE)
     assert sorted(table) == sorted(set(table)), "one line each"
     assert runtime_dependencies() - set(table) == set(), "no reason given"
     assert set(table) - runtime_dependencies() == set(), "not used any more"
 
 
-def test_every_tool_has_its_reason() -> None:
+def test_development_tools_are_explained() -> None:
     of_python = {
         re.split(r"[=\[]", line)[0]
         for line in (ROOT / "requirements-dev.txt").read_text().splitlines()
@@ -153,12 +152,12 @@ def test_every_tool_has_its_reason() -> None:
     assert declared - runtime_dependencies() - of_rust == set(), "no crate uses it"
 
 
-def test_licence_notices_are_those_of_the_linked_crates() -> None:
+def test_licence_notices_match_linked_crates() -> None:
     notices = runpy.run_path(str(ROOT / "rust" / "notices.py"))["notices"]()
     assert notices == (ROOT / "THIRD-PARTY-LICENSES.txt").read_text(), "run `make notices`"
 
 
-def test_the_tree_names_every_part() -> None:
+def test_documented_tree_is_complete() -> None:
     package = ROOT / "python" / "nacos_core"
     tree = (ROOT / "ARCHITECTURE.md").read_text().split("```")[3]
     parts = {path.name for path in package.iterdir() if (path / "__init__.py").exists()}
@@ -168,7 +167,7 @@ def test_the_tree_names_every_part() -> None:
     assert {path.stem for path in package.glob("[a-z]*.py") if path.name not in tree} == set()
     drivers = {path.stem for path in (package / "drivers").glob("[a-z]*.py")}
     assert drivers - named - {"health_mysql", "schema_process"} == set(), (
-        "beside those that are named with their driver"
+        "except those that are listed with their driver"
     )
 
 

@@ -1,4 +1,4 @@
-"""Datagrams to 1.x clients, over a real socket (protocol/semantics.md section 3, "UDP push")."""
+"""Pushes to 1.x clients over a real UDP socket (protocol/semantics.md section 3, "UDP push")."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ import trio
 
 from nacos_core import limits
 from nacos_core.drivers.udp import UdpPort
-from nacos_core.supervision import Supervisor
+from nacos_core.system.supervision import Supervisor
 from support.patience import PATIENCE_S
 
 
@@ -25,17 +25,17 @@ from support.patience import PATIENCE_S
         (["10.0.0.1"], "10.0.0.1"),
     ],
 )
-def test_a_node_on_loopback_takes_no_datagram_from_elsewhere(addresses: list[str], host: str) -> None:
+def test_socket_of_a_loopback_node_is_not_reachable_from_outside(addresses: list[str], host: str) -> None:
     assert UdpPort(addresses, Supervisor())._host == host
 
 
-async def test_a_push_is_read_and_acknowledged() -> None:
+async def test_push_is_received_and_acknowledged() -> None:
     port = UdpPort(["127.0.0.1"], Supervisor())
     acknowledged = trio.Event()
-    heard: list[tuple[tuple[str, int], int]] = []
+    received: list[tuple[tuple[str, int], int]] = []
 
     def on_acknowledged(address: tuple[str, int], stamp: int) -> None:
-        heard.append((address, stamp))
+        received.append((address, stamp))
         acknowledged.set()
 
     port.on_acknowledged = on_acknowledged
@@ -52,12 +52,12 @@ async def test_a_push_is_read_and_acknowledged() -> None:
                 await client.sendto(answer, server)
             await client.sendto(b'{"type":"push-ack","lastRefTime":"%d","data":""}' % stamp, server)
             await acknowledged.wait()
-            assert heard == [(here, stamp)]
+            assert received == [(here, stamp)]
             assert port.push(here, b"{}")[0] > stamp, "no two pushes have the same stamp"
             nursery.cancel_scope.cancel()
 
 
-async def test_a_long_service_is_compressed_and_one_that_fits_no_datagram_is_left_to_polling() -> None:
+async def test_long_push_is_compressed_and_too_long_one_not_sent() -> None:
     port = UdpPort(["127.0.0.1"], Supervisor())
     with trio.fail_after(PATIENCE_S), trio.socket.socket(type=trio.socket.SOCK_DGRAM) as client:
         await client.bind(("127.0.0.1", 0))
@@ -74,7 +74,7 @@ async def test_a_long_service_is_compressed_and_one_that_fits_no_datagram_is_lef
             nursery.cancel_scope.cancel()
 
 
-async def test_a_datagram_that_cannot_be_sent_is_lost_and_nothing_else() -> None:
+async def test_datagram_that_cannot_be_sent_is_dropped() -> None:
     port = UdpPort(["127.0.0.1"], Supervisor())
     port.send(("127.0.0.1", 0), b"to nowhere")
     with trio.move_on_after(0.01):

@@ -1,4 +1,4 @@
-"""1.x clients that are told by UDP: three minutes a subscription, ten seconds an acknowledgement, one resend."""
+"""UDP subscriptions of 1.x clients: expiry after three minutes, and one retry after ten seconds."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ KEY = ("public", "DEFAULT_GROUP", "orders")
 HERE = ("10.0.0.1", 5000)
 
 
-def test_a_subscription_ends_unless_it_is_renewed() -> None:
+def test_subscription_expires_unless_renewed() -> None:
     udp = UdpSubscribers()
     udp.subscribe(KEY, HERE, "", 0.0)
     assert udp.of(KEY, 179.0) == [Subscriber(HERE, "")]
@@ -28,34 +28,34 @@ def test_a_subscription_ends_unless_it_is_renewed() -> None:
     assert len(udp) == 0
 
 
-def test_clusters_are_subscribed_apart() -> None:
+def test_clusters_are_separate_subscriptions() -> None:
     udp = UdpSubscribers()
     udp.subscribe(KEY, HERE, "a", 0.0)
     udp.subscribe(KEY, HERE, "b", 0.0)
     assert [subscriber.clusters for subscriber in udp.of(KEY, 1.0)] == ["a", "b"]
 
 
-def test_a_datagram_is_sent_once_more_and_then_given_up() -> None:
+def test_datagram_is_retried_once() -> None:
     udp = UdpSubscribers()
-    udp.sent(HERE, 1, b"data", 0.0)
-    assert udp.due(9.9) == []
-    assert udp.due(10.0) == [(HERE, b"data")]
-    assert udp.due(20.0) == []
+    udp.record_sent(HERE, 1, b"data", 0.0)
+    assert udp.take_due(9.9) == []
+    assert udp.take_due(10.0) == [(HERE, b"data")]
+    assert udp.take_due(20.0) == []
     assert udp.next_deadline() == inf
 
 
-def test_an_acknowledged_datagram_is_not_sent_again() -> None:
+def test_acknowledged_datagram_is_not_retried() -> None:
     udp = UdpSubscribers()
-    udp.sent(HERE, 1, b"data", 0.0)
-    udp.acknowledged(("10.0.0.2", 5000), 1)
-    udp.acknowledged(HERE, 2)
+    udp.record_sent(HERE, 1, b"data", 0.0)
+    udp.record_ack(("10.0.0.2", 5000), 1)
+    udp.record_ack(HERE, 2)
     assert udp.next_deadline() == 10.0
-    udp.acknowledged(HERE, 1)
+    udp.record_ack(HERE, 1)
     assert udp.next_deadline() == inf
-    assert udp.due(10.0) == []
+    assert udp.take_due(10.0) == []
 
 
-def test_there_is_a_limit(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_number_of_subscriptions_is_limited(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(limits, "UDP_SUBSCRIPTIONS_COUNT_MAX", 1)
     udp = UdpSubscribers()
     udp.subscribe(KEY, HERE, "", 0.0)

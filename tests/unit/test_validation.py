@@ -1,4 +1,4 @@
-"""Contents are checked against their type before they are published, and the check holds up nobody."""
+"""Validation of contents against their type, without delaying other requests."""
 
 from __future__ import annotations
 
@@ -19,8 +19,8 @@ from nacos_core.config.validation import Strictness
 from nacos_core.drivers import schema_process
 from nacos_core.errors import Overloaded, SettingsError
 from nacos_core.node import Node, run_node
+from nacos_core.runtime import Runtime
 from nacos_core.settings import Settings, load
-from nacos_core.surroundings import Surroundings
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator
@@ -70,9 +70,9 @@ def test_any_text_gets_a_verdict(content: str, type: str) -> None:
 
 
 @asynccontextmanager
-async def a_node(strictness: Strictness, **surroundings: Any) -> AsyncIterator[Node]:
+async def a_node(strictness: Strictness, **runtime: Any) -> AsyncIterator[Node]:
     settings = Settings(port=None, data=None, config_validation=strictness)
-    async with run_node(settings, surroundings=Surroundings(**surroundings)) as node:
+    async with run_node(settings, runtime=Runtime(**runtime)) as node:
         yield node
 
 
@@ -98,7 +98,8 @@ async def test_warning_node_publishes_invalid_content_and_logs_it(caplog: pytest
             (
                 "nacos_core.drivers.schemas",
                 logging.WARNING,
-                "public: content is not json: Input data was truncated (in DEFAULT_GROUP/a)",
+                "validation failed: content is not json: Input data was truncated (in DEFAULT_GROUP/a) "
+                "config=public/DEFAULT_GROUP/a",
             )
         ]
 
@@ -107,7 +108,9 @@ async def test_content_too_long_for_a_check_is_published_and_logged(caplog: pyte
     caplog.set_level(logging.INFO, "nacos_core.config.schema")
     async with a_node(Strictness.ERROR) as node:
         await node.config.publish("a", "a: b: c" + " " * TYPES["yaml"], type="yaml")
-        assert caplog.messages == [f"public/DEFAULT_GROUP/a is not checked: yaml of more than {TYPES['yaml']} bytes"]
+        assert caplog.messages == [
+            f"content is too long to be validated: type=yaml limit_bytes={TYPES['yaml']} config=public/DEFAULT_GROUP/a"
+        ]
         with pytest.raises(ConfigRefused, match=r"^content is not json"):
             await node.config.publish("a", "{" + " " * 2 * 1024 * 1024, type="json")
 
@@ -136,7 +139,7 @@ async def test_small_content_does_not_wait_for_a_long_check(monkeypatch: pytest.
     long = "a: " + "x" * 30_000
     async with a_node(Strictness.ERROR, open_process=open_process) as node, trio.open_nursery() as nursery:
         nursery.start_soon(lambda: node.config.publish("long", long, type="yaml"))
-        while not started:  # noqa: ASYNC110 - the process says nothing
+        while not started:  # noqa: ASYNC110 - there is no event for it
             await trio.sleep(0.001)
         for number in range(3):
             await node.config.publish("small", f"a: {number}", type="yaml")

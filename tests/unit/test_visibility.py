@@ -1,4 +1,4 @@
-"""When clients may hear of a change: once all live members have applied it, or after a bounded time."""
+"""Visibility of changes: after all live members have applied them, or after a time limit."""
 
 from __future__ import annotations
 
@@ -38,7 +38,7 @@ def test_entry_is_visible_once_all_members_report_it() -> None:
     assert a.take_messages(1) == []
 
 
-def test_lone_node_waits_for_nobody() -> None:
+def test_single_node_does_not_wait() -> None:
     a = leader()
     a.applied(5, 0.0)
     assert (a.index, a.deadline) == (5, float("inf"))
@@ -58,14 +58,14 @@ def test_follower_reports_and_waits_for_its_leader() -> None:
     assert b.index == 8
 
 
-def test_nobody_waits_behind_a_leader_of_an_older_version() -> None:
+def test_follower_of_an_older_leader_does_not_wait() -> None:
     b = follower()
     b.received("a", Heartbeat(3, 0, 1))
     b.applied(5, 0.0)
     assert (b.index, b.take_messages(3)) == (5, [])
 
 
-def test_nobody_waits_for_a_member_of_an_older_version() -> None:
+def test_leader_does_not_wait_for_an_older_member() -> None:
     a = leader("b", "c")
     report(a, "b", None)
     a.applied(5, 0.0)
@@ -75,7 +75,7 @@ def test_nobody_waits_for_a_member_of_an_older_version() -> None:
 
 
 @pytest.mark.parametrize("is_lost", [False, True])
-def test_absent_member_delays_once_and_counts_again_when_it_has_caught_up(is_lost: bool) -> None:
+def test_absent_member_delays_once_until_it_has_caught_up(is_lost: bool) -> None:
     a = leader("b", "c")
     a.applied(5, 0.0)
     report(a, "b", 5)
@@ -98,28 +98,28 @@ def test_absent_member_delays_once_and_counts_again_when_it_has_caught_up(is_los
     report(a, "c", 7)
     a.applied(8, 4.0)
     report(a, "b", 8)
-    assert a.index == 7, "it has caught up, so it is waited for"
+    assert a.index == 7, "it has caught up, so entries wait for it again"
     report(a, "c", 8)
     assert a.index == 8
 
 
-def test_member_without_a_connection_delays_nothing() -> None:
+def test_disconnected_member_delays_nothing() -> None:
     a = leader("b", "c", connected=("b",))
     a.applied(5, 0.0)
     report(a, "b", 5)
     assert a.index == 5
 
 
-def test_time_limit_that_is_noticed_late_is_extended_once() -> None:
+def test_deadline_noticed_late_is_extended_once() -> None:
     a = leader("b")
     a.applied(5, 0.0)
     a.expire(WAIT + 1)
-    assert (a.index, a.deadline) == (0, WAIT + 1 + LATE_SECONDS), "reports may lie unread"
+    assert (a.index, a.deadline) == (0, WAIT + 1 + LATE_SECONDS), "there may be unread reports"
     a.expire(WAIT + 9)
     assert a.index == 5
 
 
-def test_index_stays_when_the_leader_changes() -> None:
+def test_visible_index_is_kept_when_the_leader_changes() -> None:
     b = follower()
     b.applied(5, 0.0)
     b.received("a", Heartbeat(3, 0, 0, 5))
@@ -129,7 +129,7 @@ def test_index_stays_when_the_leader_changes() -> None:
     b.applied(6, 0.0)
     assert b.index == 5
     b.expire(WAIT)
-    assert b.index == 6, "no leader has told anything"
+    assert b.index == 6, "no leader has announced anything"
     b.lead(("a", "c"))
     b.applied(7, 2.0)
     assert b.index == 6

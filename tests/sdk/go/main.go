@@ -87,7 +87,7 @@ func fromLibrary(several []model.Instance) []instance {
 type program struct {
 	naming naming_client.INamingClient
 	config config_client.IConfigClient
-	// The library takes away only what it was given.
+	// Unsubscribe needs the same pointer as Subscribe.
 	subscriptions map[string]*vo.SubscribeParam
 }
 
@@ -113,9 +113,9 @@ func (p program) subscribe(c command) (any, error) {
 	param := &vo.SubscribeParam{
 		ServiceName: c.Service,
 		GroupName:   c.Group,
-		SubscribeCallback: func(told []model.Instance, err error) {
-			if err == nil || len(told) == 0 {
-				say(fields{"event": "instances", "service": c.Service, "group": c.Group, "instances": fromLibrary(told)})
+		SubscribeCallback: func(received []model.Instance, err error) {
+			if err == nil || len(received) == 0 {
+				say(fields{"event": "instances", "service": c.Service, "group": c.Group, "instances": fromLibrary(received)})
 			}
 		},
 	}
@@ -161,7 +161,7 @@ func (p program) search(c command) (any, error) {
 func (p program) get(c command) (any, error) {
 	content, err := p.config.GetConfig(vo.ConfigParam{DataId: c.DataId, Group: c.Group})
 	if err == nil && content == "" {
-		return nil, nil // the library's way to say that there is none
+		return nil, nil // the SDK returns an empty text for an absent configuration
 	}
 	return content, err
 }
@@ -171,11 +171,11 @@ func (p program) listen(c command) (any, error) {
 		DataId: c.DataId,
 		Group:  c.Group,
 		OnChange: func(_, group, dataId, content string) {
-			told := fields{"event": "config", "data_id": dataId, "group": group, "content": content}
+			event := fields{"event": "config", "data_id": dataId, "group": group, "content": content}
 			if content == "" {
-				told["content"] = nil
+				event["content"] = nil
 			}
-			say(told)
+			say(event)
 		},
 	})
 }
@@ -237,7 +237,18 @@ func connect(server, folder string) (program, error) {
 	if err != nil {
 		return program{}, err
 	}
+	scheme, encryption := "http", constant.TLSConfig{}
+	if folder := os.Getenv("CLIENT_TLS"); folder != "" {
+		scheme = "https"
+		encryption = constant.TLSConfig{
+			Enable:   true,
+			CaFile:   filepath.Join(folder, "ca.pem"),
+			CertFile: filepath.Join(folder, "client.pem"),
+			KeyFile:  filepath.Join(folder, "client-key.pem"),
+		}
+	}
 	settings := constant.NewClientConfig(
+		constant.WithTLS(encryption),
 		constant.WithTimeoutMs(5000),
 		constant.WithCacheDir(filepath.Join(folder, "cache")),
 		constant.WithLogDir(filepath.Join(folder, "log")),
@@ -248,7 +259,7 @@ func connect(server, folder string) (program, error) {
 		constant.WithPassword(os.Getenv("CLIENT_PASSWORD")),
 		constant.WithNamespaceId(os.Getenv("CLIENT_NAMESPACE")),
 	)
-	param := vo.NacosClientParam{ClientConfig: settings, ServerConfigs: []constant.ServerConfig{*constant.NewServerConfig(host, port)}}
+	param := vo.NacosClientParam{ClientConfig: settings, ServerConfigs: []constant.ServerConfig{*constant.NewServerConfig(host, port, constant.WithScheme(scheme))}}
 	naming, err := clients.NewNamingClient(param)
 	if err != nil {
 		return program{}, err
@@ -258,7 +269,7 @@ func connect(server, folder string) (program, error) {
 }
 
 func main() {
-	output, os.Stdout = os.Stdout, os.Stderr // what a library prints belongs to standard error
+	output, os.Stdout = os.Stdout, os.Stderr // the SDK prints to standard output, which is reserved for replies
 	p, err := connect(os.Args[1], os.Args[2])
 	if err != nil {
 		fmt.Fprintln(os.Stderr, err)

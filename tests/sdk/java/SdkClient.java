@@ -26,8 +26,8 @@ import java.util.concurrent.Executor;
 import java.util.function.Consumer;
 
 /**
- * An unmodified nacos-client behind the line protocol of harness.py. One source for the 1.x, 2.x and 3.x lines; what
- * 1.x lacks is called by reflection.
+ * An unmodified nacos-client with the line protocol of harness.py. The same source is compiled with 1.x, 2.x and 3.x;
+ * methods that 1.x does not have are called by reflection.
  */
 public final class SdkClient {
     private static final ObjectMapper JSON = new ObjectMapper();
@@ -40,7 +40,7 @@ public final class SdkClient {
     private final Map<String, EventListener> subscribers = new HashMap<>();
     private final Map<String, Listener> listeners = new HashMap<>();
 
-    /** What a line has beyond the others; a class Extras beside this one brings it. */
+    /** Operations that only some versions have. They are in an optional class Extras. */
     public interface Operations {
         Object run(JsonNode command) throws Exception;
     }
@@ -56,11 +56,28 @@ public final class SdkClient {
                 properties.setProperty(name, value);
             }
         }
-        // A snapshot on disk would answer for a server that has lost the configuration.
+        properties.putAll(encryption());
+        // Without this, the SDK would answer from a snapshot on disk if the server had lost the configuration.
         SnapShotSwitch.setIsSnapShot(false);
         this.naming = NacosFactory.createNamingService(properties);
         this.config = NacosFactory.createConfigService(properties);
         this.extras = extras(properties);
+    }
+
+    /** Return the settings of an encrypted connection, if CLIENT_TLS names a folder with certificates. */
+    private static Map<String, String> encryption() {
+        String folder = System.getenv("CLIENT_TLS");
+        Map<String, String> settings = new HashMap<>();
+        if (folder != null) {
+            String grpc = "nacos.remote.client.rpc.tls.";
+            settings.put(grpc + "enable", "true");
+            settings.put(grpc + "trustAll", "false");
+            settings.put(grpc + "mutualAuth", "true");
+            settings.put(grpc + "trustCollectionChainPath", "file:" + folder + "/ca.pem");
+            settings.put(grpc + "certChainFile", "file:" + folder + "/client.pem");
+            settings.put(grpc + "certPrivateKey", "file:" + folder + "/client-key.pem");
+        }
+        return settings;
     }
 
     private Operations extras(Properties properties) throws Exception {
@@ -81,19 +98,20 @@ public final class SdkClient {
     public static void main(String[] arguments) throws Exception {
         PrintStream out = new PrintStream(System.out, true, "UTF-8");
         System.setOut(System.err);
-        keepEverythingIn(arguments[1]);
+        setFolders(arguments[1]);
+        encryption().forEach(System::setProperty); // for 2.x
         SdkClient client = new SdkClient(arguments[0], out);
         client.print(JSON.createObjectNode().put("event", "ready"));
         BufferedReader in = new BufferedReader(new InputStreamReader(System.in, StandardCharsets.UTF_8));
         for (String line = in.readLine(); line != null; line = in.readLine()) {
             client.print(client.answer(JSON.readTree(line)));
         }
-        // The client's own threads are no daemons in every version.
+        // In some versions, the threads of the SDK are not daemons and would keep the JVM running.
         Runtime.getRuntime().halt(0);
     }
 
-    /** The clients read these when their classes are loaded, so this comes before the first of them. */
-    private static void keepEverythingIn(String folder) {
+    /** Set the folders of the SDK. It reads these properties when its classes are loaded, so this must come first. */
+    private static void setFolders(String folder) {
         for (String name : new String[] {"user.home", "java.io.tmpdir", "JM.LOG.PATH", "JM.SNAPSHOT.PATH"}) {
             System.setProperty(name, folder);
         }
@@ -200,7 +218,7 @@ public final class SdkClient {
         return (Boolean) method.invoke(config, dataId, group, content, md5);
     }
 
-    /** The library takes away only what it was given. */
+    /** Return the same object for each call, because unsubscribe needs the object that was given to subscribe. */
     private EventListener subscriber(String service, String group) {
         return subscribers.computeIfAbsent(group + "@@" + service, key -> onInstances(service, group));
     }

@@ -1,6 +1,6 @@
 <?xml version="1.0" encoding="UTF-8"?>
-<!-- Resolves the jars of three released lines of nacos-client and of nacos-maintainer-client, each into the lib folder
-     of its own module. -->
+<!-- Downloads the jars of three versions of nacos-client and of nacos-maintainer-client, each into the lib folder of its
+     module. -->
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
   <groupId>nacos-core.tests</groupId>
@@ -14,7 +14,7 @@
     <module>v3</module>
   </modules>
   <dependencies>
-    <!-- What the clients log goes to stderr, where the harness keeps it for a failed test. -->
+    <!-- Sends the log of the SDKs to stderr, which the harness shows when a test fails. -->
     <dependency>
       <groupId>org.slf4j</groupId>
       <artifactId>slf4j-simple</artifactId>

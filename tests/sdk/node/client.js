@@ -8,7 +8,7 @@ const util = require('util');
 
 const say = message => process.stdout.write(JSON.stringify(message) + '\n');
 const note = (...words) => process.stderr.write(util.format(...words) + '\n');
-console.log = console.info = note; // what a library prints belongs to standard error
+console.log = console.info = note; // the SDK prints to standard output, which is reserved for replies
 const logger = { debug() {}, info() {}, log: note, warn: note, error: note };
 
 const toLibrary = one => ({
@@ -33,8 +33,8 @@ const fromLibrary = several => several.map(one => ({
   metadata: one.metadata,
 }));
 
-// The configuration client shares its work among the processes of a machine through one port, whatever their servers
-// and their lives. Each program here stands for a machine of its own and so gets a port of its own.
+// Configuration clients of all processes on a machine share one port by default, even if their servers differ. Each
+// program here represents a separate machine, so it gets its own port.
 async function ownClusterPort() {
   const probe = net.createServer();
   await new Promise(resolve => probe.listen(0, '127.0.0.1', resolve));
@@ -43,7 +43,7 @@ async function ownClusterPort() {
 }
 
 function operations(naming, config) {
-  const told = new Map(); // the library takes away only what it was given
+  const callbacks = new Map(); // unsubscribing needs the function that was given to subscribe
   return {
     async update(fields) {
       return await this.register(fields);
@@ -55,11 +55,11 @@ function operations(naming, config) {
       return await naming.getServerStatus() === 'UP';
     },
     async unsubscribe({ service, group }) {
-      naming.unSubscribe({ serviceName: service, groupName: group }, told.get(service));
+      naming.unSubscribe({ serviceName: service, groupName: group }, callbacks.get(service));
       return true;
     },
     async unlisten({ data_id, group }) {
-      config.unSubscribe({ dataId: data_id, group }, told.get(data_id));
+      config.unSubscribe({ dataId: data_id, group }, callbacks.get(data_id));
       return true;
     },
     async publish_as({ data_id, group, content, type }) {
@@ -80,8 +80,8 @@ function operations(naming, config) {
       return fromLibrary(await naming.selectInstances(service, group, '', true, false));
     },
     async subscribe({ service, group }) {
-      told.set(service, several => say({ event: 'instances', service, group, instances: fromLibrary(several) }));
-      naming.subscribe({ serviceName: service, groupName: group }, told.get(service));
+      callbacks.set(service, several => say({ event: 'instances', service, group, instances: fromLibrary(several) }));
+      naming.subscribe({ serviceName: service, groupName: group }, callbacks.get(service));
       return true;
     },
     async publish({ data_id, group, content }) {
@@ -94,8 +94,8 @@ function operations(naming, config) {
       return await config.remove(data_id, group);
     },
     async listen({ data_id, group }) {
-      told.set(data_id, content => say({ event: 'config', data_id, group, content }));
-      config.subscribe({ dataId: data_id, group }, told.get(data_id));
+      callbacks.set(data_id, content => say({ event: 'config', data_id, group, content }));
+      config.subscribe({ dataId: data_id, group }, callbacks.get(data_id));
       return true;
     },
   };
@@ -105,9 +105,10 @@ async function main(server, folder) {
   await ownClusterPort();
   const { NacosConfigClient, NacosNamingClient } = require('nacos');
   const { CLIENT_USERNAME: username, CLIENT_PASSWORD: password, CLIENT_NAMESPACE: namespace } = process.env;
+  const ssl = Boolean(process.env.CLIENT_TLS); // NODE_EXTRA_CA_CERTS names the authority
   const account = username ? { username, password, namespace } : {};
-  const naming = new NacosNamingClient({ logger, serverList: server, ...account });
-  const config = new NacosConfigClient({ serverAddr: server, cacheDir: path.join(folder, 'cache'), ...account });
+  const naming = new NacosNamingClient({ logger, serverList: server, ssl, ...account });
+  const config = new NacosConfigClient({ serverAddr: server, ssl, cacheDir: path.join(folder, 'cache'), ...account });
   naming.on('error', note);
   config.on('error', note);
   await Promise.all([ naming.ready(), config.ready() ]);

@@ -1,4 +1,4 @@
-"""The client program for `nacos-sdk-python` 2.x and 3.x, which have one API; the protocol is in ../harness.py."""
+"""The client program for `nacos-sdk-python` 2.x and 3.x, which have the same API; harness.py defines the protocol."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ from v2.nacos import (
 )
 
 OUTPUT = os.fdopen(os.dup(1), "w", encoding="utf-8")
-os.dup2(2, 1)  # what a library prints belongs to standard error
+os.dup2(2, 1)  # the SDK prints to standard output, which is reserved for replies
 
 
 def say(message: dict[str, Any]) -> None:
@@ -45,8 +45,8 @@ class Program:
     def __init__(self, naming: NacosNamingService, config: NacosConfigService) -> None:
         self.naming = naming
         self.config = config
-        self.told: dict[tuple[str, str], Any] = {}
-        """The library takes away only what it was given."""
+        self.callbacks: dict[tuple[str, str], Any] = {}
+        """Arguments of subscriptions and listeners, because removing one needs the same object."""
 
     async def register(self, service: str, group: str, instance: dict[str, Any]) -> bool:
         return await self.naming.register_instance(RegisterInstanceParam(**to_library(service, group, instance)))
@@ -90,23 +90,23 @@ class Program:
 
     async def subscribe(self, service: str, group: str) -> bool:
         async def changed(instances: list[Any]) -> None:
-            told = [from_library(one) for one in instances]
-            say({"event": "instances", "service": service, "group": group, "instances": told})
+            changed_instances = [from_library(one) for one in instances]
+            say({"event": "instances", "service": service, "group": group, "instances": changed_instances})
 
         request = SubscribeServiceParam(service_name=service, group_name=group, subscribe_callback=changed)
-        self.told[service, group] = request
+        self.callbacks[service, group] = request
         await self.naming.subscribe(request)
         return True
 
     async def unsubscribe(self, service: str, group: str) -> bool:
-        await self.naming.unsubscribe(self.told[service, group])
+        await self.naming.unsubscribe(self.callbacks[service, group])
         return True
 
     async def publish(
         self, data_id: str, group: str, content: str, md5: str = "", type: str = "", ips: str = ""
     ) -> bool:
-        said = {"data_id": data_id, "group": group, "content": content, "type": type}
-        return await self.config.publish_config(ConfigParam(**said, cas_md5=md5, beta_ips=ips))
+        fields = {"data_id": data_id, "group": group, "content": content, "type": type}
+        return await self.config.publish_config(ConfigParam(**fields, cas_md5=md5, beta_ips=ips))
 
     publish_cas = publish_as = publish_beta = publish
 
@@ -120,17 +120,17 @@ class Program:
         async def changed(tenant: str, changed_group: str, changed_id: str, content: str) -> None:
             say({"event": "config", "data_id": changed_id, "group": changed_group, "content": content or None})
 
-        self.told[data_id, group] = changed
+        self.callbacks[data_id, group] = changed
         await self.config.add_listener(data_id, group, changed)
         return True
 
     async def unlisten(self, data_id: str, group: str) -> bool:
-        await self.config.remove_listener(data_id, group, self.told[data_id, group])
+        await self.config.remove_listener(data_id, group, self.callbacks[data_id, group])
         return True
 
 
 class ProgramWithMcp(Program):
-    """What only 3.x has. Its service has a connection of its own, opened when it is first needed."""
+    """Operations of 3.x. The MCP service has a separate connection, which the first operation opens."""
 
     def __init__(self, naming: NacosNamingService, config: NacosConfigService, settings: Any) -> None:
         super().__init__(naming, config)
@@ -138,7 +138,7 @@ class ProgramWithMcp(Program):
         self.service: Any = None
 
     async def registry(self) -> tuple[Any, Any]:
-        """The service, and the module with the parameters of its methods."""
+        """Return the MCP service and the module with the parameters of its methods."""
         from v2.nacos.ai.model import ai_param
         from v2.nacos.ai.nacos_ai_service import NacosAIService
 
@@ -176,6 +176,15 @@ def shown(server: Any) -> Any:
 
 async def main(server: str, folder: str) -> None:
     settings = ClientConfigBuilder().server_address(server).log_dir(f"{folder}/logs").log_level(logging.INFO).build()
+    if certificates := os.environ.get("CLIENT_TLS"):
+        from v2.nacos.common.client_config import TLSConfig
+
+        settings.tls_config = TLSConfig(
+            enabled=True,
+            ca_file=f"{certificates}/ca.pem",
+            cert_file=f"{certificates}/client.pem",
+            key_file=f"{certificates}/client-key.pem",
+        )
     settings.set_cache_dir(f"{folder}/cache")
     settings.set_update_cache_when_empty(True)
     settings.disable_use_config_cache = True
@@ -192,7 +201,7 @@ async def main(server: str, folder: str) -> None:
             say({"id": number, "ok": True, "result": await getattr(program, op)(**command)})
         except Exception as error:
             say({"id": number, "ok": False, "error": repr(error)})
-    os._exit(0)  # its own shutdown waits up to 5 s for the listener's timer
+    os._exit(0)  # the shutdown of the SDK would wait up to 5 s for a timer
 
 
 asyncio.run(main(sys.argv[1], sys.argv[2]))

@@ -1,6 +1,7 @@
 package application;
 
 import java.lang.management.ManagementFactory;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import org.springframework.beans.factory.annotation.Value;
@@ -24,8 +25,8 @@ import org.springframework.web.bind.annotation.RestController;
 import org.springframework.web.client.RestClient;
 
 /**
- * A service as people write them: it registers, calls another one by its name, and takes settings from the server. What
- * it is called and how it greets is said by its arguments, so that it stands for all services of a test.
+ * A typical service: it registers, calls another service by name and reads settings from the server. Its arguments set
+ * its name and greeting, so that one program can run as all services of a test.
  */
 @SpringBootApplication
 @EnableConfigurationProperties(Application.Bound.class)
@@ -40,14 +41,14 @@ public class Application {
         return RestClient.builder();
     }
 
-    /** Tells the test where to ask: the port is chosen by the system. */
+    /** Print the port, which the system has chosen, for the test. */
     @EventListener
-    void tellPort(ApplicationReadyEvent ready) {
+    void printPort(ApplicationReadyEvent ready) {
         Environment environment = ready.getApplicationContext().getEnvironment();
         System.out.println("ready on port " + environment.getProperty("local.server.port"));
     }
 
-    /** Made anew after a change. */
+    /** Bean that is created again after a change. */
     @Component
     @RefreshScope
     public static class Refreshed {
@@ -59,7 +60,7 @@ public class Application {
         }
     }
 
-    /** Stays, and is filled again after a change. */
+    /** Bean that stays and gets the new values after a change. */
     @ConfigurationProperties("test")
     public static class Bound {
         private String setting;
@@ -112,12 +113,16 @@ public class Application {
             return discovery.getInstances(service).stream().map(ServiceInstance::getPort).sorted().toList();
         }
 
+        /** A setting is null for a moment while Spring binds it again. */
         @GetMapping("/settings")
         Map<String, String> settings() {
-            return Map.of("refreshed", refreshed.setting(), "bound", bound.getSetting());
+            Map<String, String> settings = new HashMap<>();
+            settings.put("refreshed", refreshed.setting());
+            settings.put("bound", bound.getSetting());
+            return settings;
         }
 
-        /** Another life of the process or of the context would say something else. */
+        /** Start times of the process and the context, which change with a restart. */
         @GetMapping("/life")
         List<Long> life() {
             return List.of(ManagementFactory.getRuntimeMXBean().getStartTime(), context.getStartupDate());

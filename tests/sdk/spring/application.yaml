@@ -10,10 +10,10 @@ spring:
   cloud:
     loadbalancer:
       cache:
-        enabled: false # it would go on calling for 35 s what is gone from the list
+        enabled: false # a cached list would contain removed instances for 35 s
     nacos:
       discovery:
         ip: 127.0.0.1
-        graceful-shutdown-wait-time: 500 # ms that it still answers after it was taken off the list; 10 s if not said
+        graceful-shutdown-wait-time: 500 # ms between deregistration and shutdown; the default is 10 s
         metadata:
           greeting: ${greeting}

@@ -1,6 +1,6 @@
 <?xml version="1.0" encoding="UTF-8"?>
-<!-- Resolves the jars of an application on Spring Cloud Alibaba. A profile is a line of Spring Boot and what is made for
-     it; its jars go into a folder of its own. -->
+<!-- Downloads the jars of an application with Spring Cloud Alibaba. Each profile is a version of Spring Boot with
+     matching libraries; its jars have their own folder. -->
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
   <groupId>nacos-core.tests</groupId>

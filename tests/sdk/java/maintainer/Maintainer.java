@@ -24,10 +24,10 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 
 /**
- * An unmodified nacos-maintainer-client behind the lines of harness.py. A command names a method by its interface and
- * name, for example config.getConfig, and has a list of arguments; overloads are left to the library, which fills in
- * what they leave out. Its command "operations" is answered by all that there are. Who it is for the server stands in
- * the properties username and password of the JVM.
+ * An unmodified nacos-maintainer-client with the line protocol of harness.py. A command consists of an interface and a
+ * method, for example config.getConfig, and a list of arguments. Only the overload with all parameters can be called.
+ * The command "operations" returns the names of all methods. The credentials are in the properties username and
+ * password of the JVM.
  */
 public final class Maintainer {
     private static final ObjectMapper JSON = new ObjectMapper();
@@ -91,7 +91,7 @@ public final class Maintainer {
         Type[] types = method.getGenericParameterTypes();
         Object[] arguments = new Object[types.length];
         for (int index = 0; index < types.length; index++) {
-            // The library's own mapper knows the kinds of selectors and of health checks.
+            // The mapper of the SDK knows the subclasses of selectors and health checkers.
             arguments[index] = JacksonUtils.toObj(given.get(index).toString(), types[index]);
         }
         return method.invoke(services.get(name[0]), arguments);
@@ -107,7 +107,7 @@ public final class Maintainer {
         throw new IllegalArgumentException("no method " + name + " with " + arguments + " arguments");
     }
 
-    /** Those of the core are in each of the interfaces, and named as its own only. */
+    /** All interfaces inherit the methods of the core, so these are listed only once, as core. */
     private Set<String> operations() {
         Set<String> operations = new TreeSet<>();
         interfaces.forEach((family, service) -> {

@@ -14,7 +14,7 @@ import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 
-/** What only the 3.x line has: watches of patterns, locks, and MCP servers. */
+/** Operations that only 3.x has: fuzzy watches, locks and MCP servers. */
 public final class Extras implements SdkClient.Operations {
     private static final ObjectMapper JSON = new ObjectMapper();
     private static final long LIST_TIMEOUT_S = 10;

@@ -12,11 +12,11 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.util.Properties;
 import java.util.function.Consumer;
 
-/** The registry of MCP servers; its service has a connection of its own, opened when it is first needed. */
+/** Operations of the MCP registry. Its service has a separate connection, which the first operation opens. */
 final class McpRegistry {
     private static final ObjectMapper JSON = new ObjectMapper();
-    /** It asks again and again for what is subscribed to: every 10 s unless told otherwise. */
-    private static final String ASK_EVERY_MS = "500";
+    /** Interval at which the SDK polls subscribed servers; the default is 10 s. */
+    private static final String POLL_INTERVAL_MS = "500";
 
     private final Properties properties = new Properties();
     private final AbstractNacosMcpServerListener listener;
@@ -24,7 +24,7 @@ final class McpRegistry {
 
     McpRegistry(Properties properties, Consumer<ObjectNode> print) {
         this.properties.putAll(properties);
-        this.properties.setProperty("nacosAiMcpServerCacheUpdateInterval", ASK_EVERY_MS);
+        this.properties.setProperty("nacosAiMcpServerCacheUpdateInterval", POLL_INTERVAL_MS);
         this.listener = new AbstractNacosMcpServerListener() {
             @Override
             public void onEvent(NacosMcpServerEvent event) {

@@ -1,4 +1,4 @@
-//! An unmodified nacos-sdk behind the line protocol of harness.py.
+//! An unmodified nacos-sdk with the line protocol of harness.py.
 
 use std::error::Error;
 use std::io::Write;
@@ -19,7 +19,7 @@ type Answer = Result<Value, Box<dyn Error>>;
 async fn main() -> Result<(), Box<dyn Error>> {
     tracing_subscriber::fmt().with_writer(std::io::stderr).with_ansi(false).init();
     let [_, address, folder] = &std::env::args().collect::<Vec<_>>()[..] else {
-        return Err("to be called with host:port and a folder".into());
+        return Err("usage: sdk-client HOST:PORT FOLDER".into());
     };
     let client = Client::connect(address, folder).await?;
     print(&json!({"event": "ready"}));
@@ -34,7 +34,7 @@ async fn main() -> Result<(), Box<dyn Error>> {
     Ok(())
 }
 
-/// One line and a flush. When the harness has gone there is nobody left to tell.
+/// Print a line and flush. Exit if the harness has closed the pipe.
 fn print(line: &Value) {
     let mut out = std::io::stdout().lock();
     if writeln!(out, "{line}").and_then(|()| out.flush()).is_err() {
@@ -45,8 +45,8 @@ fn print(line: &Value) {
 struct Client {
     naming: NamingService,
     config: ConfigService,
-    /// The library takes away only what it was given.
-    told: Arc<Subscription>,
+    /// The same listener for all subscriptions, because removing one needs the same object.
+    subscription: Arc<Subscription>,
 }
 
 impl Client {
@@ -58,7 +58,7 @@ impl Client {
             .naming_push_empty_protection(false);
         let naming = NamingServiceBuilder::new(props.clone()).build().await?;
         let config = ConfigServiceBuilder::new(props).build().await?;
-        Ok(Self { naming, config, told: Arc::new(Subscription) })
+        Ok(Self { naming, config, subscription: Arc::new(Subscription) })
     }
 
     async fn run(&self, command: &Value) -> Answer {
@@ -97,10 +97,10 @@ impl Client {
                 return Ok(array(&instances));
             }
             "subscribe" => {
-                self.naming.subscribe(service, group, Vec::new(), self.told.clone()).await?;
+                self.naming.subscribe(service, group, Vec::new(), self.subscription.clone()).await?;
             }
             "unsubscribe" => {
-                self.naming.unsubscribe(service, group, Vec::new(), self.told.clone()).await?;
+                self.naming.unsubscribe(service, group, Vec::new(), self.subscription.clone()).await?;
             }
             "services" => {
                 let (page, page_size) = (number(command, "page"), number(command, "page_size"));
@@ -126,11 +126,11 @@ impl Client {
             }
             "remove" => self.config.remove_config(data_id, group).await?,
             "listen" => {
-                self.config.add_listener(data_id, group, self.told.clone()).await?;
+                self.config.add_listener(data_id, group, self.subscription.clone()).await?;
                 return Ok(json!(true));
             }
             "unlisten" => {
-                self.config.remove_listener(data_id, group, self.told.clone()).await?;
+                self.config.remove_listener(data_id, group, self.subscription.clone()).await?;
                 return Ok(json!(true));
             }
             "get" => {
@@ -146,7 +146,7 @@ impl Client {
     }
 }
 
-/// Prints what the client reports.
+/// Prints all events of the SDK.
 struct Subscription;
 
 impl NamingEventListener for Subscription {

@@ -1,4 +1,4 @@
-"""Addresses that beat over HTTP are shared among the members: the core says whose one is, and serves for others."""
+"""Responsibility for addresses that send beats over HTTP: the core forwards requests and serves forwarded ones."""
 
 from __future__ import annotations
 
@@ -20,23 +20,23 @@ def make_hub(own_id: str, *node_ids: str) -> _core.Hub:
 
 
 def ask(hub: _core.Hub, connection: int, port: int) -> tuple[bytes, list[_core.Event]]:
-    """What comes back at once, and what goes up."""
+    """Return the immediate output and the events for Python."""
     events = hub.connections.feed(connection, REGISTER % port, 1)
     return hub.connections.take_output(connection), events
 
 
-def test_members_agree_on_who_is_responsible() -> None:
+def test_members_agree_on_the_responsible_node() -> None:
     alone = make_hub("a")
     assert alone.distro.responsible("10.0.0.1", 80) == ""
     alone.distro.set_members([], own_id="a")
     assert alone.distro.responsible("10.0.0.1", 80) == "a"
     hubs = [make_hub(own_id, "a", "b", "c") for own_id in "abc"]
-    said = [[hub.distro.responsible("10.0.0.1", port) for port in range(100)] for hub in hubs]
-    assert said[0] == said[1] == said[2]
-    assert set(said[0]) == {"a", "b", "c"}
+    owners = [[hub.distro.responsible("10.0.0.1", port) for port in range(100)] for hub in hubs]
+    assert owners[0] == owners[1] == owners[2]
+    assert set(owners[0]) == {"a", "b", "c"}
 
 
-def test_a_node_needs_to_know_only_once_who_it_is() -> None:
+def test_own_id_is_required_only_once() -> None:
     hub = make_hub("")
     hub.distro.set_members([])
     with pytest.raises(ValueError, match="own_id"):
@@ -48,18 +48,18 @@ def test_a_node_needs_to_know_only_once_who_it_is() -> None:
 
 
 def without_date(response: bytes) -> bytes:
-    """The node that forwards a request adds the date."""
+    """Remove the date, which only the forwarding node adds."""
     return re.sub(rb"\r\nDate: [^\r]+", b"", response)
 
 
-def test_a_request_goes_over_and_its_answer_comes_back() -> None:
+def test_request_is_forwarded_and_its_response_returned() -> None:
     here, there = make_hub("a", "a", "b"), make_hub("b", "a", "b")
     connection = here.connections.open("10.0.0.9", 1, grpc=False, now_ms=1)
     port = next(port for port in range(1, 100) if here.distro.responsible("10.0.0.1", port) == "b")
     output, events = ask(here, connection, port)
     assert output == b""
     (event,) = events
-    assert isinstance(event, _core.Misplaced)
+    assert isinstance(event, _core.ForwardRequired)
     assert (event.connection, event.node_id, event.remote_ip) == (connection, "b", "10.0.0.9")
     response = there.connections.serve_forwarded(event.request, event.remote_ip, 1)
     here.connections.reply_raw(event.connection, event.call, response)
@@ -67,17 +67,17 @@ def test_a_request_goes_over_and_its_answer_comes_back() -> None:
     assert response.endswith(b"\r\n\r\nok")
     assert (here.counts()["instances"], there.counts()["instances"]) == (0, 1)
     (event,) = ask(here, connection, port)[1]
-    assert isinstance(event, _core.Misplaced)
-    here.connections.handle_here(event.connection, event.call, 1)
+    assert isinstance(event, _core.ForwardRequired)
+    here.connections.handle_locally(event.connection, event.call, 1)
     assert without_date(here.connections.take_output(connection)) == without_date(response)
     assert here.counts()["instances"] == 1
 
 
 @pytest.mark.parametrize("request_", [b"", b"nonsense", REGISTER % 80 + b"x", b"GET / HTTP/1.1\r\nHost: h\r\n\r\n"])
-def test_nonsense_is_refused(request_: bytes) -> None:
+def test_invalid_requests_and_responses_are_refused(request_: bytes) -> None:
     hub = make_hub("a", "a", "b")
     with pytest.raises(ValueError, match="forwarded"):
         hub.connections.serve_forwarded(request_, "10.0.0.9", 1)
-    with pytest.raises(ValueError, match="answer"):
+    with pytest.raises(ValueError, match="response"):
         hub.connections.reply_raw(1, 1, request_)
     assert hub.counts()["instances"] == 0

@@ -1,12 +1,12 @@
-"""A dead node and one that is partitioned away look alike: nothing goes before the grace or without a majority."""
+"""Departed owners: nothing is removed before the grace period or without a majority."""
 
 from __future__ import annotations
 
 import pytest
 
 from nacos_core import limits
+from nacos_core.distro.departures import Reason
 from nacos_core.distro.events import Linked, MembersListed, Received
-from nacos_core.distro.graces import Reason
 from nacos_core.distro.members import Liveness
 from nacos_core.distro.messages import Heartbeat
 from nacos_core.distro.timing import Timing
@@ -17,11 +17,11 @@ GRACE = limits.DISTRO_CONNECTION_GRACE_SECONDS
 DOWN = limits.DISTRO_DOWN_SECONDS
 
 
-def cluster_with_an_instance_at(holder: str = "a", count: int = 3, timing: Timing | None = None) -> Cluster:
+def cluster_with_an_instance_at(owner: str = "a", count: int = 3, timing: Timing | None = None) -> Cluster:
     cluster = Cluster(count, timing)
     cluster.run(0.1)
-    cluster[holder].records.register("orders", 1, "10.0.0.1:80")
-    cluster[holder].changed()
+    cluster[owner].records.register("orders", 1, "10.0.0.1:80")
+    cluster[owner].changed()
     cluster.run(1)
     assert all(node.listed() == ["10.0.0.1:80"] for node in cluster.up())
     return cluster
@@ -36,7 +36,7 @@ def liveness(node: Node, of: str) -> Liveness:
 # --- members ---------------------------------------------------------------------------------------------------------
 
 
-def test_members_are_up_then_suspicious_then_down_then_up_again() -> None:
+def test_liveness_changes_from_up_to_down_and_back() -> None:
     cluster = cluster_with_an_instance_at()
     assert liveness(cluster["b"], "a") is Liveness.UP
     cluster.cut("a", "b", "c")
@@ -53,13 +53,13 @@ def test_members_are_up_then_suspicious_then_down_then_up_again() -> None:
     assert cluster["b"].records.members == ["a", "b", "c"]
 
 
-def test_a_lost_connection_makes_suspicious_at_once() -> None:
+def test_lost_connection_makes_a_member_suspicious_at_once() -> None:
     cluster = cluster_with_an_instance_at()
     cluster.kill("a")
     assert liveness(cluster["b"], "a") is Liveness.SUSPICIOUS
 
 
-def test_what_an_earlier_boot_said_late_is_not_heard() -> None:
+def test_message_of_an_earlier_incarnation_is_ignored() -> None:
     cluster = cluster_with_an_instance_at()
     cluster.kill("a")
     cluster.start("a")
@@ -67,11 +67,11 @@ def test_what_an_earlier_boot_said_late_is_not_heard() -> None:
     member = cluster["b"].machine.members.find("a")
     assert member is not None
     cluster["b"].take(Received("a", Heartbeat(1, "starting", 77, 0)))
-    assert (member.boot, member.status) == (2, "serving")
+    assert (member.incarnation, member.status) == (2, "serving")
     assert member.revision != 77
 
 
-def test_a_node_that_stood_still_takes_nobody_for_dead() -> None:
+def test_paused_node_does_not_consider_others_dead() -> None:
     cluster = cluster_with_an_instance_at()
     cluster.run(5)
     cluster.pause("b")
@@ -85,7 +85,7 @@ def test_a_node_that_stood_still_takes_nobody_for_dead() -> None:
     assert all(seen.instances for seen in cluster.seen["orders"])
 
 
-def test_a_node_that_stood_still_drops_nothing_of_whom_it_could_not_hear() -> None:
+def test_paused_node_keeps_records_of_unreachable_owners() -> None:
     cluster = cluster_with_an_instance_at("a")
     cluster.run(5)
     cluster.pause("b")
@@ -93,13 +93,13 @@ def test_a_node_that_stood_still_drops_nothing_of_whom_it_could_not_hear() -> No
     cluster.run(100)
     cluster.resume("b", timers_first=False)
     cluster.run(DOWN - 1)
-    assert cluster["b"].listed() == ["10.0.0.1:80"], "a was alive, and b did not run"
+    assert cluster["b"].listed() == ["10.0.0.1:80"], "a was alive while b was paused"
 
 
-# --- the grace -------------------------------------------------------------------------------------------------------
+# --- grace period ----------------------------------------------------------------------------------------------------
 
 
-def test_instances_of_a_dead_node_stay_for_the_grace_and_go_after_it() -> None:
+def test_instances_of_a_dead_node_are_removed_after_the_grace() -> None:
     cluster = cluster_with_an_instance_at("a")
     died_at = cluster.now
     cluster.kill("a")
@@ -110,7 +110,7 @@ def test_instances_of_a_dead_node_stay_for_the_grace_and_go_after_it() -> None:
         assert GRACE - limits.DISTRO_HEARTBEAT_SECONDS <= at - died_at <= GRACE + limits.DISTRO_HEARTBEAT_SECONDS
 
 
-def test_the_grace_can_be_chosen() -> None:
+def test_grace_period_is_configurable() -> None:
     cluster = cluster_with_an_instance_at("a", timing=Timing(connection_grace_seconds=40))
     cluster.kill("a")
     cluster.run(38)
@@ -119,7 +119,7 @@ def test_the_grace_can_be_chosen() -> None:
     assert not cluster["b"].listed()
 
 
-def test_a_grace_shorter_than_it_takes_to_be_sure_waits_until_then() -> None:
+def test_grace_lasts_at_least_until_the_owner_is_down() -> None:
     cluster = cluster_with_an_instance_at("a", timing=Timing(connection_grace_seconds=1))
     cluster.kill("a")
     cluster.run(DOWN - 2)
@@ -128,7 +128,7 @@ def test_a_grace_shorter_than_it_takes_to_be_sure_waits_until_then() -> None:
     assert not cluster["b"].listed()
 
 
-def test_a_member_that_comes_back_within_the_grace_has_lost_nothing() -> None:
+def test_member_back_within_the_grace_loses_nothing() -> None:
     cluster = cluster_with_an_instance_at("a")
     cluster.unlink("a", "b", "c")
     cluster.run(GRACE - 2)
@@ -138,20 +138,20 @@ def test_a_member_that_comes_back_within_the_grace_has_lost_nothing() -> None:
     assert cluster.are_equal()
 
 
-def test_nothing_goes_without_a_majority() -> None:
+def test_nothing_is_removed_without_a_majority() -> None:
     cluster = cluster_with_an_instance_at("a")
     cluster.kill("a")
     cluster.kill("b")
     cluster.run(600)
     assert cluster["c"].listed() == ["10.0.0.1:80"]
-    (holder,) = [each for each in consistency(cluster["c"].machine, cluster.now, {}).holders if each.node_id == "a"]
-    assert holder.is_stale
-    assert (holder.gone, holder.drops_in_ms) == ("down", None)
+    (owner,) = [each for each in consistency(cluster["c"].machine, cluster.now, {}).owners if each.node_id == "a"]
+    assert owner.is_stale
+    assert (owner.gone, owner.drops_in_ms) == ("down", None)
 
 
 @pytest.mark.parametrize("later", [0.3, 0.9, 2.5])
-def test_a_minority_notices_that_it_is_one_before_it_adopts_anything(later: float) -> None:
-    """The others fall silent at once, but the last words of one may have come a little later."""
+def test_minority_adopts_no_addresses(later: float) -> None:
+    """The other members disconnect at the same time, but the last message of one may arrive a little later."""
     cluster = cluster_with_an_instance_at("a")
     records = cluster["a"].records
     addresses = [f"10.0.1.{number}" for number in range(20)]
@@ -164,12 +164,12 @@ def test_a_minority_notices_that_it_is_one_before_it_adopts_anything(later: floa
     cluster.cut("c", "b")
     cluster.run(100)
     held = cluster["c"].records.records.values()
-    assert all(record.holder == ("a", 1) for record in held if record.key[0] == "billing")
+    assert all(record.owner == ("a", 1) for record in held if record.key[0] == "billing")
     assert len(cluster["c"].listed("billing")) == len(addresses)
 
 
-def test_when_a_majority_is_seen_again_the_grace_begins_anew() -> None:
-    """What was out of sight has its time to be heard, also through others."""
+def test_grace_restarts_when_a_majority_is_visible_again() -> None:
+    """Owners behind the partition get time to reconnect, also through other nodes."""
     cluster = cluster_with_an_instance_at("a")
     cluster.unlink("c", "a", "b")
     cluster.run(100)
@@ -181,25 +181,25 @@ def test_when_a_majority_is_seen_again_the_grace_begins_anew() -> None:
     assert cluster["c"].listed() == []
 
 
-def test_after_a_heal_all_are_equal_and_nobody_was_told_of_less() -> None:
+def test_healed_partition_restores_all_records() -> None:
     cluster = cluster_with_an_instance_at("a")
     cluster["c"].records.register("orders", 1, "10.0.0.3:80")
     cluster["c"].changed()
     cluster.run(1)
     cluster.unlink("c", "a", "b")
     cluster.run(GRACE + DOWN)
-    assert cluster["a"].listed() == ["10.0.0.1:80"], "the majority has let go of what c held"
-    assert cluster["c"].listed() == ["10.0.0.1:80", "10.0.0.3:80"], "the minority keeps all"
+    assert cluster["a"].listed() == ["10.0.0.1:80"], "the majority has removed the records of c"
+    assert cluster["c"].listed() == ["10.0.0.1:80", "10.0.0.3:80"], "the minority keeps all records"
     cluster.heal()
     healed_at = cluster.now
     cluster.run(limits.DISTRO_VERIFY_SECONDS)
     assert cluster.are_equal()
     assert [node.listed() for node in cluster.up()] == [["10.0.0.1:80", "10.0.0.3:80"]] * 3
-    told = [seen for seen in cluster.seen["orders"] if seen.at >= healed_at]
-    assert [seen.instances for seen in told] == [("10.0.0.1:80", "10.0.0.3:80")] * 2, "a and b, once each"
+    notifications = [seen for seen in cluster.seen["orders"] if seen.at >= healed_at]
+    assert [seen.instances for seen in notifications] == [("10.0.0.1:80", "10.0.0.3:80")] * 2, "a and b, once each"
 
 
-def test_members_that_were_taken_out_are_gone_after_the_grace() -> None:
+def test_records_of_removed_members_end_after_the_grace() -> None:
     cluster = cluster_with_an_instance_at("a")
     for name in "bc":
         cluster[name].take(MembersListed(("b", "c"), ("b", "c")))
@@ -208,29 +208,29 @@ def test_members_that_were_taken_out_are_gone_after_the_grace() -> None:
     assert cluster["b"].listed()
     cluster.run(3)
     assert not cluster["b"].listed()
-    assert cluster["a"].listed(), "its own are its own"
+    assert cluster["a"].listed(), "it keeps its own records"
 
 
-# --- another boot ----------------------------------------------------------------------------------------------------
+# --- restarts --------------------------------------------------------------------------------------------------------
 
 
-def test_a_client_that_comes_back_to_the_restarted_node_is_never_missing() -> None:
+def test_client_back_at_a_restarted_node_is_never_missing() -> None:
     cluster = cluster_with_an_instance_at("a")
     cluster.kill("a")
     cluster.run(5)
     cluster.start("a")
     cluster.run(5)
-    absence = cluster["b"].machine.graces.absence("a", 1)
+    absence = cluster["b"].machine.departures.absence("a", 1)
     assert absence is not None
     assert absence.reason is Reason.SUPERSEDED
     cluster["a"].records.register("orders", 9, "10.0.0.1:80")
     cluster["a"].changed()
     cluster.run(100)
     assert all(seen.instances == ("10.0.0.1:80",) for seen in cluster.seen["orders"])
-    assert {each.boot for node in cluster.up() for each in node.records.owners() if each.records} == {2}
+    assert {each.incarnation for node in cluster.up() for each in node.records.owners() if each.records} == {2}
 
 
-def test_clients_that_do_not_come_back_are_gone_after_the_grace_of_the_new_boot() -> None:
+def test_clients_that_do_not_return_are_removed_after_the_grace() -> None:
     cluster = cluster_with_an_instance_at("a")
     cluster.kill("a")
     cluster.run(5)
@@ -241,7 +241,7 @@ def test_clients_that_do_not_come_back_are_gone_after_the_grace_of_the_new_boot(
     assert [node.listed() for node in cluster.up()] == [[]] * 3
 
 
-def test_a_client_that_moves_to_another_node_is_never_missing() -> None:
+def test_client_that_moves_to_another_node_is_never_missing() -> None:
     cluster = cluster_with_an_instance_at("a")
     cluster.kill("a")
     cluster.run(3)
@@ -254,7 +254,7 @@ def test_a_client_that_moves_to_another_node_is_never_missing() -> None:
 # --- addresses -------------------------------------------------------------------------------------------------------
 
 
-def test_addresses_of_a_dead_node_are_adopted_by_those_who_are_responsible_and_then_live_by_their_beats() -> None:
+def test_addresses_of_a_dead_node_are_adopted_until_beats_stop() -> None:
     cluster = cluster_with_an_instance_at("a")
     names = [f"10.0.1.{number}" for number in range(30)]
     for name in names:
@@ -266,10 +266,10 @@ def test_addresses_of_a_dead_node_are_adopted_by_those_who_are_responsible_and_t
     cluster.run(DOWN + 2)
     for node in cluster.up():
         held = [record for record in node.records.records.values() if record.key[0] == "billing"]
-        assert {record.holder for record in held} == {("b", 1), ("c", 1)}
+        assert {record.owner for record in held} == {("b", 1), ("c", 1)}
         assert {record.version[0] for record in held} == {2}
         for record in held:
-            assert record.holder[0] == node.records.responsible(record.key[1][1], 80)
+            assert record.owner[0] == node.records.responsible(record.key[1][1], 80)
     cluster.run(limits.DISTRO_ADDRESS_GRACE_SECONDS - 4)
     assert cluster["b"].listed("billing") == sorted(f"{name}:80" for name in names)
     cluster.run(6)
@@ -278,8 +278,8 @@ def test_addresses_of_a_dead_node_are_adopted_by_those_who_are_responsible_and_t
     assert first_gone - died_at >= limits.DISTRO_ADDRESS_GRACE_SECONDS
 
 
-def test_a_majority_that_has_just_come_back_says_first_what_it_has_adopted() -> None:
-    """c was away while a died; b has adopted what a held, and has dropped what did not beat."""
+def test_returning_majority_sends_its_adoptions_first() -> None:
+    """c was partitioned while a died. b has adopted the addresses of a, and has dropped those without beats."""
     cluster = cluster_with_an_instance_at("a")
     for number in range(30):
         cluster["a"].records.register_address("billing", f"10.0.1.{number}", 80, cluster.wall_clock())
@@ -299,11 +299,11 @@ def test_a_majority_that_has_just_come_back_says_first_what_it_has_adopted() -> 
     assert len(cluster["c"].listed("billing")) == 30
     cluster.heal()
     cluster.run(2)
-    holders = {record.holder for record in cluster["c"].records.records.values() if record.key[0] == "billing"}
-    assert ("c", 1) not in holders
+    owners = {record.owner for record in cluster["c"].records.records.values() if record.key[0] == "billing"}
+    assert ("c", 1) not in owners
 
 
-def test_how_long_adopted_addresses_are_waited_for_can_be_chosen() -> None:
+def test_address_grace_period_is_configurable() -> None:
     cluster = cluster_with_an_instance_at("a", timing=Timing(address_grace_seconds=90))
     cluster["a"].records.register_address("billing", "10.0.1.1", 80, cluster.wall_clock())
     cluster["a"].changed()
@@ -315,7 +315,7 @@ def test_how_long_adopted_addresses_are_waited_for_can_be_chosen() -> None:
     assert not cluster["b"].listed("billing")
 
 
-def test_few_addresses_move_and_only_those_of_the_dead() -> None:
+def test_only_addresses_of_the_dead_node_move() -> None:
     cluster = cluster_with_an_instance_at("a", count=5)
     names = [f"10.0.2.{number}" for number in range(100)]
     before = {name: cluster["b"].records.responsible(name, 80) for name in names}
@@ -327,17 +327,17 @@ def test_few_addresses_move_and_only_those_of_the_dead() -> None:
     assert 5 < len(moved) < 40
 
 
-# --- to look at ------------------------------------------------------------------------------------------------------
+# --- state -----------------------------------------------------------------------------------------------------------
 
 
-def test_metadata_is_only_forgotten_where_everybody_is_seen() -> None:
+def test_node_sees_all_only_if_all_members_are_up() -> None:
     cluster = cluster_with_an_instance_at("a")
     assert cluster["b"].machine.sees_all
     cluster.kill("a")
     assert not cluster["b"].machine.sees_all
 
 
-def test_a_member_that_joins_is_known_at_once() -> None:
+def test_joining_member_is_known_at_once() -> None:
     cluster = cluster_with_an_instance_at("a", count=2)
     cluster.names = ("a", "b", "c")
     for node in cluster.up():

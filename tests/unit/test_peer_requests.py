@@ -1,4 +1,4 @@
-"""Questions between nodes and their answers, over memory streams and a clock that jumps."""
+"""Requests between nodes, over memory streams with a simulated clock."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from nacos_core.errors import (
     OutcomeUnknown,
     PeerUnreachable,
 )
-from support.peers import MemoryNetwork, Question, Reply, Talker, connected
+from support.peers import MemoryNetwork, PeerNode, Question, Reply, connected
 
 if TYPE_CHECKING:
     from trio.testing import MockClock
@@ -23,8 +23,8 @@ if TYPE_CHECKING:
     from nacos_core.peers.handshake import Identity
 
 
-async def test_a_question_is_answered(network: MemoryNetwork) -> None:
-    a, b = Talker(network, "a"), Talker(network, "b")
+async def test_request_gets_a_response(network: MemoryNetwork) -> None:
+    a, b = PeerNode(network, "a"), PeerNode(network, "b")
     async with a.running(), b.running():
         with pytest.raises(PeerUnreachable, match="no connection to node b"):
             await a.peers.ask("b", Question("who?"))
@@ -33,37 +33,37 @@ async def test_a_question_is_answered(network: MemoryNetwork) -> None:
         await connected(a, b)
         assert await a.peers.ask("b", Question("you")) == Reply("you, a")
         assert await a.peers.call(b.address, Question("still you")) == Reply("still you, a")
-        assert len(network.dialled) == 2, "a member is asked over the connection that there is"
+        assert len(network.dialled) == 2, "requests to a member use the existing connection"
 
 
-async def test_questions_are_answered_out_of_order(network: MemoryNetwork, autojump_clock: MockClock) -> None:
-    a, b = Talker(network, "a"), Talker(network, "b")
+async def test_responses_may_arrive_out_of_order(network: MemoryNetwork, autojump_clock: MockClock) -> None:
+    a, b = PeerNode(network, "a"), PeerNode(network, "b")
 
-    async def slowly(peer: Identity, question: Question) -> Reply:
-        await trio.sleep(float(question.text))
-        return Reply(question.text)
+    async def slowly(peer: Identity, request: Question) -> Reply:
+        await trio.sleep(float(request.text))
+        return Reply(request.text)
 
     b.callbacks.requests[Question] = slowly
-    answers: list[str] = []
+    responses: list[str] = []
 
     async def ask(text: str) -> None:
-        answers.append((await a.peers.ask("b", Question(text))).text)
+        responses.append((await a.peers.ask("b", Question(text))).text)
 
     async with a.running(), b.running():
         await connected(a, b)
         async with trio.open_nursery() as nursery:
             for text in ("3", "1", "2"):
                 nursery.start_soon(ask, text)
-    assert answers == ["1", "2", "3"]
+    assert responses == ["1", "2", "3"]
 
 
-async def test_what_went_wrong_with_a_question_is_told_apart(
+async def test_failed_requests_raise_specific_errors(
     network: MemoryNetwork, autojump_clock: MockClock, caplog: pytest.LogCaptureFixture
 ) -> None:
-    a, b = Talker(network, "a"), Talker(network, "b")
+    a, b = PeerNode(network, "a"), PeerNode(network, "b")
 
-    async def refuse(peer: Identity, question: Question) -> Reply:
-        match question.text:
+    async def refuse(peer: Identity, request: Question) -> Reply:
+        match request.text:
             case "wait":
                 await trio.sleep(60)
             case "bug":
@@ -83,12 +83,12 @@ async def test_what_went_wrong_with_a_question_is_told_apart(
             with pytest.raises(CallRefused, match=r"^internal error$"):
                 await a.peers.ask("b", Question("bug"))
             assert "ZeroDivisionError" in caplog.text
-            with pytest.raises(CallRefused, match="longer than"):
+            with pytest.raises(CallRefused, match="exceeds the limit"):
                 await a.peers.ask("b", Question("long"))
             with pytest.raises(OutcomeUnknown, match="node b has not answered within 5 s"):
                 await a.peers.ask("b", Question("wait"))
             del b.callbacks.requests[Question]
-            with pytest.raises(CallRefused, match="does not answer Question"):
+            with pytest.raises(CallRefused, match="does not support Question"):
                 await a.peers.call(b.address, Question("?"))
             b.callbacks.requests[Question] = refuse
             async with trio.open_nursery() as nursery:
@@ -97,19 +97,19 @@ async def test_what_went_wrong_with_a_question_is_told_apart(
                 await network.streams[0].aclose()
 
 
-async def expect_unknown(talker: Talker) -> None:
+async def expect_unknown(talker: PeerNode) -> None:
     with pytest.raises(OutcomeUnknown, match="ended before it answered"):
         await talker.peers.ask("b", Question("wait"))
 
 
-async def test_a_peer_has_so_many_questions_answered_at_once(
+async def test_concurrent_requests_are_limited(
     network: MemoryNetwork, monkeypatch: pytest.MonkeyPatch, autojump_clock: MockClock
 ) -> None:
     monkeypatch.setattr(limits, "PEER_CALLS_COUNT_MAX", 3)
-    a, b = Talker(network, "a"), Talker(network, "b")
+    a, b = PeerNode(network, "a"), PeerNode(network, "b")
     outcomes: list[str] = []
 
-    async def slowly(peer: Identity, question: Question) -> Reply:
+    async def slowly(peer: Identity, request: Question) -> Reply:
         await trio.sleep(1)
         return Reply("yes")
 
@@ -127,4 +127,4 @@ async def test_a_peer_has_so_many_questions_answered_at_once(
             async with trio.open_nursery() as nursery:
                 for _ in range(5):
                     nursery.start_soon(ask)
-            assert outcomes == ["too many questions at once, try again later"] * 2 + ["yes"] * 3
+            assert outcomes == ["too many concurrent requests, try again later"] * 2 + ["yes"] * 3

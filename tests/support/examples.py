@@ -1,0 +1,33 @@
+"""The projects under examples/, and the command that their tests start."""
+
+from __future__ import annotations
+
+import os
+import shutil
+from pathlib import Path
+
+import pytest
+
+EXAMPLES = Path(__file__).parents[2] / "examples"
+BUILT = shutil.ignore_patterns("node_modules", "target", "__pycache__", ".pytest_cache")
+
+
+def path_with_command(command: Path, folder: Path) -> str:
+    """Return a PATH with `nacos-core`, but without the other programs of its virtual environment."""
+    assert command.exists()
+    (folder / "bin").mkdir()
+    (folder / "bin" / "nacos-core").symlink_to(command)
+    return f"{folder / 'bin'}{os.pathsep}{os.environ['PATH']}"
+
+
+def copy(name: str, folder: Path) -> Path:
+    """Copy an example, so that its build leaves nothing in the source tree."""
+    return Path(shutil.copytree(EXAMPLES / name, folder / name, ignore=BUILT))
+
+
+def require(*tools: str) -> None:
+    missing = [tool for tool in tools if shutil.which(tool) is None]
+    if missing and os.environ.get("CI", "").lower() == "true":
+        pytest.fail(f"not on PATH: {missing}")
+    if missing:
+        pytest.skip(f"not on PATH: {missing}")

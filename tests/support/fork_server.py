@@ -1,0 +1,135 @@
+"""Runs nacos-core in forks of one process that has imported everything, because imports take most of a start.
+
+Each command and each node still has its own process, streams, folder and environment.
+"""
+
+from __future__ import annotations
+
+import json
+import os
+import select
+import signal
+import socket
+import sys
+import traceback
+import warnings
+from contextlib import suppress
+from typing import TYPE_CHECKING, Any
+
+if TYPE_CHECKING:
+    from typing import NoReturn
+
+LENGTH_BYTES = 4
+USED = (
+    "anyio._backends._asyncio",
+    "encodings.idna",
+    "httpcore",
+    "httpx",
+    "nacos_core.client.admin",
+    "nacos_core.drivers.cluster",
+    "nacos_core.drivers.forwarding",
+    "nacos_core.node",
+    "nacos_core.server.authentication",
+    "nacos_core.system.memory",
+    "nacos_core.system.service_manager",
+    "nacos_core.tools.accounts",
+    "nacos_core.tools.config",
+    "nacos_core.tools.namespace",
+    "nacos_core.tools.remote",
+)
+"""Modules of most nodes and commands. Some are normally imported only when they are needed."""
+FULL_COST = {"HASH_COST_OF_TESTS": "full"}
+"""Environment of nodes whose password hashes cost as much as in the product, for tests of the duration of logins."""
+
+
+def use_quick_hashes() -> None:
+    """Make new password hashes cheap: each costs a third of a second of processor time, and many tests log in.
+
+    A hash contains its costs, so every node can verify it.
+    """
+    from nacos_core.auth import passwords
+
+    passwords.LOG2_N = 8  # type: ignore[misc]
+
+
+def serve(requests: socket.socket) -> None:
+    """Start one process per message until the other side closes the socket.
+
+    Each message comes with the standard streams of the process, and a pipe that gets its id and then its exit code.
+    """
+    reports: dict[int, int] = {}
+    woken, wake = os.pipe2(os.O_NONBLOCK | os.O_CLOEXEC)
+    signal.signal(signal.SIGCHLD, lambda *_: None)
+    signal.set_wakeup_fd(wake, warn_on_full_buffer=False)
+    while True:
+        ready, _, _ = select.select([requests, woken], [], [])
+        if woken in ready:
+            os.read(woken, 4096)
+            _report_ended(reports)
+        if requests not in ready:
+            continue
+        length, descriptors, _, _ = socket.recv_fds(requests, LENGTH_BYTES, 4)
+        if not length:
+            return
+        message = requests.recv(int.from_bytes(length, "big"), socket.MSG_WAITALL)
+        *streams, report = descriptors
+        process_id = os.fork()
+        if not process_id:
+            signal.set_wakeup_fd(-1)
+            signal.signal(signal.SIGCHLD, signal.SIG_DFL)
+            for descriptor in (woken, wake, report, requests.detach(), *reports.values()):
+                os.close(descriptor)
+            _run(json.loads(message), streams)
+        os.write(report, b"%d\n" % process_id)
+        reports[process_id] = report
+        for stream in streams:
+            os.close(stream)
+
+
+def _report_ended(reports: dict[int, int]) -> None:
+    while reports:
+        process_id, status = os.waitpid(-1, os.WNOHANG)
+        if not process_id:
+            return
+        report = reports.pop(process_id)
+        with suppress(BrokenPipeError):  # nobody is interested any more
+            os.write(report, b"%d\n" % os.waitstatus_to_exitcode(status))
+        os.close(report)
+
+
+def _run(command: dict[str, Any], streams: list[int]) -> NoReturn:
+    for number, stream in enumerate(streams):
+        os.dup2(stream, number)
+    for stream in streams:
+        os.close(stream)
+    os.environ.clear()
+    os.environ.update(command["environment"])
+    os.chdir(command["folder"])
+    sys.stdin, sys.stdout, sys.stderr = (open(number, mode) for number, mode in enumerate("rww"))  # noqa: SIM115
+    if command["is_strict"]:
+        warnings.simplefilter("error")
+    if not FULL_COST.items() <= os.environ.items():
+        use_quick_hashes()
+    code: Any = 1
+    try:
+        code = main(command["arguments"])
+    except SystemExit as end:
+        code = end.code or 0
+    except BaseException:
+        traceback.print_exc()
+    sys.stdout.flush()
+    sys.stderr.flush()
+    os._exit(code)
+
+
+if __name__ == "__main__":
+    import gc
+    from importlib import import_module
+
+    from nacos_core.cli import main
+
+    for module in USED:
+        import_module(module)
+    gc.collect()
+    gc.freeze()
+    serve(socket.socket(fileno=int(sys.argv[1])))

@@ -1,0 +1,118 @@
+"""Start commands and nodes quickly: see ``fork_server``."""
+
+from __future__ import annotations
+
+import atexit
+import json
+import os
+import select
+import signal
+import socket
+import subprocess
+import sys
+import tempfile
+import time
+from functools import cache
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from support.fork_server import LENGTH_BYTES
+from support.patience import PATIENCE_S
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping, Sequence
+
+
+@cache
+def _server() -> socket.socket:
+    """Start the server. It ends with this process."""
+    here, there = socket.socketpair()
+    with there:
+        command = [sys.executable, str(Path(__file__).with_name("fork_server.py")), str(there.fileno())]
+        process = subprocess.Popen(command, pass_fds=[there.fileno()], stdin=subprocess.DEVNULL, cwd="/")
+    atexit.register(process.wait)
+    atexit.register(here.close)  # ends the process; functions run in reverse order
+    return here
+
+
+class ForkedProcess:
+    """A process with the interface of ``subprocess.Popen``, as far as tests use it."""
+
+    def __init__(
+        self,
+        arguments: Sequence[str],
+        folder: Path,
+        environment: Mapping[str, str],
+        streams: Sequence[int],
+        *,
+        is_strict: bool = False,
+    ) -> None:
+        self.args = arguments
+        self.returncode: int | None = None
+        command = {
+            "arguments": list(arguments),
+            "folder": str(folder),
+            "environment": dict(environment),
+            "is_strict": is_strict,
+        }
+        message = json.dumps(command).encode()
+        self._reports, report = os.pipe()
+        try:
+            socket.send_fds(_server(), [len(message).to_bytes(LENGTH_BYTES, "big")], [*streams, report])
+        finally:
+            os.close(report)
+        _server().sendall(message)
+        self.pid = int(self._next_report(PATIENCE_S) or 0)
+
+    def _next_report(self, within_s: float) -> bytes:
+        """Return the next line of the server; empty if there is none in time."""
+        if not select.select([self._reports], [], [], within_s)[0]:
+            return b""
+        line = b""
+        while not line.endswith(b"\n"):  # the process may have ended already: leave the second line in the pipe
+            line += os.read(self._reports, 1)
+        return line
+
+    def poll(self) -> int | None:
+        if self.returncode is None and (line := self._next_report(0)):
+            self.returncode = int(line)
+            os.close(self._reports)
+        return self.returncode
+
+    def wait(self, timeout: float | None = None) -> int:
+        until = time.monotonic() + (PATIENCE_S if timeout is None else timeout)
+        while self.poll() is None:
+            left = until - time.monotonic()
+            if left <= 0:
+                raise subprocess.TimeoutExpired(self.args, timeout or PATIENCE_S)
+            select.select([self._reports], [], [], left)
+        assert self.returncode is not None
+        return self.returncode
+
+    def send_signal(self, number: signal.Signals) -> None:
+        if self.poll() is None:
+            os.kill(self.pid, number)
+
+    def kill(self) -> None:
+        self.send_signal(signal.SIGKILL)
+
+    def terminate(self) -> None:
+        self.send_signal(signal.SIGTERM)
+
+
+def run_command(
+    arguments: Sequence[str], folder: Path, environment: Mapping[str, str], stdin: str | bytes = ""
+) -> subprocess.CompletedProcess[str]:
+    """Run ``nacos-core`` with these arguments, and return its exit code and output."""
+    with tempfile.TemporaryFile() as given, tempfile.TemporaryFile() as output, tempfile.TemporaryFile() as errors:
+        given.write(stdin.encode() if isinstance(stdin, str) else stdin)
+        given.seek(0)
+        streams = [stream.fileno() for stream in (given, output, errors)]
+        process = ForkedProcess(arguments, folder, environment, streams, is_strict=True)
+        try:
+            code = process.wait(PATIENCE_S)
+        finally:
+            process.kill()
+        for stream in (output, errors):
+            stream.seek(0)
+        return subprocess.CompletedProcess(arguments, code, output.read().decode(), errors.read().decode())

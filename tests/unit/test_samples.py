@@ -1,0 +1,61 @@
+"""The numbers for the charts of the console."""
+
+from __future__ import annotations
+
+from types import SimpleNamespace
+from typing import Any
+
+import trio
+import trio.testing
+
+from nacos_core import limits
+from nacos_core.drivers.samples import Samples
+from nacos_core.push.metrics import PushMetrics
+
+
+async def test_sample_has_the_rates_of_its_interval(autojump_clock: trio.testing.MockClock) -> None:
+    counts = {"http_requests": 1000, "grpc_requests": 0, "connections": 7}
+    services, configs = PushMetrics(), PushMetrics()
+    parts: Any = (
+        SimpleNamespace(counts=lambda: counts),
+        SimpleNamespace(service_metrics=services, config_metrics=configs),
+        lambda: 5,
+        lambda: trio.current_time() / 2,
+        SimpleNamespace(stalls_count=0),
+    )
+    samples = Samples(*parts)
+    async with trio.open_nursery() as nursery:
+        nursery.start_soon(samples.run)
+        await trio.sleep(1)
+        counts["http_requests"] += 50
+        configs.record_ack(0.25)
+        services.record_ack(0.75)
+        services.record_failure()
+        await trio.sleep(limits.SAMPLE_SECONDS)
+        (sample,) = samples.kept
+        assert (sample.time, sample.connections) == (5, 7)
+        assert (sample.http_requests, sample.grpc_requests) == (5, 0)
+        assert (sample.pushes, sample.failed_pushes, sample.push_ms) == (0.2, 0.1, 500)
+        assert (sample.write_ms, sample.processors) == (None, 0.5)
+        await trio.sleep(limits.SAMPLE_SECONDS * (limits.SAMPLES_COUNT + 5))
+        assert len(samples.kept) == limits.SAMPLES_COUNT
+        assert samples.kept[-1].http_requests == 0
+        nursery.cancel_scope.cancel()
+
+
+def test_one_write_at_a_time_is_measured() -> None:
+    parts: Any = (None,) * 5
+    samples = Samples(*parts)
+    waiting: list[Any] = []
+    results: list[object] = []
+    propose: Any = samples.timed(lambda command, complete: waiting.append(complete))
+    propose("first", results.append)
+    propose("second", results.append)
+    assert (results, samples._timed_count) == ([], 0)
+    for complete in waiting:
+        complete("md5")
+    assert (results, samples._timed_count) == (["md5", "md5"], 1)
+    assert samples._write_seconds > 0
+    propose("third", results.append)
+    waiting[-1]("md5")
+    assert samples._timed_count == 2
