@@ -1,6 +1,8 @@
-"""Does a cluster keep its leader on a busy machine? Prints how often the term rose beside processes that never wait.
+"""Check whether a cluster keeps its leader on a busy machine. Print how often the term increased while other processes
+used all processors.
 
-`--beside PYTHON` runs a cluster of another version at the same time. Ends with 1 if the term of the first one rose.
+`--beside PYTHON` runs a cluster of another version at the same time. The exit code is 1 if the term of the first
+cluster increased.
 """
 
 from __future__ import annotations
@@ -22,9 +24,11 @@ BUSY = "import os; os.nice(10)\nwhile True: pass"
 
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--seconds", type=float, default=120.0, help="(%(default)s)")
-    parser.add_argument("--busy", type=int, default=8, help="busy processes, niced by 10 (%(default)s)")
-    parser.add_argument("--beside", metavar="PYTHON", help="interpreter with another version of nacos_core")
+    parser.add_argument("--seconds", type=float, default=120.0, help="duration (%(default)s)")
+    parser.add_argument(
+        "--busy", type=int, default=8, help="number of busy processes, with nice level 10 (%(default)s)"
+    )
+    parser.add_argument("--beside", metavar="PYTHON", help="Python interpreter with another version of nacos_core")
     arguments = parser.parse_args()
     cluster_nodes.START_SECONDS = 120.0  # other processes may be busy already
     with contextlib.ExitStack() as stack:
@@ -48,7 +52,7 @@ def main() -> int:
         for cluster, first, last in zip(clusters, before, after, strict=True):
             stalls = sum(node.log.count("stall: the timer") for node in cluster.nodes)
             print(
-                f"{cluster.name}: term {first} before, {last} after {arguments.seconds:.0f} s beside {arguments.busy} "
+                f"{cluster.name}: term {first} before, {last} after {arguments.seconds:.0f} s with {arguments.busy} "
                 f"busy processes; {stalls} stalls; load average {load:.1f}"
             )
     return 0 if before[0] == after[0] else 1

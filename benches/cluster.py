@@ -1,7 +1,7 @@
-"""`make cluster-bench`: three nodes as processes, measured: leaders killed, writes, false elections, catching up.
+"""`make cluster-bench`: measure a cluster of three processes: leader failures, writes, false elections and catching up.
 
-Each part starts its own clusters and ends them. What is measured goes to the terminal and into benches/RESULTS.md;
-parts that are left out with `--only` keep the figures that they had in benches/cluster.json.
+Each part starts its own clusters and stops them. The results are printed and written into benches/RESULTS.md. Parts
+that `--only` excludes keep their previous results from benches/cluster.json.
 """
 
 from __future__ import annotations
@@ -30,7 +30,7 @@ from cluster_catch_up import catch_up_rows
 from cluster_distro import Tools, distro_rows
 from cluster_nodes import Cluster, Node, connect, publish_over, read, rnacos_cluster, this_cluster, wait_for
 from cluster_report import Row
-from compare_servers import commit, find_load, find_rnacos, machine_facts, open_files_limit_raised
+from compare_servers import commit, find_load, find_rnacos, machine_facts, raise_open_files_limit
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -41,14 +41,14 @@ WRITER_TIMEOUT_SECONDS = 1.0
 WRITERS_PER_NODE = 3
 START_TRIES_COUNT = 3
 SETTLED_SECONDS = 0.15
-"""Writes that were under way when the leader was killed are answered well within this."""
+"""Writes that were in flight when the leader was killed are answered within this time."""
 STALL_BEFORE_SECONDS = 1.0
-"""An election this long after a stall is taken to come from it."""
+"""An election at most this long after a stall is attributed to the stall."""
 
 
 @dataclasses.dataclass(frozen=True)
 class Options:
-    """The command line, understood."""
+    """The parsed command line."""
 
     generator: Path
     rnacos: Path
@@ -63,9 +63,9 @@ class Options:
 
 def main() -> int:
     arguments = parse_arguments()
-    open_files_limit_raised()
+    raise_open_files_limit()
     signal.signal(signal.SIGTERM, lambda _number, _frame: sys.exit(143))  # so that the nodes are stopped
-    began = time.monotonic()
+    started_at = time.monotonic()
     kept, measured = load_kept()
     with tempfile.TemporaryDirectory(prefix="nacos-cluster-bench-", dir=arguments.folder) as folder:
         options = Options(
@@ -90,7 +90,7 @@ def main() -> int:
                     progress(" | ".join(row.cells()))
     del facts["Date"], facts["Load average before"]
     facts |= {f"Measured, {part}": measured[part] for part in PARTS if part in measured}
-    facts["The last run took"] = f"{(time.monotonic() - began) / 60:.1f} minutes ({arguments.only or 'all parts'})"
+    facts["The last run took"] = f"{(time.monotonic() - started_at) / 60:.1f} minutes ({arguments.only or 'all parts'})"
     section = cluster_report.section(facts, [row for part in PARTS for row in kept.get(part, [])])
     print(section)
     if arguments.output:
@@ -106,7 +106,7 @@ def main() -> int:
 
 
 def load_kept() -> tuple[dict[str, list[Row]], dict[str, str]]:
-    """Rows of each part, and when and at which commit they were measured."""
+    """Return the stored rows of each part, and when and at which commit they were measured."""
     if not KEPT.exists():
         return {}, {}
     kept = json.loads(KEPT.read_text("utf-8"))
@@ -118,23 +118,27 @@ def parse_arguments() -> argparse.Namespace:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--load", help="the nacos-load program (target/release/nacos-load)")
     parser.add_argument("--rnacos", help="the rnacos program (RNACOS, PATH, or installed with cargo)")
-    parser.add_argument("--only", default="", help=f"some of {','.join(PARTS)}, by commas")
-    parser.add_argument("--trials", type=int, default=100, help="leaders killed (100)")
-    parser.add_argument("--rnacos-trials", type=int, default=5, help="leaders of r-nacos killed (5)")
-    parser.add_argument("--seconds", type=float, default=3.0, help="measured part of each load (3)")
-    parser.add_argument("--rounds", type=int, default=3, help="loads of each kind on each cluster (3)")
-    parser.add_argument("--minutes", type=float, default=10.0, help="how long false elections are looked for (10)")
-    parser.add_argument("--entries", type=int, default=1_000_000, help="how far behind a follower is (1,000,000)")
-    parser.add_argument("--folder", help="where the nodes' data is kept while it runs (the system's temporary folder)")
-    parser.add_argument("--output", default=str(CHECKOUT / "benches" / "RESULTS.md"), help="'' for none")
+    parser.add_argument("--only", default="", help=f"comma-separated list of parts to run: {','.join(PARTS)}")
+    parser.add_argument("--trials", type=int, default=100, help="number of leader failures (100)")
+    parser.add_argument("--rnacos-trials", type=int, default=5, help="number of leader failures of r-nacos (5)")
+    parser.add_argument("--seconds", type=float, default=3.0, help="measured seconds per load (3)")
+    parser.add_argument("--rounds", type=int, default=3, help="runs of each load on each cluster (3)")
+    parser.add_argument("--minutes", type=float, default=10.0, help="duration of the test for false elections (10)")
+    parser.add_argument(
+        "--entries", type=int, default=1_000_000, help="number of entries that the follower is missing (1,000,000)"
+    )
+    parser.add_argument("--folder", help="folder for the data of the nodes (default: the system's temporary folder)")
+    parser.add_argument(
+        "--output", default=str(CHECKOUT / "benches" / "RESULTS.md"), help="results file; '' writes none"
+    )
     return parser.parse_args()
 
 
-# --- how long nobody can write after a leader was killed -----------------------------------------------------------
+# --- time without writes after a leader failure --------------------------------------------------------------------
 
 
 class GapWriter(threading.Thread):
-    """Writes through one node and notes when each write was acknowledged."""
+    """Writes through one node and records when each write was acknowledged."""
 
     def __init__(self, node: Node, number: int) -> None:
         super().__init__(daemon=True)
@@ -157,13 +161,13 @@ class GapWriter(threading.Thread):
 
 
 def write_gap_ms(cluster: Cluster, trial: int) -> float:
-    """Kills the leader and gives the longest time without an acknowledged write; brings it back."""
+    """Kill the leader and return the longest time without an acknowledged write. Then restart the killed node."""
     leader = cluster.leader()
     others = [node for node in cluster.nodes if node is not leader]
     writers = [GapWriter(node, number) for number, node in enumerate(others * WRITERS_PER_NODE)]
     for writer in writers:
         writer.start()
-    # Not always at the same time after a heartbeat.
+    # Vary the time since the last heartbeat.
     time.sleep(0.2 + (trial * 0.0137) % 0.1)
     killed_at = time.monotonic()
     leader.kill()
@@ -171,7 +175,9 @@ def write_gap_ms(cluster: Cluster, trial: int) -> float:
     def after() -> list[float]:
         return sorted(each for writer in writers for each in list(writer.times) if each >= killed_at)
 
-    wait_for(lambda: sum(each > killed_at + SETTLED_SECONDS for each in after()) >= 10, 30, "writes have not come back")
+    wait_for(
+        lambda: sum(each > killed_at + SETTLED_SECONDS for each in after()) >= 10, 30, "writes do not succeed again"
+    )
     for writer in writers:
         writer.is_over = True
     for writer in writers:
@@ -180,20 +186,22 @@ def write_gap_ms(cluster: Cluster, trial: int) -> float:
     leader.launch()
     cluster.wait_ready(leader)
     newest = f"trial {trial}"
-    wait_for(lambda: publish_over(connect(others[0], 5.0), "trial", newest) == 200, 30, "no writes after a kill")
-    wait_for(lambda: read(leader, "trial") == newest, 60, "the node that came back does not catch up")
+    wait_for(
+        lambda: publish_over(connect(others[0], 5.0), "trial", newest) == 200, 30, "no writes after the leader failure"
+    )
+    wait_for(lambda: read(leader, "trial") == newest, 60, "the restarted node does not catch up")
     return max(later - sooner for sooner, later in pairwise(times)) * 1000
 
 
 def started(make: Callable[[Path], Cluster], folder: Path) -> Cluster:
-    """A cluster that runs. r-nacos now and then panics while its nodes join; then another one is begun."""
+    """Start a cluster and return it. r-nacos sometimes panics while its nodes join; in this case, try again."""
     for attempt in range(START_TRIES_COUNT):
         cluster = make(folder / str(attempt))
         try:
             cluster.start()
         except RuntimeError as error:
             cluster.__exit__()
-            progress(f"{str(error).partition(chr(10))[0]}: once more")
+            progress(f"{str(error).partition(chr(10))[0]}: trying again")
         else:
             return cluster
     raise RuntimeError("no cluster could be started")
@@ -211,12 +219,12 @@ def gaps_ms(cluster: Cluster, trials: int) -> list[float]:
 def gap_rows(options: Options) -> list[Row]:
     ours = gaps_ms(started(this_cluster, options.folder / "gap"), options.trials)
     theirs = gaps_ms(started(partial(rnacos_cluster, options.rnacos), options.folder / "gap"), options.rnacos_trials)
-    how = f"{len(ours)} trials ({len(theirs)} of r-nacos), {2 * WRITERS_PER_NODE} writers through the two others"
-    what = "no write acknowledged after `kill -9` of the leader"
+    note = f"{len(ours)} trials ({len(theirs)} of r-nacos), {2 * WRITERS_PER_NODE} writers through the other two nodes"
+    what = "longest time without acknowledged writes after `kill -9` of the leader"
     p99 = ours[min(len(ours) - 1, round(0.99 * len(ours)) - 1)]
     return [
         Row("gap", f"{what}, median", statistics.median(ours), "ms", 450, other=f"{statistics.median(theirs):,.0f} ms"),
-        Row("gap", f"{what}, p99", p99, "ms", 900, note=how),
+        Row("gap", f"{what}, p99", p99, "ms", 900, note=note),
         Row("gap", f"{what}, longest", ours[-1], "ms", other=f"{theirs[-1]:,.0f} ms"),
     ]
 
@@ -226,7 +234,7 @@ def gap_rows(options: Options) -> list[Row]:
 
 @dataclasses.dataclass(frozen=True)
 class Load:
-    """What the generator measured."""
+    """The results of a load."""
 
     per_second: float
     p50_ms: float
@@ -248,7 +256,7 @@ def load(options: Options, node: Node, operation: str, connections: int, seconds
 
 
 def write_rows(options: Options) -> list[Row]:
-    """One writer and 256 writers, at the leader and at a follower; and the same of r-nacos, A B A B."""
+    """Measure 1, 64 and 256 writers at the leader and at a follower. Runs of this cluster and of r-nacos alternate."""
     folder = options.folder / "write"
     found: dict[tuple[str, str, int], list[Load]] = {}
     with (
@@ -284,17 +292,18 @@ def place_rows(found: dict[tuple[str, str, int], list[Load]], place: str) -> lis
         their_rate = median("r-nacos", connections, lambda run: run.per_second)
         if connections == 1:
             what = f"1 writer at the {place}, p50"
-            rows.append(Row("write", what, p50, "ms", 3, other=f"{their_p50:.2f} ms, unsynced"))
+            rows.append(Row("write", what, p50, "ms", 3, other=f"{their_p50:.2f} ms, not synced"))
         else:
             what = f"256 writers at the {place}, 1 KB"
-            rows.append(Row("write", what, rate, "/s", 5000, True, other=f"{their_rate:,.0f} /s, unsynced"))
+            rows.append(Row("write", what, rate, "/s", 5000, True, other=f"{their_rate:,.0f} /s, not synced"))
     ratios = sorted(
         our.per_second / their.per_second
         for our, their in zip(runs("nacos-core", 64), runs("r-nacos", 64), strict=True)
     )
     ours, theirs = (median(name, 64, lambda run: run.per_second) for name in ("nacos-core", "r-nacos"))
-    note = f"64 connections, {ours:,.0f} and {theirs:,.0f} /s; ratios {ratios[0]:.2f} to {ratios[-1]:.2f}, A B A B"
-    what = f"config publish at the {place}, ratio to r-nacos"
+    note = f"64 connections, {ours:,.0f} and {theirs:,.0f} /s; alternating runs, "
+    note += f"ratios {ratios[0]:.2f} to {ratios[-1]:.2f}"
+    what = f"configuration publishes at the {place}, ratio to r-nacos"
     rows.append(Row("write", what, statistics.median(ratios), "", 1.5, True, note=note))
     return rows
 
@@ -306,7 +315,7 @@ _LEADS = re.compile(r"^(\S+ \S+) INFO \S+: this node leads in term (\d+)$", re.M
 
 
 def election_rows(options: Options) -> list[Row]:
-    """Publishes through one node and reads from the others, as much as they answer, and nobody may lose the lead."""
+    """Publish through one follower and read from the other nodes at full load. The leader must not change."""
     cluster = this_cluster(options.folder / "elections")
     with cluster:
         cluster.start()
@@ -338,16 +347,16 @@ def election_rows(options: Options) -> list[Row]:
             if int(number) > term
         ]
         stalls = [seconds_of(found[0]) for node in cluster.nodes for found in _STALL.findall(node.log)]
-        terms_gone = cluster.term() - term
+        terms_count = cluster.term() - term
     unexplained = sum(
         not any(stall - 0.5 <= when <= stall + STALL_BEFORE_SECONDS for stall in stalls) for when, _ in elections
     )
     rates = ", ".join(
         f"{name} {each.per_second:,.0f} /s ({each.errors_count} errors)" for name, each in sorted(loads.items())
     )
-    note = f"{options.minutes:g} minutes, {rates}; {len(elections)} elections in all, {terms_gone} terms, "
+    note = f"{options.minutes:g} minutes, {rates}; {len(elections)} elections in total, {terms_count} terms, "
     note += f"{len(stalls)} stalls in the logs; data in {options.folder.parent}"
-    return [Row("elections", "false elections under full load, outside of stalls", unexplained, "", 0, note=note)]
+    return [Row("elections", "false elections under full load, except after stalls", unexplained, "", 0, note=note)]
 
 
 def seconds_of(stamp: str) -> float:

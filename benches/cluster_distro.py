@@ -1,4 +1,4 @@
-"""Ephemeral instances on three nodes: how soon others hear of a change, how soon a restarted node is complete."""
+"""Measures ephemeral instances on three nodes: push latency between nodes, and the restart time of a node."""
 
 from __future__ import annotations
 
@@ -32,7 +32,7 @@ WITHIN_SECONDS = 120.0
 
 @dataclass(frozen=True)
 class Tools:
-    """What is measured with."""
+    """Everything that the measurements need."""
 
     generator: Path
     rnacos: Path
@@ -49,7 +49,7 @@ class Tools:
         return command
 
     def run(self, operation: str, node: Node, **options: object) -> dict[str, Any]:
-        """The generator's report; raises RuntimeError if it counted an error."""
+        """Run the load generator and return its report. Raise RuntimeError if it reports an error."""
         command = self.command(operation, node, **options)
         done = subprocess.run(command, capture_output=True, text=True, timeout=WITHIN_SECONDS, check=False)
         if not done.stdout.strip():
@@ -70,13 +70,15 @@ def distro_rows(tools: Tools) -> list[Row]:
 
 
 def push_rows(tools: Tools, cluster: Cluster) -> list[Row]:
-    """Changes at one node, heard of at another; and one change, heard of by many at one node."""
+    """Measure changes on one node that are pushed by another, and one change that is pushed to many subscribers of one
+    node.
+    """
     first, second, _ = cluster.nodes
     run = tools.run(
         "grpc-push-across", first, watch=second.address.grpc, count=SERVICES, connections=20, seconds=4 * tools.seconds
     )
-    note = f"{SERVICES:,} services with one change a second and one subscriber each, {run['pushes']:,} pushes"
-    what = "change accepted at one node until another has pushed it"
+    note = f"{SERVICES:,} services with one change per second and one subscriber each, {run['pushes']:,} pushes"
+    what = "from a change on one node until another node has pushed it"
     latency = run["latency_us"]
     rows = [
         Row("distro", f"{what}, p50", latency["p50"] / 1000, "ms", 50, note=note),
@@ -84,17 +86,17 @@ def push_rows(tools: Tools, cluster: Cluster) -> list[Row]:
     ]
     tools.progress(f"push across nodes: {latency}")
     run = tools.run("grpc-push", first, connections=FAN_OUT, seconds=tools.seconds)
-    what = f"one change until the last of {FAN_OUT:,} gRPC subscribers of one node has heard of it"
+    what = f"from a change until all {FAN_OUT:,} gRPC subscribers of one node have received it"
     note = f"the slowest of {run['pushes'] // FAN_OUT} rounds"
     return [*rows, Row("distro", what, run["latency_us"]["max"] / 1000, "ms", 500, note=note)]
 
 
 @contextlib.contextmanager
 def fleet(tools: Tools, cluster: Cluster) -> Iterator[int]:
-    """Publishers at all nodes; gives how many instances they have."""
+    """Run publishers on all nodes. Yield the number of their instances."""
     share = len(cluster.nodes)
     with contextlib.ExitStack() as stack:
-        held = 0
+        instances_count = 0
         for number, node in enumerate(cluster.nodes):
             command = tools.command(
                 "fleet",
@@ -109,47 +111,47 @@ def fleet(tools: Tools, cluster: Cluster) -> Iterator[int]:
                 subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL)
             )
             stack.callback(process.kill)
-            assert process.stdout is not None, "it is a pipe"
-            held += json.loads(process.stdout.readline())["held"]
-        yield held
+            assert process.stdout is not None, "stdout is a pipe"
+            instances_count += json.loads(process.stdout.readline())["held"]
+        yield instances_count
 
 
 def fleet_rows(tools: Tools, cluster: Cluster) -> list[Row]:
-    """100,000 instances: what equal nodes tell each other, and a node that comes back."""
+    """Measure the traffic between idle nodes with 100,000 instances, and the restart time of a node."""
     first, second, third = cluster.nodes
-    with fleet(tools, cluster) as held:
-        tools.progress(f"{held:,} instances are registered")
-        wait_equal(cluster, held)
-        before, began = sent_bytes(first), time.monotonic()
+    with fleet(tools, cluster) as instances_count:
+        tools.progress(f"{instances_count:,} instances are registered")
+        wait_equal(cluster, instances_count)
+        before, started_at = sent_bytes(first), time.monotonic()
         time.sleep(STEADY_SECONDS)
-        seconds = time.monotonic() - began
+        seconds = time.monotonic() - started_at
         rates = [(after - before.get(peer, 0)) / seconds / 1000 for peer, after in sent_bytes(first).items()]
         rows = [
             Row(
                 "distro",
-                "sync traffic between equal nodes, to each peer",
+                "sync traffic to each peer while all nodes are equal",
                 max(rates),
                 "KB/s",
                 2,
-                note=f"{held:,} instances, over {seconds:.0f} s, frames of Distro alone",
+                note=f"{instances_count:,} instances, over {seconds:.0f} s, only Distro frames",
             )
         ]
-    # Its own publishers are away while it is restarted: what it has then comes from the others.
-    with fleet(tools, Cluster(cluster.name, [first, second], cluster.leader_of)) as held:
-        wait_equal(cluster, held)
+    # The publishers of the third node are stopped, so it must load all its instances from the other nodes.
+    with fleet(tools, Cluster(cluster.name, [first, second], cluster.leader_of)) as instances_count:
+        wait_equal(cluster, instances_count)
         third.kill()
-        began = time.monotonic()
+        started_at = time.monotonic()
         third.launch()
         cluster.wait_ready(third)
-        took = time.monotonic() - began
-        found = sum(holder["instances"] for holder in holders(third))
-    note = f"{found:,} of {held:,} instances when ready; from the start of its process"
-    bound = 5 if found >= held else 0
-    return [*rows, Row("distro", "a restarted node is complete and ready", took, "s", bound, note=note)]
+        took = time.monotonic() - started_at
+        found = sum(owner["instances"] for owner in owners(third))
+    note = f"{found:,} of {instances_count:,} instances when ready; measured from the start of its process"
+    bound = 5 if found >= instances_count else 0
+    return [*rows, Row("distro", "restart until a node is ready and has all instances", took, "s", bound, note=note)]
 
 
 def register_rows(tools: Tools) -> list[Row]:
-    """Registrations through all three nodes at once, A B A B."""
+    """Measure registrations through all three nodes at once. Runs of this cluster and of r-nacos alternate."""
     rates: dict[str, list[float]] = {}
     with (
         tools.started(this_cluster, tools.folder / "distro-register") as ours,
@@ -165,22 +167,24 @@ def register_rows(tools: Tools) -> list[Row]:
                     rates.setdefault(cluster.name, []).append(sum(each["requests_per_second"] for each in runs))
     ratios = sorted(our / their for our, their in zip(rates["nacos-core"], rates["r-nacos"], strict=True))
     ours_median, theirs_median = (statistics.median(rates[name]) for name in ("nacos-core", "r-nacos"))
-    note = f"{ours_median:,.0f} and {theirs_median:,.0f} /s; ratios {ratios[0]:.2f} to {ratios[-1]:.2f}, A B A B"
+    note = (
+        f"{ours_median:,.0f} and {theirs_median:,.0f} /s; ratios {ratios[0]:.2f} to {ratios[-1]:.2f}, alternating runs"
+    )
     what = "gRPC register through 3 nodes, ratio to r-nacos"
     return [Row("distro", what, statistics.median(ratios), "", 1.5, True, note=note)]
 
 
-def holders(node: Node) -> list[dict[str, Any]]:
+def owners(node: Node) -> list[dict[str, Any]]:
     answer = node.get(CONSISTENCY_PATH)
     return list(answer["data"]["holders"]) if answer else []
 
 
 def is_equal(cluster: Cluster, instances: int) -> bool:
-    """All nodes show the same digests, of so many instances."""
+    """Return whether all nodes report the same digests and at least `instances` instances."""
     views = [
         {
             (each["nodeId"], each["boot"]): (each["digest"], each["instances"])
-            for each in holders(node)
+            for each in owners(node)
             if each["records"]
         }
         for node in cluster.nodes
@@ -189,13 +193,15 @@ def is_equal(cluster: Cluster, instances: int) -> bool:
 
 
 def wait_equal(cluster: Cluster, instances: int) -> None:
-    def told() -> str:
-        return "\n".join(json.dumps(holders(node)) for node in cluster.nodes)
+    def describe_owners() -> str:
+        return "\n".join(json.dumps(owners(node)) for node in cluster.nodes)
 
-    wait_for(lambda: is_equal(cluster, instances), WITHIN_SECONDS, "the nodes do not become equal", told)
+    wait_for(
+        lambda: is_equal(cluster, instances), WITHIN_SECONDS, "the nodes do not reach the same state", describe_owners
+    )
 
 
 def sent_bytes(node: Node) -> dict[str, int]:
-    """Bytes of Distro's frames that a node has sent, by peer."""
+    """Return how many bytes of Distro frames a node has sent to each peer."""
     answer = node.get(CONSISTENCY_PATH)
     return {each["nodeId"]: each["sentBytes"] for each in answer["data"]["members"]}

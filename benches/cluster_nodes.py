@@ -1,4 +1,4 @@
-"""Clusters of processes to measure: this one and r-nacos, started, killed and asked the same way."""
+"""Clusters of processes for measurements: this server and r-nacos, with the same interface."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ POLL_SECONDS = 0.01
 
 @dataclass
 class Node:
-    """One process, with its folder; it keeps both over kills and starts."""
+    """A process with its data folder. Both are reused after kills and restarts."""
 
     address: Address
     folder: Path
@@ -42,7 +42,7 @@ class Node:
 
     @property
     def log(self) -> str:
-        """What it has said, over all its lives."""
+        """Return the output of all runs of this node."""
         return (self.folder / "output").read_text(errors="replace")
 
     def launch(self) -> None:
@@ -63,7 +63,7 @@ class Node:
         self.process.wait()
 
     def get(self, path: str, timeout_seconds: float = 5.0) -> Any:
-        """The JSON at a path; None if there is none."""
+        """Return the JSON at a path, or None on any error."""
         connection = http.client.HTTPConnection(self.address.host, self.address.http_port, timeout=timeout_seconds)
         try:
             connection.request("GET", path)
@@ -77,7 +77,7 @@ class Node:
 
 @dataclass
 class Cluster:
-    """Some nodes, and how to ask one of them for the leader's address and the term."""
+    """Several nodes, and a function that returns the leader and the term that a node reports."""
 
     name: str
     nodes: list[Node]
@@ -93,15 +93,15 @@ class Cluster:
                 stop(node.process)
 
     def start(self) -> None:
-        """All ready, and every one takes writes."""
+        """Start all nodes and wait until each one accepts writes."""
         for node in self.nodes:
             node.launch()
             time.sleep(self.start_pause_seconds)
         for node in self.nodes:
             self.wait_ready(node)
         for node in self.nodes:
-            complaint = f"{self.name} on {node.address.http} takes no writes"
-            wait_for(lambda each=node: publish(each, "start", "x") == 200, START_SECONDS, complaint, self.last_words)
+            error = f"{self.name} on {node.address.http} accepts no writes"
+            wait_for(lambda each=node: publish(each, "start", "x") == 200, START_SECONDS, error, self.recent_output)
 
     def wait_ready(self, node: Node) -> None:
         def is_up() -> bool:
@@ -109,19 +109,19 @@ class Cluster:
                 raise RuntimeError(f"{self.name} on {node.address.http} has ended:\n{node.log[-2000:]}")
             return is_ready(node.address)
 
-        wait_for(is_up, START_SECONDS, f"{self.name} on {node.address.http} is not ready", self.last_words)
+        wait_for(is_up, START_SECONDS, f"{self.name} on {node.address.http} is not ready", self.recent_output)
 
-    def last_words(self) -> str:
-        """What the nodes said last, for a complaint."""
+    def recent_output(self) -> str:
+        """Return the last output of all nodes for error messages."""
         return "\n".join(f"{node.address.http}: {node.log[-1000:]}" for node in self.nodes)
 
     def leader(self) -> Node:
-        """The one that the nodes agree on."""
+        """Return the leader that all nodes agree on."""
         found: list[Node] = []
 
         def is_known() -> bool:
-            named = [self.leader_of(node, self.nodes)[0] for node in self.nodes]
-            found[:] = [named[0]] if named[0] is not None and named.count(named[0]) == len(named) else []
+            leaders = [self.leader_of(node, self.nodes)[0] for node in self.nodes]
+            found[:] = [leaders[0]] if leaders[0] is not None and leaders.count(leaders[0]) == len(leaders) else []
             return bool(found)
 
         wait_for(is_known, START_SECONDS, f"{self.name} has no leader")
@@ -132,23 +132,23 @@ class Cluster:
 
 
 def wait_for(
-    is_so: Callable[[], bool], within_seconds: float, complaint: str, more: Callable[[], str] = lambda: ""
+    condition: Callable[[], bool], timeout_seconds: float, error: str, details: Callable[[], str] = lambda: ""
 ) -> None:
-    deadline = time.monotonic() + within_seconds
-    while not is_so():
+    deadline = time.monotonic() + timeout_seconds
+    while not condition():
         if time.monotonic() > deadline:
-            raise RuntimeError(f"{complaint}\n{more()}")
+            raise RuntimeError(f"{error}\n{details()}")
         time.sleep(POLL_SECONDS)
 
 
 def publish(node: Node, data_id: str, content: str, timeout_seconds: float = 5.0) -> int:
-    """The status of the answer; 0 without one."""
+    """Publish a configuration. Return the HTTP status, or 0 if there is no response."""
     with contextlib.closing(connect(node, timeout_seconds)) as connection:
         return publish_over(connection, data_id, content)
 
 
 def publish_over(connection: http.client.HTTPConnection, data_id: str, content: str) -> int:
-    """As ``publish``, over a connection that is kept."""
+    """Publish a configuration like ``publish``, on an existing connection."""
     body = urlencode({"dataId": data_id, "group": GROUP, "content": content})
     try:
         connection.request("POST", CONFIG_PATH, body, {"Content-Type": "application/x-www-form-urlencoded"})
@@ -176,7 +176,7 @@ def connect(node: Node, timeout_seconds: float) -> http.client.HTTPConnection:
 
 
 def this_cluster(folder: Path, program: Sequence[str] = ("-m", "nacos_core"), name: str = "nacos-core") -> Cluster:
-    """Three nodes of the interpreter that runs this."""
+    """Return a cluster of three nodes that use the current Python interpreter."""
     addresses = _addresses()
     listed = ",".join(address.http for address in addresses)
     nodes = []
@@ -188,7 +188,7 @@ def this_cluster(folder: Path, program: Sequence[str] = ("-m", "nacos_core"), na
 
 
 def rnacos_cluster(program: Path, folder: Path) -> Cluster:
-    """Three nodes of r-nacos as its manual has them: the first begins, the others join it."""
+    """Return a cluster of three r-nacos nodes, set up as in its manual: the first one creates it, the others join."""
     nodes = []
     addresses = _addresses()
     for number, address in enumerate(addresses, 1):
@@ -204,13 +204,13 @@ def rnacos_cluster(program: Path, folder: Path) -> Cluster:
             "RNACOS_RAFT_NODE_ID": str(number),
             "RNACOS_RAFT_NODE_ADDR": address.grpc,
         }
-        begins = {"RNACOS_RAFT_AUTO_INIT": "true"} if number == 1 else {"RNACOS_RAFT_JOIN_ADDR": addresses[0].grpc}
-        nodes.append(Node(address, place, [str(program)], environment | begins))
+        raft_setup = {"RNACOS_RAFT_AUTO_INIT": "true"} if number == 1 else {"RNACOS_RAFT_JOIN_ADDR": addresses[0].grpc}
+        nodes.append(Node(address, place, [str(program)], environment | raft_setup))
     return Cluster("r-nacos", nodes, _their_leader, start_pause_seconds=1.0)
 
 
 def raft_state(node: Node) -> dict[str, Any]:
-    """Of one of our nodes; empty if it does not answer."""
+    """Return the Raft state of a nacos-core node, or an empty dictionary if it does not respond."""
     answer = node.get("/nacos/v3/admin/core/raft/state")
     return dict(answer["data"]) if answer else {}
 

@@ -1,4 +1,4 @@
-"""What was measured of clusters, as Markdown."""
+"""Formats the cluster results as Markdown."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True)
 class Row:
-    """One figure against what it has to reach; ``bound`` None: there is nothing to reach."""
+    """A result and its target. If ``bound`` is None, there is no target."""
 
     part: str
     what: str
@@ -42,8 +42,8 @@ def number(value: float, unit: str) -> str:
 
 
 def section(facts: Mapping[str, str], rows: Sequence[Row]) -> str:
-    """One table."""
-    head = ["What", "nacos-core", "r-nacos", "wanted", "", "how"]
+    """Return the facts and the table of results."""
+    head = ["Measurement", "nacos-core", "r-nacos", "target", "", "details"]
     parts = ["## Three nodes on one machine (`make cluster-bench`)\n"]
     parts.append("\n".join(f"- {name}: {fact}" for name, fact in facts.items()) + "\n")
     parts.append(report.table(head, [row.cells() for row in rows]))

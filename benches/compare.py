@@ -1,8 +1,8 @@
-"""`make compare`: the same loads on this server and on another one, in one run, and their ratios.
+"""`make compare`: run the same loads on this server and on another one, and compute their ratios.
 
-Both servers run all the time, unpinned; the generator is one thread. Of each load the runs alternate A B A B A B, so
-that what else the machine does hits both. Memory and start-up are measured on fresh processes. The results go to the
-terminal and into benches/RESULTS.md.
+Both servers run all the time and are not pinned to processors. The load generator uses one thread. The runs of each
+load alternate between the two servers, so that other load on the machine affects both. Memory and start-up time are
+measured on fresh processes. The results are printed and written into benches/RESULTS.md.
 """
 
 from __future__ import annotations
@@ -28,10 +28,10 @@ from compare_servers import (
     find_load,
     find_rnacos,
     machine_facts,
-    open_files_limit_raised,
     open_node_ms,
+    raise_open_files_limit,
+    returns_written_data,
     rnacos,
-    shows_what_is_written,
     this_server,
 )
 
@@ -39,7 +39,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
 
 CHECKOUT = Path(__file__).resolve().parent.parent
-SETTLE_SECONDS = 12.0  # r-nacos needs some seconds after its start until reads see writes
+SETTLE_SECONDS = 12.0  # after its start, r-nacos needs several seconds until reads return written data
 START_TRIES_COUNT = 4
 RUN_TIMEOUT_SECONDS = 120
 CONNECTIONS_HELD = 2_000
@@ -51,7 +51,7 @@ Row = TypeVar("Row", LoadRow, PushRow)
 
 @dataclass(frozen=True)
 class Load:
-    """One row: what the generator is told, and the ratio that this server has to reach."""
+    """A row of the results: the arguments of the load generator, and the ratio that this server must reach."""
 
     title: str
     arguments: tuple[str, ...]
@@ -67,7 +67,7 @@ LOADS = (
     load("HTTP instance list, 1 instance", "http-list", 2.0),
     load("HTTP instance list, 100 instances", "http-list --instances 100", 3.0),
     load("HTTP config get, 1 KB", "http-config-get", 2.0),
-    load("HTTP 1.x beat of a known instance", "http-beat", 1.5),
+    load("HTTP 1.x heartbeat of a registered instance", "http-beat", 1.5),
     load("HTTP register, ephemeral", "http-register", 1.0),
     load("HTTP config publish, 1 KB", "http-config-publish", 1.5, durable=True),
     load("HTTP config listen, answered at once", "http-config-listen"),
@@ -88,31 +88,32 @@ LOADS = (
     load("gRPC health check, 32 in flight", "grpc-beat --in-flight 32"),
 )
 OPEN_LOADS = (
-    load("HTTP instance list, 10,000 a second", "http-list --rate 10000"),
-    load("gRPC service query, 10,000 a second", "grpc-query --rate 10000"),
+    load("HTTP instance list, 10,000 per second", "http-list --rate 10000"),
+    load("gRPC service query, 10,000 per second", "grpc-query --rate 10000"),
 )
 PUSHES = (
-    load("instance registered, until each of 64 subscribers hears of it", "grpc-push"),
-    load("config published, until each of 64 listeners hears of it", "grpc-config-push"),
-    load("config published, until each of 64 HTTP long polls is answered", "http-config-push"),
+    load("from an instance registration until each of 64 subscribers is notified", "grpc-push --pause-seconds 0.6"),
+    load("the same 50 ms after the previous change, while servers merge changes", "grpc-push"),
+    load("from a config publish until each of 64 listeners is notified", "grpc-config-push"),
+    load("from a config publish until each of 64 HTTP long polls is answered", "http-config-push"),
 )
 
 
 @dataclass(frozen=True)
 class Options:
-    """The command line, understood."""
+    """The parsed command line."""
 
     generator: Path
     rounds_count: int
     seconds: float
-    connections_count: int
-    only: str
-    settle_seconds: float
+    connections_count: int = 64
+    only: str = ""
+    settle_seconds: float = 0.0
 
 
 def main() -> int:
     arguments = parse_arguments()
-    open_files_limit_raised()
+    raise_open_files_limit()
     signal.signal(signal.SIGTERM, lambda _number, _frame: sys.exit(143))  # so that the servers are stopped
     options = Options(
         generator=find_load(arguments.load, CHECKOUT),
@@ -122,14 +123,14 @@ def main() -> int:
         only=arguments.only,
         settle_seconds=arguments.settle_seconds,
     )
-    began = time.monotonic()
+    started_at = time.monotonic()
     with tempfile.TemporaryDirectory(prefix="nacos-compare-") as folder:
         servers = pair_of_servers(arguments, Path(folder))
         facts = machine_facts(CHECKOUT)
         figures = [] if arguments.no_memory else start_and_memory(servers, options)
         loads, open_loads, pushes, after = all_loads(servers, options)
     figures += after
-    took = time.monotonic() - began
+    took = time.monotonic() - started_at
     section = report.section(names(servers), facts, settings(options, took), loads, open_loads, pushes, figures)
     print(section)
     if arguments.output:
@@ -153,26 +154,32 @@ def parse_arguments() -> argparse.Namespace:
     parser.add_argument(
         "--rnacos", help="the rnacos program (RNACOS, PATH, or installed with cargo into target/rnacos)"
     )
-    parser.add_argument("--this", metavar="HOST:PORT", help="a running server instead of starting this one")
-    parser.add_argument("--this-pid", type=int, help="its process, for processor time and memory")
-    parser.add_argument("--other", metavar="HOST:PORT", help="a running server instead of r-nacos")
-    parser.add_argument("--other-pid", type=int, help="its process, for processor time and memory")
-    parser.add_argument("--other-name", default="other", help="what to call it")
+    parser.add_argument("--this", metavar="HOST:PORT", help="use this running server instead of starting nacos-core")
+    parser.add_argument("--this-pid", type=int, help="its process id, to measure processor time and memory")
+    parser.add_argument("--other", metavar="HOST:PORT", help="use this running server instead of r-nacos")
+    parser.add_argument("--other-pid", type=int, help="its process id, to measure processor time and memory")
+    parser.add_argument("--other-name", default="other", help="its name in the results")
     parser.add_argument("--rounds", type=int, default=3, help="runs of each load on each server (3)")
-    parser.add_argument("--seconds", type=float, default=2.5, help="measured part of each run (2.5)")
-    parser.add_argument("--connections", type=int, default=64, help="connections (64)")
-    parser.add_argument("--settle-seconds", type=float, default=SETTLE_SECONDS, help="rest of a fresh server (12)")
-    parser.add_argument("--only", default="", help="only loads whose title contains this text")
-    parser.add_argument("--no-memory", action="store_true", help="only the loads")
-    parser.add_argument("--output", default=str(CHECKOUT / "benches" / "RESULTS.md"), help="'' for none")
+    parser.add_argument("--seconds", type=float, default=2.5, help="measured seconds per run (2.5)")
+    parser.add_argument("--connections", type=int, default=64, help="number of connections (64)")
     parser.add_argument(
-        "--raw", default=str(CHECKOUT / "target" / "compare.json"), help="every run as JSON; '' for none"
+        "--settle-seconds", type=float, default=SETTLE_SECONDS, help="pause after the start of a server (12)"
+    )
+    parser.add_argument("--only", default="", help="only loads whose title contains this text")
+    parser.add_argument("--no-memory", action="store_true", help="skip start-up time and memory")
+    parser.add_argument(
+        "--output", default=str(CHECKOUT / "benches" / "RESULTS.md"), help="results file; '' writes none"
+    )
+    parser.add_argument(
+        "--raw",
+        default=str(CHECKOUT / "target" / "compare.json"),
+        help="file for the raw results as JSON; '' writes none",
     )
     return parser.parse_args()
 
 
 def pair_of_servers(arguments: argparse.Namespace, folder: Path) -> tuple[Server, Server]:
-    """This server and the other one, not started."""
+    """Return this server and the other one, both not started."""
     if arguments.this:
         this = Server("nacos-core", given=Address.parse(arguments.this), given_pid=arguments.this_pid)
     else:
@@ -190,36 +197,36 @@ def names(servers: tuple[Server, Server]) -> tuple[str, str]:
 
 def settings(options: Options, took_seconds: float) -> Facts:
     return {
-        "Loads": f"{options.connections_count} connections over loopback, {options.seconds:g} s a run after 0.5 s of"
+        "Loads": f"{options.connections_count} connections over loopback, {options.seconds:g} s per run after 0.5 s of"
         f" warm-up, {options.rounds_count} runs each, alternating; generator one thread, servers unpinned",
         "Took": f"{took_seconds / 60:.1f} minutes",
     }
 
 
 @contextlib.contextmanager
-def sound(server: Server) -> Iterator[None]:
-    """One that shows what was written: r-nacos now and then comes up without doing so, and then it is started anew."""
+def running_and_consistent(server: Server) -> Iterator[None]:
+    """Run a server that returns written data. r-nacos sometimes starts without doing so; in this case, restart it."""
     for tries_left in reversed(range(START_TRIES_COUNT)):
         with server.running():
-            if not server.is_ours_to_start or shows_what_is_written(server.address) or not tries_left:
+            if not server.is_ours_to_start or returns_written_data(server.address) or not tries_left:
                 yield
                 return
-        progress(f"{server.name} does not show what it has acknowledged: started anew")
+        progress(f"{server.name} does not return acknowledged data: restarting it")
 
 
 @contextlib.contextmanager
 def running(servers: tuple[Server, Server], settle_seconds: float) -> Iterator[None]:
-    """Both servers fresh, ready and at rest."""
+    """Run both servers with empty data. Wait until they are ready and idle."""
     with contextlib.ExitStack() as stack:
         for server in servers:
-            stack.enter_context(sound(server))
+            stack.enter_context(running_and_consistent(server))
         if any(server.is_ours_to_start for server in servers):
             time.sleep(settle_seconds)
         yield
 
 
 def start_and_memory(servers: tuple[Server, Server], options: Options) -> list[Figure]:
-    """Time until ready, and memory: idle, for each idle connection, for each instance."""
+    """Measure the start-up time and the memory: idle, per idle connection and per instance."""
     figures = [ready_figure(servers, options)]
     if servers[0].is_ours_to_start:
         milliseconds = sorted(open_node_ms() for _ in range(options.rounds_count))
@@ -229,12 +236,12 @@ def start_and_memory(servers: tuple[Server, Server], options: Options) -> list[F
         idle = [server.rss_bytes() for server in servers]
         each = [hold(server, options, "grpc-hold-connections", CONNECTIONS_HELD) for server in servers]
     figures.append(Figure("memory, idle", "MiB", 45.0, *report.scaled(idle, 1 << 20)))
-    title = f"memory of each idle gRPC connection ({CONNECTIONS_HELD:,})"
+    title = f"memory per idle gRPC connection ({CONNECTIONS_HELD:,})"
     figures.append(Figure(title, "KiB", 25.0, *report.scaled(each, 1 << 10)))
     progress("memory: instances")
     with running(servers, options.settle_seconds):
         each = [hold(server, options, "grpc-hold-instances", INSTANCES_HELD) for server in servers]
-    title = f"memory of each ephemeral instance with two metadata pairs ({INSTANCES_HELD:,})"
+    title = f"memory per ephemeral instance with two metadata entries ({INSTANCES_HELD:,})"
     figures.append(Figure(title, "KiB", 1.0, *report.scaled(each, 1 << 10)))
     return figures
 
@@ -264,10 +271,10 @@ def hold(server: Server, options: Options, operation: str, count: int) -> float 
 def all_loads(
     servers: tuple[Server, Server], options: Options
 ) -> tuple[list[LoadRow], list[LoadRow], list[PushRow], list[Figure]]:
-    """Every load on both servers, and their memory after that.
+    """Run all loads on both servers and measure their memory afterwards.
 
-    Configuration and naming are measured on servers of their own: after loads of naming, r-nacos at times acknowledges
-    publications that it never shows, and then there is nothing to measure.
+    Configuration and naming use separate server processes: after naming loads, r-nacos sometimes acknowledges publishes
+    but never returns them, which makes the measurement invalid.
     """
     loads: dict[str, LoadRow | None] = {}
     open_loads: dict[str, LoadRow | None] = {}
@@ -284,23 +291,23 @@ def all_loads(
             peak.append([server.rss_peak_bytes() for server in servers])
     after = [
         Figure("memory after the load runs", "MiB", 120.0, *report.scaled(most(memory), 1 << 20)),
-        Figure("memory at its peak", "MiB", None, *report.scaled(most(peak), 1 << 20)),
+        Figure("peak memory", "MiB", None, *report.scaled(most(peak), 1 << 20)),
     ]
     return in_order(LOADS, loads), in_order(OPEN_LOADS, open_loads), in_order(PUSHES, pushes), after
 
 
 def of_kind(loads: Iterable[Load], is_config: bool) -> list[Load]:
-    """Those of configuration, or the others."""
+    """Return the configuration loads, or all other loads."""
     return [each for each in loads if ("config" in each.title) == is_config]
 
 
 def most(of_groups: list[list[float | None]]) -> list[float | None]:
-    """For each server the most of all groups."""
+    """Return the maximum of all groups for each server."""
     return [max((each for each in values if each is not None), default=None) for values in zip(*of_groups, strict=True)]
 
 
 def in_order(loads: Iterable[Load], rows: dict[str, Row | None]) -> list[Row]:
-    """The rows that there are, in the order of the loads."""
+    """Return the existing rows in the order of the loads."""
     return [row for each in loads if (row := rows.get(each.title)) is not None]
 
 
@@ -323,7 +330,7 @@ def push_row(servers: tuple[Server, Server], options: Options, each: Load) -> Pu
 
 
 def alternating(servers: tuple[Server, Server], options: Options, each: Load) -> tuple[list[Run], list[Run]]:
-    """A B A B A B."""
+    """Run a load several times on both servers, alternating between them."""
     runs: tuple[list[Run], list[Run]] = ([], [])
     for _ in range(options.rounds_count):
         for server, found in zip(servers, runs, strict=True):
@@ -332,21 +339,31 @@ def alternating(servers: tuple[Server, Server], options: Options, each: Load) ->
 
 
 def one_run(server: Server, options: Options, arguments: tuple[str, ...]) -> Run:
-    """What the generator says of one run; a run that says nothing counts as one error."""
-    command = [str(options.generator), *arguments, "--http", server.address.http, "--grpc", server.address.grpc]
+    """Return the result of one run. A run without output counts as an error."""
+    http = f"{server.scheme}://{server.address.http}"
+    command = [str(options.generator), *arguments, "--http", http, "--grpc", server.address.grpc]
     command += ["--seconds", str(options.seconds), "--connections", str(options.connections_count)]
     if server.pid is not None:
         command += ["--pid", str(server.pid)]
     try:
         done = subprocess.run(command, capture_output=True, text=True, timeout=RUN_TIMEOUT_SECONDS, check=False)
     except subprocess.TimeoutExpired:
-        return Run.failed(f"no end after {RUN_TIMEOUT_SECONDS} s")
+        return Run.failed(f"not finished after {RUN_TIMEOUT_SECONDS} s")
     if not done.stdout.strip():
         return Run.failed(done.stderr.strip() or f"exit code {done.returncode}")
     run = Run.from_json(json.loads(done.stdout))
     if done.returncode and not run.errors_count:
         return replace(run, errors_count=1, error=f"exit code {done.returncode}")
     return run
+
+
+def save_section(name: str, title: str, facts: Facts, *parts: str) -> None:
+    """Print a section of the results, and write it into benches/RESULTS.md."""
+    listed = "\n".join(f"- {name}: {value}" for name, value in facts.items())
+    section = "\n\n".join(part.strip() for part in (f"## {title}", listed, *parts))
+    print(section)
+    output = CHECKOUT / "benches" / "RESULTS.md"
+    output.write_text(report.with_section(output.read_text(encoding="utf-8"), name, section), encoding="utf-8")
 
 
 def progress(text: str) -> None:

@@ -1,4 +1,6 @@
-"""The arithmetic of a comparison and its tables: pure functions over what the generator said."""
+"""Computes and formats the results of a comparison. All functions are pure and work on the output of the load
+generator.
+"""
 
 from __future__ import annotations
 
@@ -11,9 +13,9 @@ from typing import TYPE_CHECKING, Any
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-BUSY_LIMIT = 0.95  # share of its core from which the generator is what limits a run
+BUSY_LIMIT = 0.95  # processor usage of the generator at which it limits the result
 
-HEADING = "# Results\n\nWritten by the commands that are named in each section; what is edited by hand is lost.\n"
+HEADING = "# Results\n\nEach section is written by the command in its heading. Manual changes are overwritten.\n"
 
 
 @dataclass(frozen=True)
@@ -35,25 +37,25 @@ class Run:
         return Run(errors_count=1, error=error)
 
     @staticmethod
-    def from_json(said: dict[str, Any]) -> Run:
-        latencies = said.get("latency_us", {})
-        cpu_seconds = said.get("server_cpu_seconds")
+    def from_json(output: dict[str, Any]) -> Run:
+        latencies = output.get("latency_us", {})
+        cpu_seconds = output.get("server_cpu_seconds")
         return Run(
-            errors_count=said["errors"],
-            error="; ".join(said["error_samples"]),
-            requests_per_second=said.get("requests_per_second", 0.0),
-            requests_per_cpu_second=said.get("requests_per_server_cpu_second"),
-            generator_busy=said.get("generator_busy", 0.0),
-            rate_reached=said.get("rate_reached", True),
+            errors_count=output["errors"],
+            error="; ".join(output["error_samples"]),
+            requests_per_second=output.get("requests_per_second", 0.0),
+            requests_per_cpu_second=output.get("requests_per_server_cpu_second"),
+            generator_busy=output.get("generator_busy", 0.0),
+            rate_reached=output.get("rate_reached", True),
             latencies_us=(latencies.get("p50", 0.0), latencies.get("p99", 0.0), latencies.get("p99.9", 0.0)),
-            server_cores=cpu_seconds / said["seconds"] if cpu_seconds is not None and said["seconds"] else None,
-            bytes_each=said.get("bytes_each"),
+            server_cores=cpu_seconds / output["seconds"] if cpu_seconds is not None and output["seconds"] else None,
+            bytes_each=output.get("bytes_each"),
         )
 
 
 @dataclass(frozen=True)
 class Ratio:
-    """Median of the rounds' ratios, with the lowest and the highest."""
+    """The median of the ratios of all rounds, with the lowest and the highest."""
 
     median: float
     low: float
@@ -61,10 +63,12 @@ class Ratio:
 
     @staticmethod
     def of(this: Sequence[float], other: Sequence[float]) -> Ratio | None:
-        """Ratios of the runs that followed each other; None if the other server did nothing in one of them."""
+        """Compute the ratio for each pair of consecutive runs. Return None if the other server answered nothing in a
+        run.
+        """
         if not this or len(this) != len(other) or min(other) <= 0:
             return None
-        ratios = [mine / theirs for mine, theirs in zip(this, other, strict=True)]
+        ratios = [ours / theirs for ours, theirs in zip(this, other, strict=True)]
         return Ratio(statistics.median(ratios), min(ratios), max(ratios))
 
     def __str__(self) -> str:
@@ -73,7 +77,7 @@ class Ratio:
 
 @dataclass(frozen=True)
 class LoadRow:
-    """The runs of one load on both servers."""
+    """The runs of a load on both servers."""
 
     title: str
     at_least: float | None
@@ -83,7 +87,7 @@ class LoadRow:
 
     @property
     def error(self) -> str:
-        """Why the row does not count, or nothing."""
+        """Return why the row is invalid, or an empty string."""
         return first_error(self.this, self.other)
 
     @property
@@ -92,7 +96,9 @@ class LoadRow:
 
     @property
     def counts_cpu(self) -> bool:
-        """Whether the row counts requests per second of server CPU: the generator hides how many there could be."""
+        """Return whether the row counts requests per second of server CPU, because the generator limits the requests
+        per second.
+        """
         known = all(run.requests_per_cpu_second is not None for run in [*self.this, *self.other])
         return self.generator_is_limit and known
 
@@ -111,8 +117,15 @@ class LoadRow:
         return None if self.error else Ratio.of(this, other)
 
     @property
+    def cost_ratio(self) -> Ratio:
+        """Return the processor time per request, divided by that of the other server."""
+        if (ratio := self.cpu_ratio) is None:
+            raise RuntimeError(f"{self.title}: {self.error or 'the processor time is unknown'}")
+        return Ratio(1 / ratio.median, 1 / ratio.high, 1 / ratio.low)
+
+    @property
     def verdict(self) -> str:
-        """Whether the ratio is what it has to be."""
+        """Return whether the ratio reaches its target."""
         if self.error:
             return "INVALID"
         if self.at_least is None or self.ratio is None:
@@ -147,7 +160,7 @@ class PushRow:
 
 @dataclass(frozen=True)
 class Figure:
-    """A time or an amount of memory of both servers, and how much this one may take."""
+    """A time or an amount of memory of both servers, and the maximum for this server."""
 
     title: str
     unit: str
@@ -160,6 +173,19 @@ class Figure:
         if self.at_most is None or self.this is None:
             return ""
         return "reached" if self.this <= self.at_most else "MISSED"
+
+
+def at_most_cells(value: float, limit: float | None) -> list[str]:
+    """Return an upper limit, and whether a value keeps it."""
+    return ["–", ""] if limit is None else [f"{limit:g}", "reached" if value <= limit else "MISSED"]
+
+
+def p99_cells(row: PushRow, limit: float | None) -> list[str]:
+    """Return the latencies of both servers, and the ratio of their p99 with its upper limit."""
+    ratio = Ratio.of(*([run.latencies_us[1] for run in runs] for runs in (row.this, row.other)))
+    if row.error or ratio is None:
+        raise RuntimeError(f"{row.title}: {row.error}")
+    return [row.title, latencies(row.this), latencies(row.other), str(ratio), *at_most_cells(ratio.median, limit)]
 
 
 def median(numbers: Sequence[float]) -> float:
@@ -179,7 +205,7 @@ def first_error(*sides: list[Run]) -> str:
 
 
 def rate(number: float) -> str:
-    """A rate with the digits that it deserves."""
+    """Format a rate with three significant digits."""
     if number <= 0:
         return "0"
     digits = len(str(int(number)))
@@ -192,7 +218,7 @@ def amount(number: float | None, unit: str) -> str:
 
 
 def latencies(runs: list[Run]) -> str:
-    """Median over the runs of p50, p99 and p99.9, in milliseconds."""
+    """Format the medians of p50, p99 and p99.9 over the runs, in milliseconds."""
     parts = [median([run.latencies_us[place] for run in runs]) / 1000 for place in range(3)]
     return " / ".join(f"{part:.2f}" if part < 10 else f"{part:.0f}" for part in parts)
 
@@ -216,9 +242,9 @@ def load_table(names: tuple[str, str], rows: Sequence[LoadRow]) -> str:
 
 def load_cells(row: LoadRow) -> list[str]:
     title = f"{row.title} †" if row.durable else row.title
-    bar = f"{row.at_least:.1f}" if row.at_least is not None else "–"
+    target = f"{row.at_least:.1f}" if row.at_least is not None else "–"
     if row.error:
-        return [title, "–", "–", f"INVALID: {row.error.replace('|', ' ')}", bar, row.verdict, *["–"] * 5]
+        return [title, "–", "–", f"INVALID: {row.error.replace('|', ' ')}", target, row.verdict, *["–"] * 5]
     if row.counts_cpu:
         values = [
             f"{rate(median([run.requests_per_cpu_second or 0.0 for run in runs]))} *" for runs in (row.this, row.other)
@@ -231,7 +257,7 @@ def load_cells(row: LoadRow) -> list[str]:
     shares = f"{cores(row.this)} / {cores(row.other)}"
     busy = " / ".join(f"{median([run.generator_busy for run in runs]):.2f}" for runs in (row.this, row.other))
     times = [latencies(row.this), latencies(row.other)]
-    return [title, *values, ratio, bar, row.verdict, *times, shares, busy, cpu_ratio]
+    return [title, *values, ratio, target, row.verdict, *times, shares, busy, cpu_ratio]
 
 
 def open_table(names: tuple[str, str], rows: Sequence[LoadRow]) -> str:
@@ -274,18 +300,18 @@ def figure_table(names: tuple[str, str], figures: Sequence[Figure]) -> str:
         ]
         for figure in figures
     ]
-    return table(["What", names[0], names[1], "at most", ""], cells)
+    return table(["Measurement", names[0], names[1], "at most", ""], cells)
 
 
 NOTES = """
-- `ratio` is the median over the rounds of (this run / the other server's run right after it), with its range.
-- `*` The generator's own core was at least 95 % busy, so it and not the server was the limit: the row counts requests
-  per second of server CPU (utime + stime), and so does its ratio.
-- `‡` The same, but a server's CPU time is not known: the ratio is only a lower bound.
-- `†` Answered after the write is durable (synced) by nacos-core; r-nacos answers without a sync call.
-- `server cores` is CPU seconds per second of this server / the other one; `generator busy` is the share of its core
-  that the generator used during either's runs. A run with one error makes its row invalid.
-- The register loads change metadata with every request; publishes change the content; reads walk through 16 keys.
+- `ratio` is the median over the rounds of (run of this server / next run of the other server), with its range.
+- `*` The generator used at least 95 % of its core, so it limited the result and not the server. The row and its ratio
+  count requests per second of server CPU (utime + stime) instead.
+- `‡` The same, but the CPU time of a server is unknown: the ratio is only a lower bound.
+- `†` nacos-core answers after the write is durable (synced); r-nacos answers without a sync call.
+- `server cores` is CPU seconds per second of this server / the other one. `generator busy` is the share of its core
+  that the generator used during the runs of each server. A run with an error makes its row invalid.
+- Register loads change the metadata with every request, publish loads the content. Reads use 16 keys in turn.
 """
 
 
@@ -298,7 +324,7 @@ def section(
     pushes: Sequence[PushRow],
     figures: Sequence[Figure],
 ) -> str:
-    """All tables as Markdown."""
+    """Return all tables as Markdown."""
     parts = [f"## {names[0]} and {names[1]}, side by side (`make compare`)\n"]
     parts.append("\n".join(f"- {name}: {fact}" for name, fact in (facts | settings).items()) + "\n")
     if loads:
@@ -314,18 +340,18 @@ def section(
 
 
 def with_section(text: str, name: str, body: str) -> str:
-    """The results file with the section `name` replaced or added; other sections stay as they are."""
+    """Replace or add the section `name` in the text of the results file. Other sections stay unchanged."""
     begin, end = f"<!-- {name}: begin -->", f"<!-- {name}: end -->"
     marked = f"{begin}\n{body.strip()}\n{end}"
-    before, found, rest = text.partition(begin)
-    if found:
-        _old, ended, after = rest.partition(end)
-        if not ended:
+    before, is_present, rest = text.partition(begin)
+    if is_present:
+        _old, is_complete, after = rest.partition(end)
+        if not is_complete:
             raise ValueError(f"the results file has no line {end}")
         return before + marked + after
     return (text.rstrip() or HEADING.rstrip()) + f"\n\n{marked}\n"
 
 
 def raw_json(value: object) -> str:
-    """Everything that was measured, for who wants to look closer."""
+    """Return all measurements as JSON, for detailed analysis."""
     return json.dumps(value, default=dataclasses.asdict, indent=1)

@@ -1,4 +1,4 @@
-"""The servers that are compared: how each is started, found and measured, and what machine they run on."""
+"""The servers to compare: how to start, find and measure them, and facts about the machine."""
 
 from __future__ import annotations
 
@@ -31,13 +31,13 @@ READY_POLL_SECONDS = 0.002
 STOP_SECONDS = 5.0
 SHOWN_SECONDS = 3.0
 GRPC_OFFSET = 1000
-# Below the range from which the system takes the ports of outgoing connections.
+# These ports are below the range that the system uses for outgoing connections.
 PORTS = range(18_000, 30_000)
 
 
 @dataclass(frozen=True)
 class Address:
-    """Where a server listens."""
+    """The address of a server."""
 
     host: str
     http_port: int
@@ -45,7 +45,7 @@ class Address:
 
     @staticmethod
     def parse(text: str) -> Address:
-        """Reads `host:port` or `http://host:port`; gRPC is on the port + 1000 unless a `/grpc-port` follows."""
+        """Parse `host:port` or `http://host:port`. The gRPC port is the port + 1000, unless `/grpc-port` follows."""
         place, _, grpc = text.removeprefix("http://").rstrip("/").partition("/")
         host, _, port = place.rpartition(":")
         return Address(host, int(port), int(grpc) if grpc else int(port) + GRPC_OFFSET)
@@ -61,7 +61,7 @@ class Address:
 
 @dataclass
 class Server:
-    """A server, running somewhere (`given`) or started here with `command` as often as it is needed."""
+    """A server that is running already (`given`), or that is started with `command` for each measurement."""
 
     name: str
     command: Callable[[Address, Path], list[str]] | None = None
@@ -69,6 +69,8 @@ class Server:
     folder: Path = Path()
     given: Address | None = None
     given_pid: int | None = None
+    scheme: str = "http"
+    """With `https`, the load generator uses TLS."""
     ready_seconds: float = 0.0
     _process: subprocess.Popen[bytes] | None = None
     _address: Address | None = field(default=None)
@@ -90,7 +92,7 @@ class Server:
 
     @contextlib.contextmanager
     def running(self) -> Iterator[None]:
-        """Starts it with an empty data folder, waits until it is ready, stops it at the end."""
+        """Start the server with an empty data folder, wait until it is ready, and stop it at the end."""
         if self.command is None:
             yield
             return
@@ -101,14 +103,14 @@ class Server:
         log = data.with_suffix(".log")
         environment = {name: value for name, value in os.environ.items() if not name.startswith("NACOS_CORE_")}
         environment |= self.environment(self._address, data)
-        began = time.monotonic()
+        started_at = time.monotonic()
         with log.open("wb") as output:
             self._process = subprocess.Popen(
                 self.command(self._address, data), stdout=output, stderr=subprocess.STDOUT, env=environment, cwd=data
             )
         try:
             wait_ready(self._address, self._process, log)
-            self.ready_seconds = time.monotonic() - began
+            self.ready_seconds = time.monotonic() - started_at
             yield
         finally:
             stop(self._process)
@@ -130,44 +132,34 @@ class Server:
         return None
 
 
-def shows_what_is_written(address: Address) -> bool:
-    """Whether a configuration can be read soon after it was acknowledged."""
+def returns_written_data(address: Address) -> bool:
+    """Return whether a configuration can be read shortly after its publish was acknowledged."""
     path = "/nacos/v1/cs/configs?dataId=compare-start&group=DEFAULT_GROUP"
     deadline = time.monotonic() + SHOWN_SECONDS
     with contextlib.closing(http.client.HTTPConnection(address.host, address.http_port, timeout=5)) as connection:
         while time.monotonic() < deadline:
-            connection.request("POST", f"{path}&content=there")
+            connection.request("POST", f"{path}&content=written")
             is_acknowledged = connection.getresponse().read() == b"true"
             time.sleep(READY_POLL_SECONDS)
             connection.request("GET", path)
-            if connection.getresponse().read() == b"there" and is_acknowledged:
+            if connection.getresponse().read() == b"written" and is_acknowledged:
                 return True
             time.sleep(0.1)
     return False
 
 
-def this_server(folder: Path) -> Server:
-    """`python -m nacos_core` of the interpreter that runs this."""
+def this_server(folder: Path, *options: str, python: str = sys.executable) -> Server:
+    """Return a server that runs `python -m nacos_core` with these options."""
 
     def command(address: Address, data: Path) -> list[str]:
-        port = str(address.http_port)
-        return [
-            sys.executable,
-            "-m",
-            "nacos_core",
-            "--port",
-            port,
-            "--data",
-            str(data / "data"),
-            "--log-level",
-            "error",
-        ]
+        place = ["--port", str(address.http_port), "--data", str(data / "data")]
+        return [python, "-m", "nacos_core", *place, "--log-level", "error", *options]
 
     return Server("nacos-core", command, folder=folder)
 
 
 def rnacos(program: Path, folder: Path) -> Server:
-    """r-nacos as its users start it, without its log of every request."""
+    """Return an r-nacos server with the usual settings, but without its log of all requests."""
 
     def environment(address: Address, data: Path) -> dict[str, str]:
         return {
@@ -189,8 +181,8 @@ def wait_ready(address: Address, process: subprocess.Popen[bytes], log: Path) ->
         if is_ready(address):
             return
         time.sleep(READY_POLL_SECONDS)
-    words = log.read_text(errors="replace")[-2000:]
-    raise RuntimeError(f"a server on {address.http} did not become ready (exit code {process.poll()}):\n{words}")
+    output = log.read_text(errors="replace")[-2000:]
+    raise RuntimeError(f"a server on {address.http} did not become ready (exit code {process.poll()}):\n{output}")
 
 
 def is_ready(address: Address) -> bool:
@@ -204,6 +196,16 @@ def is_ready(address: Address) -> bool:
         connection.close()
 
 
+def get(address: Address, path: str) -> bytes:
+    """Return the body of a successful GET request."""
+    with contextlib.closing(http.client.HTTPConnection(address.host, address.http_port, timeout=60)) as connection:
+        connection.request("GET", path)
+        response = connection.getresponse()
+        if response.status != 200:
+            raise RuntimeError(f"GET {path} returned status {response.status}")
+        return response.read()
+
+
 def stop(process: subprocess.Popen[bytes]) -> None:
     process.send_signal(signal.SIGTERM)
     try:
@@ -214,7 +216,7 @@ def stop(process: subprocess.Popen[bytes]) -> None:
 
 
 def free_port() -> int:
-    """A port that is free together with the ones 1,000, 1,001 and 2,000 above it."""
+    """Return a free port whose successors at +1,000, +1,001 and +2,000 are free as well."""
     for port in random.sample(PORTS, 200):
         with contextlib.suppress(OSError), contextlib.ExitStack() as stack:
             for each in (port, port + GRPC_OFFSET, port + GRPC_OFFSET + 1, port + 2 * GRPC_OFFSET):
@@ -225,29 +227,30 @@ def free_port() -> int:
 
 
 OPEN_NODE = """
-import time, trio, nacos_core
+import time, trio
+from nacos_core import open_node
 async def main():
     began = time.perf_counter()
-    async with nacos_core.open_node(port=0):
+    async with open_node(port=0):
         print((time.perf_counter() - began) * 1000)
 trio.run(main)
 """
 
 
 def open_node_ms() -> float:
-    """How long a node in a program of its own needs until it is ready, without the import."""
+    """Return how many milliseconds a node in its own process needs until it is ready, without the import."""
     done = subprocess.run([sys.executable, "-c", OPEN_NODE], capture_output=True, text=True, timeout=60, check=True)
     return float(done.stdout)
 
 
-def open_files_limit_raised() -> None:
-    """Lets the servers that are started have as many sockets as the system allows."""
+def raise_open_files_limit() -> None:
+    """Raise the limit of open sockets for the started servers to the maximum that the system allows."""
     _soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
     resource.setrlimit(resource.RLIMIT_NOFILE, (hard, hard))
 
 
 def find_load(given: str | None, checkout: Path) -> Path:
-    """The load generator."""
+    """Return the path of the load generator."""
     program = Path(given) if given else target_folder(checkout) / "release" / "nacos-load"
     if not program.exists():
         raise SystemExit(f"{program} is missing: build it with `cargo build --release -p nacos-load`")
@@ -255,16 +258,20 @@ def find_load(given: str | None, checkout: Path) -> Path:
 
 
 def find_rnacos(given: str | None, checkout: Path) -> Path:
-    """r-nacos: as given, from RNACOS, from PATH, or installed once under the checkout."""
+    """Return the path of r-nacos: the given one, RNACOS, PATH, or a copy that is installed once in the checkout."""
     named = given or os.environ.get("RNACOS") or shutil.which("rnacos")
     if named:
         if not Path(named).exists():
-            raise SystemExit(f"there is no r-nacos at {named}")
+            raise SystemExit(f"r-nacos not found at {named}")
         return Path(named).resolve()
     root = checkout / "target" / "rnacos"
     program = root / "bin" / "rnacos"
     if not program.exists():
-        print(f"installing r-nacos {RNACOS_VERSION} into {root} (some minutes, once)", file=sys.stderr, flush=True)
+        print(
+            f"installing r-nacos {RNACOS_VERSION} into {root} (takes several minutes, only once)",
+            file=sys.stderr,
+            flush=True,
+        )
         command = ["cargo", "install", "rnacos", "--version", RNACOS_VERSION, "--locked", "--root", str(root)]
         subprocess.run(command, check=True)
     return program
@@ -275,12 +282,12 @@ def target_folder(checkout: Path) -> Path:
 
 
 def machine_facts(checkout: Path) -> Facts:
-    """What the figures depend on."""
+    """Return facts about the machine that influence the results."""
     return {
         "Date": time.strftime("%Y-%m-%d %H:%M UTC", time.gmtime()),
         "Machine": f"{processor()}, {os.cpu_count()} cores, {memory_gib():.0f} GiB,"
         f" {platform.system()} {platform.release()}",
-        "Load average before": f"{os.getloadavg()[0]:.2f} (near 0 on a machine that is free)",
+        "Load average before": f"{os.getloadavg()[0]:.2f} (near 0 on an idle machine)",
         "Versions": f"nacos-core {version()} at {commit(checkout)}, CPython {platform.python_version()},"
         f" {first_line(['rustc', '--version'])}",
     }

@@ -1,4 +1,6 @@
-"""Writes what `make bench` measured into RESULTS.md: each group with the ratio of plain Python to the core."""
+"""Writes the results of `make bench` into RESULTS.md: the times of each group, and the ratio of plain Python to the
+core.
+"""
 
 import platform
 from collections import defaultdict
@@ -16,11 +18,11 @@ AT_LEAST = {
     "log: check_and_append, 16 times 1,000 x 256 B, with the file write": 3.0,
     "digest: one changed instance in 10,000": 1000.0,
 }
-"""What is to be reached."""
+"""The minimum ratio of plain Python to the core."""
 
 
 def pytest_sessionfinish(session: pytest.Session) -> None:
-    """Only a whole run is written down."""
+    """Write the results, but only after a complete and successful run."""
     measured = getattr(session.config, "_benchmarksession", None)
     if measured is None or not measured.benchmarks or session.testsfailed or session.config.option.keyword:
         return
@@ -36,11 +38,11 @@ def pytest_sessionfinish(session: pytest.Session) -> None:
 
 def _section(groups: dict[str, dict[str, Any]]) -> str:
     lines = [
-        "## The hot paths and the same in plain Python (`make bench`)",
+        "## Core compared with plain Python (`make bench`)",
         "",
-        f"CPython {platform.python_version()} on {platform.machine()}. Medians; in brackets the quartiles' distance.",
+        f"CPython {platform.python_version()} on {platform.machine()}. Medians, interquartile ranges in brackets.",
         "",
-        "| What | core | plain Python | ratio | at least |  |",
+        "| Benchmark | core | plain Python | ratio | at least |  |",
         "|---|---|---|---|---|---|",
     ]
     for group, kinds in groups.items():

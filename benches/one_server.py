@@ -1,8 +1,10 @@
-"""Does a cluster behave as one server? Counts how often a member answers with what another member has already replaced.
+"""Check whether a cluster behaves like a single server. Count how often a node returns content that another node has
+already replaced.
 
-Each round publishes at one member, reads at a second one as soon as that is acknowledged, and reads at a third one once
-a long poll at the second one was answered. `--beside PYTHON` gives a cluster of another version the same rounds at the
-same time, so that their latencies can be compared. Ends with 1 if the first cluster ever answered with old content.
+Each round publishes on one node. It reads on a second node as soon as the publish is acknowledged, and on a third node
+as soon as a long poll on the second one was answered. `--beside PYTHON` runs the same rounds on a cluster of another
+version at the same time, so that their latencies can be compared. The exit code is 1 if the first cluster returned old
+content.
 """
 
 from __future__ import annotations
@@ -25,8 +27,8 @@ SECONDS_MAX = 60.0
 
 
 @dataclass
-class Seen:
-    """What the clients of one cluster have seen."""
+class Observations:
+    """The observations of the clients of one cluster."""
 
     cluster: Cluster
     old_after_publishing: int = 0
@@ -43,19 +45,21 @@ class Seen:
 
 
 class Client(threading.Thread):
-    """Changes one configuration again and again, until enough was seen of the cluster."""
+    """Changes one configuration repeatedly, until there are enough observations of the cluster."""
 
-    def __init__(self, seen: Seen, number: int, changes: int, ends_at: float) -> None:
+    def __init__(self, observations: Observations, number: int, changes: int, ends_at: float) -> None:
         super().__init__(daemon=True)
-        self.seen = seen
+        self.observations = observations
         self.data_id = f"one-server-{number}"
         self.changes = changes
         self.ends_at = ends_at
-        self.readers, self.pollers = ([connect(node, SECONDS_MAX) for node in seen.cluster.nodes] for _ in range(2))
+        self.readers, self.pollers = (
+            [connect(node, SECONDS_MAX) for node in observations.cluster.nodes] for _ in range(2)
+        )
 
     def run(self) -> None:
         number = 0
-        while len(self.seen.notify_seconds) < self.changes and time.monotonic() < self.ends_at:
+        while len(self.observations.notify_seconds) < self.changes and time.monotonic() < self.ends_at:
             self.change(number)
             number += 1
 
@@ -65,15 +69,15 @@ class Client(threading.Thread):
         headers = {"Long-Pulling-Timeout": "30000", "Content-Type": "application/x-www-form-urlencoded"}
         listened = f"Listening-Configs={self.data_id}%02{GROUP}%02{md5}%01"
         self.pollers[second].request("POST", f"{CONFIG_PATH}/listener", listened, headers)
-        began = time.perf_counter()
+        started_at = time.perf_counter()
         if publish_over(self.readers[publisher], self.data_id, str(number)) != 200:
-            raise RuntimeError(f"{self.seen.cluster.name} did not take change {number}")
-        self.seen.publish_seconds.append(time.perf_counter() - began)
-        self.seen.old_after_publishing += self.read(second) != str(number)
+            raise RuntimeError(f"{self.observations.cluster.name} did not accept change {number}")
+        self.observations.publish_seconds.append(time.perf_counter() - started_at)
+        self.observations.old_after_publishing += self.read(second) != str(number)
         if not self.pollers[second].getresponse().read():
-            raise RuntimeError(f"{self.seen.cluster.name} did not notify of change {number}")
-        self.seen.notify_seconds.append(time.perf_counter() - began)
-        self.seen.old_after_notification += self.read(third) != str(number)
+            raise RuntimeError(f"{self.observations.cluster.name} sent no notification for change {number}")
+        self.observations.notify_seconds.append(time.perf_counter() - started_at)
+        self.observations.old_after_notification += self.read(third) != str(number)
 
     def read(self, at: int) -> str:
         connection = self.readers[at]
@@ -89,33 +93,39 @@ def _figures(seconds: list[float]) -> str:
 
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--changes", type=int, default=10_000, help="of each cluster (%(default)s)")
-    parser.add_argument("--clients", type=int, default=1, help="that change a configuration each (%(default)s)")
-    parser.add_argument("--minutes", type=float, default=8.0, help="ends after this time in any case (%(default)s)")
-    parser.add_argument("--beside", metavar="PYTHON", help="interpreter with another version of nacos_core")
+    parser.add_argument("--changes", type=int, default=10_000, help="number of changes per cluster (%(default)s)")
+    parser.add_argument(
+        "--clients", type=int, default=1, help="number of clients, each with its own configuration (%(default)s)"
+    )
+    parser.add_argument("--minutes", type=float, default=8.0, help="maximum duration (%(default)s)")
+    parser.add_argument("--beside", metavar="PYTHON", help="Python interpreter with another version of nacos_core")
     arguments = parser.parse_args()
     cluster_nodes.START_SECONDS = 120.0  # other processes may be busy already
     with contextlib.ExitStack() as stack:
         folder = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="nacos-one-server-")))
-        all_seen = []
+        all_observations = []
         for name, python in (("this-version", sys.executable), ("beside-it", arguments.beside)):
             if python is not None:
                 cluster = stack.enter_context(this_cluster(folder, name=name))
                 for node in cluster.nodes:
                     node.command[0] = python
                 cluster.start()
-                all_seen.append(Seen(cluster))
+                all_observations.append(Observations(cluster))
         ends_at = time.monotonic() + 60 * arguments.minutes
         numbers = range(arguments.clients)
-        clients = [Client(seen, number, arguments.changes, ends_at) for seen in all_seen for number in numbers]
+        clients = [
+            Client(observations, number, arguments.changes, ends_at)
+            for observations in all_observations
+            for number in numbers
+        ]
         for client in clients:
             client.start()
         for client in clients:
             client.join()
-        for seen in all_seen:
-            print(seen.report())
+        for observations in all_observations:
+            print(observations.report())
         print(f"load average {os.getloadavg()[0]:.1f} with {os.cpu_count()} processors")
-    return 1 if all_seen[0].old_after_notification or all_seen[0].old_after_publishing else 0
+    return 1 if all_observations[0].old_after_notification or all_observations[0].old_after_publishing else 0
 
 
 if __name__ == "__main__":

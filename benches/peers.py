@@ -1,4 +1,4 @@
-"""What two nodes exchange over loopback, both in this process: `python benches/peers.py`. Prints one line a figure."""
+"""Measures the communication of two nodes over loopback, both in this process: `python benches/peers.py`."""
 
 import os
 import random
@@ -14,42 +14,42 @@ from nacos_core.peers.network import TcpNetwork
 from nacos_core.peers.protocol import Protocol
 from nacos_core.peers.transport import Peers
 
-SMALL_COUNT, LARGE_COUNT, TURNS_COUNT, QUESTIONS_COUNT, ASKERS_COUNT = 500_000, 200, 5_000, 25_600, 256
+SMALL_COUNT, LARGE_COUNT, ROUND_TRIPS_COUNT, REQUESTS_COUNT, CLIENTS_COUNT = 500_000, 200, 5_000, 25_600, 256
 MIB = 1024 * 1024
 
 
 class Note(msgspec.Struct, frozen=True, array_like=True, tag="note"):
-    """About as small as a heartbeat of Raft."""
+    """A message of about the size of a Raft heartbeat."""
 
     number: int
     content: bytes = b""
 
 
-class Question(msgspec.Struct, frozen=True, array_like=True, tag="question"):
-    """A question, and its own answer."""
+class Request(msgspec.Struct, frozen=True, array_like=True, tag="question"):
+    """A request that is also its own response."""
 
     text: str
 
 
-PROTOCOL = Protocol(messages=(Note,), requests=(Question,), responses=(Question,))
+PROTOCOL = Protocol(messages=(Note,), requests=(Request,), responses=(Request,))
 
 
 def new_node(node_id: str) -> Peers:
-    """A node that only talks."""
+    """Return a node without any other tasks."""
     peers = Peers(
         network=TcpNetwork(),
         identity=lambda: Identity(node_id, ""),
         secret=b"a secret for figures",
-        entropy=os.urandom,
-        chance=random.Random(1),
+        random_bytes=os.urandom,
+        rng=random.Random(1),
         protocol=PROTOCOL,
     )
-    peers.callbacks.requests[Question] = lambda peer, question: question
+    peers.callbacks.requests[Request] = lambda peer, request: request
     return peers
 
 
 async def stream(sender: Peers, receiver: Peers, count: int, note: Note) -> float:
-    """Seconds until that many messages have come."""
+    """Return the seconds until `count` messages have arrived."""
     left, arrived = count, trio.Event()
 
     def on_message(sender_id: str, message: Note) -> None:
@@ -59,48 +59,52 @@ async def stream(sender: Peers, receiver: Peers, count: int, note: Note) -> floa
             arrived.set()
 
     receiver.callbacks.on_message = on_message
-    begun = time.perf_counter()
+    started_at = time.perf_counter()
     for number in range(count):
-        while not sender.send("b", note):  # noqa: ASYNC110 - the queue is full, which is told to nobody
+        while not sender.send("b", note):  # noqa: ASYNC110 - there is no event for free space in the queue
             await trio.sleep(0.001)
         if number % 500 == 499:
             await trio.lowlevel.checkpoint()
     await arrived.wait()
-    return time.perf_counter() - begun
+    return time.perf_counter() - started_at
 
 
-async def turns(once: Callable[[], Awaitable[object]]) -> str:
-    """Median and 99th percentile of how long one takes."""
-    took = []
-    for _ in range(TURNS_COUNT):
-        begun = time.perf_counter()
+async def measure_round_trips(once: Callable[[], Awaitable[object]]) -> str:
+    """Format the median and the 99th percentile of the duration of `once`."""
+    durations_us = []
+    for _ in range(ROUND_TRIPS_COUNT):
+        started_at = time.perf_counter()
         await once()
-        took.append((time.perf_counter() - begun) * 1e6)
-    took.sort()
-    return f"{took[len(took) // 2]:.0f} µs, 99 of 100 within {took[len(took) * 99 // 100]:.0f} µs"
+        durations_us.append((time.perf_counter() - started_at) * 1e6)
+    durations_us.sort()
+    median, p99 = durations_us[len(durations_us) // 2], durations_us[len(durations_us) * 99 // 100]
+    return f"median {median:.0f} µs, p99 {p99:.0f} µs"
 
 
 async def main() -> None:
-    """Runs it all, in some seconds."""
+    """Run all measurements. This takes several seconds."""
     a, b = new_node("a"), new_node("b")
-    here = {
+    listeners = {
         "a": TcpNetwork().listen(PeerAddress("127.0.0.1", 0)),
         "b": TcpNetwork().listen(PeerAddress("127.0.0.1", 0)),
     }
     async with trio.open_nursery() as nursery:
-        nursery.start_soon(a.run, here["a"])
-        nursery.start_soon(b.run, here["b"])
+        nursery.start_soon(a.run, listeners["a"])
+        nursery.start_soon(b.run, listeners["b"])
         connected = {"a": trio.Event(), "b": trio.Event()}
         for peers in (a, b):
             peers.callbacks.on_connected = lambda node_id: connected[node_id].set()
-            peers.set_members({node_id: listener.address for node_id, listener in here.items()})
+            peers.set_members({node_id: listener.address for node_id, listener in listeners.items()})
         for event in connected.values():
             await event.wait()
 
         cpu = time.process_time()
         seconds = await stream(a, b, SMALL_COUNT, Note(1, bytes(10)))
         cpu = (time.process_time() - cpu) / SMALL_COUNT * 1e6
-        print(f"small messages: {SMALL_COUNT / seconds:,.0f} /s, {cpu:.2f} µs of processor time each, both ends")
+        print(
+            f"small messages: {SMALL_COUNT / seconds:,.0f} /s, {cpu:.2f} µs of processor time per message (sender and "
+            "receiver together)"
+        )
         seconds = await stream(a, b, LARGE_COUNT, Note(1, bytes(MIB)))
         print(f"messages of 1 MiB: {LARGE_COUNT / seconds:,.0f} MiB/s")
 
@@ -114,18 +118,19 @@ async def main() -> None:
             a.send("b", Note(1))
             await returned.wait()
 
-        print(f"a message there and one back: {await turns(there_and_back)}")
-        print(f"a question and its answer: {await turns(lambda: a.ask('b', Question('?')))}")
+        print(f"a message and its reply: {await measure_round_trips(there_and_back)}")
+        print(f"a request and its response: {await measure_round_trips(lambda: a.ask('b', Request('?')))}")
 
-        async def ask_on() -> None:
-            for _ in range(QUESTIONS_COUNT // ASKERS_COUNT):
-                await a.ask("b", Question("?"))
+        async def send_requests() -> None:
+            for _ in range(REQUESTS_COUNT // CLIENTS_COUNT):
+                await a.ask("b", Request("?"))
 
-        begun = time.perf_counter()
-        async with trio.open_nursery() as askers:
-            for _ in range(ASKERS_COUNT):
-                askers.start_soon(ask_on)
-        print(f"questions of {ASKERS_COUNT} at once: {QUESTIONS_COUNT / (time.perf_counter() - begun):,.0f} /s")
+        started_at = time.perf_counter()
+        async with trio.open_nursery() as clients:
+            for _ in range(CLIENTS_COUNT):
+                clients.start_soon(send_requests)
+        rate = REQUESTS_COUNT / (time.perf_counter() - started_at)
+        print(f"requests of {CLIENTS_COUNT} parallel clients: {rate:,.0f} /s")
         nursery.cancel_scope.cancel()
 
 

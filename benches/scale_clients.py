@@ -1,4 +1,4 @@
-"""Clients of benches/scale.py: one that asks, and a bystander that beats every millisecond, in a process of its own."""
+"""Clients of benches/scale.py: one for requests, and one that sends heartbeats every millisecond in its own process."""
 
 from __future__ import annotations
 
@@ -14,14 +14,15 @@ from urllib.parse import urlencode
 
 from nacos_core._core import ClientMessage, GrpcClient
 
-BEAT_SECONDS = 0.001
+HEARTBEAT_INTERVAL_SECONDS = 0.001
 GRPC_SILENCE_SECONDS = 10.0
-"""A node looks after connections that are silent for longer, and this client does not answer that."""
-BEAT = {"serviceName": "bystander", "ip": "10.255.0.1", "port": 80}
+"""Maximum idle time of a connection. After a longer time, the node checks it, and this client does not respond to that.
+"""
+BEAT = {"serviceName": "heartbeats", "ip": "10.255.0.1", "port": 80}
 
 
 class Http:
-    """One connection."""
+    """An HTTP connection."""
 
     def __init__(self, port: int) -> None:
         self._connection = http.client.HTTPConnection("127.0.0.1", port, timeout=600)
@@ -29,7 +30,7 @@ class Http:
     def ask(
         self, method: str, path: str, query: dict[str, Any] | None = None, body: bytes = b"", kind: str = ""
     ) -> bytes:
-        """The body of the answer; a KeyError of the bench if that is a refusal."""
+        """Send a request and return the body of the response. Raise RuntimeError if the status is not 200."""
         headers = {"Content-Type": kind} if kind else {}
         target = f"{path}?{urlencode(query)}" if query else path
         self._connection.request(method, target, body or None, headers)
@@ -47,7 +48,7 @@ class Http:
 
 
 class Grpc:
-    """One connection that is set up, a new one after each pause."""
+    """A gRPC connection. It is renewed after long pauses."""
 
     def __init__(self, port: int) -> None:
         self._port = port
@@ -57,7 +58,7 @@ class Grpc:
         self._socket = socket.create_connection(("127.0.0.1", self._port + 1000))
         self._socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         self._engine = GrpcClient(f"127.0.0.1:{self._port + 1000}")
-        self._asked_at = time.monotonic()
+        self._last_request_at = time.monotonic()
         self.ask("ServerCheckRequest")
         stream = self._engine.open_stream()
         assert stream is not None
@@ -68,38 +69,38 @@ class Grpc:
         self._socket.close()
 
     def ask(self, kind: str, **fields: Any) -> dict[str, Any]:
-        if time.monotonic() - self._asked_at > GRPC_SILENCE_SECONDS:
+        if time.monotonic() - self._last_request_at > GRPC_SILENCE_SECONDS:
             self.close()
             self._connect()
-        self._asked_at = time.monotonic()
+        self._last_request_at = time.monotonic()
         call = self._engine.call(kind, {}, json.dumps({"requestId": "1", **fields}).encode())
         self._socket.sendall(self._engine.take_output())
         while True:
-            got = self._socket.recv(1 << 18)
-            if not got:
+            received = self._socket.recv(1 << 18)
+            if not received:
                 raise RuntimeError("the node closed the connection")
-            for event in self._engine.feed(got):
+            for event in self._engine.feed(received):
                 if isinstance(event, ClientMessage) and event.call == call:
                     return dict(json.loads(event.body))
 
 
-def beat_until_told(port: int) -> list[float]:
-    """Milliseconds of each beat, until there is something on stdin."""
+def send_heartbeats_until_stopped(port: int) -> list[float]:
+    """Send heartbeats until there is input on stdin. Return the duration of each one in milliseconds."""
     http, grpc, taken_ms = Http(port), Grpc(port), []
-    is_told = False
-    while not is_told:
-        is_told = bool(select.select([sys.stdin], [], [], BEAT_SECONDS)[0])
-        began = time.perf_counter()
+    is_stopped = False
+    while not is_stopped:
+        is_stopped = bool(select.select([sys.stdin], [], [], HEARTBEAT_INTERVAL_SECONDS)[0])
+        started_at = time.perf_counter()
         http.ask("PUT", "/nacos/v1/ns/instance/beat", BEAT)
-        taken_ms.append((time.perf_counter() - began) * 1000)
-        began = time.perf_counter()
+        taken_ms.append((time.perf_counter() - started_at) * 1000)
+        started_at = time.perf_counter()
         grpc.ask("HealthCheckRequest")
-        taken_ms.append((time.perf_counter() - began) * 1000)
+        taken_ms.append((time.perf_counter() - started_at) * 1000)
     return taken_ms
 
 
-class Bystander:
-    """Beats as long as the block lasts; `taken_ms` says how long each beat took."""
+class HeartbeatClient:
+    """Sends heartbeats while the context is active. Afterwards, `taken_ms` has the duration of each one."""
 
     def __init__(self, port: int) -> None:
         self._port = port
@@ -113,11 +114,11 @@ class Bystander:
         return self
 
     def __exit__(self, *_error: object) -> None:
-        told, _ = self._process.communicate("\n")
-        self.taken_ms = list(json.loads(told))
+        output, _ = self._process.communicate("\n")
+        self.taken_ms = list(json.loads(output))
 
 
 if __name__ == "__main__":
     Http(int(sys.argv[1])).ask("POST", "/nacos/v1/ns/instance", BEAT)
-    print("begins", flush=True)
-    print(json.dumps(beat_until_told(int(sys.argv[1]))))
+    print("started", flush=True)
+    print(json.dumps(send_heartbeats_until_stopped(int(sys.argv[1]))))

@@ -1,7 +1,7 @@
-"""A node that is full, for benches/scale.py: how it is filled, and how long its turns are.
+"""A node with much data for benches/scale.py. It also measures the longest slice of each task.
 
-Configurations come into its store without the log: what is measured is what is done with them afterwards. Services come
-over HTTP. Lines on stdin are questions, each answered with a line of JSON on stdout.
+Configurations are put directly into the store, because only later requests are measured. Services are registered over
+HTTP. Each line on stdin is a command, which is answered with a line of JSON on stdout.
 """
 
 from __future__ import annotations
@@ -17,8 +17,9 @@ from typing import Any, Self
 
 import trio
 
-FAR_MS = 10**9
-"""Nobody beats for most instances, and none of them is to go meanwhile."""
+NEVER_MS = 10**9
+"""Heartbeat timeout of the instances. Most of them get no heartbeats, but they must not expire during the measurement.
+"""
 CONFIG_BYTES = 1000
 GROUPS_COUNT = 10
 INSTANCES_PER_SERVICE = 10
@@ -26,28 +27,28 @@ PIPELINED_COUNT = 500
 WORDS = ("timeout", "retries", "endpoint", "region", "replicas", "password", "database", "feature", "enabled")
 
 
-class Turns(trio.abc.Instrument):
-    """The longest turn of each task, in milliseconds of processor time: what other threads do is not in it."""
+class TaskSlices(trio.abc.Instrument):
+    """Measures the longest slice of each task in milliseconds of processor time, which excludes other threads."""
 
     def __init__(self) -> None:
-        self._began = 0.0
+        self._started_at = 0.0
         self.longest_ms: dict[str, float] = {}
 
     def before_task_step(self, task: trio.lowlevel.Task) -> None:
-        self._began = time.thread_time()
+        self._started_at = time.thread_time()
 
     def after_task_step(self, task: trio.lowlevel.Task) -> None:
-        took_ms = (time.thread_time() - self._began) * 1000
+        took_ms = (time.thread_time() - self._started_at) * 1000
         if took_ms > self.longest_ms.get(task.name, 0.0):
             self.longest_ms[task.name] = took_ms
 
 
-def content_of(number: int, chance: random.Random) -> bytes:
-    """1000 bytes of YAML. One in 5000 holds the needle."""
+def content_of(number: int, rng: random.Random) -> bytes:
+    """Return 1000 bytes of YAML. One of 5000 configurations contains the needle."""
     lines = [f"number: {number}", f"needle: {'there' if number % 5000 == 0 else 'no'}"]
     while sum(map(len, lines)) + len(lines) < CONFIG_BYTES:
-        name, value = chance.choice(WORDS), chance.choice(WORDS)
-        lines.append(f"{name}-{chance.randrange(100)}: {value} {chance.randrange(10**6)}")
+        name, value = rng.choice(WORDS), rng.choice(WORDS)
+        lines.append(f"{name}-{rng.randrange(100)}: {value} {rng.randrange(10**6)}")
     return "\n".join(lines).encode()[:CONFIG_BYTES]
 
 
@@ -56,12 +57,12 @@ def key_of(number: int) -> tuple[str, str, str]:
 
 
 def fill_configs(hub: Any, count: int) -> None:
-    """Directly into the store."""
-    chance = random.Random(7)
+    """Put configurations directly into the store."""
+    rng = random.Random(7)
     for number in range(count):
         hub.configs.put(
             *key_of(number),
-            content_of(number, chance),
+            content_of(number, rng),
             type="yaml" if number % 3 else "text",
             application=f"app-{number % 100}",
             tags=f"t{number % 50},all",
@@ -74,9 +75,9 @@ def address_of(number: int) -> str:
 
 
 def register_services(port: int, count: int) -> None:
-    """Each with its instances, an address each, over one HTTP connection."""
-    far = json.dumps({"preserved.heart.beat.timeout": FAR_MS, "preserved.ip.delete.timeout": FAR_MS})
-    metadata = far.replace('"', "%22").replace(" ", "").replace("{", "%7B").replace("}", "%7D")
+    """Register services over one HTTP connection. Each instance has its own address."""
+    timeouts = json.dumps({"preserved.heart.beat.timeout": NEVER_MS, "preserved.ip.delete.timeout": NEVER_MS})
+    metadata = timeouts.replace('"', "%22").replace(" ", "").replace("{", "%7B").replace("}", "%7D")
     requests = [
         f"POST /nacos/v1/ns/instance?serviceName=s{number // INSTANCES_PER_SERVICE:05}&ip={address_of(number)}&port=80"
         f"&metadata={metadata} HTTP/1.1\r\nHost: n\r\nContent-Length: 0\r\n\r\n"
@@ -84,63 +85,63 @@ def register_services(port: int, count: int) -> None:
     ]
     with socket.create_connection(("127.0.0.1", port)) as connection:
         for first in range(0, len(requests), PIPELINED_COUNT):
-            some = requests[first : first + PIPELINED_COUNT]
-            connection.sendall("".join(some).encode())
-            heard = b""
-            while heard.count(b"HTTP/1.1 200") < len(some):
-                got = connection.recv(1 << 20)
-                assert got, heard[-200:]
-                heard += got
+            batch = requests[first : first + PIPELINED_COUNT]
+            connection.sendall("".join(batch).encode())
+            responses = b""
+            while responses.count(b"HTTP/1.1 200") < len(batch):
+                received = connection.recv(1 << 20)
+                assert received, responses[-200:]
+                responses += received
 
 
 def memory_bytes(name: str = "VmRSS") -> int:
     for line in Path("/proc/self/status").read_text().splitlines():
         if line.startswith(f"{name}:"):
             return int(line.split()[1]) * 1024
-    raise RuntimeError(f"there is no {name}")
+    raise RuntimeError(f"/proc/self/status has no {name}")
 
 
-def forget_peak() -> None:
+def reset_peak() -> None:
     Path("/proc/self/clear_refs").write_text("5")
 
 
 async def serve() -> None:
     from nacos_core import limits, open_node
-    from nacos_core.memory import keep_what_is_there, return_large_buffers
+    from nacos_core.system.memory import freeze_gc, return_large_buffers
 
-    # As the command line has it.
+    # Use the same settings as the command line.
     return_large_buffers()
     sys.setswitchinterval(limits.SWITCH_SECONDS)
-    turns = Turns()
-    trio.lowlevel.add_instrument(turns)
+    slices = TaskSlices()
+    trio.lowlevel.add_instrument(slices)
     async with open_node() as node:
-        keep_what_is_there()
-        answer({"port": node.http_port})
+        freeze_gc()
+        reply({"port": node.http_port})
         stdin = trio.wrap_file(sys.stdin)
         async for line in stdin:
-            what, _, count = line.strip().partition(" ")
-            match what:
+            command, _, count = line.strip().partition(" ")
+            match command:
                 case "configs":
                     fill_configs(node._hub, int(count))
-                    answer({})
+                    reply({})
                 case "memory":
-                    answer({"now": memory_bytes(), "peak": memory_bytes("VmHWM")})
-                case "forget":
-                    forget_peak()
-                    turns.longest_ms.clear()
-                    answer({})
-                case "turns":
-                    answer(turns.longest_ms)
+                    reply({"now": memory_bytes(), "peak": memory_bytes("VmHWM")})
+                case "reset":
+                    reset_peak()
+                    slices.longest_ms.clear()
+                    reply({})
+                case "slices":
+                    reply(slices.longest_ms)
                 case _:
                     raise ValueError(line)
 
 
-def answer(value: object) -> None:
+def reply(value: object) -> None:
     print(json.dumps(value), flush=True)
 
 
 class FullNode:
-    """The process, and what can be asked of it."""
+    """The process of the node, and its commands."""
 
     def __enter__(self) -> Self:
         command = [sys.executable, __file__]

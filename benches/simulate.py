@@ -1,8 +1,9 @@
-"""What the simulation says of elections, and how fast it is. Writes its section of benches/RESULTS.md.
+"""Measure elections in the simulation, and the speed of the simulation. Write the results into benches/RESULTS.md.
 
 python benches/simulate.py [--run FILE ...]
 
-A FILE is what a long run of `python -m nacos_core simulate --seeds COUNT` printed, with that command in its first line:
+Each FILE has the output of a long run of `python -m nacos_core simulate --seeds COUNT`, with the command in its first
+line:
 
 echo "simulate --seed 1 --seeds 10000" > a.txt; python -m nacos_core simulate --seed 1 --seeds 10000 >> a.txt
 """
@@ -45,19 +46,19 @@ QUIET = Profile(
 
 
 class Crashes:
-    """One cluster whose leader crashes again and again."""
+    """A cluster whose leader crashes repeatedly."""
 
     def __init__(self, seed: int) -> None:
         self._simulation = Simulation(seed, profile=QUIET)
         self._cluster = self._simulation.cluster
         self._timeline = self._simulation.timeline
-        self._chance = self._timeline.chance("crashes")
+        self._rng = self._timeline.rng("crashes")
         self._number = 0
         self._cluster.start()
         self._timeline.run_until(2.0)
 
     def crash_once(self) -> float:
-        """Milliseconds from the crash until a new leader has committed its no-op."""
+        """Crash the leader. Return the milliseconds until a new leader has committed its no-op."""
         leader = self._cluster.leader()
         assert leader is not None
         self._make_logs_differ(leader)
@@ -71,12 +72,12 @@ class Crashes:
         return milliseconds
 
     def _make_logs_differ(self, leader: Process) -> None:
-        """Some entries get to some followers only; then a heartbeat has just left for all of them."""
+        """Send some entries to only some of the followers, and then one heartbeat to all of them."""
         timeline, links = self._timeline, self._cluster.links
         heartbeat_at = leader.replica.machine.deadline
         timeline.run_until(heartbeat_at - 0.06)
         others = [node_id for node_id in self._cluster.hosts if node_id != leader.node_id]
-        missed = self._chance.sample(others, 2)
+        missed = self._rng.sample(others, 2)
         for node_id in missed:
             links.cut(leader.node_id, node_id)
         for _ in range(5):
@@ -103,10 +104,10 @@ def crashes(count: int) -> list[float]:
 
 
 def speed(kind: type[Simulation] | type[NodesSimulation], seeds_count: int, seconds: float) -> tuple[float, float]:
-    """Simulated seconds per second on the clock, and per second of CPU."""
-    begun, begun_cpu = time.perf_counter(), time.process_time()
+    """Return the simulated seconds per second of wall-clock time and per second of processor time."""
+    started_at, started_cpu = time.perf_counter(), time.process_time()
     reports = [kind(seed, seconds=seconds).run() for seed in range(1, seeds_count + 1)]
-    elapsed, elapsed_cpu = time.perf_counter() - begun, time.process_time() - begun_cpu
+    elapsed, elapsed_cpu = time.perf_counter() - started_at, time.process_time() - started_cpu
     failed = [report for report in reports if report.failure]
     if failed:
         raise SystemExit(f"seed {failed[0].seed}: {failed[0].failure}")
@@ -117,8 +118,8 @@ def speed(kind: type[Simulation] | type[NodesSimulation], seeds_count: int, seco
 def speed_row(level: str, speed: tuple[float, float], seeds: str, at_least: float) -> str:
     per_second, per_cpu_second = speed
     return row(
-        f"level {level}: simulated seconds per second of one core, {seeds}, with faults, clients and all rules looked "
-        "at (on the clock, beside whatever else ran)",
+        f"level {level}: simulated seconds per second of one core, {seeds}, with faults, clients and all invariant "
+        "checks (in wall-clock time)",
         f"{per_cpu_second:.0f} ({per_second:.0f})",
         f"at least {at_least:.0f}",
         per_cpu_second >= at_least,
@@ -126,14 +127,14 @@ def speed_row(level: str, speed: tuple[float, float], seeds: str, at_least: floa
 
 
 def runs(files: list[Path]) -> list[str]:
-    """What long runs have said of themselves."""
+    """Return the output of long runs as Markdown."""
     lines: list[str] = []
     for file in files:
         command, counts, *_, outcome = file.read_text().splitlines()
         if not command.startswith("simulate ") or not outcome.endswith((" seed failed", " seeds failed")):
-            raise SystemExit(f"{file}: not what a whole run of `simulate` printed, below its command")
+            raise SystemExit(f"{file}: not the complete output of `simulate` below its command")
         lines.append(f"- `python -m nacos_core {command}`: {counts}: {outcome}")
-    return ["", "Long runs, as they printed it:", "", *lines] if lines else []
+    return ["", "Long runs, with their own output:", "", *lines] if lines else []
 
 
 def row(title: str, figure: str, bar: str, is_reached: bool) -> str:
@@ -143,19 +144,27 @@ def row(title: str, figure: str, bar: str, is_reached: bool) -> str:
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--crashes", type=int, default=1000, metavar="COUNT")
-    parser.add_argument("--seeds", type=int, default=20, metavar="COUNT", help="played for the speed, 60 s each")
-    parser.add_argument("--nodes-seeds", type=int, default=8, metavar="COUNT", help="of whole nodes, 30 s each")
-    parser.add_argument("--run", type=Path, action="append", default=[], metavar="FILE", help="of a long run")
+    parser.add_argument(
+        "--seeds", type=int, default=20, metavar="COUNT", help="seeds for the speed measurement, 60 s each"
+    )
+    parser.add_argument(
+        "--nodes-seeds",
+        type=int,
+        default=8,
+        metavar="COUNT",
+        help="seeds for the simulation of complete nodes, 30 s each",
+    )
+    parser.add_argument("--run", type=Path, action="append", default=[], metavar="FILE", help="output of a long run")
     parser.add_argument("--no-write", action="store_true", help="print only")
-    chosen = parser.parse_args()
-    times = sorted(crashes(chosen.crashes))
+    arguments = parser.parse_args()
+    times = sorted(crashes(arguments.crashes))
     median, late = statistics.median(times), times[int(len(times) * 0.99)]
     lines = [
         "## The simulation (`python benches/simulate.py`)",
         "",
-        f"CPython {platform.python_version()} on {platform.machine()}. 5 nodes, if nothing else is said.",
+        f"CPython {platform.python_version()} on {platform.machine()}. 5 nodes, unless stated otherwise.",
         "",
-        "| What | figure | bar |  |",
+        "| Measurement | result | target |  |",
         "|---|---|---|---|",
         row(
             f"{len(times):,} leader crashes (timeout 150–300 ms, heartbeat 75 ms, one-way delay 5–10 ms, logs of "
@@ -164,17 +173,17 @@ def main() -> None:
             f"under {ELECTION_MS_AT_MOST:.0f} ms",
             median < ELECTION_MS_AT_MOST,
         ),
-        speed_row("a", speed(Simulation, chosen.seeds, 60.0), f"{chosen.seeds} seeds of 60 s", SPEED_AT_LEAST),
+        speed_row("raft", speed(Simulation, arguments.seeds, 60.0), f"{arguments.seeds} seeds of 60 s", SPEED_AT_LEAST),
         speed_row(
-            "b (whole nodes)",
-            speed(NodesSimulation, chosen.nodes_seeds, 30.0),
-            f"{chosen.nodes_seeds} seeds of 30 s",
+            "full (complete nodes)",
+            speed(NodesSimulation, arguments.nodes_seeds, 30.0),
+            f"{arguments.nodes_seeds} seeds of 30 s",
             NODES_SPEED_AT_LEAST,
         ),
-        *runs(chosen.run),
+        *runs(arguments.run),
     ]
     print("\n".join(lines))
-    if not chosen.no_write:
+    if not arguments.no_write:
         RESULTS.write_text(with_section(RESULTS.read_text(), "simulate", "\n".join(lines)))
 
 

@@ -1,4 +1,4 @@
-"""Configs: storing with md5, and comparing what a 1.x listener has with what is stored."""
+"""Configurations: storing them with their md5, and comparing the keys of a 1.x listener request with them."""
 
 import hashlib
 from itertools import count
@@ -10,7 +10,7 @@ from pytest_benchmark.fixture import BenchmarkFixture
 from nacos_core._core import Hub
 
 KEYS_COUNT = 3_000
-"""What clients put into one request at most (protocol of 1.x long polls)."""
+"""The maximum number of keys that clients send in one request (1.x long polling)."""
 KINDS = pytest.mark.parametrize("kind", ["core", "plain"])
 
 
@@ -19,14 +19,14 @@ def content(number: int) -> bytes:
 
 
 def hub() -> Hub:
-    made = Hub(digest_key=bytes(16), abilities={}, require_tokens=False)
-    made.set_ready(True)
-    return made
+    new = Hub(digest_key=bytes(16), abilities={}, require_tokens=False)
+    new.set_ready(True)
+    return new
 
 
 @KINDS
 def test_store_with_md5(benchmark: BenchmarkFixture, kind: str) -> None:
-    benchmark.group = "configs: 1 KB stored with its md5"
+    benchmark.group = "configs: store 1 KB with its md5"
     core, plain, numbers = hub(), PlainConfigs(), count()
 
     def put_core() -> str:
@@ -41,8 +41,8 @@ def test_store_with_md5(benchmark: BenchmarkFixture, kind: str) -> None:
 
 @KINDS
 def test_compare_listener(benchmark: BenchmarkFixture, kind: str) -> None:
-    """The whole request, from the bytes of its form to the key that has changed."""
-    benchmark.group = "configs: a listener request with 3,000 keys compared"
+    """Measure the whole request, from the encoded form to the key that has changed."""
+    benchmark.group = "configs: compare a listener request with 3,000 keys"
     core, plain = hub(), PlainConfigs()
     words = []
     for number in range(KEYS_COUNT):

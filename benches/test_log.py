@@ -1,8 +1,8 @@
-"""The replicated log against one in plain Python (`baseline/log.py`); the number in brackets is the ratio of the two.
+"""Compares the replicated log with one in plain Python (`baseline/log.py`). The number in brackets is their ratio.
 
-Both are used alike, in a steady state: what a round appended is compacted away before the next, as a node does, so
-neither is measured by how fast the system hands out memory that was never touched. (On a virtual machine a page that
-its host has yet to provide takes up to 14 microseconds, ten times what either log does with it; files are pages too.)
+Both logs are measured in a steady state: the entries of each round are compacted before the next one, as in a node. So
+the results do not include the time that the system needs to provide new memory. (On a virtual machine, a page that the
+host must provide first takes up to 14 µs, ten times as long as the work of either log on it. Files use pages as well.)
 """
 
 import os
@@ -24,20 +24,21 @@ KINDS = pytest.mark.parametrize("kind", ["core", "plain"])
 
 
 class Subject(Protocol):
-    """A log under measurement."""
+    """A log that is measured."""
 
     def append(self, term: int, payloads: list[bytes], /) -> int: ...
     def try_append(self, prev_index: int, prev_term: int, entries: list[tuple[int, bytes]], /) -> object: ...
 
 
-class Bench:
-    """Either log, with the little that differs."""
+class MeasuredLog:
+    """One of the two logs, with a common interface."""
 
     def __init__(self, kind: str, folder: Path | None) -> None:
         self.core: Log | None = None
         self.plain: PlainLog | None = None
         if kind == "core":
-            # Plain Python syncs nothing, so for the comparison the core does not either; `test_log_durable_batch` does.
+            # The plain Python log syncs nothing, so the core does not sync here either. `test_log_durable_batch`
+            # measures syncs.
             self.core = Log.in_memory() if folder is None else Log.open(folder / "core", unsafe_no_sync=True)
         else:
             self.plain = PlainLog(None if folder is None else open(folder / "plain", "wb+", buffering=0))  # noqa: SIM115
@@ -53,8 +54,8 @@ class Bench:
         assert log is not None
         return log.last_index
 
-    def written(self) -> None:
-        """Plain Python has written when it returns; the core's writer has when `sync` returns."""
+    def wait_until_written(self) -> None:
+        """Wait until all entries are written. In plain Python this is already the case, in the core after `sync`."""
         if self.core is not None:
             self.core.sync()
 
@@ -75,92 +76,97 @@ class Bench:
 
 
 @pytest.fixture
-def opened() -> Iterator[Callable[[str, Path | None], Bench]]:
-    benches: list[Bench] = []
+def opened() -> Iterator[Callable[[str, Path | None], MeasuredLog]]:
+    logs: list[MeasuredLog] = []
 
-    def open_bench(kind: str, folder: Path | None = None) -> Bench:
-        benches.append(Bench(kind, folder))
-        return benches[-1]
+    def open_log(kind: str, folder: Path | None = None) -> MeasuredLog:
+        logs.append(MeasuredLog(kind, folder))
+        return logs[-1]
 
-    yield open_bench
-    for bench in benches:
-        bench.close()
+    yield open_log
+    for measured in logs:
+        measured.close()
 
 
-def append(bench: Bench, batches: int) -> None:
-    log = bench.log
+def append(measured: MeasuredLog, batches: int) -> None:
+    log = measured.log
     for _ in range(batches):
         log.append(1, PAYLOADS)
-    bench.written()
+    measured.wait_until_written()
 
 
-def check_and_append(bench: Bench, batches: int) -> None:
-    log, index = bench.log, bench.last_index()
+def check_and_append(measured: MeasuredLog, batches: int) -> None:
+    log, index = measured.log, measured.last_index()
     for _ in range(batches):
         log.try_append(index, 1 if index else 0, BATCH)
         index += BATCH_COUNT
-    bench.written()
+    measured.wait_until_written()
 
 
 @KINDS
 @pytest.mark.parametrize("operation", [append, check_and_append])
 def test_log_batch_in_memory(
-    benchmark: BenchmarkFixture, opened: Callable[..., Bench], kind: str, operation: Callable[[Bench, int], None]
+    benchmark: BenchmarkFixture,
+    opened: Callable[..., MeasuredLog],
+    kind: str,
+    operation: Callable[[MeasuredLog, int], None],
 ) -> None:
     benchmark.group = f"log: {operation.__name__}, 1,000 x 256 B, in memory"
-    bench = opened(kind)
-    benchmark.pedantic(operation, args=(bench, 1), setup=bench.compact, rounds=500, warmup_rounds=20)
-    assert bench.last_index() == 520 * BATCH_COUNT
+    measured = opened(kind)
+    benchmark.pedantic(operation, args=(measured, 1), setup=measured.compact, rounds=500, warmup_rounds=20)
+    assert measured.last_index() == 520 * BATCH_COUNT
 
 
 @KINDS
 @pytest.mark.parametrize("operation", [append, check_and_append])
-def test_log_batches_with_the_file_write(
+def test_log_batches_with_file_write(
     benchmark: BenchmarkFixture,
-    opened: Callable[..., Bench],
+    opened: Callable[..., MeasuredLog],
     tmp_path: Path,
     kind: str,
-    operation: Callable[[Bench, int], None],
+    operation: Callable[[MeasuredLog, int], None],
 ) -> None:
     benchmark.group = f"log: {operation.__name__}, 16 times 1,000 x 256 B, with the file write"
-    bench = opened(kind, tmp_path)
-    # Two segments of the core, of 15 rounds each, come and go before the measurement.
-    benchmark.pedantic(operation, args=(bench, 16), setup=bench.compact, rounds=150, warmup_rounds=40)
-    assert bench.last_index() == 190 * 16 * BATCH_COUNT
+    measured = opened(kind, tmp_path)
+    # The warm-up covers two segments of the core, of 15 rounds each.
+    benchmark.pedantic(operation, args=(measured, 16), setup=measured.compact, rounds=150, warmup_rounds=40)
+    assert measured.last_index() == 190 * 16 * BATCH_COUNT
 
 
 @KINDS
-def test_log_conflict_truncation(benchmark: BenchmarkFixture, opened: Callable[..., Bench], kind: str) -> None:
-    """A leader replaces the last 1,000 of 11,000 entries."""
-    benchmark.group = "log: 1,000 entries that conflict are replaced by 1,000 others"
-    bench = opened(kind)
-    append(bench, 10)
-    if bench.core is not None:
-        bench.core.save_snapshot(10 * BATCH_COUNT, 1, b"")
-    append(bench, 1)
+def test_log_conflict_truncation(benchmark: BenchmarkFixture, opened: Callable[..., MeasuredLog], kind: str) -> None:
+    """Measure a leader that replaces the last 1,000 of 11,000 entries."""
+    benchmark.group = "log: replace 1,000 conflicting entries"
+    measured = opened(kind)
+    append(measured, 10)
+    if measured.core is not None:
+        measured.core.save_snapshot(10 * BATCH_COUNT, 1, b"")
+    append(measured, 1)
     terms = iter(range(2, 1_000))
 
     def next_leader() -> tuple[tuple[list[tuple[int, bytes]]], dict[str, object]]:
-        if bench.core is not None:
-            # A log in memory lets go of what was cut when it is compacted.
-            bench.core.compact(10 * BATCH_COUNT)
+        if measured.core is not None:
+            # A log in memory frees truncated entries only when it is compacted.
+            measured.core.compact(10 * BATCH_COUNT)
         term = next(terms)
         return ([(term, payload) for payload in PAYLOADS],), {}
 
     def replace(entries: list[tuple[int, bytes]]) -> None:
-        bench.log.try_append(10 * BATCH_COUNT, 1, entries)
+        measured.log.try_append(10 * BATCH_COUNT, 1, entries)
 
     benchmark.pedantic(replace, setup=next_leader, rounds=200, warmup_rounds=5)
-    assert bench.last_index() == 11 * BATCH_COUNT
+    assert measured.last_index() == 11 * BATCH_COUNT
 
 
 @KINDS
-def test_log_recovery(benchmark: BenchmarkFixture, opened: Callable[..., Bench], tmp_path: Path, kind: str) -> None:
+def test_log_recovery(
+    benchmark: BenchmarkFixture, opened: Callable[..., MeasuredLog], tmp_path: Path, kind: str
+) -> None:
     benchmark.group = "log: recovery of 1,000,000 x 256 B"
-    bench = opened(kind, tmp_path)
+    measured = opened(kind, tmp_path)
     for _ in range(RECOVERED_COUNT // BATCH_COUNT):
-        append(bench, 1)
-    bench.close()
+        append(measured, 1)
+    measured.close()
 
     def recover() -> int:
         if kind == "core":
@@ -175,8 +181,8 @@ def test_log_recovery(benchmark: BenchmarkFixture, opened: Callable[..., Bench],
 
 @pytest.mark.parametrize("count", [1, 64])
 def test_log_durable_batch(benchmark: BenchmarkFixture, tmp_path: Path, count: int) -> None:
-    """What a publish waits for: 1 KB entries, appended and synced to the disk."""
-    benchmark.group = "log: 1 KB entries until they are durable"
+    """Measure the latency of a publish: 1 KB entries, appended and synced to the disk."""
+    benchmark.group = "log: append and sync 1 KB entries"
     log = Log.open(tmp_path)
     payloads = [os.urandom(1024)] * count
 

@@ -1,4 +1,4 @@
-"""The digest of an instance list, kept up to date by the core and recomputed in plain Python."""
+"""The digest of an instance list: updated incrementally by the core, and recomputed in plain Python."""
 
 from itertools import count
 
@@ -57,14 +57,14 @@ class Plain:
         return self.service.digest()
 
 
-def made(kind: str) -> Core | Plain:
+def create_store(kind: str) -> Core | Plain:
     return Core() if kind == "core" else Plain()
 
 
 @KINDS
 def test_digest_of_one_change(benchmark: BenchmarkFixture, kind: str) -> None:
     benchmark.group = "digest: one changed instance in 10,000"
-    store = made(kind)
+    store = create_store(kind)
     for number in range(INSTANCES_COUNT):
         store.register(number, store.prepare(number, 0))  # type: ignore[arg-type]
     versions = count(1)
@@ -78,15 +78,15 @@ def test_digest_of_one_change(benchmark: BenchmarkFixture, kind: str) -> None:
         seen.add(store.digest())
 
     benchmark.pedantic(digest, setup=change, rounds=200, warmup_rounds=5)
-    assert len(seen) == 206, "every change gives another digest"
+    assert len(seen) == 206, "each change results in a new digest"
 
 
 @KINDS
 def test_digest_of_all(benchmark: BenchmarkFixture, kind: str) -> None:
-    benchmark.group = "digest: 10,000 instances registered, then the digest"
+    benchmark.group = "digest: register 10,000 instances and compute the digest"
 
     def fill() -> tuple[tuple[Core | Plain, list[object]], dict[str, object]]:
-        store = made(kind)
+        store = create_store(kind)
         return (store, [store.prepare(number, 0) for number in range(INSTANCES_COUNT)]), {}
 
     def register(store: Core | Plain, instances: list[object]) -> None:

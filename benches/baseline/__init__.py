@@ -1,1 +1,1 @@
-"""The same work in plain Python, written for the comparison and nothing else."""
+"""Implementations in plain Python, only for comparison with the core."""

@@ -1,4 +1,4 @@
-"""Configs in a dict, and the comparison of a 1.x listener request with them."""
+"""Configurations in a dictionary, and the comparison of a 1.x listener request with them."""
 
 import hashlib
 from urllib.parse import unquote_plus
@@ -16,7 +16,7 @@ class PlainConfigs:
         return md5
 
     def changed(self, form: bytes) -> list[tuple[str, str]]:
-        """Which keys of the request differ: data id, group."""
+        """Return the data id and group of all keys in the request whose md5 differs."""
         text = unquote_plus(form.decode().removeprefix("Listening-Configs="))
         changed = []
         for line in text.split("\x01")[:-1]:

@@ -1,7 +1,7 @@
-"""A replicated log in plain Python, as fast as plain Python does it: the yardstick of the log's benchmarks.
+"""A replicated log in plain Python, optimized as far as possible. The benchmarks compare the core's log with it.
 
-A record is a struct header (length, checksum, index, term) and its payload; a batch is one join and one unbuffered
-write; terms and offsets are lists.
+A record consists of a struct header (length, checksum, index, term) and its payload. A batch is joined and written with
+one unbuffered write. Terms and offsets are lists.
 """
 
 import struct
@@ -13,7 +13,7 @@ HEADER = struct.Struct("<IIQQ")
 
 
 class PlainLog:
-    """Entries behind a base, in memory or in one file; `terms[0]` and `offsets[0]` are those of the base."""
+    """Entries after a base, in memory or in one file. `terms[0]` and `offsets[0]` belong to the base."""
 
     def __init__(self, file: FileIO | None = None) -> None:
         self.file = file
@@ -28,7 +28,7 @@ class PlainLog:
         return self.base_index + len(self.terms) - 1
 
     def append(self, term: int, payloads: Sequence[bytes]) -> int:
-        """Appends entries of one term; the new last index."""
+        """Append entries of one term. Return the new last index."""
         pack, add_offset = HEADER.pack, self.offsets.append
         parts: list[bytes] = []
         add_part = parts.append
@@ -45,7 +45,7 @@ class PlainLog:
         return index - 1
 
     def try_append(self, prev_index: int, prev_term: int, entries: Sequence[tuple[int, bytes]]) -> int | None:
-        """Appends what a leader sent if the log agrees at `prev_index`; the last index that agrees, or None."""
+        """Append entries from a leader if the log matches at `prev_index`. Return the last matching index, or None."""
         terms, at = self.terms, prev_index - self.base_index
         if at >= len(terms) or terms[at] != prev_term:
             return None
@@ -76,7 +76,7 @@ class PlainLog:
         return index - 1
 
     def compact(self) -> None:
-        """Forgets every entry; the last becomes the base."""
+        """Remove all entries. The last one becomes the base."""
         self.base_index = self.last_index
         del self.terms[:-1], self.offsets[:-1]
         self.batches.clear()
@@ -94,23 +94,23 @@ class PlainLog:
         self.end = end
 
     def _truncate(self, at: int) -> None:
-        """Drops the entries from a place in the lists on."""
-        over = self.end - self.offsets[at]
+        """Remove the entries from position `at` in the lists on."""
+        excess = self.end - self.offsets[at]
         self.end = self.offsets[at]
         del self.terms[at:]
         del self.offsets[at:]
         if self.file is not None:
             self.file.seek(self.end)
             self.file.truncate()
-        while over > 0 and self.batches:
+        while excess > 0 and self.batches:
             last = self.batches.pop()
-            if len(last) > over:
-                self.batches.append(last[: len(last) - over])
-            over -= len(last)
+            if len(last) > excess:
+                self.batches.append(last[: len(last) - excess])
+            excess -= len(last)
 
     @classmethod
     def recover(cls, file: FileIO) -> "PlainLog":
-        """Reads a file back, checking every record."""
+        """Read a log from a file and verify all records."""
         log = cls(file)
         unpack, size = HEADER.unpack_from, HEADER.size
         add_term, add_offset = log.terms.append, log.offsets.append

@@ -1,5 +1,6 @@
-"""An instance list whose digest is computed anew after each change: md5 over the sorted list of its texts, as the 1.x
-servers of this protocol did."""
+"""An instance list whose digest is recomputed after each change: the md5 of its sorted entries, as 1.x servers compute
+it.
+"""
 
 import hashlib
 from dataclasses import dataclass
@@ -21,7 +22,7 @@ class PlainInstance:
 
 
 class PlainService:
-    """The instances of one service by who publishes them."""
+    """The instances of one service, by publisher."""
 
     def __init__(self) -> None:
         self.instances: dict[int, PlainInstance] = {}

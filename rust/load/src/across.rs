@@ -1,6 +1,6 @@
-//! Push latency between two servers of a cluster: services change at one of them, subscribers wait at the other.
+//! Push latency between two nodes of a cluster: services change on one node, and subscribers wait on the other.
 //!
-//! Unlike the rounds of `push`, changes come at a steady rate and do not wait for each other.
+//! Unlike in `push`, changes are made at a fixed rate and do not wait for each other.
 
 use crate::connection::{Answer, Connection, ConnectionError, SCRATCH_BYTES};
 use crate::grpc_connection::{GrpcConnection, open_all};
@@ -16,21 +16,21 @@ use std::os::fd::AsRawFd;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::Relaxed};
 use std::time::{Duration, Instant};
 
-/// The port of each service's only instance before its first change.
+/// The port of each service's only instance before the first change.
 const PORT_FIRST: u64 = 10_000;
-/// Quiet time before the changes begin, so that pushes of the subscriptions themselves have gone.
+/// Pause before the changes start, so that the pushes for the subscriptions themselves have arrived.
 const PAUSE: Duration = Duration::from_secs(1);
 
-/// Runs `grpc-push-across`, or returns None for another name.
+/// Run `grpc-push-across`. Return None for any other operation.
 pub fn run(options: &Options) -> Result<Option<Ledger>, ConnectionError> {
     if options.operation != "grpc-push-across" { Ok(None) } else { measure(options).map(Some) }
 }
 
-/// What is changed: `count` services, the port of whose instance is the number of its changes.
+/// The services that change. The port of each service's instance counts its changes.
 struct Services {
     prefix: String,
     count: u64,
-    /// When each change was sent, in nanoseconds since the beginning; 0: not yet.
+    /// When each change was sent, in nanoseconds since the start; 0 means not yet.
     sent_ns: Vec<AtomicU64>,
 }
 
@@ -60,8 +60,8 @@ impl Services {
         Template::new(&request.to_string())
     }
 
-    /// Which change of which service a push tells of; None for the instance before the first change.
-    fn told(&self, body: &[u8]) -> Option<usize> {
+    /// Return the number of the change that a push reports, or None for the instance before the first change.
+    fn change_of(&self, body: &[u8]) -> Option<usize> {
         let json: Value = serde_json::from_slice(body).ok()?;
         let info = &json["serviceInfo"];
         let service: u64 = info["name"].as_str()?.strip_prefix(&self.prefix)?.trim_start_matches('-').parse().ok()?;
@@ -78,8 +78,8 @@ fn measure(options: &Options) -> Result<Ledger, ConnectionError> {
         count: options.count,
         sent_ns: (0..changes).map(|_| AtomicU64::new(0)).collect(),
     };
-    let mut publishers = open_all(options.grpc, options.connections)?;
-    let mut subscribers = open_all(options.watch, options.connections)?;
+    let mut publishers = open_all(options.grpc, options.is_encrypted, options.connections)?;
+    let mut subscribers = open_all(options.watch, options.is_encrypted, options.connections)?;
     for service in 0..services.count {
         let at = service as usize % options.connections;
         publishers[at].call("InstanceRequest", &services.registration(service, 0))?;
@@ -94,15 +94,15 @@ fn measure(options: &Options) -> Result<Ledger, ConnectionError> {
     let begin = Instant::now();
     let is_over = AtomicBool::new(false);
     std::thread::scope(|scope| {
-        let listening = scope.spawn(|| listen(&mut subscribers, &services, begin, &is_over));
+        let listener = scope.spawn(|| listen(&mut subscribers, &services, begin, &is_over));
         let published = publish(&mut publishers, &services, begin, rate);
         is_over.store(true, Relaxed);
-        let ledger = listening.join().expect("the listening thread does not panic")?;
+        let ledger = listener.join().expect("the listener does not panic")?;
         published.map(|()| ledger)
     })
 }
 
-/// Makes each change at its time.
+/// Send each change when it is due.
 fn publish(
     publishers: &mut [GrpcConnection],
     services: &Services,
@@ -120,7 +120,7 @@ fn publish(
     Ok(())
 }
 
-/// Hears of changes until the last one was made and heard of, or nothing came for long.
+/// Receive pushes until all changes have arrived, or until all are sent and nothing arrives for `PUSH_TIMEOUT`.
 fn listen(
     subscribers: &mut [GrpcConnection],
     services: &Services,
@@ -138,18 +138,18 @@ fn listen(
     let mut ledger = Ledger::new();
     let mut waiting = vec![true; services.sent_ns.len()];
     let (mut events, mut scratch) = (Events::with_capacity(1024), vec![0; SCRATCH_BYTES]);
-    let mut heard_at = Instant::now();
-    while waiting.contains(&true) && (!is_over.load(Relaxed) || heard_at.elapsed() < PUSH_TIMEOUT) {
+    let mut last_push_at = Instant::now();
+    while waiting.contains(&true) && (!is_over.load(Relaxed) || last_push_at.elapsed() < PUSH_TIMEOUT) {
         poll.poll(&mut events, Some(Duration::from_millis(100)))?;
         for event in &events {
             let connection = &mut subscribers[event.token().0];
             connection.receive(&mut scratch, &mut Vec::new())?;
             let now_ns = begin.elapsed().as_nanos() as u64;
             for push in connection.take_pushes() {
-                let told = services.told(&push.body).filter(|number| waiting.get(*number) == Some(&true));
-                if let Some(number) = told {
+                let change = services.change_of(&push.body).filter(|number| waiting.get(*number) == Some(&true));
+                if let Some(number) = change {
                     waiting[number] = false;
-                    heard_at = Instant::now();
+                    last_push_at = Instant::now();
                     let started_ns = services.sent_ns[number].load(Relaxed);
                     ledger.record(&Answer { started_ns, failure: None }, now_ns, true);
                 }
@@ -165,12 +165,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_push_names_its_change() {
+    fn push_identifies_its_change() {
         let services = Services { prefix: "across-1".into(), count: 10, sent_ns: Vec::new() };
         let push = |port: u64| json!({"serviceInfo": {"name": "across-1-00003", "hosts": [{"port": port}]}});
-        let told = |port| services.told(push(port).to_string().as_bytes());
-        assert_eq!((told(10_000), told(10_001), told(10_003)), (None, Some(3), Some(23)));
-        assert_eq!(services.told(b"{}"), None);
+        let change_of = |port| services.change_of(push(port).to_string().as_bytes());
+        assert_eq!((change_of(10_000), change_of(10_001), change_of(10_003)), (None, Some(3), Some(23)));
+        assert_eq!(services.change_of(b"{}"), None);
         let mut json = Vec::new();
         services.registration(3, 2).write(0, 0, &mut json);
         let json: Value = serde_json::from_slice(&json).expect("JSON");

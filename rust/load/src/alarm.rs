@@ -1,5 +1,5 @@
-//! A wake-up at an exact time. The poll's own timeout counts in milliseconds, and an open loop of 20,000 requests a
-//! second has one due every 50 microseconds.
+//! A precise timer for the poll. The poll's own timeout has a resolution of 1 ms, but an open loop with 20,000 requests
+//! per second needs a wake-up every 50 µs.
 
 use mio::{Registry, Token};
 use std::io;
@@ -14,21 +14,21 @@ mod exact {
         Itimerspec, TimerfdClockId, TimerfdFlags, TimerfdTimerFlags, Timespec, timerfd_create, timerfd_settime,
     };
 
-    /// A timer of the kernel that the poll waits for.
+    /// A kernel timer that wakes the poll.
     #[derive(Debug)]
     pub struct Alarm {
         timer: OwnedFd,
     }
 
     impl Alarm {
-        /// Makes a timer that wakes the poll of `registry` with `token`.
+        /// Create a timer that wakes the poll of `registry` with `token`.
         pub fn new(registry: &Registry, token: Token) -> io::Result<Self> {
             let timer = timerfd_create(TimerfdClockId::Monotonic, TimerfdFlags::NONBLOCK | TimerfdFlags::CLOEXEC)?;
             registry.register(&mut SourceFd(&timer.as_raw_fd()), token, Interest::READABLE)?;
             Ok(Self { timer })
         }
 
-        /// Sets it to go off after `delay_ns`; an earlier setting is forgotten.
+        /// Start the timer with a delay of `delay_ns`. This replaces an earlier setting.
         pub fn set(&self, delay_ns: u64) -> io::Result<()> {
             let delay =
                 Timespec { tv_sec: (delay_ns / 1_000_000_000) as i64, tv_nsec: (delay_ns % 1_000_000_000) as _ };
@@ -43,17 +43,15 @@ mod exact {
 mod exact {
     use super::{Registry, Token, io};
 
-    /// Without kernel timers the poll's millisecond timeout must do.
+    /// A replacement for systems without kernel timers. There the poll's timeout in milliseconds must be enough.
     #[derive(Debug)]
     pub struct Alarm;
 
     impl Alarm {
-        /// Nothing to make.
         pub fn new(_registry: &Registry, _token: Token) -> io::Result<Self> {
             Ok(Self)
         }
 
-        /// Nothing to set.
         pub fn set(&self, _delay_ns: u64) -> io::Result<()> {
             Ok(())
         }

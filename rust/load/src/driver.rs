@@ -1,6 +1,6 @@
-//! The load itself: one thread, one poll, all connections. Closed loop: every answer starts the next request. Open
-//! loop: requests are due at a fixed rate, and latency counts from the due time, so that a slow server cannot hide the
-//! requests that it kept from being sent.
+//! Generates the load with one thread and one poll for all connections. In a closed loop, each response starts the next
+//! request. In an open loop, requests are due at a fixed rate and latency counts from the due time. So requests that a
+//! slow server delays still count with their full latency.
 
 use crate::alarm::Alarm;
 use crate::connection::{Answer, Connection, ConnectionError, SCRATCH_BYTES};
@@ -13,37 +13,37 @@ use std::io;
 use std::os::fd::AsRawFd;
 use std::time::{Duration, Instant};
 
-/// How long requests under way may take to be answered after the load has ended.
+/// Maximum time to wait for outstanding responses after the load has ended.
 const DRAIN: Duration = Duration::from_secs(10);
-/// Longest sleep, so that phases change in time.
+/// Maximum time of one poll, so that the phases change on time.
 const POLL: Duration = Duration::from_millis(20);
 const ALARM: Token = Token(usize::MAX);
 
-/// What to do for how long.
+/// The duration and the rate of a load.
 #[derive(Debug, Clone, Default)]
 pub struct Plan {
-    /// Load before anything is counted (errors always are).
+    /// Duration of the load before the measurement. Its errors count, its responses do not.
     pub warm_up: Duration,
-    /// Load that is counted.
+    /// Duration of the measurement.
     pub measured: Duration,
-    /// Requests a second in total, for an open loop; without it the loop is closed.
+    /// Total requests per second in an open loop. Without it, the loop is closed.
     pub rate_per_second: Option<f64>,
-    /// Requests of each connection after which it is done; the times above are then only a limit.
+    /// Number of requests per connection. If set, the durations above are only an upper limit.
     pub quota: Option<u64>,
-    /// The server's process, if its use of the machine is wanted.
+    /// The process of the server, to measure its processor time and memory.
     pub pid: Option<u32>,
 }
 
-/// What came of it.
+/// The result of a load.
 #[derive(Debug)]
 pub struct Outcome {
-    /// Answers and their latencies.
+    /// Responses and their latencies.
     pub ledger: Ledger,
-    /// Length of the measured part as it was.
+    /// Actual duration of the measurement.
     pub seconds: f64,
-    /// Processor time of this thread in it.
+    /// Processor time of this thread during the measurement.
     pub generator_cpu_seconds: f64,
-    /// The server's use before and after it.
+    /// Resource usage of the server before and after the measurement.
     pub server: Option<(ProcessUsage, ProcessUsage)>,
 }
 
@@ -54,7 +54,7 @@ enum Phase {
     Draining,
 }
 
-/// A moment at which the measured part begins or ends.
+/// The state at the start or the end of the measurement.
 #[derive(Debug, Clone, Copy, Default)]
 struct Mark {
     at_ns: u64,
@@ -62,7 +62,7 @@ struct Mark {
     server: Option<ProcessUsage>,
 }
 
-/// When open-loop requests are due, and which connections could take one.
+/// The schedule of an open loop, and the connections that can take a request.
 struct Pacer {
     interval_ns: f64,
     started_count: u64,
@@ -85,7 +85,7 @@ struct Driver<'a, C> {
     scratch: Vec<u8>,
 }
 
-/// Runs a load over connections that are set up.
+/// Run a load on connections that are ready to use.
 pub fn run<C: Connection>(connections: &mut [C], plan: &Plan) -> Result<Outcome, ConnectionError> {
     let mut driver = Driver::new(connections, plan)?;
     driver.drive()?;
@@ -159,7 +159,7 @@ impl<'a, C: Connection> Driver<'a, C> {
         Ok(())
     }
 
-    /// Moves on to the phase that the time asks for; true when all is done.
+    /// Change the phase if it is time. Return true when the load has ended.
     fn change_phase(&mut self) -> Result<bool, ConnectionError> {
         let now_ns = self.now_ns();
         let end_of_warm_up = self.plan.warm_up.as_nanos() as u64;
@@ -177,12 +177,12 @@ impl<'a, C: Connection> Driver<'a, C> {
         if self.phase != Phase::Draining {
             return Ok(dead);
         }
-        let under_way: usize = self.living().map(Connection::in_flight).sum();
+        let in_flight: usize = self.living().map(Connection::in_flight).sum();
         let late = now_ns >= end + DRAIN.as_nanos() as u64;
-        if under_way > 0 && late {
-            self.ledger.fail(under_way as u64, &format!("no answer {} s after the end", DRAIN.as_secs()));
+        if in_flight > 0 && late {
+            self.ledger.fail(in_flight as u64, &format!("no response {} s after the end", DRAIN.as_secs()));
         }
-        Ok(under_way == 0 || late)
+        Ok(in_flight == 0 || late)
     }
 
     fn living(&self) -> impl Iterator<Item = &C> {
@@ -203,7 +203,7 @@ impl<'a, C: Connection> Driver<'a, C> {
         })
     }
 
-    /// Takes what has come on a connection and, in a closed loop, starts the next requests.
+    /// Handle the responses on a connection. In a closed loop, start the next requests.
     fn serve(&mut self, index: usize) {
         let result = self.connections[index].receive(&mut self.scratch, &mut self.answers);
         let now_ns = self.now_ns();
@@ -213,7 +213,7 @@ impl<'a, C: Connection> Driver<'a, C> {
             self.ledger.record(&answer, now_ns, measured);
         }
         if let Err(error) = result {
-            return self.give_up(index, &error);
+            return self.close_failed(index, &error);
         }
         match &mut self.pacer {
             Some(pacer) => {
@@ -240,17 +240,17 @@ impl<'a, C: Connection> Driver<'a, C> {
     fn start(&mut self, index: usize, started_ns: u64) -> bool {
         self.started[index] += 1;
         let result = self.connections[index].start(started_ns);
-        result.map_err(|error| self.give_up(index, &error)).is_ok()
+        result.map_err(|error| self.close_failed(index, &error)).is_ok()
     }
 
     fn flush(&mut self, index: usize) {
         if let Err(error) = self.connections[index].flush() {
-            self.give_up(index, &error);
+            self.close_failed(index, &error);
         }
     }
 
-    /// A connection that cannot go on takes the requests under way with it.
-    fn give_up(&mut self, index: usize, error: &ConnectionError) {
+    /// Close a connection after an error. Its outstanding requests count as failed.
+    fn close_failed(&mut self, index: usize, error: &ConnectionError) {
         self.alive[index] = false;
         self.ledger.fail(self.connections[index].in_flight().max(1) as u64, &error.to_string());
         if let Err(error) = self.connections[index].socket().shutdown(std::net::Shutdown::Both) {
@@ -258,7 +258,7 @@ impl<'a, C: Connection> Driver<'a, C> {
         }
     }
 
-    /// Starts the open-loop requests that are due and sets the alarm for the next.
+    /// Start the open-loop requests that are due, and set the alarm for the next one.
     fn pace(&mut self) -> Result<(), ConnectionError> {
         if self.phase == Phase::Draining {
             return Ok(());
@@ -275,7 +275,7 @@ impl<'a, C: Connection> Driver<'a, C> {
                 continue;
             }
             if self.connections[index].room() == 0 {
-                pacer.ready.push_back(index); // flow control; its window update wakes the poll
+                pacer.ready.push_back(index); // blocked by flow control; the window update wakes the poll
                 break;
             }
             pacer.started_count += 1;

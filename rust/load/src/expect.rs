@@ -1,29 +1,30 @@
-//! What an answer must say. The status is looked at on every answer, the meaning on the first and last of a connection.
+//! Checks the content of responses. The status is checked for every response, the content only for the first and the
+//! last ones of a connection.
 
 use memchr::memmem;
 use serde_json::Value;
 
-/// The meaning that an operation's answers must have.
+/// The expected content of responses.
 #[derive(Debug, Clone)]
 pub enum Expect {
-    /// The body is this text.
+    /// The body equals this text.
     Text(String),
     /// The body contains this text.
     Mention(String),
-    /// A beat of an instance that the server knows.
+    /// The response to a heartbeat of a registered instance.
     KnownBeat,
-    /// A JSON service with this many hosts; over gRPC inside `serviceInfo`.
+    /// A service in JSON with this number of hosts. In gRPC responses it is inside `serviceInfo`.
     Hosts(usize),
-    /// A successful gRPC answer, whatever else it says.
+    /// Any successful gRPC response.
     Success,
-    /// A config over gRPC with this content.
+    /// A configuration with this content, over gRPC.
     Content(String),
-    /// A config listener that is told of no change.
+    /// The response of a configuration listener that reports no change.
     NoChange,
 }
 
 impl Expect {
-    /// Checks an HTTP body, or the JSON of a gRPC answer; the text of the error says what is wrong.
+    /// Check an HTTP body or the JSON of a gRPC response. The error describes the difference.
     pub fn check(&self, body: &[u8]) -> Result<(), String> {
         let good = match self {
             Expect::Text(text) => body == text.as_bytes(),
@@ -34,10 +35,10 @@ impl Expect {
             Expect::Content(content) => json(body)?["content"] == content.as_str(),
             Expect::NoChange => json(body)?["changedConfigs"].as_array().is_none_or(Vec::is_empty),
         };
-        if good { Ok(()) } else { Err(format!("expected {}, got {}", self.wanted(), shown(body))) }
+        if good { Ok(()) } else { Err(format!("expected {}, got {}", self.description(), shown(body))) }
     }
 
-    fn wanted(&self) -> String {
+    fn description(&self) -> String {
         match self {
             Expect::Text(text) if text.len() > 40 => format!("a text of {} bytes", text.len()),
             Expect::Content(content) => format!("a config of {} bytes", content.len()),
@@ -55,15 +56,15 @@ fn json(body: &[u8]) -> Result<Value, String> {
     serde_json::from_slice(body).map_err(|error| format!("{error} in {}", shown(body)))
 }
 
-/// The start of a body for an error message.
+/// Format the start of a body for an error message.
 pub fn shown(body: &[u8]) -> String {
     const SHOWN_BYTES_MAX: usize = 160;
     let start = &body[..body.len().min(SHOWN_BYTES_MAX)];
     format!("{} bytes `{}`", body.len(), String::from_utf8_lossy(start).escape_debug())
 }
 
-/// Whether the JSON of a gRPC answer says that the request succeeded. Servers write the code without spaces, so nearly
-/// always a search is enough; otherwise the JSON is read.
+/// Return whether the JSON of a gRPC response reports success. Servers write the code without spaces, so a text search
+/// is nearly always enough. Otherwise the JSON is parsed.
 pub fn succeeded(body: &[u8]) -> bool {
     if memmem::find(body, b"\"resultCode\":200").is_some() {
         return true;
@@ -76,7 +77,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn texts_are_compared() {
+    fn text_expectations_compare_body() {
         assert_eq!(Expect::Text("ok".into()).check(b"ok"), Ok(()));
         assert!(Expect::Text("ok".into()).check(b"ok ").is_err());
         assert_eq!(Expect::Mention("key".into()).check(b"a key b"), Ok(()));
@@ -85,7 +86,7 @@ mod tests {
     }
 
     #[test]
-    fn json_answers_are_understood() {
+    fn json_expectations_check_fields() {
         assert_eq!(Expect::KnownBeat.check(br#"{"code":10200}"#), Ok(()));
         assert!(Expect::KnownBeat.check(br#"{"code":20404}"#).is_err());
         assert_eq!(Expect::Hosts(1).check(br#"{"hosts":[{}]}"#), Ok(()));
@@ -100,7 +101,7 @@ mod tests {
     }
 
     #[test]
-    fn success_is_seen_in_any_spelling() {
+    fn success_is_detected_with_any_spacing() {
         assert!(succeeded(br#"{"a":1,"resultCode":200}"#));
         assert!(succeeded(br#"{ "resultCode" : 200 }"#));
         assert!(!succeeded(br#"{"resultCode":500}"#));

@@ -1,4 +1,5 @@
-//! A fleet of publishers that is only there: batches over gRPC connections, and addresses that beat over HTTP.
+//! Keeps a large number of instances registered: batches over gRPC connections, and addresses with heartbeats over
+//! HTTP.
 
 use crate::connection::ConnectionError;
 use crate::expect::{Expect, shown};
@@ -10,21 +11,21 @@ use serde_json::{Value, json};
 use std::io::Read as _;
 use std::time::{Duration, Instant};
 
-/// Instances of one connection in one service: such a request fits one HTTP/2 frame.
+/// Number of instances per connection and service. A batch of this size fits into one HTTP/2 frame.
 const BATCH_COUNT: u64 = 60;
-/// How often an address beats, as 1.x clients do.
+/// Interval between the heartbeats of an address, as in 1.x clients.
 const BEAT_INTERVAL: Duration = Duration::from_secs(5);
-/// How often a connection asks whether it lives, as clients do.
+/// Interval between the health checks of a connection, as in clients.
 const ALIVE_INTERVAL: Duration = Duration::from_secs(5);
 const TICK: Duration = Duration::from_millis(20);
 
-/// Runs `fleet`: prints a line when all is registered and keeps it alive until standard input ends or the time is over.
-/// None for another name.
+/// Run `fleet`: register all instances, print a line, and keep them alive until standard input or the measured time
+/// ends. Return None for any other operation.
 pub fn run(options: &Options) -> Result<Option<Value>, ConnectionError> {
     if options.operation != "fleet" {
         return Ok(None);
     }
-    let mut connections = open_all(options.grpc, options.connections)?;
+    let mut connections = open_all(options.grpc, options.is_encrypted, options.connections)?;
     for (at, connection) in connections.iter_mut().enumerate() {
         let each = share(options.count, options.connections as u64, at as u64);
         for batch in 0..each.div_ceil(BATCH_COUNT) {
@@ -32,16 +33,18 @@ pub fn run(options: &Options) -> Result<Option<Value>, ConnectionError> {
             connection.call("BatchInstanceRequest", &batch_request(options, at as u64, batch, count))?;
         }
     }
-    let mut beating = HttpConnection::open(options.http, Requests::once(Template::default(), Expect::Success))?;
+    let mut heartbeats =
+        HttpConnection::open(options.http, options.is_encrypted, Requests::once(Template::default(), Expect::Success))?;
     for number in 0..options.beats {
-        ask(&mut beating, options, "POST", "/nacos/v1/ns/instance", number)?;
+        send_address(&mut heartbeats, options, "POST", "/nacos/v1/ns/instance", number)?;
     }
     println!("{}", json!({"held": options.count + options.beats}));
-    let kept = keep_alive(options, &mut connections, &mut beating);
+    let kept = keep_alive(options, &mut connections, &mut heartbeats);
     kept.map(|beats| Some(json!({"operation": "fleet", "errors": 0, "beats": beats})))
 }
 
-/// How many of all instances one connection has: all are given out, and the first ones have one more.
+/// Return how many instances a connection registers. All instances are distributed, and the first connections may have
+/// one more.
 fn share(count: u64, connections: u64, at: u64) -> u64 {
     count / connections + u64::from(at < count % connections)
 }
@@ -65,8 +68,8 @@ fn batch_request(options: &Options, connection: u64, batch: u64, count: u64) -> 
     Template::new(&request.to_string())
 }
 
-/// Registers or beats for one address.
-fn ask(
+/// Register an address or send its heartbeat.
+fn send_address(
     connection: &mut HttpConnection,
     options: &Options,
     method: &str,
@@ -88,11 +91,11 @@ fn ask(
     Err(ConnectionError::Refused(format!("{method} of an address: HTTP status {status}: {}", shown(&body))))
 }
 
-/// Gives how many beats there were.
+/// Send heartbeats and health checks until the end. Return the number of heartbeats.
 fn keep_alive(
     options: &Options,
     connections: &mut [GrpcConnection],
-    beating: &mut HttpConnection,
+    heartbeats: &mut HttpConnection,
 ) -> Result<u64, ConnectionError> {
     let (ended, has_ended) = std::sync::mpsc::channel();
     std::thread::spawn(move || {
@@ -104,7 +107,7 @@ fn keep_alive(
     while begin.elapsed() < options.measured && has_ended.recv_timeout(TICK).is_err() {
         let due = (begin.elapsed().as_secs_f64() / BEAT_INTERVAL.as_secs_f64() * options.beats as f64) as u64;
         while beats < due {
-            ask(beating, options, "PUT", "/nacos/v1/ns/instance/beat", beats % options.beats)?;
+            send_address(heartbeats, options, "PUT", "/nacos/v1/ns/instance/beat", beats % options.beats)?;
             beats += 1;
         }
         if begin.elapsed() >= ALIVE_INTERVAL * (alive + 1) {
@@ -122,7 +125,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_instance_is_given_to_some_connection() {
+    fn instances_are_distributed_evenly() {
         for (count, connections) in [(30_000, 34), (30_000, 33), (7, 7), (3, 5), (0, 2)] {
             let shares: Vec<_> = (0..connections).map(|at| share(count, connections, at)).collect();
             assert_eq!(shares.iter().sum::<u64>(), count);

@@ -1,36 +1,35 @@
-//! One gRPC connection as a Nacos client holds it: unary calls beside one long stream for pushes and their
-//! acknowledgements (protocol: ServerCheck, stream, ConnectionSetup; then any request).
+//! A gRPC connection of a Nacos client: unary calls, and one long stream for pushes and their acknowledgements. The
+//! client sends ServerCheck, opens the stream, sends ConnectionSetup on it, and can then send any request.
 
-use crate::connection::{Answer, Connection, ConnectionError, SCRATCH_BYTES, read_in, write_out};
+use crate::connection::{Answer, Connection, ConnectionError, SCRATCH_BYTES};
 use crate::expect::{Expect, shown, succeeded};
 use crate::http_connection::Requests;
 use crate::http2::{Event, Http2};
 use crate::payload::{Payload, grpc_message};
+use crate::socket::{ANSWER_TIMEOUT, Socket};
 use crate::template::Template;
 use serde_json::Value;
 use std::net::{SocketAddr, TcpStream};
 use std::time::{Duration, Instant};
 
-/// How long an answer outside the load may take.
-const ANSWER_TIMEOUT: Duration = Duration::from_secs(10);
-/// How long a client waits after its setup message before it trusts that the server has read it (all SDKs do so).
+/// Pause after the setup message, until the server has read it. All SDKs wait like this.
 const SETUP_PAUSE: Duration = Duration::from_millis(100);
-/// Bytes before each gRPC message: compression flag and length.
+/// Length of the prefix of a gRPC message: compression flag and length.
 const PREFIX_BYTES: usize = 5;
 
-/// A push that the server sent.
+/// A push from the server.
 #[derive(Debug)]
 pub struct Push {
     /// Class name of the request.
     pub kind: String,
-    /// Its JSON.
+    /// The JSON of the request.
     pub body: Vec<u8>,
 }
 
-/// A connection of the gRPC load.
+/// A gRPC connection of the load.
 #[derive(Debug)]
 pub struct GrpcConnection {
-    socket: TcpStream,
+    socket: Socket,
     http2: Http2,
     calls: Calls,
     requests: Option<(Template, u64, u64)>,
@@ -38,26 +37,26 @@ pub struct GrpcConnection {
     in_flight_max: usize,
 }
 
-/// A call that waits for its answer.
+/// A call without a response.
 #[derive(Debug, Default)]
 struct Call {
     started_ns: u64,
     buffer: Vec<u8>,
-    /// Set when the message has come: what is wrong with it, if anything.
-    judged: Option<Option<String>>,
+    /// The result once the message has arrived: the error, or None if the response is correct.
+    result: Option<Option<String>>,
 }
 
-/// The calls under way and the rules for their answers.
+/// The calls in flight, and the checks for their responses.
 #[derive(Debug)]
 struct Calls {
-    /// Stream of each place in `calls`; 0 is a free place.
+    /// The stream of each entry in `calls`; 0 marks a free entry.
     streams: Vec<u32>,
     calls: Vec<Call>,
     in_flight: usize,
     expect: Expect,
     checked_first: bool,
     check_all: bool,
-    /// The stream whose answer is wanted as it is, and that answer.
+    /// The stream whose response is returned by `call`, and that response.
     captured_stream: u32,
     captured: Option<Vec<u8>>,
     long_stream: u32,
@@ -68,11 +67,11 @@ struct Calls {
     broken: Option<ConnectionError>,
 }
 
-/// Opens connections and sets each up as a client of the server.
-pub fn open_all(address: SocketAddr, count: usize) -> Result<Vec<GrpcConnection>, ConnectionError> {
+/// Open connections and set up each one like a client of the server.
+pub fn open_all(address: SocketAddr, is_encrypted: bool, count: usize) -> Result<Vec<GrpcConnection>, ConnectionError> {
     let mut connections = Vec::with_capacity(count);
     for _ in 0..count {
-        let mut connection = GrpcConnection::open(address)?;
+        let mut connection = GrpcConnection::open(address, is_encrypted)?;
         connection.call("ServerCheckRequest", &Template::new("{}"))?;
         connection.set_up()?;
         connections.push(connection);
@@ -85,15 +84,13 @@ pub fn open_all(address: SocketAddr, count: usize) -> Result<Vec<GrpcConnection>
 }
 
 impl GrpcConnection {
-    fn open(address: SocketAddr) -> Result<Self, ConnectionError> {
-        let socket = TcpStream::connect_timeout(&address, ANSWER_TIMEOUT)?;
-        socket.set_nodelay(true)?;
-        socket.set_read_timeout(Some(ANSWER_TIMEOUT))?;
+    fn open(address: SocketAddr, is_encrypted: bool) -> Result<Self, ConnectionError> {
+        let socket = Socket::connect(address, is_encrypted.then_some("h2"))?;
         let http2 = Http2::new(&address.to_string());
         let mut connection =
             Self { socket, http2, calls: Calls::new(), requests: None, sent_count: 0, in_flight_max: 1 };
         connection.flush()?;
-        connection.wait_until(|connection| connection.http2.settled)?;
+        connection.wait_until(|connection| connection.http2.has_server_settings)?;
         Ok(connection)
     }
 
@@ -107,11 +104,11 @@ impl GrpcConnection {
         self.flush()
     }
 
-    /// What the connection sends from now on, with at most `in_flight_max` requests waiting for their answers.
+    /// Set the requests to send, and how many can be in flight.
     pub fn prepare(&mut self, requests: Requests, in_flight_max: usize) -> Result<(), ConnectionError> {
         let allowed = self.http2.streams_count_max().saturating_sub(1) as usize; // one is the long stream
         if in_flight_max > allowed {
-            let message = format!("the server allows {allowed} calls at once, {in_flight_max} were asked for");
+            let message = format!("the server allows {allowed} parallel calls, but --in-flight is {in_flight_max}");
             return Err(ConnectionError::Refused(message));
         }
         self.in_flight_max = in_flight_max;
@@ -123,7 +120,7 @@ impl GrpcConnection {
         Ok(())
     }
 
-    /// Sends one request and waits for its answer's JSON; an answer that says no is an error.
+    /// Send one request and return the JSON of its response. An error response is returned as an error.
     pub fn call(&mut self, kind: &str, json: &Template) -> Result<Value, ConnectionError> {
         let stream = self.http2.unary(&grpc_message(kind, json), 0, 0)?;
         self.calls.begin(stream, 0);
@@ -137,23 +134,23 @@ impl GrpcConnection {
         serde_json::from_slice(&body).map_err(|error| ConnectionError::Refused(format!("{kind}: {error}")))
     }
 
-    /// Keeps pushes for [`GrpcConnection::take_pushes`]; all are acknowledged in any case.
+    /// Store pushes for [`GrpcConnection::take_pushes`]. All pushes are acknowledged in any case.
     pub fn keep_pushes(&mut self) {
         self.calls.keep_pushes = true;
     }
 
-    /// The pushes since the last call.
+    /// Return the pushes since the last call.
     pub fn take_pushes(&mut self) -> Vec<Push> {
         std::mem::take(&mut self.calls.pushes)
     }
 
     fn wait_until(&mut self, done: impl Fn(&Self) -> bool) -> Result<(), ConnectionError> {
-        self.socket.set_nonblocking(false)?;
+        self.socket.stream.set_nonblocking(false)?;
         let mut scratch = vec![0; SCRATCH_BYTES];
         let begin = Instant::now();
         while !done(self) {
             if begin.elapsed() > ANSWER_TIMEOUT {
-                return Err(ConnectionError::Silent(ANSWER_TIMEOUT.as_secs()));
+                return Err(ConnectionError::Timeout(ANSWER_TIMEOUT.as_secs()));
             }
             self.receive(&mut scratch, &mut Vec::new())?;
         }
@@ -163,7 +160,7 @@ impl GrpcConnection {
 
 impl Connection for GrpcConnection {
     fn socket(&self) -> &TcpStream {
-        &self.socket
+        &self.socket.stream
     }
 
     fn room(&self) -> usize {
@@ -187,12 +184,12 @@ impl Connection for GrpcConnection {
     }
 
     fn flush(&mut self) -> Result<(), ConnectionError> {
-        write_out(&self.socket, &mut self.http2.out)
+        self.socket.write(&mut self.http2.out)
     }
 
     fn receive(&mut self, scratch: &mut [u8], answers: &mut Vec<Answer>) -> Result<(), ConnectionError> {
         let Self { socket, http2, calls, .. } = self;
-        read_in(socket, scratch, |bytes| {
+        socket.read(scratch, |bytes| {
             http2.feed(bytes, &mut |event| calls.on_event(&event, answers))?;
             calls.broken.take().map_or(Ok(()), Err)
         })?;
@@ -231,18 +228,18 @@ impl Calls {
     }
 
     fn begin(&mut self, stream: u32, started_ns: u64) {
-        let place = self.place(0).unwrap_or_else(|| {
+        let index = self.index(0).unwrap_or_else(|| {
             self.streams.push(0);
             self.calls.push(Call::default());
             self.calls.len() - 1
         });
-        self.streams[place] = stream;
-        self.calls[place].started_ns = started_ns;
+        self.streams[index] = stream;
+        self.calls[index].started_ns = started_ns;
         self.in_flight += 1;
     }
 
-    /// Where a stream's call is. There are few, and comparing some words is cheaper than hashing.
-    fn place(&self, stream: u32) -> Option<usize> {
+    /// Return the index of a stream's call. There are only a few calls, so a linear search is cheaper than hashing.
+    fn index(&self, stream: u32) -> Option<usize> {
         self.streams.iter().position(|&candidate| candidate == stream)
     }
 
@@ -254,39 +251,39 @@ impl Calls {
         if stream == self.long_stream && stream != 0 {
             return self.on_long_event(event, end);
         }
-        let Some(place) = self.place(stream).filter(|_| stream != 0) else {
-            self.broken = Some(ConnectionError::Unasked(format!("{event:?}")));
+        let Some(index) = self.index(stream).filter(|_| stream != 0) else {
+            self.broken = Some(ConnectionError::Unexpected(format!("{event:?}")));
             return;
         };
         match event {
-            Event::Data { bytes, .. } => self.on_data(place, bytes),
+            Event::Data { bytes, .. } => self.on_data(index, bytes),
             Event::Reset { code, .. } => {
-                self.calls[place].judged = Some(Some(format!("the call was reset with error code {code}")));
+                self.calls[index].result = Some(Some(format!("the call was reset with error code {code}")));
             }
             Event::Head { .. } => {}
         }
         if end {
-            self.end(place, answers);
+            self.end(index, answers);
         }
     }
 
-    fn on_data(&mut self, place: usize, bytes: &[u8]) {
-        if self.calls[place].buffer.is_empty() && message_length(bytes) == Some(bytes.len()) {
-            self.calls[place].judged = Some(self.judge(place, &bytes[PREFIX_BYTES..]));
+    fn on_data(&mut self, index: usize, bytes: &[u8]) {
+        if self.calls[index].buffer.is_empty() && message_length(bytes) == Some(bytes.len()) {
+            self.calls[index].result = Some(self.check_response(index, &bytes[PREFIX_BYTES..]));
             return;
         }
-        let mut buffer = std::mem::take(&mut self.calls[place].buffer);
+        let mut buffer = std::mem::take(&mut self.calls[index].buffer);
         buffer.extend_from_slice(bytes);
         if message_length(&buffer) == Some(buffer.len()) {
-            self.calls[place].judged = Some(self.judge(place, &buffer[PREFIX_BYTES..]));
+            self.calls[index].result = Some(self.check_response(index, &buffer[PREFIX_BYTES..]));
             buffer.clear();
         }
-        self.calls[place].buffer = buffer;
+        self.calls[index].buffer = buffer;
     }
 
-    /// What is wrong with an answer, if anything.
-    fn judge(&mut self, place: usize, message: &[u8]) -> Option<String> {
-        let captured = self.streams[place] == self.captured_stream;
+    /// Return the error in a response, if any.
+    fn check_response(&mut self, index: usize, message: &[u8]) -> Option<String> {
+        let captured = self.streams[index] == self.captured_stream;
         let check = self.check_all || !self.checked_first;
         if !captured && !check && succeeded_quickly(message) {
             return None;
@@ -306,16 +303,17 @@ impl Calls {
         if check { self.expect.check(payload.body).err() } else { None }
     }
 
-    fn end(&mut self, place: usize, answers: &mut Vec<Answer>) {
-        let call = &mut self.calls[place];
+    fn end(&mut self, index: usize, answers: &mut Vec<Answer>) {
+        let call = &mut self.calls[index];
         call.buffer.clear();
-        let failure = call.judged.take().unwrap_or_else(|| Some("the call ended without a whole message".to_owned()));
+        let failure =
+            call.result.take().unwrap_or_else(|| Some("the call ended without a complete message".to_owned()));
         answers.push(Answer { started_ns: call.started_ns, failure });
-        if self.streams[place] == self.captured_stream {
+        if self.streams[index] == self.captured_stream {
             self.captured_stream = 0;
             self.captured.get_or_insert_default();
         }
-        self.streams[place] = 0;
+        self.streams[index] = 0;
         self.in_flight -= 1;
     }
 
@@ -343,11 +341,11 @@ impl Calls {
         match payload.kind.strip_suffix("Request") {
             Some("SetupAck") => return Ok(()),
             Some("ConnectReset") | None => {
-                return Err(ConnectionError::Unasked(format!("{} {}", payload.kind, shown(payload.body))));
+                return Err(ConnectionError::Unexpected(format!("{} {}", payload.kind, shown(payload.body))));
             }
             Some(name) => {
                 let json: Value = serde_json::from_slice(payload.body)
-                    .map_err(|error| ConnectionError::Refused(format!("a push that is no JSON: {error}")))?;
+                    .map_err(|error| ConnectionError::Refused(format!("a push without valid JSON: {error}")))?;
                 let acknowledgement = Template::new(&format!(
                     r#"{{"resultCode":200,"errorCode":0,"success":true,"requestId":{}}}"#,
                     json["requestId"]
@@ -362,12 +360,12 @@ impl Calls {
     }
 }
 
-/// Whether a message is surely a success, without decoding it.
+/// Return whether a message certainly reports success, without decoding it.
 fn succeeded_quickly(message: &[u8]) -> bool {
     memchr::memmem::find(message, b"\"resultCode\":200").is_some()
 }
 
-/// Length of the gRPC message at the start of `bytes` with its prefix, if that much is known.
+/// Return the length of the gRPC message at the start of `bytes` with its prefix, or None if the prefix is incomplete.
 fn message_length(bytes: &[u8]) -> Option<usize> {
     let prefix = bytes.get(..PREFIX_BYTES)?;
     Some(PREFIX_BYTES + u32::from_be_bytes([prefix[1], prefix[2], prefix[3], prefix[4]]) as usize)

@@ -29,7 +29,7 @@ const GOOD: &str = r#"{"resultCode":200,"errorCode":0,"success":true}"#;
 const BAD: &str = r#"{"resultCode":500,"errorCode":301}"#;
 
 #[test]
-fn answers_belong_to_their_calls() {
+fn responses_are_matched_to_their_calls() {
     let mut calls = calls(Expect::Success);
     assert_eq!(data(&mut calls, 7, &message("R", GOOD)), []);
     assert_eq!(trailers(&mut calls, 7), [Answer { started_ns: 70, failure: None }]);
@@ -41,7 +41,7 @@ fn answers_belong_to_their_calls() {
 }
 
 #[test]
-fn a_message_may_come_in_pieces() {
+fn message_in_pieces_is_joined() {
     let bytes = message("R", GOOD);
     for cut in 1..bytes.len() {
         let mut calls = calls(Expect::Success);
@@ -55,18 +55,18 @@ fn a_message_may_come_in_pieces() {
 }
 
 #[test]
-fn every_answer_must_say_success() {
+fn responses_without_success_are_failures() {
     let mut calls = calls(Expect::Success);
     calls.checked_first = true;
     data(&mut calls, 5, &message("ErrorResponse", BAD));
     let failure = trailers(&mut calls, 5).remove(0).failure.expect("an error");
     assert!(failure.starts_with("ErrorResponse: "), "{failure}");
     let failure = trailers(&mut calls, 7).remove(0).failure;
-    assert_eq!(failure.as_deref(), Some("the call ended without a whole message"));
+    assert_eq!(failure.as_deref(), Some("the call ended without a complete message"));
 }
 
 #[test]
-fn the_first_answer_and_those_at_the_end_are_checked() {
+fn first_and_last_responses_are_checked() {
     let empty = r#"{"resultCode":200,"serviceInfo":{"hosts":[]}}"#;
     let mut calls = calls(Expect::Hosts(1));
     data(&mut calls, 5, &message("R", empty));
@@ -80,17 +80,17 @@ fn the_first_answer_and_those_at_the_end_are_checked() {
 }
 
 #[test]
-fn a_reset_is_a_failure_and_a_stranger_an_error() {
+fn reset_is_a_failure_and_unknown_stream_an_error() {
     let mut calls = calls(Expect::Success);
     let mut answers = Vec::new();
     calls.on_event(&Event::Reset { stream: 5, code: 7 }, &mut answers);
     assert_eq!(answers[0].failure.as_deref(), Some("the call was reset with error code 7"));
     data(&mut calls, 11, b"");
-    assert!(matches!(calls.broken.take(), Some(ConnectionError::Unasked(_))));
+    assert!(matches!(calls.broken.take(), Some(ConnectionError::Unexpected(_))));
 }
 
 #[test]
-fn a_wanted_answer_is_kept_as_it_is() {
+fn captured_response_is_returned_unchecked() {
     let mut calls = calls(Expect::Hosts(1));
     calls.captured_stream = 7;
     data(&mut calls, 7, &message("ErrorResponse", BAD));
@@ -99,7 +99,7 @@ fn a_wanted_answer_is_kept_as_it_is() {
 }
 
 #[test]
-fn pushes_are_acknowledged_with_their_number() {
+fn pushes_are_acknowledged_with_their_id() {
     let mut calls = calls(Expect::Success);
     calls.keep_pushes = true;
     let pushes = [
@@ -122,10 +122,10 @@ fn pushes_are_acknowledged_with_their_number() {
 }
 
 #[test]
-fn a_server_that_sends_the_client_away_is_an_error() {
+fn connect_reset_from_server_is_an_error() {
     let mut calls = calls(Expect::Success);
     data(&mut calls, 3, &message("ConnectResetRequest", r#"{"requestId":"1"}"#));
-    assert!(matches!(calls.broken.take(), Some(ConnectionError::Unasked(_))));
+    assert!(matches!(calls.broken.take(), Some(ConnectionError::Unexpected(_))));
     trailers(&mut calls, 3);
     assert!(matches!(calls.broken, Some(ConnectionError::Refused(_))));
 }

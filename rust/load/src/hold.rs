@@ -1,4 +1,4 @@
-//! What a server's memory costs: connections or instances that are only there.
+//! Measures the memory of a server for idle connections or instances.
 
 use crate::connection::ConnectionError;
 use crate::driver::{self, Plan};
@@ -13,34 +13,34 @@ use crate::requests::{self as make, Place};
 use crate::usage::{self, ProcessUsage};
 use std::time::Duration;
 
-/// How long the server may tidy up before its memory is read.
-const SETTLE: Duration = Duration::from_secs(2);
-/// Longest time that registering everything may take.
+/// Time for the server to become idle before its memory is measured.
+const IDLE_PAUSE: Duration = Duration::from_secs(2);
+/// Maximum time to register all instances.
 const REGISTER_TIMEOUT: Duration = Duration::from_secs(60);
-/// Requests under way on each connection that registers.
+/// Requests in flight per connection during the registration.
 const IN_FLIGHT: usize = 16;
 
-/// Memory before and with what is held.
+/// The memory of the server without and with the connections or instances.
 #[derive(Debug)]
 pub struct Held {
-    /// How many connections or instances.
+    /// Number of connections or instances.
     pub count: u64,
-    /// Before them.
+    /// Usage without them.
     pub before: ProcessUsage,
-    /// With them.
+    /// Usage with them.
     pub after: ProcessUsage,
-    /// What went wrong.
+    /// Errors during the registration.
     pub ledger: Ledger,
 }
 
 impl Held {
-    /// Resident memory that one of them added.
+    /// Return the resident memory per connection or instance.
     pub fn bytes_each(&self) -> f64 {
         (self.after.rss_bytes as f64 - self.before.rss_bytes as f64) / self.count as f64
     }
 }
 
-/// Runs a hold operation, or returns None for a name that is none.
+/// Run a hold operation. Return None for any other operation.
 pub fn run(options: &Options) -> Result<Option<Held>, ConnectionError> {
     match options.operation.as_str() {
         "grpc-hold-connections" => hold_connections(options).map(Some),
@@ -54,18 +54,18 @@ fn usage_of_server(options: &Options) -> Result<ProcessUsage, ConnectionError> {
     Ok(usage::of_process(pid)?)
 }
 
-/// Connections as clients hold them: set up, with an open stream for pushes, and silent.
+/// Open connections like clients do: set up, with an open stream for pushes, and idle.
 fn hold_connections(options: &Options) -> Result<Held, ConnectionError> {
     let before = usage_of_server(options)?;
-    let connections = open_all(options.grpc, options.count as usize)?;
-    std::thread::sleep(SETTLE);
+    let connections = open_all(options.grpc, options.is_encrypted, options.count as usize)?;
+    std::thread::sleep(IDLE_PAUSE);
     let after = usage_of_server(options)?;
     Ok(Held { count: connections.len() as u64, before, after, ledger: Ledger::new() })
 }
 
-/// Ephemeral instances with two metadata pairs, ten a service, registered over the given connections.
+/// Register ephemeral instances with two metadata entries, ten per service, over the given number of connections.
 fn hold_instances(options: &Options) -> Result<Held, ConnectionError> {
-    let mut connections = open_all(options.grpc, options.connections)?;
+    let mut connections = open_all(options.grpc, options.is_encrypted, options.connections)?;
     let each = options.count.div_ceil(options.connections as u64);
     let places = options.connections as u64;
     for (index, connection) in connections.iter_mut().enumerate() {
@@ -74,11 +74,11 @@ fn hold_instances(options: &Options) -> Result<Held, ConnectionError> {
         let serial = first_serial() + index as u64;
         connection.prepare(Requests { template, expect: Expect::Success, serial, serial_step: places }, IN_FLIGHT)?;
     }
-    std::thread::sleep(SETTLE);
+    std::thread::sleep(IDLE_PAUSE);
     let before = usage_of_server(options)?;
     let plan = Plan { measured: REGISTER_TIMEOUT, quota: Some(each), ..Plan::default() };
     let outcome = driver::run(&mut connections, &plan)?;
-    std::thread::sleep(SETTLE);
+    std::thread::sleep(IDLE_PAUSE);
     let after = usage_of_server(options)?;
     let mut ledger = outcome.ledger;
     let missing = (each * places).saturating_sub(ledger.answers_count);

@@ -1,4 +1,4 @@
-//! The little of HTTP/1.1 that a client on a keep-alive connection needs: responses with a Content-Length.
+//! Parses HTTP/1.1 responses with a Content-Length, which is all that a client with keep-alive needs here.
 
 use memchr::{memchr, memmem};
 use std::ops::Range;
@@ -6,30 +6,30 @@ use std::ops::Range;
 /// Longest response head that is accepted.
 const HEAD_BYTES_MAX: usize = 16 * 1024;
 
-/// What the buffered bytes hold.
+/// The result of [`parse`].
 #[derive(Debug, PartialEq, Eq)]
 pub enum Parsed {
-    /// Not a whole response yet; it is not whole before the buffer has this many bytes.
+    /// The response is incomplete. It needs at least `needed_bytes` bytes.
     Partial { needed_bytes: usize },
-    /// One response; its body is this part of the buffer and it ends where the body ends.
+    /// A complete response. `body` is its range in the buffer, and the response ends with it.
     Whole { status: u16, body: Range<usize> },
 }
 
-/// Why the bytes cannot be a response that this client reads.
+/// The reason why the bytes are not a supported response.
 #[derive(Debug, thiserror::Error, PartialEq, Eq)]
 pub enum ResponseError {
-    /// The first line is no status line.
+    /// The first line is not a status line.
     #[error("not an HTTP/1.1 status line")]
     StatusLine,
-    /// Neither a Content-Length nor a status without a body.
-    #[error("a response without Content-Length (chunked answers are not read)")]
+    /// There is no Content-Length, and the status allows a body.
+    #[error("the response has no Content-Length (chunked responses are not supported)")]
     Length,
-    /// The head does not end.
-    #[error("a response head of more than {HEAD_BYTES_MAX} bytes")]
+    /// The end of the head is missing.
+    #[error("the response head is longer than {HEAD_BYTES_MAX} bytes")]
     Head,
 }
 
-/// Reads one response from the start of `bytes`.
+/// Parse one response at the start of `bytes`.
 pub fn parse(bytes: &[u8]) -> Result<Parsed, ResponseError> {
     let Some(head_end) = memmem::find(bytes, b"\r\n\r\n") else {
         if bytes.len() > HEAD_BYTES_MAX {
@@ -56,7 +56,7 @@ fn status(head: &[u8]) -> Result<u16, ResponseError> {
     std::str::from_utf8(digits).ok().and_then(|text| text.parse().ok()).ok_or(ResponseError::StatusLine)
 }
 
-/// The Content-Length of a head whose lines all end with CRLF.
+/// Return the Content-Length of a head. All lines must end with CRLF.
 fn content_length(head: &[u8]) -> Option<usize> {
     const NAME: &[u8] = b"content-length:";
     let mut rest = head;
@@ -77,13 +77,13 @@ mod tests {
     const ANSWER: &[u8] = b"HTTP/1.1 200 OK\r\nContent-Type: text/plain\r\ncOntent-lenGth:  5 \r\n\r\nhello";
 
     #[test]
-    fn a_whole_response_is_found() {
+    fn complete_response_is_parsed() {
         let Ok(Parsed::Whole { status, body }) = parse(ANSWER) else { panic!("whole") };
         assert_eq!((status, &ANSWER[body]), (200, b"hello".as_slice()));
     }
 
     #[test]
-    fn every_prefix_waits_for_more_and_never_for_too_much() {
+    fn incomplete_response_reports_needed_bytes() {
         for length in 0..ANSWER.len() {
             match parse(&ANSWER[..length]) {
                 Ok(Parsed::Partial { needed_bytes }) => assert!(needed_bytes > length && needed_bytes <= ANSWER.len()),
@@ -93,14 +93,14 @@ mod tests {
     }
 
     #[test]
-    fn bytes_of_a_next_response_are_left_alone() {
+    fn bytes_of_next_response_are_not_used() {
         let two = [ANSWER, ANSWER].concat();
         let Ok(Parsed::Whole { body, .. }) = parse(&two) else { panic!("whole") };
         assert_eq!(body.end, ANSWER.len());
     }
 
     #[test]
-    fn other_statuses_are_told_apart() {
+    fn error_and_empty_statuses_are_parsed() {
         let answer = b"HTTP/1.1 404 Not Found\r\ncontent-length: 0\r\n\r\n";
         assert_eq!(parse(answer), Ok(Parsed::Whole { status: 404, body: answer.len()..answer.len() }));
         let answer = b"HTTP/1.1 204 No Content\r\n\r\n";
@@ -108,7 +108,7 @@ mod tests {
     }
 
     #[test]
-    fn what_cannot_be_read_is_refused() {
+    fn unsupported_responses_are_refused() {
         assert_eq!(parse(b"HTTP/1.0 200 OK\r\nContent-Length: 0\r\n\r\n"), Err(ResponseError::StatusLine));
         assert_eq!(parse(b"HTTP/1.1 2x0 OK\r\nContent-Length: 0\r\n\r\n"), Err(ResponseError::StatusLine));
         assert_eq!(parse(b"HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n"), Err(ResponseError::Length));

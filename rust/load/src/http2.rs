@@ -1,17 +1,18 @@
-//! The client side of HTTP/2 (RFC 9113) as far as gRPC calls need it, sans-IO and cheap: a call costs two small frame
-//! heads and a copy of its message. Response heads are not decoded: whether a call went well shows in its message.
+//! The client side of HTTP/2 (RFC 9113), without I/O and limited to the needs of gRPC calls. It is cheap: a call needs
+//! two small frame headers and a copy of its message. Response headers are not decoded, because the message shows
+//! whether a call succeeded.
 
 use crate::template::Template;
 
-/// Bytes of every frame's head.
+/// Length of a frame header.
 const FRAME_HEAD_BYTES: usize = 9;
-/// Largest frame that this client takes: the default, since it announces no other.
+/// Maximum payload of a received frame. This is the default of HTTP/2.
 const FRAME_BYTES_MAX: usize = 16 * 1024;
-/// The window that this client gives each stream and, renewed, the connection.
+/// The receive window of each stream and of the connection.
 const WINDOW_BYTES: u32 = (1 << 31) - 1;
-/// Received bytes after which the connection's window is renewed.
+/// Number of received bytes after which the connection's window is renewed.
 const WINDOW_RENEWAL_BYTES: u32 = 1 << 28;
-/// The windows and header table that a peer has until it says otherwise (RFC 9113 6.5.2).
+/// Default windows and header table size of a server (RFC 9113 section 6.5.2).
 const DEFAULT_WINDOW_BYTES: i64 = 65_535;
 const DEFAULT_HEADER_TABLE_BYTES: u32 = 4096;
 
@@ -28,35 +29,35 @@ const ACK: u8 = 1;
 const END_HEADERS: u8 = 4;
 const PADDED: u8 = 8;
 
-/// What makes a connection unusable.
+/// The reason why a connection must be closed.
 #[derive(Debug, thiserror::Error, PartialEq, Eq)]
 pub enum Http2Error {
-    /// A frame longer than this client allowed.
-    #[error("the server sent a frame of {0} bytes, more than the {FRAME_BYTES_MAX} it may")]
+    /// A frame exceeds the maximum payload.
+    #[error("the server sent a frame of {0} bytes, the limit is {FRAME_BYTES_MAX}")]
     FrameTooLong(usize),
-    /// A frame whose content does not fit its type.
-    #[error("the server sent a broken frame of type {0}")]
-    Broken(u8),
-    /// The server ends the connection.
+    /// The payload of a frame does not match its type.
+    #[error("the server sent an invalid frame of type {0}")]
+    InvalidFrame(u8),
+    /// The server has ended the connection.
     #[error("the server sent GOAWAY with error code {0}")]
     GoAway(u32),
-    /// A message of ours that does not fit one frame.
-    #[error("a request message of {0} bytes does not fit one frame")]
+    /// A request does not fit into one frame.
+    #[error("a request message of {0} bytes does not fit into one frame")]
     MessageTooLong(usize),
 }
 
-/// What a frame means for the calls of the connection.
+/// An event of a call.
 #[derive(Debug, PartialEq, Eq)]
 pub enum Event<'a> {
     /// A part of a response body.
     Data { stream: u32, bytes: &'a [u8], end: bool },
-    /// A response's head or trailers.
+    /// The headers or the trailers of a response.
     Head { stream: u32, end: bool },
-    /// The server gave the call up.
+    /// The server has reset the call.
     Reset { stream: u32, code: u32 },
 }
 
-/// The server's settings that bind this client.
+/// The settings of the server that this client must follow.
 #[derive(Debug, Clone, Copy)]
 struct Peer {
     header_table_bytes: u32,
@@ -65,16 +66,16 @@ struct Peer {
     frame_bytes_max: usize,
 }
 
-/// One connection.
+/// An HTTP/2 connection.
 #[derive(Debug)]
 pub struct Http2 {
     authority: String,
     partial: Vec<u8>,
-    /// Bytes for the server; whoever writes them removes them.
+    /// Bytes for the server. The caller removes the bytes that it has written.
     pub out: Vec<u8>,
     peer: Peer,
-    /// Whether the server's settings have come; requests before that could break its limits.
-    pub settled: bool,
+    /// Whether the settings of the server have arrived. Earlier requests could exceed its limits.
+    pub has_server_settings: bool,
     unary_head: Vec<u8>,
     next_stream: u32,
     long_stream: u32,
@@ -84,7 +85,7 @@ pub struct Http2 {
 }
 
 impl Http2 {
-    /// A new connection to `authority` (host:port); its preface is in `out`.
+    /// Create a connection to `authority` (host:port). Its preface is in `out`.
     pub fn new(authority: &str) -> Self {
         let mut out = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n".to_vec();
         frame_head(12, SETTINGS, 0, 0, &mut out);
@@ -104,7 +105,7 @@ impl Http2 {
                 window_bytes: DEFAULT_WINDOW_BYTES,
                 frame_bytes_max: FRAME_BYTES_MAX,
             },
-            settled: false,
+            has_server_settings: false,
             unary_head: Vec::new(),
             next_stream: 1,
             long_stream: 0,
@@ -114,18 +115,18 @@ impl Http2 {
         }
     }
 
-    /// How many calls the server lets a client have open at once.
+    /// Return how many calls can be open at the same time.
     pub fn streams_count_max(&self) -> u32 {
         self.peer.streams_count_max
     }
 
-    /// Whether the server's flow control lets a message of this length go out now.
+    /// Return whether flow control allows a message of this length now.
     pub fn may_send(&self, length: usize) -> bool {
         let length = length as i64;
         length <= self.send_window && length <= self.peer.window_bytes
     }
 
-    /// Starts a call with one message and nothing after it; returns its stream.
+    /// Start a call with a single message and return its stream.
     pub fn unary(&mut self, message: &Template, number: u64, serial: u64) -> Result<u32, Http2Error> {
         self.check_length(message.len())?;
         let stream = self.take_stream();
@@ -144,7 +145,7 @@ impl Http2 {
         Ok(stream)
     }
 
-    /// Opens the stream for pushes and acknowledgements. A unary call must have gone before.
+    /// Open the stream for pushes and acknowledgements. A unary call must be sent before it, to fill the header table.
     pub fn open_long_stream(&mut self) -> u32 {
         let stream = self.take_stream();
         let head = later_head("/BiRequestStream/requestBiStream", &self.authority, self.peer.header_table_bytes);
@@ -155,7 +156,7 @@ impl Http2 {
         stream
     }
 
-    /// Sends a message on the long stream, or returns false if flow control does not let it go now.
+    /// Send a message on the long stream. Return false if flow control does not allow it now.
     pub fn send_long(&mut self, message: &Template) -> Result<bool, Http2Error> {
         self.check_length(message.len())?;
         let length = message.len() as i64;
@@ -169,7 +170,7 @@ impl Http2 {
         Ok(true)
     }
 
-    /// Takes bytes from the server and reports what they mean for calls. The rest is answered in `out`.
+    /// Process bytes from the server. Report the events of calls, and write responses to all other frames to `out`.
     pub fn feed(&mut self, bytes: &[u8], on_event: &mut impl FnMut(Event<'_>)) -> Result<(), Http2Error> {
         if self.partial.is_empty() {
             let used = self.frames(bytes, on_event)?;
@@ -224,15 +225,15 @@ impl Http2 {
             }
             GOAWAY if content.len() >= 8 => return Err(Http2Error::GoAway(u32_of(&content[4..]))),
             WINDOW_UPDATE if content.len() == 4 => self.window_update(stream, u32_of(content)),
-            RST_STREAM | PING | GOAWAY | WINDOW_UPDATE => return Err(Http2Error::Broken(kind)),
-            _ => {} // CONTINUATION carries more of a head that is not read; PRIORITY and unknown types are ignored.
+            RST_STREAM | PING | GOAWAY | WINDOW_UPDATE => return Err(Http2Error::InvalidFrame(kind)),
+            _ => {} // CONTINUATION belongs to headers, which are not decoded; other types are ignored
         }
         Ok(())
     }
 
     fn settings(&mut self, content: &[u8]) -> Result<(), Http2Error> {
-        if content.len() % 6 != 0 {
-            return Err(Http2Error::Broken(SETTINGS));
+        if !content.len().is_multiple_of(6) {
+            return Err(Http2Error::InvalidFrame(SETTINGS));
         }
         for entry in content.chunks_exact(6) {
             let value = u32_of(&entry[2..]);
@@ -247,7 +248,7 @@ impl Http2 {
                 _ => {}
             }
         }
-        self.settled = true;
+        self.has_server_settings = true;
         frame_head(0, SETTINGS, ACK, 0, &mut self.out);
         Ok(())
     }
@@ -290,10 +291,10 @@ fn u32_of(bytes: &[u8]) -> u32 {
     bytes.iter().take(4).fold(0, |value, &byte| value << 8 | u32::from(byte))
 }
 
-/// A padded frame's content without its padding (RFC 9113 6.1).
+/// Return the payload of a padded frame without its padding (RFC 9113 section 6.1).
 fn unpadded(content: &[u8]) -> Result<&[u8], Http2Error> {
-    let (&padding, rest) = content.split_first().ok_or(Http2Error::Broken(DATA))?;
-    let length = rest.len().checked_sub(usize::from(padding)).ok_or(Http2Error::Broken(DATA))?;
+    let (&padding, rest) = content.split_first().ok_or(Http2Error::InvalidFrame(DATA))?;
+    let length = rest.len().checked_sub(usize::from(padding)).ok_or(Http2Error::InvalidFrame(DATA))?;
     Ok(&rest[..length])
 }
 
@@ -301,17 +302,18 @@ const USER_AGENT: &str = "nacos-load";
 const CONTENT_TYPE: &str = "application/grpc";
 /// `:method POST` and `:scheme http` in the static table (RFC 7541 appendix A).
 const METHOD_AND_SCHEME: [u8; 2] = [0x83, 0x86];
-/// Where the static table has the names of the fields that are sent.
+/// Indexes of the header names in the static table.
 const AUTHORITY_NAME: u8 = 1;
 const PATH_NAME: u8 = 4;
 const CONTENT_TYPE_NAME: u8 = 31;
 const USER_AGENT_NAME: u8 = 58;
 
-/// The first request head of a connection. As gRPC clients do, it puts its fields into the header table, so that later
-/// heads are a few bytes; a server whose table is smaller than the default gets plain literals, and is told so first.
+/// Return the first request headers of a connection. Like other gRPC clients, it puts the fields into the header table,
+/// so that later headers need only a few bytes. If the server's table is smaller than the default, the client disables
+/// the table and sends plain literals.
 fn first_head(authority: &str, table_bytes: u32) -> Vec<u8> {
     if table_bytes < DEFAULT_HEADER_TABLE_BYTES {
-        let mut head = vec![0x20]; // dynamic table size update to 0 (RFC 7541 4.2)
+        let mut head = vec![0x20]; // dynamic table size update to 0 (RFC 7541 section 4.2)
         head.extend_from_slice(&later_head("/Request/request", authority, table_bytes));
         return head;
     }
@@ -330,7 +332,7 @@ fn first_head(authority: &str, table_bytes: u32) -> Vec<u8> {
     head
 }
 
-/// A request head after the first.
+/// Return the headers of a later request.
 fn later_head(path: &str, authority: &str, table_bytes: u32) -> Vec<u8> {
     let mut head = METHOD_AND_SCHEME.to_vec();
     if table_bytes >= DEFAULT_HEADER_TABLE_BYTES {
@@ -349,7 +351,7 @@ fn later_head(path: &str, authority: &str, table_bytes: u32) -> Vec<u8> {
         string(value, &mut head);
     }
     for (name, value) in [(CONTENT_TYPE_NAME, CONTENT_TYPE), (USER_AGENT_NAME, USER_AGENT)] {
-        head.extend_from_slice(&[0x0f, name - 15]); // a 4-bit prefix integer above 14
+        head.extend_from_slice(&[0x0f, name - 15]); // an integer with a 4-bit prefix, above 14
         string(value, &mut head);
     }
     head.push(0);
@@ -358,7 +360,7 @@ fn later_head(path: &str, authority: &str, table_bytes: u32) -> Vec<u8> {
     head
 }
 
-/// A string literal without Huffman coding; all of ours are shorter than 127 bytes.
+/// Write a string literal without Huffman coding. All strings here are shorter than 127 bytes.
 fn string(text: &str, out: &mut Vec<u8>) {
     debug_assert!(text.len() < 127);
     out.push(text.len() as u8);

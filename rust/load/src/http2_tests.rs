@@ -12,8 +12,8 @@ fn setting(id: u16, value: u32) -> Vec<u8> {
     [id.to_be_bytes().as_slice(), &value.to_be_bytes()].concat()
 }
 
-/// Owned events, to compare.
-fn fed(http2: &mut Http2, pieces: &[&[u8]]) -> Result<Vec<String>, Http2Error> {
+/// Feed the pieces and return the events as text, which can be compared.
+fn feed(http2: &mut Http2, pieces: &[&[u8]]) -> Result<Vec<String>, Http2Error> {
     let mut events = Vec::new();
     for piece in pieces {
         http2.feed(piece, &mut |event| events.push(format!("{event:?}")))?;
@@ -43,7 +43,7 @@ fn answer() -> Vec<u8> {
 }
 
 #[test]
-fn the_preface_opens_the_windows() {
+fn preface_sets_large_windows() {
     let http2 = Http2::new("a:1");
     assert!(
         http2
@@ -54,9 +54,9 @@ fn the_preface_opens_the_windows() {
 }
 
 #[test]
-fn frames_become_events_and_the_rest_is_answered() {
+fn frames_are_reported_or_answered() {
     let mut http2 = connected();
-    let events = fed(&mut http2, &[&answer()]).expect("valid");
+    let events = feed(&mut http2, &[&answer()]).expect("valid");
     let data = Event::Data { stream: 5, bytes: b"hello", end: false };
     let expected = [
         Event::Head { stream: 5, end: false },
@@ -66,31 +66,34 @@ fn frames_become_events_and_the_rest_is_answered() {
     ];
     assert_eq!(events, expected.map(|event| format!("{event:?}")));
     assert_eq!(http2.out, [frame(SETTINGS, ACK, 0, b""), frame(PING, ACK, 0, b"12345678")].concat());
-    assert!(http2.settled);
+    assert!(http2.has_server_settings);
     assert_eq!(http2.streams_count_max(), 100);
 }
 
 #[test]
-fn answers_to_our_own_ping_and_settings_get_no_answer() {
+fn acknowledgements_get_no_response() {
     let mut http2 = connected();
     let bytes = [frame(SETTINGS, ACK, 0, b""), frame(PING, ACK, 0, b"12345678")].concat();
-    assert_eq!(fed(&mut http2, &[&bytes]), Ok(vec![]));
+    assert_eq!(feed(&mut http2, &[&bytes]), Ok(vec![]));
     assert!(http2.out.is_empty());
-    assert!(!http2.settled);
+    assert!(!http2.has_server_settings);
 }
 
 #[test]
-fn the_server_ends_or_breaks_the_connection() {
+fn goaway_and_invalid_frames_are_errors() {
     let goaway = frame(GOAWAY, 0, 0, &[0, 0, 0, 0, 0, 0, 0, 11]);
-    assert_eq!(fed(&mut connected(), &[&goaway]), Err(Http2Error::GoAway(11)));
-    assert_eq!(fed(&mut connected(), &[&[0, 0x40, 1, 0, 0, 0, 0, 0, 1]]), Err(Http2Error::FrameTooLong(16_385)));
-    assert_eq!(fed(&mut connected(), &[&frame(WINDOW_UPDATE, 0, 0, b"abc")]), Err(Http2Error::Broken(WINDOW_UPDATE)));
-    assert_eq!(fed(&mut connected(), &[&frame(DATA, PADDED, 1, &[9, 1])]), Err(Http2Error::Broken(DATA)));
-    assert_eq!(fed(&mut connected(), &[&frame(SETTINGS, 0, 0, b"12345")]), Err(Http2Error::Broken(SETTINGS)));
+    assert_eq!(feed(&mut connected(), &[&goaway]), Err(Http2Error::GoAway(11)));
+    assert_eq!(feed(&mut connected(), &[&[0, 0x40, 1, 0, 0, 0, 0, 0, 1]]), Err(Http2Error::FrameTooLong(16_385)));
+    assert_eq!(
+        feed(&mut connected(), &[&frame(WINDOW_UPDATE, 0, 0, b"abc")]),
+        Err(Http2Error::InvalidFrame(WINDOW_UPDATE))
+    );
+    assert_eq!(feed(&mut connected(), &[&frame(DATA, PADDED, 1, &[9, 1])]), Err(Http2Error::InvalidFrame(DATA)));
+    assert_eq!(feed(&mut connected(), &[&frame(SETTINGS, 0, 0, b"12345")]), Err(Http2Error::InvalidFrame(SETTINGS)));
 }
 
 #[test]
-fn a_call_is_two_frames_and_later_ones_use_the_header_table() {
+fn later_calls_use_header_table() {
     let mut http2 = connected();
     let message = Template::new("message");
     assert_eq!(http2.unary(&message, 0, 0), Ok(1));
@@ -106,9 +109,9 @@ fn a_call_is_two_frames_and_later_ones_use_the_header_table() {
 }
 
 #[test]
-fn a_server_without_header_table_gets_literals() {
+fn server_without_header_table_gets_literals() {
     let mut http2 = connected();
-    fed(&mut http2, &[&frame(SETTINGS, 0, 0, &setting(1, 0))]).expect("valid");
+    feed(&mut http2, &[&frame(SETTINGS, 0, 0, &setting(1, 0))]).expect("valid");
     http2.out.clear();
     http2.unary(&Template::new("m"), 0, 0).expect("short");
     assert_eq!(http2.out[FRAME_HEAD_BYTES], 0x20);
@@ -119,7 +122,7 @@ fn a_server_without_header_table_gets_literals() {
 }
 
 #[test]
-fn flow_control_holds_messages_back() {
+fn flow_control_limits_messages() {
     let mut http2 = connected();
     let message = Template::new(&"x".repeat(16_000));
     for _ in 0..4 {
@@ -127,39 +130,39 @@ fn flow_control_holds_messages_back() {
         http2.unary(&message, 0, 0).expect("fits a frame");
     }
     assert!(!http2.may_send(message.len()));
-    fed(&mut http2, &[&frame(WINDOW_UPDATE, 0, 0, &16_000u32.to_be_bytes())]).expect("valid");
+    feed(&mut http2, &[&frame(WINDOW_UPDATE, 0, 0, &16_000u32.to_be_bytes())]).expect("valid");
     assert!(http2.may_send(message.len()));
     assert_eq!(http2.unary(&Template::new(&"x".repeat(16_385)), 0, 0), Err(Http2Error::MessageTooLong(16_385)));
 }
 
 #[test]
-fn the_long_stream_has_its_own_window() {
+fn long_stream_has_its_own_window() {
     let mut http2 = connected();
-    fed(&mut http2, &[&frame(SETTINGS, 0, 0, &setting(4, 10))]).expect("valid");
+    feed(&mut http2, &[&frame(SETTINGS, 0, 0, &setting(4, 10))]).expect("valid");
     let stream = http2.open_long_stream();
     let message = Template::new("sixbyt");
     assert_eq!(http2.send_long(&message), Ok(true));
     assert_eq!(http2.send_long(&message), Ok(false));
-    fed(&mut http2, &[&frame(WINDOW_UPDATE, 0, stream, &2u32.to_be_bytes())]).expect("valid");
+    feed(&mut http2, &[&frame(WINDOW_UPDATE, 0, stream, &2u32.to_be_bytes())]).expect("valid");
     assert_eq!(http2.send_long(&message), Ok(true));
 }
 
 #[test]
-fn a_used_window_is_renewed() {
+fn used_window_is_renewed() {
     let mut http2 = connected();
     let data = frame(DATA, 0, 1, &vec![0; FRAME_BYTES_MAX]);
     for _ in 0..WINDOW_RENEWAL_BYTES as usize / FRAME_BYTES_MAX {
-        fed(&mut http2, &[&data]).expect("valid");
+        feed(&mut http2, &[&data]).expect("valid");
     }
     assert!(http2.out.is_empty());
-    fed(&mut http2, &[&data]).expect("valid");
+    feed(&mut http2, &[&data]).expect("valid");
     let renewed = WINDOW_RENEWAL_BYTES + FRAME_BYTES_MAX as u32;
     assert_eq!(http2.out, frame(WINDOW_UPDATE, 0, 0, &renewed.to_be_bytes()));
 }
 
 proptest! {
     #[test]
-    fn any_split_gives_the_same_events(cuts in proptest::collection::vec(0usize..110, 0..6)) {
+    fn random_pieces_give_same_events(cuts in proptest::collection::vec(0usize..110, 0..6)) {
         let bytes = answer();
         let mut cuts: Vec<usize> = cuts.into_iter().map(|cut| cut.min(bytes.len())).collect();
         cuts.sort_unstable();
@@ -170,11 +173,11 @@ proptest! {
             start = cut;
         }
         pieces.push(&bytes[start..]);
-        prop_assert_eq!(fed(&mut connected(), &pieces), fed(&mut connected(), &[&bytes]));
+        prop_assert_eq!(feed(&mut connected(), &pieces), feed(&mut connected(), &[&bytes]));
     }
 
     #[test]
-    fn any_bytes_are_read_or_refused(bytes in proptest::collection::vec(any::<u8>(), 0..300)) {
-        let _ = fed(&mut connected(), &[&bytes]);
+    fn random_bytes_never_panic(bytes in proptest::collection::vec(any::<u8>(), 0..300)) {
+        let _ = feed(&mut connected(), &[&bytes]);
     }
 }

@@ -1,37 +1,37 @@
-//! The count of answers: how many, how late, and what was wrong.
+//! Counts responses, latencies and errors.
 
 use crate::connection::Answer;
 use hdrhistogram::Histogram;
 
-/// Longest latency that is told apart, in nanoseconds: one minute.
+/// Maximum latency of the histogram, in nanoseconds: one minute.
 const LATENCY_NS_MAX: u64 = 60_000_000_000;
-/// Decimal digits that latencies keep.
+/// Decimal digits of precision.
 const LATENCY_DIGITS: u8 = 3;
-/// How many different failures are kept as text.
+/// Maximum number of different error texts that are kept.
 const SAMPLES_COUNT_MAX: usize = 5;
 
-/// Answers of one run.
+/// The results of a run.
 #[derive(Debug, Clone)]
 pub struct Ledger {
-    /// Latencies of the measured answers, in nanoseconds.
+    /// Latencies of the successful responses during the measurement, in nanoseconds.
     pub latencies: Histogram<u64>,
-    /// Measured answers that were right.
+    /// Number of successful responses during the measurement.
     pub answers_count: u64,
-    /// Everything that went wrong, measured or not.
+    /// Number of all errors, also outside the measurement.
     pub errors_count: u64,
-    /// Some of it in words.
+    /// Texts of the first errors.
     pub samples: Vec<String>,
 }
 
 impl Ledger {
-    /// An empty one.
+    /// Create an empty ledger.
     pub fn new() -> Self {
         let latencies =
             Histogram::new_with_bounds(1, LATENCY_NS_MAX, LATENCY_DIGITS).expect("the bounds are in their order");
         Self { latencies, answers_count: 0, errors_count: 0, samples: Vec::new() }
     }
 
-    /// Counts an answer that came at `now_ns`; right answers only count in the measured part.
+    /// Record a response that arrived at `now_ns`. Successful ones only count during the measurement.
     pub fn record(&mut self, answer: &Answer, now_ns: u64, measured: bool) {
         match &answer.failure {
             Some(failure) => self.fail(1, failure),
@@ -43,20 +43,20 @@ impl Ledger {
         }
     }
 
-    /// Counts `count` failures of one kind.
+    /// Count `count` errors with the same text.
     pub fn fail(&mut self, count: u64, failure: &str) {
         self.errors_count += count;
         self.note(failure);
     }
 
-    /// Keeps a text without counting it.
+    /// Keep a text without counting an error.
     pub fn note(&mut self, text: &str) {
         if self.samples.len() < SAMPLES_COUNT_MAX && !self.samples.iter().any(|sample| sample == text) {
             self.samples.push(text.to_owned());
         }
     }
 
-    /// The latency that this share (0..1) of the answers did not exceed, in microseconds.
+    /// Return the latency in microseconds that the given share (0 to 1) of responses did not exceed.
     pub fn latency_us(&self, share: f64) -> f64 {
         self.latencies.value_at_quantile(share) as f64 / 1e3
     }
@@ -71,7 +71,7 @@ mod tests {
     }
 
     #[test]
-    fn quantiles_are_those_of_the_answers() {
+    fn latency_quantiles_match_responses() {
         let mut ledger = Ledger::new();
         for latency_us in 1..=1000 {
             ledger.record(&answer(500), 500 + latency_us * 1000, true);
@@ -84,7 +84,7 @@ mod tests {
     }
 
     #[test]
-    fn only_measured_answers_count_but_every_error() {
+    fn ledger_counts_all_errors_but_only_measured_responses() {
         let mut ledger = Ledger::new();
         ledger.record(&answer(0), 5, false);
         assert_eq!((ledger.answers_count, ledger.latencies.len()), (0, 0));
@@ -97,7 +97,7 @@ mod tests {
     }
 
     #[test]
-    fn a_latency_beyond_the_scale_is_kept_at_its_end() {
+    fn latency_above_maximum_is_recorded_as_maximum() {
         let mut ledger = Ledger::new();
         ledger.record(&answer(0), 10 * LATENCY_NS_MAX, true);
         assert!(ledger.latency_us(1.0) >= 6e7);

@@ -1,4 +1,4 @@
-//! The operations that are measured by how many requests a second a server answers.
+//! Operations that measure how many requests per second a server answers.
 
 use crate::connection::ConnectionError;
 use crate::driver::{self, Outcome, Plan};
@@ -10,10 +10,10 @@ use crate::requests::{self as make, KEYS_COUNT, Place};
 use crate::template::Template;
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
-/// How long a server may take until reads see what was written for them.
+/// Maximum time until reads return the data that was written for them.
 const VISIBLE_TIMEOUT: Duration = Duration::from_secs(20);
 
-/// Runs an HTTP or gRPC load, or returns None for a name that is none of them.
+/// Run an HTTP or gRPC load. Return None for any other operation.
 pub fn run(options: &Options) -> Result<Option<Outcome>, ConnectionError> {
     let outcome = match options.operation.as_str() {
         name if HTTP.contains(&name) => run_http(options)?,
@@ -35,7 +35,8 @@ const GRPC: [&str; 7] = [
     "grpc-config-listen",
 ];
 
-/// A serial number that no earlier run has used: runs take longer than they send requests in microseconds.
+/// Return a serial number that no earlier run has used. It is the time in microseconds, and a run sends less than one
+/// request per microsecond.
 pub fn first_serial() -> u64 {
     SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |since| since.as_micros() as u64)
 }
@@ -62,7 +63,7 @@ fn run_http(options: &Options) -> Result<Outcome, ConnectionError> {
     for place in places(options) {
         let (template, expect) = http_requests(options, place);
         let requests = Requests { template, expect, serial: serial + place.connection, serial_step: place.connections };
-        connections.push(HttpConnection::open(options.http, requests)?);
+        connections.push(HttpConnection::open(options.http, options.is_encrypted, requests)?);
     }
     driver::run(&mut connections, &plan(options))
 }
@@ -82,7 +83,7 @@ fn http_requests(options: &Options, place: Place) -> (Template, Expect) {
 fn run_grpc(options: &Options) -> Result<Outcome, ConnectionError> {
     seed(options)?;
     let serial = first_serial();
-    let mut connections = open_all(options.grpc, options.connections)?;
+    let mut connections = open_all(options.grpc, options.is_encrypted, options.connections)?;
     for (connection, place) in connections.iter_mut().zip(places(options)) {
         let (kind, json, expect) = grpc_requests(options, place);
         let template = crate::payload::grpc_message(kind, &json);
@@ -108,7 +109,7 @@ fn grpc_requests(options: &Options, place: Place) -> (&'static str, Template, Ex
     }
 }
 
-/// Writes what the load will read, over one HTTP connection, and waits until reads see it.
+/// Write the data that the load reads, over one HTTP connection, and wait until reads return it.
 fn seed(options: &Options) -> Result<(), ConnectionError> {
     let host = &options.http.to_string();
     match options.operation.as_str() {
@@ -134,14 +135,14 @@ fn seed_services(options: &Options, instances: u64) -> Result<(), ConnectionErro
     wait_visible(options, &make::http_list(host, instances), &Expect::Hosts(instances as usize))
 }
 
-/// Sends `count` requests of a template one after the other; each must be answered with this text.
+/// Send `count` requests of a template one after the other. Each response must have the body `answer`.
 fn write(options: &Options, template: &Template, count: u64, answer: &str) -> Result<(), ConnectionError> {
     let expect = Expect::Text(answer.to_owned());
-    let mut connection = asking(options)?;
+    let mut connection = open_connection(options)?;
     for number in 0..count {
         let (status, body) = connection.ask(&rendered(template, number))?;
         if status != 200 || expect.check(&body).is_err() {
-            let message = format!("a preparing request was refused: HTTP status {status}: {}", shown(&body));
+            let message = format!("a setup request was refused: HTTP status {status}: {}", shown(&body));
             return Err(ConnectionError::Refused(message));
         }
     }
@@ -150,7 +151,7 @@ fn write(options: &Options, template: &Template, count: u64, answer: &str) -> Re
 
 fn wait_visible(options: &Options, template: &Template, expect: &Expect) -> Result<(), ConnectionError> {
     let begin = Instant::now();
-    let mut connection = asking(options)?;
+    let mut connection = open_connection(options)?;
     for number in 0..KEYS_COUNT {
         loop {
             let (status, body) = connection.ask(&rendered(template, number))?;
@@ -158,16 +159,16 @@ fn wait_visible(options: &Options, template: &Template, expect: &Expect) -> Resu
                 Ok(()) if status == 200 => break,
                 _ if begin.elapsed() < VISIBLE_TIMEOUT => std::thread::sleep(Duration::from_millis(20)),
                 Ok(()) => return Err(ConnectionError::Refused(format!("HTTP status {status}"))),
-                Err(error) => return Err(ConnectionError::Refused(format!("what was written is not seen: {error}"))),
+                Err(error) => return Err(ConnectionError::Refused(format!("written data is not visible: {error}"))),
             }
         }
     }
     Ok(())
 }
 
-/// A connection for requests of its own.
-pub fn asking(options: &Options) -> Result<HttpConnection, ConnectionError> {
-    HttpConnection::open(options.http, Requests::once(Template::default(), Expect::Success))
+/// Open a connection for single requests.
+pub fn open_connection(options: &Options) -> Result<HttpConnection, ConnectionError> {
+    HttpConnection::open(options.http, options.is_encrypted, Requests::once(Template::default(), Expect::Success))
 }
 
 fn rendered(template: &Template, number: u64) -> Vec<u8> {

@@ -1,10 +1,10 @@
-//! The 1.x form of a config push: each listener's request hangs until the config changes.
+//! Measures configuration pushes to 1.x clients: the request of each listener waits until the configuration changes.
 
 use crate::connection::{Answer, Connection, ConnectionError, SCRATCH_BYTES};
 use crate::expect::{Expect, shown};
 use crate::http_connection::{HttpConnection, Requests};
 use crate::ledger::Ledger;
-use crate::loads::{asking, first_serial};
+use crate::loads::{first_serial, open_connection};
 use crate::options::Options;
 use crate::push::{PAUSE, PUSH_TIMEOUT, ROUNDS_COUNT_MIN, count_missing};
 use crate::requests::{WATCHED_CONFIG, content, http_watched_listen, http_watched_publish, md5};
@@ -13,12 +13,12 @@ use mio::{Events, Interest, Poll, Token};
 use std::os::fd::AsRawFd;
 use std::time::{Duration, Instant};
 
-/// Runs `http-config-push`, or returns None for another name.
+/// Run `http-config-push`. Return None for any other operation.
 pub fn run(options: &Options) -> Result<Option<Ledger>, ConnectionError> {
     if options.operation != "http-config-push" { Ok(None) } else { rounds(options).map(Some) }
 }
 
-/// Changes the watched config to the content with this serial number.
+/// Change the watched configuration to the content with this serial number.
 fn publish(publisher: &mut HttpConnection, host: &str, serial: u64) -> Result<(), ConnectionError> {
     let mut request = Vec::new();
     http_watched_publish(host).write(0, serial, &mut request);
@@ -30,8 +30,8 @@ fn publish(publisher: &mut HttpConnection, host: &str, serial: u64) -> Result<()
 
 fn rounds(options: &Options) -> Result<Ledger, ConnectionError> {
     let host = &options.http.to_string();
-    let mut publisher = asking(options)?;
-    let mut listeners = (0..options.connections).map(|_| asking(options)).collect::<Result<Vec<_>, _>>()?;
+    let mut publisher = open_connection(options)?;
+    let mut listeners = (0..options.connections).map(|_| open_connection(options)).collect::<Result<Vec<_>, _>>()?;
     let mut poll = Poll::new()?;
     for (index, listener) in listeners.iter().enumerate() {
         listener.socket().set_nonblocking(true)?;
@@ -49,14 +49,14 @@ fn rounds(options: &Options) -> Result<Ledger, ConnectionError> {
             listener.start(0)?;
             listener.flush()?;
         }
-        if hear(&mut poll, &mut listeners, Instant::now(), PAUSE, &mut Ledger::new())?.contains(&false) {
+        if receive_until(&mut poll, &mut listeners, Instant::now(), PAUSE, &mut Ledger::new())?.contains(&false) {
             ledger.fail(1, "a long poll was answered before the config changed");
             break;
         }
         serial += 1;
         let changed = Instant::now();
         publish(&mut publisher, host, serial)?;
-        let waiting = hear(&mut poll, &mut listeners, changed, PUSH_TIMEOUT, &mut ledger)?;
+        let waiting = receive_until(&mut poll, &mut listeners, changed, PUSH_TIMEOUT, &mut ledger)?;
         count_missing(&mut ledger, &waiting);
         if ledger.errors_count > 0 {
             break;
@@ -66,8 +66,8 @@ fn rounds(options: &Options) -> Result<Ledger, ConnectionError> {
     Ok(ledger)
 }
 
-/// Records the answers that come until all have come or the time is over; says who still waits.
-fn hear(
+/// Record responses until all have arrived or `limit` is over. Return which listeners still wait.
+fn receive_until(
     poll: &mut Poll,
     listeners: &mut [HttpConnection],
     since: Instant,
@@ -99,7 +99,7 @@ mod tests {
     use std::net::TcpListener;
 
     #[test]
-    fn answers_are_recorded_and_who_waits_is_told() {
+    fn receive_until_returns_waiting_listeners() {
         let server = TcpListener::bind("127.0.0.1:0").expect("a free port");
         let address = server.local_addr().expect("bound");
         let request = crate::template::Template::new("POST / HTTP/1.1\r\n\r\n");
@@ -108,7 +108,7 @@ mod tests {
         let mut sockets = Vec::new();
         for index in 0..2 {
             let requests = Requests::once(request.clone(), Expect::Mention("key".into()));
-            let mut listener = HttpConnection::open(address, requests).expect("a listening server");
+            let mut listener = HttpConnection::open(address, false, requests).expect("a listening server");
             listener.socket().set_nonblocking(true).expect("a socket");
             let descriptor = listener.socket().as_raw_fd();
             poll.registry().register(&mut SourceFd(&descriptor), Token(index), Interest::READABLE).expect("a socket");
@@ -121,7 +121,8 @@ mod tests {
         sockets[1].write_all(b"HTTP/1.1 200 OK\r\nContent-Length: 3\r\n\r\nkey").expect("a client");
         let mut ledger = Ledger::new();
         let since = Instant::now();
-        let waiting = hear(&mut poll, &mut listeners, since, Duration::from_millis(300), &mut ledger).expect("heard");
+        let waiting =
+            receive_until(&mut poll, &mut listeners, since, Duration::from_millis(300), &mut ledger).expect("received");
         assert_eq!(waiting, [true, false]);
         assert_eq!((ledger.answers_count, ledger.errors_count), (1, 0));
     }

@@ -2,6 +2,7 @@
 
 mod across;
 mod alarm;
+mod connect;
 mod connection;
 mod driver;
 mod expect;
@@ -19,7 +20,9 @@ mod payload;
 mod push;
 mod report;
 mod requests;
+mod socket;
 mod template;
+mod tls;
 mod usage;
 
 use connection::ConnectionError;
@@ -45,7 +48,7 @@ fn main() -> ExitCode {
             if report["errors"] == 0 { ExitCode::SUCCESS } else { ExitCode::FAILURE }
         }
         Ok(None) => {
-            eprintln!("nacos-load: there is no operation {}; --help lists them", options.operation);
+            eprintln!("nacos-load: unknown operation {}; --help lists all operations", options.operation);
             ExitCode::from(2)
         }
         Err(error) => {
@@ -58,6 +61,9 @@ fn main() -> ExitCode {
 fn run(options: &Options) -> Result<Option<Value>, ConnectionError> {
     usage::raise_descriptor_limit()?;
     if let Some(outcome) = loads::run(options)? {
+        return Ok(Some(report::of_load(options, &outcome)));
+    }
+    if let Some(outcome) = connect::run(options)? {
         return Ok(Some(report::of_load(options, &outcome)));
     }
     if let Some(ledger) = push::run(options)? {

@@ -3,92 +3,98 @@
 use std::net::{SocketAddr, ToSocketAddrs};
 use std::time::Duration;
 
-/// What `--help` prints.
+/// The text that `--help` prints.
 pub const HELP: &str = "\
 nacos-load: a load generator for any server that speaks the Nacos wire protocols
 
 usage: nacos-load OPERATION --http HOST:PORT [options]
 
 HTTP:  http-list http-register http-beat http-config-get http-config-publish http-config-listen
+       http-connect: a new connection for each request
 gRPC:  grpc-query grpc-register grpc-beat grpc-subscribe grpc-config-get grpc-config-publish grpc-config-listen
 push:  grpc-push grpc-config-push http-config-push
-       time from a change until each subscriber hears of it; over HTTP by a long poll
-       grpc-push-across: --count services change once a second (--rate), and are heard of at another node (--watch)
-fleet: --count instances in batches over gRPC, and --beats addresses that beat over HTTP, until standard input ends
+       time from a change until each subscriber is notified; over HTTP by a long poll
+       grpc-push-arrival: like grpc-push, but until the push is in the subscriber's socket. The generator reads
+                          afterwards, so it leaves the processors to the server
+       grpc-push-across: each of --count services changes once per second (or --rate changes per second in total),
+                         and subscribers wait on another node (--watch)
+fleet: --count instances in batches over gRPC, and --beats addresses with heartbeats over HTTP, until stdin ends
 hold:  grpc-hold-connections grpc-hold-instances
        memory of --count idle connections or ephemeral instances (needs --pid)
 
   --http HOST:PORT         the server; also as http://HOST:PORT
-  --grpc HOST:PORT         its gRPC port (the HTTP port + 1000)
-  --pid N                  the server's process: its processor time and memory are measured too
-  --connections N          connections (64)
-  --in-flight N            requests under way on each gRPC connection (1)
-  --instances N            instances of each service that http-list and grpc-query ask for (1)
-  --seconds S              how long is measured (3)
-  --warm-up-seconds S      load before that (0.5)
-  --rate R                 open loop with R requests a second in total; without it a closed loop
-  --count N                what the hold operations hold (2000)
-  --watch HOST:PORT        the gRPC port at which grpc-push-across subscribes
-  --beats N                addresses of a fleet that beat over HTTP (0)
-  --name N                 tells the services of fleets apart (0)
+                           https://HOST:PORT uses TLS on all ports and accepts any certificate
+  --grpc HOST:PORT         its gRPC port (default: the HTTP port + 1000)
+  --pid N                  process id of the server, to measure its processor time and memory
+  --connections N          number of connections (64)
+  --in-flight N            requests in flight per gRPC connection (1)
+  --instances N            instances per service for http-list and grpc-query (1)
+  --seconds S              duration of the measurement (3)
+  --warm-up-seconds S      duration of the load before the measurement (0.5)
+  --pause-seconds S        pause before each change of a gRPC push operation (0.05)
+  --rate R                 open loop with R requests per second in total (default: closed loop)
+  --count N                number of connections, instances or services, depending on the operation (2000)
+  --watch HOST:PORT        the gRPC port where grpc-push-across subscribes
+  --beats N                addresses of a fleet with heartbeats over HTTP (0)
+  --name N                 number that distinguishes the services of several fleets (0)
 
-Prints one line of JSON. The exit code is 0 only if there was no error.";
+Prints one line of JSON. The exit code is 0 only if there were no errors.";
 
-/// What the command line asks for.
+/// The parsed command line. `HELP` describes the options.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Options {
-    /// Name of the operation.
     pub operation: String,
-    /// The server's HTTP address.
     pub http: SocketAddr,
-    /// Its gRPC address.
     pub grpc: SocketAddr,
-    /// Its process.
+    /// Whether connections use TLS.
+    pub is_encrypted: bool,
+    /// Process id of the server.
     pub pid: Option<u32>,
-    /// Connections.
     pub connections: usize,
-    /// Requests under way on each gRPC connection.
+    /// Requests in flight per gRPC connection.
     pub in_flight: usize,
-    /// Instances of each queried service.
+    /// Instances per queried service.
     pub instances: u64,
-    /// How long is measured.
+    /// Duration of the measurement.
     pub measured: Duration,
-    /// Load before that.
+    /// Duration of the load before the measurement.
     pub warm_up: Duration,
-    /// Requests a second of an open loop.
+    /// Pause before each change of a push operation.
+    pub pause: Duration,
+    /// Requests per second in an open loop.
     pub rate_per_second: Option<f64>,
-    /// What the hold operations hold.
+    /// Number of connections, instances or services, depending on the operation.
     pub count: u64,
-    /// Where changes are heard of that are made elsewhere.
+    /// The gRPC address where `grpc-push-across` subscribes.
     pub watch: SocketAddr,
-    /// Addresses of a fleet that beat over HTTP.
+    /// Addresses of a fleet with heartbeats over HTTP.
     pub beats: u64,
-    /// Tells the services of fleets apart.
+    /// Distinguishes the services of several fleets.
     pub name: u64,
 }
 
-/// Why the command line makes no sense.
+/// The reason why the command line is invalid.
 #[derive(Debug, thiserror::Error, PartialEq, Eq)]
 pub enum OptionsError {
     /// `--help`.
     #[error("{HELP}")]
     Help,
-    /// No operation, or more than one.
+    /// There is no operation, or more than one.
     #[error("give one operation; --help lists them")]
     Operation,
-    /// No server.
+    /// The server is missing.
     #[error("--http HOST:PORT is missing")]
     Server,
-    /// An option that does not exist.
+    /// The option does not exist.
     #[error("unknown option {0}")]
     Unknown(String),
-    /// An option without its value, or with one that cannot be.
-    #[error("{option} cannot be `{value}`")]
+    /// The value of an option is missing or invalid.
+    #[error("invalid value for {option}: `{value}`")]
     Value { option: String, value: String },
 }
 
 impl Options {
-    /// Reads the arguments after the program's name.
+    /// Parse the arguments after the program name.
     pub fn parse(arguments: impl IntoIterator<Item = String>) -> Result<Self, OptionsError> {
         let mut arguments = arguments.into_iter();
         let mut operation = None;
@@ -105,9 +111,11 @@ impl Options {
                 }
                 continue;
             }
-            let value = Given { value: arguments.next().unwrap_or_default(), option: argument };
+            let value = OptionValue { value: arguments.next().unwrap_or_default(), option: argument };
             match value.option.as_str() {
-                "--http" => http = Some(value.address()?),
+                "--http" => {
+                    (http, options.is_encrypted) = (Some(value.address()?), value.value.starts_with("https://"))
+                }
                 "--grpc" => grpc = Some(value.address()?),
                 "--pid" => options.pid = Some(value.number(1.0)? as u32),
                 "--connections" => options.connections = value.number(1.0)? as usize,
@@ -115,6 +123,7 @@ impl Options {
                 "--instances" => options.instances = value.number(1.0)? as u64,
                 "--seconds" => options.measured = Duration::from_secs_f64(value.number(0.001)?),
                 "--warm-up-seconds" => options.warm_up = Duration::from_secs_f64(value.number(0.0)?),
+                "--pause-seconds" => options.pause = Duration::from_secs_f64(value.number(0.0)?),
                 "--rate" => options.rate_per_second = Some(value.number(0.001)?),
                 "--count" => options.count = value.number(1.0)? as u64,
                 "--watch" => options.watch = value.address()?,
@@ -125,8 +134,8 @@ impl Options {
         }
         options.operation = operation.ok_or(OptionsError::Operation)?;
         options.http = http.ok_or(OptionsError::Server)?;
-        let beside = SocketAddr::new(options.http.ip(), options.http.port().wrapping_add(1000));
-        options.grpc = grpc.unwrap_or(beside);
+        let default_grpc = SocketAddr::new(options.http.ip(), options.http.port().wrapping_add(1000));
+        options.grpc = grpc.unwrap_or(default_grpc);
         Ok(options)
     }
 
@@ -136,12 +145,14 @@ impl Options {
             operation: String::new(),
             http: nowhere,
             grpc: nowhere,
+            is_encrypted: false,
             pid: None,
             connections: 64,
             in_flight: 1,
             instances: 1,
             measured: Duration::from_secs(3),
             warm_up: Duration::from_millis(500),
+            pause: crate::push::PAUSE,
             rate_per_second: None,
             count: 2000,
             watch: nowhere,
@@ -151,19 +162,19 @@ impl Options {
     }
 }
 
-/// An option and the argument after it.
-struct Given {
+/// An option and its value.
+struct OptionValue {
     option: String,
     value: String,
 }
 
-impl Given {
+impl OptionValue {
     fn bad(&self) -> OptionsError {
         OptionsError::Value { option: self.option.clone(), value: self.value.clone() }
     }
 
     fn address(&self) -> Result<SocketAddr, OptionsError> {
-        let text = self.value.trim_start_matches("http://").trim_end_matches('/');
+        let text = self.value.trim_start_matches("http://").trim_start_matches("https://").trim_end_matches('/');
         let mut addresses = text.to_socket_addrs().map_err(|_| self.bad())?;
         addresses.next().ok_or_else(|| self.bad())
     }
@@ -185,7 +196,7 @@ mod tests {
     }
 
     #[test]
-    fn the_defaults_are_those_of_the_help() {
+    fn defaults_match_help() {
         let options = parsed("http-list --http http://127.0.0.1:8848/").expect("good");
         assert_eq!(options.operation, "http-list");
         assert_eq!(options.grpc, SocketAddr::from(([127, 0, 0, 1], 9848)));
@@ -195,7 +206,16 @@ mod tests {
     }
 
     #[test]
-    fn options_are_read_in_any_order() {
+    fn https_selects_tls() {
+        let is_encrypted = |address| parsed(&format!("http-list --http {address}")).expect("good").is_encrypted;
+        assert_eq!(
+            ["https://127.0.0.1:1", "http://127.0.0.1:1", "127.0.0.1:1"].map(is_encrypted),
+            [true, false, false]
+        );
+    }
+
+    #[test]
+    fn options_are_parsed_in_any_order() {
         let line =
             "--rate 2000.5 --pid 12 --http 127.0.0.1:1 --grpc 127.0.0.1:2 grpc-query --in-flight 32 --seconds 0.5";
         let options = parsed(line).expect("good");
@@ -204,7 +224,7 @@ mod tests {
     }
 
     #[test]
-    fn what_makes_no_sense_is_named() {
+    fn invalid_options_are_reported() {
         assert_eq!(parsed("--http 127.0.0.1:1"), Err(OptionsError::Operation));
         assert_eq!(parsed("a b --http 127.0.0.1:1"), Err(OptionsError::Operation));
         assert_eq!(parsed("http-list"), Err(OptionsError::Server));

@@ -1,32 +1,32 @@
-//! The message that every Nacos gRPC call carries: `Payload { metadata = 2 { type = 3 }, body = 3 { value = 2 } }`.
+//! The message in every Nacos gRPC call: `Payload { metadata = 2 { type = 3 }, body = 3 { value = 2 } }`.
 
 use crate::template::Template;
 
-/// Why bytes are no Payload.
+/// The reason why bytes are not a valid `Payload`.
 #[derive(Debug, thiserror::Error, PartialEq, Eq)]
 pub enum PayloadError {
-    /// A length or a number runs past the end of the message.
-    #[error("a protobuf message is cut off")]
-    CutOff,
-    /// A wire type that protobuf 3 does not have.
-    #[error("protobuf wire type {0} is not known")]
+    /// A length or a number exceeds the message.
+    #[error("a protobuf message is truncated")]
+    Truncated,
+    /// A wire type that does not exist in protobuf 3.
+    #[error("protobuf wire type {0} is unknown")]
     WireType(u8),
     /// The type name is not UTF-8.
     #[error("the message type is not UTF-8")]
     TypeName,
 }
 
-/// A decoded message; it borrows from the bytes.
+/// A decoded message that borrows from the encoded bytes.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub struct Payload<'a> {
-    /// Class name of the request or response, for instance `ServerCheckResponse`.
+    /// Class name of the request or response, for example `ServerCheckResponse`.
     pub kind: &'a str,
-    /// Its JSON.
+    /// The JSON of the request or response.
     pub body: &'a [u8],
 }
 
 impl<'a> Payload<'a> {
-    /// Reads a message; fields that this client does not need are skipped.
+    /// Decode a message. Fields that this client does not need are skipped.
     pub fn decode(bytes: &'a [u8]) -> Result<Self, PayloadError> {
         let mut payload = Payload::default();
         let mut outer = Fields { bytes };
@@ -54,7 +54,7 @@ impl<'a> Payload<'a> {
     }
 }
 
-/// The fields of one protobuf message, in their order; numbers come as empty values.
+/// Iterates over the fields of a protobuf message. Numbers are returned as empty values.
 struct Fields<'a> {
     bytes: &'a [u8],
 }
@@ -73,7 +73,7 @@ impl<'a> Fields<'a> {
             1 => self.take(8)?,
             2 => {
                 let length = self.number()?;
-                self.take(usize::try_from(length).map_err(|_| PayloadError::CutOff)?)?
+                self.take(usize::try_from(length).map_err(|_| PayloadError::Truncated)?)?
             }
             5 => self.take(4)?,
             other => return Err(PayloadError::WireType(other)),
@@ -84,24 +84,24 @@ impl<'a> Fields<'a> {
     fn number(&mut self) -> Result<u64, PayloadError> {
         let mut value = 0u64;
         for shift in (0..64).step_by(7) {
-            let (&byte, rest) = self.bytes.split_first().ok_or(PayloadError::CutOff)?;
+            let (&byte, rest) = self.bytes.split_first().ok_or(PayloadError::Truncated)?;
             self.bytes = rest;
             value |= u64::from(byte & 0x7f) << shift;
             if byte & 0x80 == 0 {
                 return Ok(value);
             }
         }
-        Err(PayloadError::CutOff)
+        Err(PayloadError::Truncated)
     }
 
     fn take(&mut self, length: usize) -> Result<&'a [u8], PayloadError> {
-        let (value, rest) = self.bytes.split_at_checked(length).ok_or(PayloadError::CutOff)?;
+        let (value, rest) = self.bytes.split_at_checked(length).ok_or(PayloadError::Truncated)?;
         self.bytes = rest;
         Ok(value)
     }
 }
 
-/// The message of a request with this JSON, with the five bytes that gRPC puts before it.
+/// Encode a request with this JSON, including the five-byte gRPC prefix.
 pub fn grpc_message(kind: &str, json: &Template) -> Template {
     let mut metadata = Vec::new();
     field(3, kind.as_bytes(), &mut metadata);
@@ -126,7 +126,7 @@ fn field(number: u64, value: &[u8], out: &mut Vec<u8>) {
     out.extend_from_slice(value);
 }
 
-/// The start of a length-delimited field.
+/// Write the start of a length-delimited field.
 fn tag(number: u64, length: usize, out: &mut Vec<u8>) {
     varint(number << 3 | 2, out);
     varint(length as u64, out);
@@ -153,7 +153,7 @@ mod tests {
     }
 
     #[test]
-    fn a_request_reads_back() {
+    fn request_round_trips() {
         let json =
             Template::new(&format!("{{\"pad\":\"{}\",\"n\":", "x".repeat(300))).cycle(4, Cycle::new(0, 9)).text("}");
         let bytes = message("ConfigQueryRequest", &json);
@@ -165,25 +165,25 @@ mod tests {
     }
 
     #[test]
-    fn the_bytes_are_those_of_protobuf() {
+    fn encoding_equals_protobuf() {
         let bytes = message("A", &Template::new("{}"));
         let expected = [b"\0\0\0\0\x16\x12\x0e\x1a\x01A\x42\x09127.0.0.1\x1a\x04\x12\x02{}".as_slice()].concat();
         assert_eq!(bytes, expected);
     }
 
     #[test]
-    fn unknown_fields_are_skipped_and_a_cut_is_an_error() {
+    fn unknown_fields_are_skipped_and_truncation_is_an_error() {
         let mut bytes = vec![0x48, 0x96, 0x01, 0x0d, 1, 2, 3, 4]; // 9: varint 150, 1: fixed32
         bytes.extend_from_slice(&message("B", &Template::new("{}"))[5..]);
         assert_eq!(Payload::decode(&bytes), Ok(Payload { kind: "B", body: b"{}" }));
         bytes.pop();
-        assert_eq!(Payload::decode(&bytes), Err(PayloadError::CutOff));
+        assert_eq!(Payload::decode(&bytes), Err(PayloadError::Truncated));
         assert_eq!(Payload::decode(&[0x0b]), Err(PayloadError::WireType(3)));
     }
 
     proptest! {
         #[test]
-        fn any_bytes_are_read_or_refused(bytes in proptest::collection::vec(any::<u8>(), 0..200)) {
+        fn random_bytes_never_panic(bytes in proptest::collection::vec(any::<u8>(), 0..200)) {
             let _ = Payload::decode(&bytes);
         }
     }

@@ -1,7 +1,8 @@
-//! Push latency: one connection changes a service or a config, all others hear of it.
+//! Measures push latency: one connection changes a service or a configuration, and all other connections wait for the
+//! push.
 //!
-//! Rounds follow each other: a change is only made when every subscriber has heard of the one before, because servers
-//! merge changes that come close together.
+//! The next change is made only after all subscribers have received the previous one, because servers merge changes
+//! that follow each other closely.
 
 use crate::connection::{Answer, Connection, ConnectionError, SCRATCH_BYTES};
 use crate::grpc_connection::{GrpcConnection, Push, open_all};
@@ -16,27 +17,32 @@ use serde_json::Value;
 use std::os::fd::AsRawFd;
 use std::time::{Duration, Instant};
 
-/// How long a push may take; one that has not come by then is an error.
+/// Maximum time until a push arrives. Later pushes count as errors.
 pub const PUSH_TIMEOUT: Duration = Duration::from_secs(10);
-/// Quiet time before each change, so that pushes of the subscription itself have gone.
+/// Pause before each change, so that the pushes for the subscription itself have arrived.
 pub const PAUSE: Duration = Duration::from_millis(50);
-/// Rounds that are made however long they take.
+/// Minimum number of rounds, regardless of their duration.
 pub const ROUNDS_COUNT_MIN: u64 = 3;
+const ARRIVAL: &str = "grpc-push-arrival";
+/// Interval at which `ARRIVAL` checks the sockets. Waiting for them would wake the generator for each push.
+const ARRIVAL_INTERVAL: Duration = Duration::from_millis(1);
 
-/// What is changed and watched.
+/// A service or configuration that is changed and watched.
 trait Watch {
-    /// Makes a connection a subscriber, or renews that before a round.
+    /// Subscribe a connection, or renew its subscription before a round.
     fn subscribe(&mut self, connection: &mut GrpcConnection, round: u64) -> Result<(), ConnectionError>;
-    /// The request that changes it in this round.
+    /// Return the request that makes the change of this round.
     fn change(&self, round: u64) -> (&'static str, Template);
-    /// Whether a push tells of this round's change.
-    fn is_told(&self, push: &Push, round: u64) -> bool;
+    /// Return whether a push reports the change of this round.
+    fn reports_change(&self, push: &Push, round: u64) -> bool;
 }
 
-/// Runs a push operation, or returns None for a name that is none.
+/// Run a push operation. Return None for any other operation.
 pub fn run(options: &Options) -> Result<Option<Ledger>, ConnectionError> {
     match options.operation.as_str() {
-        "grpc-push" => rounds(options, &mut WatchService { first_port: 10_000 + first_serial() % 50_000 }).map(Some),
+        "grpc-push" | ARRIVAL => {
+            rounds(options, &mut WatchService { first_port: 10_000 + first_serial() % 50_000 }).map(Some)
+        }
         "grpc-config-push" => {
             rounds(options, &mut WatchConfig { serial: first_serial(), md5: String::new(), round: u64::MAX }).map(Some)
         }
@@ -44,7 +50,7 @@ pub fn run(options: &Options) -> Result<Option<Ledger>, ConnectionError> {
     }
 }
 
-/// Each round registers another port: every server takes that for a change, whatever it thinks of metadata.
+/// Watches a service. Each round registers the instance with a new port, because every server treats that as a change.
 struct WatchService {
     first_port: u64,
 }
@@ -82,7 +88,7 @@ impl Watch for WatchService {
         ("InstanceRequest", Template::new(&json.concat()))
     }
 
-    fn is_told(&self, push: &Push, round: u64) -> bool {
+    fn reports_change(&self, push: &Push, round: u64) -> bool {
         let json: Value = serde_json::from_slice(&push.body).unwrap_or_default();
         let hosts = json["serviceInfo"]["hosts"].as_array();
         push.kind == "NotifySubscriberRequest"
@@ -101,7 +107,7 @@ impl Watch for WatchConfig {
         let key = format!(r#""dataId":"{WATCHED_CONFIG}","group":"DEFAULT_GROUP","tenant":"""#);
         if self.round != round {
             let query = Template::new(&format!(r#"{{"headers":{{}},{key},"module":"config"}}"#));
-            // In the first round there may be no config yet; then its md5 is the empty one.
+            // In the first round the configuration may not exist yet. Then its md5 is empty.
             self.md5 = match connection.call("ConfigQueryRequest", &query) {
                 Ok(answer) => answer["md5"].as_str().unwrap_or_default().to_owned(),
                 Err(ConnectionError::Refused(_)) if round == 0 => String::new(),
@@ -123,14 +129,14 @@ impl Watch for WatchConfig {
         ("ConfigPublishRequest", Template::new(&String::from_utf8_lossy(&json)))
     }
 
-    fn is_told(&self, push: &Push, _round: u64) -> bool {
+    fn reports_change(&self, push: &Push, _round: u64) -> bool {
         let json: Value = serde_json::from_slice(&push.body).unwrap_or_default();
         push.kind == "ConfigChangeNotifyRequest" && json["dataId"] == WATCHED_CONFIG
     }
 }
 
 fn rounds(options: &Options, watch: &mut dyn Watch) -> Result<Ledger, ConnectionError> {
-    let mut connections = open_all(options.grpc, options.connections + 1)?;
+    let mut connections = open_all(options.grpc, options.is_encrypted, options.connections + 1)?;
     let mut publisher = connections.pop().ok_or(ConnectionError::Closed)?;
     connections.iter_mut().for_each(GrpcConnection::keep_pushes);
     let mut ledger = Ledger::new();
@@ -140,8 +146,8 @@ fn rounds(options: &Options, watch: &mut dyn Watch) -> Result<Ledger, Connection
         for connection in &mut connections {
             watch.subscribe(connection, round)?;
         }
-        std::thread::sleep(PAUSE);
-        one_round(&mut connections, &mut publisher, watch, round, &mut ledger)?;
+        std::thread::sleep(options.pause);
+        one_round(options, &mut connections, &mut publisher, watch, round, &mut ledger)?;
         if ledger.errors_count > 0 {
             break;
         }
@@ -151,6 +157,7 @@ fn rounds(options: &Options, watch: &mut dyn Watch) -> Result<Ledger, Connection
 }
 
 fn one_round(
+    options: &Options,
     connections: &mut [GrpcConnection],
     publisher: &mut GrpcConnection,
     watch: &dyn Watch,
@@ -158,29 +165,40 @@ fn one_round(
     ledger: &mut Ledger,
 ) -> Result<(), ConnectionError> {
     let mut poll = Poll::new()?;
+    let mut scratch = vec![0; SCRATCH_BYTES];
     for (index, connection) in connections.iter_mut().enumerate() {
         connection.socket().set_nonblocking(true)?;
+        connection.receive(&mut scratch, &mut Vec::new())?;
+        connection.take_pushes();
         let descriptor = connection.socket().as_raw_fd();
         poll.registry().register(&mut SourceFd(&descriptor), Token(index), Interest::READABLE)?;
-        connection.receive(&mut vec![0; SCRATCH_BYTES], &mut Vec::new())?;
-        connection.take_pushes();
     }
     let (kind, change) = watch.change(round);
     let begin = Instant::now();
+    let now_ns = || begin.elapsed().as_nanos() as u64;
     publisher.call(kind, &change)?;
 
     let mut waiting = vec![true; connections.len()];
-    let mut events = Events::with_capacity(1024);
-    let mut scratch = vec![0; SCRATCH_BYTES];
+    let mut events = Events::with_capacity(connections.len());
+    // For each socket with unread input, the time of its last input.
+    let mut arrivals_ns = vec![None; connections.len()];
+    let reads_later = options.operation == ARRIVAL;
     while waiting.contains(&true) && begin.elapsed() < PUSH_TIMEOUT {
         poll.poll(&mut events, Some(Duration::from_millis(100)))?;
-        for event in &events {
-            let index = event.token().0;
-            connections[index].receive(&mut scratch, &mut Vec::new())?;
-            let now_ns = begin.elapsed().as_nanos() as u64;
-            let heard = connections[index].take_pushes().iter().any(|push| watch.is_told(push, round));
-            if heard && std::mem::take(&mut waiting[index]) {
-                ledger.record(&Answer { started_ns: 0, failure: None }, now_ns, true);
+        let polled_ns = now_ns();
+        events.iter().for_each(|event| arrivals_ns[event.token().0] = Some(polled_ns));
+        if reads_later && waiting.iter().zip(&arrivals_ns).any(|(waits, arrival)| *waits && arrival.is_none()) {
+            std::thread::sleep(ARRIVAL_INTERVAL);
+            continue;
+        }
+        for (index, connection) in connections.iter_mut().enumerate() {
+            let Some(arrival_ns) = arrivals_ns[index].take() else { continue };
+            connection.receive(&mut scratch, &mut Vec::new())?;
+            let (read_ns, pushes) = (now_ns(), connection.take_pushes());
+            if pushes.iter().any(|push| watch.reports_change(push, round)) && std::mem::take(&mut waiting[index]) {
+                // With several pushes, the arrival may be that of an earlier one.
+                let at_ns = if reads_later && pushes.len() == 1 { arrival_ns } else { read_ns };
+                ledger.record(&Answer { started_ns: 0, failure: None }, at_ns, true);
             }
         }
     }
@@ -188,12 +206,13 @@ fn one_round(
     Ok(())
 }
 
-/// Counts subscribers that still wait as errors.
+/// Count the subscribers that still wait as errors.
 pub fn count_missing(ledger: &mut Ledger, waiting: &[bool]) {
     let missing = waiting.iter().filter(|waiting| **waiting).count() as u64;
     if missing > 0 {
         let seconds = PUSH_TIMEOUT.as_secs();
-        ledger.fail(missing, &format!("{missing} of {} subscribers heard nothing in {seconds} s", waiting.len()));
+        ledger
+            .fail(missing, &format!("{missing} of {} subscribers received no push within {seconds} s", waiting.len()));
     }
 }
 
@@ -206,35 +225,35 @@ mod tests {
     }
 
     #[test]
-    fn a_service_push_is_told_by_its_round() {
+    fn service_push_is_matched_by_port() {
         let watch = WatchService { first_port: 10_000 };
         let json = r#"{"serviceInfo":{"hosts":[{"port":10000},{"port":10002}]}}"#;
-        assert!(watch.is_told(&push("NotifySubscriberRequest", json), 2));
-        assert!(!watch.is_told(&push("NotifySubscriberRequest", json), 1));
-        assert!(!watch.is_told(&push("OtherRequest", json), 2));
-        assert!(!watch.is_told(&push("NotifySubscriberRequest", "no json"), 0));
+        assert!(watch.reports_change(&push("NotifySubscriberRequest", json), 2));
+        assert!(!watch.reports_change(&push("NotifySubscriberRequest", json), 1));
+        assert!(!watch.reports_change(&push("OtherRequest", json), 2));
+        assert!(!watch.reports_change(&push("NotifySubscriberRequest", "no json"), 0));
     }
 
     #[test]
-    fn a_config_push_is_told_by_its_key() {
+    fn config_push_is_matched_by_data_id() {
         let watch = WatchConfig { serial: 0, md5: String::new(), round: 0 };
         let json = format!(r#"{{"dataId":"{WATCHED_CONFIG}"}}"#);
-        assert!(watch.is_told(&push("ConfigChangeNotifyRequest", &json), 0));
-        assert!(!watch.is_told(&push("ConfigChangeNotifyRequest", r#"{"dataId":"other"}"#), 0));
+        assert!(watch.reports_change(&push("ConfigChangeNotifyRequest", &json), 0));
+        assert!(!watch.reports_change(&push("ConfigChangeNotifyRequest", r#"{"dataId":"other"}"#), 0));
     }
 
     #[test]
-    fn who_heard_nothing_is_counted() {
+    fn subscribers_without_push_are_errors() {
         let mut ledger = Ledger::new();
         count_missing(&mut ledger, &[false, false]);
         assert_eq!(ledger.errors_count, 0);
         count_missing(&mut ledger, &[true, false, true]);
         assert_eq!(ledger.errors_count, 2);
-        assert_eq!(ledger.samples, ["2 of 3 subscribers heard nothing in 10 s"]);
+        assert_eq!(ledger.samples, ["2 of 3 subscribers received no push within 10 s"]);
     }
 
     #[test]
-    fn changes_are_json() {
+    fn change_requests_are_valid_json() {
         for (_, template) in [
             WatchService { first_port: 10_000 }.change(1),
             WatchConfig { serial: 5, md5: String::new(), round: 0 }.change(1),

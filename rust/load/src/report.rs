@@ -1,4 +1,4 @@
-//! The line of JSON that a run prints.
+//! The result of a run, which is printed as one line of JSON.
 
 use crate::driver::Outcome;
 use crate::hold::Held;
@@ -6,12 +6,12 @@ use crate::ledger::Ledger;
 use crate::options::Options;
 use serde_json::{Map, Value, json};
 
-/// Share of a core from which the generator's own core is what limits the run.
+/// Processor usage of the generator (as a share of a core) at which the generator limits the result.
 const BUSY_LIMIT: f64 = 0.95;
-/// Share of an open loop's rate that must be reached, or it was not the load that was asked for.
+/// Share of the requested rate that an open loop must reach for a valid result.
 const RATE_REACHED: f64 = 0.98;
 
-/// A load's result.
+/// Return the report of a load.
 pub fn of_load(options: &Options, outcome: &Outcome) -> Value {
     let ledger = &outcome.ledger;
     let rate = if outcome.seconds > 0.0 { ledger.answers_count as f64 / outcome.seconds } else { 0.0 };
@@ -40,7 +40,7 @@ pub fn of_load(options: &Options, outcome: &Outcome) -> Value {
     Value::Object(report)
 }
 
-/// A push run's result: latencies from the change to each subscriber's push.
+/// Return the report of a push run. Its latencies are the times from the change to the push of each subscriber.
 pub fn of_push(options: &Options, ledger: &Ledger) -> Value {
     let mut report = head(options, ledger);
     report.insert("pushes".into(), json!(ledger.answers_count));
@@ -48,7 +48,7 @@ pub fn of_push(options: &Options, ledger: &Ledger) -> Value {
     Value::Object(report)
 }
 
-/// A hold run's result.
+/// Return the report of a hold run.
 pub fn of_hold(options: &Options, held: &Held) -> Value {
     let mut report = head(options, &held.ledger);
     report.insert("held".into(), json!(held.count));
@@ -102,7 +102,7 @@ mod tests {
     }
 
     #[test]
-    fn rates_are_per_second_and_per_second_of_the_server() {
+    fn load_report_has_rates_per_second_and_cpu_second() {
         let report = of_load(&options("http-list --http 127.0.0.1:1"), &outcome(1.0));
         assert_eq!(report["requests_per_second"], 500.0);
         assert_eq!(report["requests_per_server_cpu_second"], 2000.0);
@@ -112,7 +112,7 @@ mod tests {
     }
 
     #[test]
-    fn a_busy_generator_is_told() {
+    fn load_report_marks_busy_generator() {
         let closed = options("http-list --http 127.0.0.1:1");
         assert_eq!(of_load(&closed, &outcome(1.91))["generator_is_limit"], true);
         let open = options("http-list --http 127.0.0.1:1 --rate 600");
@@ -121,7 +121,7 @@ mod tests {
     }
 
     #[test]
-    fn memory_is_shared_out() {
+    fn hold_report_has_bytes_per_item() {
         let before = ProcessUsage { rss_bytes: 1000, ..ProcessUsage::default() };
         let after = ProcessUsage { rss_bytes: 3000, ..ProcessUsage::default() };
         let held = Held { count: 4, before, after, ledger: Ledger::new() };

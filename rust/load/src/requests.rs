@@ -1,33 +1,34 @@
-//! The requests of the loads, as clients write them: 1.x over HTTP, 2.x over gRPC.
+//! The requests of the loads, in the form that real clients use: 1.x over HTTP, 2.x over gRPC.
 
 use crate::template::{Cycle, Template};
 
-/// Services that queries walk through, and configs that reads walk through.
+/// Number of services and configurations that reads use in turn.
 pub const KEYS_COUNT: u64 = 16;
-/// Configs that each connection publishes in turn.
+/// Number of configurations that each connection publishes in turn.
 pub const PUBLISHED_COUNT: u64 = 16;
-/// Instances that each connection registers in turn; with 64 connections 6,400 are alive.
+/// Number of instances that each connection registers in turn. With 64 connections there are 6,400.
 pub const REGISTERED_COUNT: u64 = 100;
-/// Instances that each connection keeps alive by beats in turn.
+/// Number of instances for which each connection sends heartbeats in turn.
 pub const BEATEN_COUNT: u64 = 10;
-/// How many instances a service of the register loads has.
+/// Number of instances per service in the register loads.
 pub const SERVICE_INSTANCES_COUNT: u64 = 10;
-/// Length of a config's content.
+/// Length of the content of a configuration.
 pub const CONTENT_BYTES: usize = 1024;
 
 const GROUP: &str = "DEFAULT_GROUP";
 
-/// Which connection of how many a request is for.
+/// The position of a connection among all connections.
 #[derive(Debug, Clone, Copy)]
 pub struct Place {
-    /// Counted from 0.
+    /// Number of this connection, starting at 0.
     pub connection: u64,
-    /// All of them.
+    /// Number of all connections.
     pub connections: u64,
 }
 
 impl Place {
-    /// A number that moves through `count` values a connection, ten of all connections' numbers to a value.
+    /// Return a number that takes `count` values per connection. Ten consecutive numbers of all connections share one
+    /// value.
     fn shared(self, count: u64) -> Cycle {
         Cycle {
             step: self.connections,
@@ -37,20 +38,21 @@ impl Place {
         }
     }
 
-    /// An address of its own, the same length for each of up to 64,000 connections.
+    /// Return a unique address. It has the same length for up to 64,000 connections.
     fn ip(self) -> String {
         format!("10.1.{}.{}", 100 + self.connection / 100 % 156, 100 + self.connection % 100)
     }
 }
 
-/// A config's text as it is: lines of `key=value`, [`CONTENT_BYTES`] long, with a serial number in the first.
+/// Return the content of a configuration: lines of `key=value`, [`CONTENT_BYTES`] long, with a serial number in the
+/// first line.
 pub fn content(serial: u64) -> String {
     let mut out = Vec::new();
     content_template("\n", "=").write(0, serial, &mut out);
     String::from_utf8(out).expect("written from text")
 }
 
-/// The content with its line ends and equal signs spelt for where it stands.
+/// Return the content as a template, with line ends and equal signs encoded for their context.
 fn content_template(line_end: &str, equals: &str) -> Template {
     let mut length = "serial=".len() + crate::template::SERIAL_DIGITS + 1;
     let mut template = Template::new("serial").text(equals).serial().text(line_end);
@@ -65,12 +67,12 @@ fn content_template(line_end: &str, equals: &str) -> Template {
     template
 }
 
-/// A whole HTTP request. `form` is the body of a form.
+/// Return a complete HTTP request. `form` is the body.
 pub fn http(method: &str, target: &Template, host: &str, form: &Template) -> Template {
     http_with(method, target, host, "", form)
 }
 
-/// The same with more header lines.
+/// Return a complete HTTP request with additional header lines.
 fn http_with(method: &str, target: &Template, host: &str, lines: &str, form: &Template) -> Template {
     let mut head = format!(" HTTP/1.1\r\nHost: {host}\r\nUser-Agent: nacos-load\r\n{lines}");
     if form.len() > 0 {
@@ -82,24 +84,25 @@ fn http_with(method: &str, target: &Template, host: &str, lines: &str, form: &Te
     Template::new(method).text(" ").then(target).text(&head).text("\r\n").then(form)
 }
 
-fn nothing() -> Template {
+fn empty() -> Template {
     Template::default()
 }
 
-/// Name of a service that queries find; it has `instances` instances.
+/// Return the name of a service that queries read. It has `instances` instances.
 fn listed_service(instances: u64) -> Template {
     Template::new(&format!("load-list-{instances}-")).cycle(2, Cycle::new(10, KEYS_COUNT))
 }
 
-/// GET of an instance list.
+/// Return a GET request for an instance list.
 pub fn http_list(host: &str, instances: u64) -> Template {
     let target = Template::new("/nacos/v1/ns/instance/list?serviceName=")
         .then(&listed_service(instances))
         .text(&format!("&groupName={GROUP}&namespaceId=public&clusters=&healthyOnly=false"));
-    http("GET", &target, host, &nothing())
+    http("GET", &target, host, &empty())
 }
 
-/// POST of one instance of the services that [`http_list`] asks for; `number` walks through services, then instances.
+/// Return a POST request for an instance of the services that [`http_list`] reads. `number` selects the service first,
+/// then the instance.
 pub fn http_list_seed(host: &str, instances: u64) -> Template {
     let each = Cycle { group: KEYS_COUNT, ..Cycle::new(10_000, KEYS_COUNT * instances) };
     let target = Template::new("/nacos/v1/ns/instance?serviceName=")
@@ -108,10 +111,10 @@ pub fn http_list_seed(host: &str, instances: u64) -> Template {
         .cycle(5, each)
         .text("&weight=1&ephemeral=true&clusterName=DEFAULT&metadata=%7B%22version%22%3A%222.4.1%22%2C")
         .text("%22zone%22%3A%22zone-a%22%7D");
-    http("POST", &target, host, &nothing())
+    http("POST", &target, host, &empty())
 }
 
-/// POST of an instance whose metadata differ from what the server holds.
+/// Return a POST request for an instance whose metadata differs from the stored one.
 pub fn http_register(host: &str, place: Place) -> Template {
     let target = Template::new("/nacos/v1/ns/instance?serviceName=load-http-register-")
         .cycle(4, place.shared(REGISTERED_COUNT))
@@ -122,7 +125,7 @@ pub fn http_register(host: &str, place: Place) -> Template {
         )
         .serial()
         .text("%22%7D");
-    http("POST", &target, host, &nothing())
+    http("POST", &target, host, &empty())
 }
 
 fn beaten_instance(place: Place) -> Template {
@@ -132,41 +135,41 @@ fn beaten_instance(place: Place) -> Template {
         .cycle(5, Cycle::new(10_000, BEATEN_COUNT))
 }
 
-/// POST of one of the connection's instances that it beats for.
+/// Return a POST request for an instance that the connection later sends heartbeats for.
 pub fn http_beat_seed(host: &str, place: Place) -> Template {
     let target = Template::new("/nacos/v1/ns/instance?").then(&beaten_instance(place)).text("&ephemeral=true");
-    http("POST", &target, host, &nothing())
+    http("POST", &target, host, &empty())
 }
 
-/// PUT of a light beat, what 1.x clients send every 5 s once the server knows the instance.
+/// Return a PUT request for a light heartbeat. 1.x clients send it every 5 s for registered instances.
 pub fn http_beat(host: &str, place: Place) -> Template {
     let target = Template::new("/nacos/v1/ns/instance/beat?").then(&beaten_instance(place));
-    http("PUT", &target, host, &nothing())
+    http("PUT", &target, host, &empty())
 }
 
-/// Key of a config that reads find.
+/// Return the key of a configuration that reads use.
 fn read_config() -> Template {
     Template::new("load-config-").cycle(2, Cycle::new(10, KEYS_COUNT))
 }
 
-/// Key of a config that only this connection writes.
+/// Return the key of a configuration that only this connection writes.
 fn written_config(place: Place, kind: &str) -> Template {
     Template::new(&format!("load-{kind}-{}-", 10_000 + place.connection)).cycle(2, Cycle::new(10, PUBLISHED_COUNT))
 }
 
-/// GET of a config.
+/// Return a GET request for a configuration.
 pub fn http_config_get(host: &str) -> Template {
     let target =
         Template::new("/nacos/v1/cs/configs?dataId=").then(&read_config()).text(&format!("&group={GROUP}&tenant="));
-    http("GET", &target, host, &nothing())
+    http("GET", &target, host, &empty())
 }
 
-/// POST of a config that reads find.
+/// Return a POST request for a configuration that reads use.
 pub fn http_config_seed(host: &str) -> Template {
     http_publish(host, &read_config())
 }
 
-/// POST of a config with content that the server does not hold yet.
+/// Return a POST request for a configuration with new content.
 pub fn http_config_publish(host: &str, place: Place) -> Template {
     http_publish(host, &written_config(place, "http-publish"))
 }
@@ -179,12 +182,12 @@ fn http_publish(host: &str, key: &Template) -> Template {
     http("POST", &Template::new("/nacos/v1/cs/configs"), host, &form)
 }
 
-/// POST of a long poll that is answered at once, because its md5 is not the server's.
+/// Return a POST request for a long poll with a wrong md5, which is answered at once.
 pub fn http_config_listen(host: &str) -> Template {
     http_long_poll(host, &read_config(), &"0".repeat(32))
 }
 
-/// POST of a long poll that is answered when the watched config is no longer the one with this md5.
+/// Return a POST request for a long poll that is answered when the md5 of the watched configuration changes.
 pub fn http_watched_listen(host: &str, md5: &str) -> Template {
     http_long_poll(host, &Template::new(WATCHED_CONFIG), md5)
 }
@@ -195,24 +198,26 @@ fn http_long_poll(host: &str, key: &Template, md5: &str) -> Template {
     http_with("POST", &target, host, "Long-Pulling-Timeout: 30000\r\n", &form)
 }
 
-/// POST that changes the watched config; its serial number is given when it is rendered.
+/// Return a POST request that changes the watched configuration. The serial number is set when the template is
+/// rendered.
 pub fn http_watched_publish(host: &str) -> Template {
     http_publish(host, &Template::new(WATCHED_CONFIG))
 }
 
-/// The md5 of a config's content as servers write it.
+/// Return the md5 of a content in the format that servers use.
 pub fn md5(content: &str) -> String {
     format!("{:x}", md5::compute(content))
 }
 
-/// JSON of a service query.
+/// Return the JSON of a service query.
 pub fn grpc_query(instances: u64) -> Template {
     Template::new(r#"{"headers":{},"namespace":"public","serviceName":""#)
         .then(&listed_service(instances))
         .text(r#"","groupName":"DEFAULT_GROUP","cluster":"","healthyOnly":false,"udpPort":0,"module":"naming"}"#)
 }
 
-/// JSON that registers an instance whose metadata differ from what the server holds, in services named by `kind`.
+/// Return the JSON that registers an instance whose metadata differs from the stored one. `kind` is part of the service
+/// names.
 pub fn grpc_register(place: Place, kind: &str, services: u64) -> Template {
     let service = Template::new(&format!("load-{kind}-")).cycle(5, place.shared(services));
     Template::new(r#"{"headers":{},"namespace":"public","serviceName":""#)
@@ -228,21 +233,21 @@ pub fn grpc_register(place: Place, kind: &str, services: u64) -> Template {
         .text(r#""}},"module":"naming"}"#)
 }
 
-/// JSON of a subscription; each connection walks through services that nobody changes.
+/// Return the JSON of a subscription. Each connection subscribes to several services, which never change.
 pub fn grpc_subscribe() -> Template {
     Template::new(r#"{"headers":{},"namespace":"public","serviceName":""#)
         .then(&listed_service(1))
         .text(r#"","groupName":"DEFAULT_GROUP","subscribe":true,"clusters":"","module":"naming"}"#)
 }
 
-/// JSON of a config query.
+/// Return the JSON of a configuration query.
 pub fn grpc_config_get() -> Template {
     Template::new(r#"{"headers":{},"dataId":""#)
         .then(&read_config())
         .text(r#"","group":"DEFAULT_GROUP","tenant":"","module":"config"}"#)
 }
 
-/// JSON that publishes a config with content that the server does not hold yet.
+/// Return the JSON that publishes a configuration with new content.
 pub fn grpc_config_publish(place: Place) -> Template {
     grpc_publish(&written_config(place, "grpc-publish"))
 }
@@ -255,7 +260,7 @@ fn grpc_publish(key: &Template) -> Template {
         .text(r#"","additionMap":{"type":"properties"},"module":"config"}"#)
 }
 
-/// JSON of a listener that knows the content that [`http_config_seed`] wrote.
+/// Return the JSON of a listener that has the content which [`http_config_seed`] wrote.
 pub fn grpc_config_listen() -> Template {
     let md5 = md5(&content(0));
     Template::new(r#"{"headers":{},"listen":true,"configListenContexts":[{"dataId":""#)
@@ -263,12 +268,12 @@ pub fn grpc_config_listen() -> Template {
         .text(&format!(r#"","group":"DEFAULT_GROUP","tenant":"","md5":"{md5}"}}],"module":"config"}}"#))
 }
 
-/// The config whose changes the push load waits for.
+/// The configuration that the push load changes and watches.
 pub const WATCHED_CONFIG: &str = "load-watched-config";
-/// The service whose changes the push load waits for.
+/// The service that the push load changes and watches.
 pub const WATCHED_SERVICE: &str = "load-watched-service";
 
-/// JSON that changes the watched config; its serial number is given when it is rendered.
+/// Return the JSON that changes the watched configuration. The serial number is set when the template is rendered.
 pub fn grpc_watched_publish() -> Template {
     grpc_publish(&Template::new(WATCHED_CONFIG))
 }
@@ -289,19 +294,19 @@ mod tests {
     }
 
     #[test]
-    fn contents_are_as_long_as_they_should_be() {
+    fn content_has_configured_length() {
         assert_eq!(content(7).len(), CONTENT_BYTES);
         assert!(content(7).starts_with("serial=0000000000000007\nload.key.0000="));
         assert!(content(7).ends_with("v\n"));
     }
 
     #[test]
-    fn md5_is_written_as_servers_write_it() {
+    fn md5_is_lowercase_hex() {
         assert_eq!(md5("hello"), "5d41402abc4b2a76b9719d911017c592");
     }
 
     #[test]
-    fn json_requests_are_json() {
+    fn grpc_requests_are_valid_json() {
         let register = grpc_register(PLACE, "x", REGISTERED_COUNT);
         let publish = grpc_config_publish(PLACE);
         for request in
@@ -320,13 +325,13 @@ mod tests {
     }
 
     #[test]
-    fn http_requests_have_their_lengths() {
+    fn http_requests_have_correct_content_length() {
         let request = text(&http_config_publish("h:1", PLACE), 0);
         let (head, body) = request.split_once("\r\n\r\n").expect("a head");
         assert!(head.starts_with("POST /nacos/v1/cs/configs HTTP/1.1\r\nHost: h:1\r\n"));
         assert!(head.contains(&format!("\r\nContent-Length: {}", body.len())));
         assert_eq!(body.matches("%0A").count(), content(0).matches('\n').count());
-        // The same parser reads heads of either direction once the first line is replaced.
+        // The response parser can read the request once its first line is replaced.
         let answer = request.replacen("POST /nacos/v1/cs/configs HTTP/1.1", "HTTP/1.1 200 OK", 1);
         let Ok(http1::Parsed::Whole { body, .. }) = http1::parse(answer.as_bytes()) else { panic!("whole") };
         assert_eq!(body.end, answer.len());
@@ -336,7 +341,7 @@ mod tests {
     }
 
     #[test]
-    fn seeds_fill_every_listed_service() {
+    fn seed_requests_fill_all_listed_services() {
         let seed = http_list_seed("h", 100);
         let seeded: HashSet<String> = (0..KEYS_COUNT * 100).map(|number| text(&seed, number)).collect();
         assert_eq!(seeded.len(), 1600);
@@ -345,7 +350,7 @@ mod tests {
     }
 
     #[test]
-    fn every_connection_has_its_own_address() {
+    fn connections_have_unique_addresses() {
         let ips: HashSet<String> = (0..2000).map(|connection| Place { connection, connections: 2000 }.ip()).collect();
         assert_eq!(ips.len(), 2000);
         assert!(ips.iter().all(|ip| ip.len() == "10.1.100.100".len()));

@@ -1,28 +1,29 @@
-//! Requests rendered once: the bytes stay, only fixed-width decimal numbers in them are rewritten for each request.
+//! Requests that are rendered once. For each use, only fixed-width decimal numbers in them are rewritten.
 
-/// Digits of a [`Template::serial`] field.
+/// Number of digits in a [`Template::serial`] field.
 pub const SERIAL_DIGITS: usize = 16;
 
-/// A number that walks through a range as requests are sent: `first + ((number % count) * step + offset) / group`.
+/// A number that changes with each request: `first + ((number % count) * step + offset) / group`.
 ///
-/// With the defaults it is `first + number % count`. `step` connections with `offset` 0.. share one numbering, and
-/// `group` of its members get the same value, so that for instance ten connections publish in the same service.
+/// With the defaults it is `first + number % count`. To share one numbering, `step` connections use the offsets 0 to
+/// `step - 1`. `group` consecutive numbers have the same value, so that for example ten connections publish in the same
+/// service.
 #[derive(Debug, Clone, Copy)]
 pub struct Cycle {
-    /// Smallest value.
+    /// The smallest value.
     pub first: u64,
-    /// How many requests of one connection until the values repeat.
+    /// Number of requests of one connection until the values repeat.
     pub count: u64,
-    /// How many connections share the numbering.
+    /// Number of connections that share the numbering.
     pub step: u64,
-    /// Which of them this is.
+    /// Number of this connection among them.
     pub offset: u64,
-    /// How many numbers share a value.
+    /// Number of consecutive numbers with the same value.
     pub group: u64,
 }
 
 impl Cycle {
-    /// `first`, `first + 1`, .. `first + count - 1` and again.
+    /// Create a cycle from `first` to `first + count - 1`.
     pub fn new(first: u64, count: u64) -> Self {
         Self { first, count: count.max(1), step: 1, offset: 0, group: 1 }
     }
@@ -45,7 +46,8 @@ struct Field {
     value: Value,
 }
 
-/// A request (or a part of one) with holes for numbers. Its length never changes, so lengths around it can be fixed.
+/// A request, or a part of one, with fields for numbers. All renderings have the same length, so other fields can
+/// contain it.
 #[derive(Debug, Clone, Default)]
 pub struct Template {
     bytes: Vec<u8>,
@@ -53,28 +55,28 @@ pub struct Template {
 }
 
 impl Template {
-    /// Starts with fixed text.
+    /// Create a template with fixed text.
     pub fn new(text: &str) -> Self {
         Self::default().text(text)
     }
 
-    /// Appends fixed text.
+    /// Append fixed text.
     pub fn text(mut self, text: &str) -> Self {
         self.bytes.extend_from_slice(text.as_bytes());
         self
     }
 
-    /// Appends a number that depends on how many requests the connection has sent.
+    /// Append a number that depends on how many requests the connection has sent.
     pub fn cycle(self, width: usize, cycle: Cycle) -> Self {
         self.field(width, Value::Cycle(cycle))
     }
 
-    /// Appends a number that no other request of any run has.
+    /// Append a number that is unique among all requests of all runs.
     pub fn serial(self) -> Self {
         self.field(SERIAL_DIGITS, Value::Serial)
     }
 
-    /// Appends another template.
+    /// Append another template.
     pub fn then(mut self, other: &Template) -> Self {
         let base = self.bytes.len();
         self.bytes.extend_from_slice(&other.bytes);
@@ -82,7 +84,7 @@ impl Template {
         self
     }
 
-    /// The same template after fixed bytes, for instance a header that holds its length.
+    /// Return the template with fixed bytes before it, for example a header with its length.
     pub fn after(&self, prefix: &[u8]) -> Self {
         let head = Template { bytes: prefix.to_vec(), fields: Vec::new() };
         head.then(self)
@@ -94,12 +96,12 @@ impl Template {
         self
     }
 
-    /// Length of every rendering, in bytes.
+    /// Return the length of each rendering in bytes.
     pub fn len(&self) -> usize {
         self.bytes.len()
     }
 
-    /// Appends the rendering for the connection's request `number` (counted from 0) to `out`.
+    /// Render the request with this number (starting at 0) and append it to `out`.
     pub fn write(&self, number: u64, serial: u64, out: &mut Vec<u8>) {
         let base = out.len();
         out.extend_from_slice(&self.bytes);
@@ -113,7 +115,7 @@ impl Template {
     }
 }
 
-/// Fills `digits` with the last `digits.len()` decimal digits of `value`.
+/// Write the last `digits.len()` decimal digits of `value`.
 fn write_digits(mut value: u64, digits: &mut [u8]) {
     for digit in digits.iter_mut().rev() {
         *digit = b'0' + (value % 10) as u8;
@@ -133,7 +135,7 @@ mod tests {
     }
 
     #[test]
-    fn numbers_are_written_into_their_places() {
+    fn template_renders_numbers_in_place() {
         let template = Template::new("a").cycle(3, Cycle::new(7, 2)).text("b").serial();
         assert_eq!(rendered(&template, 0, 12), "a007b0000000000000012");
         assert_eq!(rendered(&template, 1, 12), "a008b0000000000000012");
@@ -141,20 +143,20 @@ mod tests {
     }
 
     #[test]
-    fn a_prefix_moves_the_numbers() {
+    fn template_after_prefix_moves_numbers() {
         let template = Template::new("x").cycle(2, Cycle::new(5, 9)).after(b"\x00\x01");
         assert_eq!(rendered(&template, 3, 0), "\0\u{1}x08");
     }
 
     #[test]
-    fn writing_appends() {
+    fn template_write_appends() {
         let mut out = b"before ".to_vec();
         Template::new("").cycle(2, Cycle::new(0, 100)).write(42, 0, &mut out);
         assert_eq!(out, b"before 42");
     }
 
     #[test]
-    fn connections_share_groups_of_ten() {
+    fn cycle_groups_ten_connections() {
         let members = |service: u64| {
             (0..64u64)
                 .filter(|&offset| {

@@ -1,24 +1,25 @@
-//! What a process and this thread use, as the system counts it.
+//! Resource usage of a process and of the current thread.
 
 use std::fs;
 use std::io;
 
-/// Processor time and memory of a process at one moment.
+/// Processor time and memory of a process.
 #[derive(Debug, Clone, Copy, Default, PartialEq)]
 pub struct ProcessUsage {
-    /// User and system time of all its threads; the kernel counts it in ticks of 10 ms.
+    /// User and system time of all threads. The kernel counts it in ticks of 10 ms.
     pub cpu_seconds: f64,
-    /// Resident memory now.
+    /// Current resident memory.
     pub rss_bytes: u64,
-    /// Most resident memory it ever had.
+    /// Peak resident memory.
     pub rss_peak_bytes: u64,
 }
 
-/// Reads what a process uses from /proc (Linux).
+/// Read the usage of a process from /proc (Linux).
 pub fn of_process(pid: u32) -> io::Result<ProcessUsage> {
     let stat = fs::read_to_string(format!("/proc/{pid}/stat"))?;
     let status = fs::read_to_string(format!("/proc/{pid}/status"))?;
-    let broken = || io::Error::new(io::ErrorKind::InvalidData, format!("/proc/{pid} reads unlike proc(5)"));
+    let broken =
+        || io::Error::new(io::ErrorKind::InvalidData, format!("the format of /proc/{pid} does not match proc(5)"));
     Ok(ProcessUsage {
         cpu_seconds: cpu_ticks(&stat).ok_or_else(broken)? as f64 / rustix::param::clock_ticks_per_second() as f64,
         rss_bytes: kibibytes(&status, "VmRSS:").ok_or_else(broken)? * 1024,
@@ -26,7 +27,8 @@ pub fn of_process(pid: u32) -> io::Result<ProcessUsage> {
     })
 }
 
-/// utime + stime of a `stat` line: fields 14 and 15, counted after the command in parentheses, which is field 2.
+/// Return utime + stime from a `stat` line. These are fields 14 and 15, counted from the command in parentheses, which
+/// is field 2.
 fn cpu_ticks(stat: &str) -> Option<u64> {
     let after_command = &stat[stat.rfind(')')? + 1..];
     let mut fields = after_command.split_ascii_whitespace().skip(11);
@@ -40,13 +42,13 @@ fn kibibytes(status: &str, name: &str) -> Option<u64> {
     line.trim().strip_suffix(" kB")?.parse().ok()
 }
 
-/// Processor time of the calling thread.
+/// Return the processor time of the current thread.
 pub fn thread_cpu_seconds() -> f64 {
     let time = rustix::time::clock_gettime(rustix::time::ClockId::ThreadCPUTime);
     time.tv_sec as f64 + time.tv_nsec as f64 / 1e9
 }
 
-/// Lets this process have as many sockets as the system allows it.
+/// Raise the limit of open sockets to the maximum that the system allows.
 pub fn raise_descriptor_limit() -> io::Result<()> {
     use rustix::process::{Resource, getrlimit, setrlimit};
     let mut limit = getrlimit(Resource::Nofile);
@@ -59,14 +61,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn processor_time_is_read_past_a_strange_command() {
+    fn cpu_ticks_with_unusual_command_name_is_parsed() {
         let stat = "12 (a) b (c) S 1 2 3 4 5 6 7 8 9 10 70 8 0 0 20 0";
         assert_eq!(cpu_ticks(stat), Some(78));
         assert_eq!(cpu_ticks("12 (a) S 1"), None);
     }
 
     #[test]
-    fn memory_is_read_in_kibibytes() {
+    fn memory_in_kibibytes_is_parsed() {
         let status = "Name:\tx\nVmHWM:\t   300 kB\nVmRSS:\t   200 kB\n";
         assert_eq!(kibibytes(status, "VmRSS:"), Some(200));
         assert_eq!(kibibytes(status, "VmHWM:"), Some(300));
@@ -75,7 +77,7 @@ mod tests {
 
     #[cfg(target_os = "linux")]
     #[test]
-    fn this_process_uses_memory_and_time() {
+    fn usage_of_own_process_is_measured() {
         let mut sum = 0u64;
         while thread_cpu_seconds() < 0.03 {
             sum = sum.wrapping_add(1);

@@ -1,0 +1,84 @@
+"""A mix of reads and writes for `make threads`: time spent waiting for locks, and estimates for larger machines."""
+
+from __future__ import annotations
+
+import re
+import time
+from concurrent.futures import ThreadPoolExecutor
+from dataclasses import replace
+from typing import TYPE_CHECKING
+
+import compare
+import compare_report as report
+from compare_servers import get
+
+if TYPE_CHECKING:
+    from compare_servers import Server
+
+READS = {"http-list": 0.80, "http-beat": 0.15}
+MIX = READS | {"grpc-register": 0.025, "grpc-config-publish": 0.025}
+"""Share of each operation among all requests."""
+MIX_TITLE = "80 % instance lists, 15 % heartbeats, 2.5 % registrations, 2.5 % publications"
+RATES = (2_000, 5_000, 10_000, 20_000)
+WAIT_SECONDS = 4.0
+CORES = (4, 8, 16)
+METHOD = """
+### Larger machines, estimated
+
+Nothing below was measured on more than this machine's cores. The Universal Scalability Law gives the rate of N cores
+as N / (1 + σ (N − 1) + κ N (N − 1)) times that of one.
+
+- σ is the serial share of the processor time, from the measured costs per request of one thread. Registrations
+  and publications count as completely serial, because they need the exclusive lock or Python.
+- κ is the cost of shared memory, from the additional processor time of gRPC queries with several threads. Only these
+  loads keep all threads busy; with the others, threads also pay for sleeping and waking. The lower estimate uses the
+  worst run, the upper one the median, and κ is at least 0. Two cores tell little about κ.
+"""
+
+
+def wait_table(server: Server, options: compare.Options, threads_count: int) -> str:
+    """Run the mix at several rates. Return the share of time that threads waited for locks."""
+    options = replace(options, seconds=WAIT_SECONDS + 1.5, connections_count=16)
+    rows = []
+    for rate in RATES:
+        with ThreadPoolExecutor(len(MIX)) as pool:
+            loads = [(name, "--rate", str(rate * share)) for name, share in MIX.items()]
+            started = [pool.submit(compare.one_run, server, options, each) for each in loads]
+            time.sleep(1.5)
+            before, began_at = waited_seconds(server), time.monotonic()
+            time.sleep(WAIT_SECONDS)
+            percent = 100 * (waited_seconds(server) - before) / (time.monotonic() - began_at) / (threads_count + 1)
+        runs = [each.result() for each in started]
+        if error := report.first_error(runs):
+            raise RuntimeError(error)
+        answered = report.rate(sum(run.requests_per_second for run in runs))
+        rows.append([f"{rate:,}", answered, report.cores(runs), f"{percent:.1f}", *report.at_most_cells(percent, 5)])
+    head = ["Sent /s", "answered /s", "server cores", "waiting, % of the time", "at most", ""]
+    text = f"{MIX_TITLE}, from four generators.\nThe share is the mean of the threads for clients and the main thread."
+    return f"### Waiting for locks\n\n{text}\n\n{report.table(head, rows)}"
+
+
+def waited_seconds(server: Server) -> float:
+    metrics = get(server.address, "/nacos/actuator/prometheus").decode()
+    return float(re.findall(r"^nacos_core_thread_wait_seconds_total (\S+)", metrics, re.MULTILINE)[0])
+
+
+def estimates(rows: dict[str, report.LoadRow], threads_count: int) -> str:
+    """Return the estimated gain of more cores. ``rows`` compare several threads with one, by operation."""
+    busy = [rows[name].cost_ratio for name in ("grpc-query", "grpc-config-get")]
+    ratios = max(each.high for each in busy), report.median([each.median for each in busy])
+    sharing = [max(ratio - 1, 0) / (threads_count * (threads_count - 1)) for ratio in ratios]
+    cells = []
+    for title, mix in (("instance lists and heartbeats", READS), ("the mix above", MIX)):
+        costs = {
+            name: share / report.median([run.requests_per_cpu_second or 0.0 for run in rows[name].other])
+            for name, share in mix.items()
+        }
+        serial = sum(cost for name, cost in costs.items() if name not in READS) / sum(costs.values())
+        gains = [" to ".join(f"{gain(count, serial, each):.1f}" for each in sharing) for count in CORES]
+        cells.append([title, f"{serial:.2f}", " to ".join(f"{each:.3f}" for each in sharing), *gains])
+    return METHOD + "\n" + report.table(["Load", "σ", "κ", *(f"{count} cores, estimated" for count in CORES)], cells)
+
+
+def gain(cores_count: int, serial: float, sharing: float) -> float:
+    return cores_count / (1 + serial * (cores_count - 1) + sharing * cores_count * (cores_count - 1))
