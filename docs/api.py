@@ -1,0 +1,264 @@
+"""Write docs/api.md from the signatures and docstrings of the public API: run `make api`."""
+
+from __future__ import annotations
+
+import ast
+import inspect
+import re
+import textwrap
+from collections.abc import AsyncIterator, Callable, Iterator
+from contextlib import AbstractAsyncContextManager, AbstractContextManager
+from itertools import pairwise
+from pathlib import Path
+from typing import Any, NamedTuple, get_args, get_origin
+
+import nacos_core
+from nacos_core import _core, embedded, testing
+from nacos_core.client import ClientError, ServiceName, blocking
+from nacos_core.locks.state import Lock
+from nacos_core.naming.model import ServicePage
+
+PAGE = Path(__file__).with_suffix(".md")
+STUB = Path(nacos_core.__file__).with_name("_core.pyi")
+WIDTH = 120
+
+BLOCKS: dict[Any, str] = {
+    Iterator: "with",
+    AbstractContextManager: "with",
+    AsyncIterator: "async with",
+    AbstractAsyncContextManager: "async with",
+}
+"""Statements for functions that return a context manager, by the type in their signature."""
+
+
+INTERNAL = ("cluster", "hub", "process_events", "raft", "state_machine")
+"""Members of a node that only this project uses."""
+SAME_ATTRIBUTES = ("text", *(name for name in nacos_core.Config.__struct_fields__ if name != "content"))
+"""Attributes that the configurations of clients and of nodes have in common."""
+
+
+class Entry(NamedTuple):
+    """A section of the page.
+
+    ``call`` is the expression that users write for the object, ``hidden`` lists methods that only this package calls.
+    """
+
+    title: str
+    value: Any
+    call: str = ""
+    hidden: tuple[str, ...] = ()
+
+
+CHAPTERS: dict[str, tuple[str, tuple[Entry, ...]]] = {
+    "Clients": (
+        "`connect` is for all programs. `open_client` does the same under trio and asyncio: its client has the same "
+        "methods, with `await` before each call, and `async` before `with` and `for`. [client.md](client.md) describes "
+        "how clients behave.",
+        (
+            Entry("connect", nacos_core.connect),
+            Entry("BlockingClient", nacos_core.BlockingClient, "client"),
+            Entry("client.config", blocking.BlockingConfigClient, "client.config"),
+            Entry("client.naming", blocking.BlockingNamingClient, "client.naming"),
+            Entry("Changes", blocking.Changes, "changes"),
+            Entry("open_client", nacos_core.open_client),
+            Entry("Client", nacos_core.Client, "client"),
+        ),
+    ),
+    "Data": (
+        "Clients and nodes return the same types. Times are in milliseconds since 1970.",
+        (
+            Entry("Config", nacos_core.Config),
+            Entry("Config of a node", _core.ConfigView, hidden=SAME_ATTRIBUTES),
+            Entry("Service", nacos_core.Service),
+            Entry("Instance", nacos_core.Instance),
+            Entry("ServiceName", ServiceName),
+            Entry("ServicePage", ServicePage),
+            Entry("Lock", Lock),
+        ),
+    ),
+    "Nodes": (
+        "Nodes run on trio. [embedding.md](embedding.md) has examples, [settings.md](settings.md) lists the settings.",
+        (
+            Entry("open_node", nacos_core.open_node),
+            Entry("Node", nacos_core.Node, "node", hidden=INTERNAL),
+            Entry("node.config", embedded.ConfigService, "node.config"),
+            Entry("node.naming", embedded.Naming, "node.naming", hidden=("close",)),
+            Entry("node.locks", embedded.LockService, "node.locks"),
+            Entry("open_cluster", nacos_core.open_cluster),
+            Entry("EmbeddedCluster", nacos_core.EmbeddedCluster, "cluster", hidden=("start_all",)),
+        ),
+    ),
+    "Servers for tests": (
+        "Any thread may use them. `server.config`, `server.naming` and `server.locks` have the methods of a node, but "
+        "they block. [testing.md](testing.md) has examples.",
+        (
+            Entry("testing.server", testing.server),
+            Entry("testing.Server", testing.Server, "server"),
+            Entry("testing.cluster", testing.cluster),
+            Entry("testing.Cluster", testing.Cluster, "cluster"),
+            Entry("testing.Faults", testing.Faults, "server.faults", hidden=("take",)),
+            Entry("testing.Fault", testing.Fault, "fault"),
+            Entry("testing.Request", testing.Request, "request"),
+        ),
+    ),
+}
+
+
+def render() -> str:
+    """Return the whole page."""
+    lines = [
+        "# Python API",
+        "",
+        *wrap(
+            "All names are in `nacos_core`. This page is generated from their documentation in the source, which "
+            "`help(nacos_core.connect)` shows as well."
+        ),
+    ]
+    for title, (text, entries) in CHAPTERS.items():
+        lines += ["", f"## {title}", "", *wrap(text)]
+        for entry in entries:
+            lines += ["", f"### {entry.title}", "", *(of_class(entry) if inspect.isclass(entry.value) else of(entry))]
+    return "\n".join([*lines, "", "## Errors", "", *errors(), ""])
+
+
+def of(entry: Entry) -> list[str]:
+    """Describe a function."""
+    return [*signature(entry.value, entry.title), "", *documentation(entry.value)]
+
+
+def of_class(entry: Entry) -> list[str]:
+    """Describe a class: its attributes, then its methods in the order of the source."""
+    bases = [base for base in reversed(entry.value.__mro__) if base.__module__.startswith("nacos_core")]
+    lines = documentation(entry.value)
+    rows = [row for base in bases for name, row in attributes(base).items() if name not in entry.hidden]
+    if rows:
+        lines += ["", "| Attribute | Type | |", "|---|---|---|", *rows]
+    for name in dict.fromkeys(name for base in bases for name in vars(base)):
+        method = inspect.getattr_static(entry.value, name)
+        if inspect.isfunction(method) and not name.startswith("_") and name not in entry.hidden:
+            lines += ["", *signature(method, f"{entry.call}.{name}"), "", *documentation(method)]
+    return lines
+
+
+def attributes(value: type) -> dict[str, str]:
+    """Return a row of a table for each attribute and property of a class."""
+    rows = {}
+    body = class_body(value)
+    setup = [
+        each for node in body if isinstance(node, ast.FunctionDef) and node.name == "__init__" for each in node.body
+    ]
+    for node, following in pairwise([*body, *setup, ast.Pass()]):
+        text = ""
+        match following:
+            case ast.Expr(value=ast.Constant(value=str(text))):
+                pass
+        match node:
+            case ast.AnnAssign(target=ast.Name(id=name), annotation=type):
+                pass
+            case ast.AnnAssign(target=ast.Attribute(attr=name), annotation=type) if text:
+                pass
+            case ast.Assign(targets=[ast.Attribute(attr=name)]) if text:
+                type = ast.Constant("")
+            case ast.FunctionDef(name=name, returns=ast.expr() as type, decorator_list=[ast.Name(id="property")]):
+                text = (ast.get_docstring(node) or "").partition("\n\n")[0].removeprefix("Return ")
+            case _:
+                continue
+        if not name.startswith("_"):
+            type_name = short(ast.unparse(type)).replace(" | ", " or ")
+            rows[name] = (
+                f"| `{name}` | {type_name and f'`{type_name}`'} | {inline(text)[:1].upper()}{inline(text)[1:]} |"
+            )
+    return rows
+
+
+def class_body(value: type) -> list[ast.stmt]:
+    """Return the statements of a class in its source, or in the stub of the extension module."""
+    source = STUB.read_text() if value.__module__ == _core.__name__ else inspect.getsource(value)
+    classes = (node for node in ast.parse(source).body if isinstance(node, ast.ClassDef))
+    return next(node.body for node in classes if node.name == value.__name__)
+
+
+class Short:
+    """An annotation without the names of modules."""
+
+    def __init__(self, annotation: object) -> None:
+        self._text = short(inspect.formatannotation(annotation))
+
+    def __repr__(self) -> str:
+        return self._text
+
+
+def signature(function: Callable[..., Any], call: str) -> list[str]:
+    """Return a code block with the call of a function, its parameters, and the type of its result."""
+    found = inspect.signature(function)
+    result = found.return_annotation
+    statement = "await " if inspect.iscoroutinefunction(function) else ""
+    if block := BLOCKS.get(get_origin(result)):
+        statement, (result, *_) = f"{block} ", get_args(result)
+    parameters = [
+        each.replace(annotation=Short(each.annotation)) for name, each in found.parameters.items() if name != "self"
+    ]
+    text = str(found.replace(parameters=parameters, return_annotation=Short(result))).replace("'", '"')
+    lines = [f"{statement}{call}{text}"]
+    if len(lines[0]) > WIDTH - 10:
+        given, _, returned = text[1:].rpartition(") -> ")
+        each_given = re.split(r", (?=\w+:|\*)", given)
+        lines = [f"{statement}{call}(", *(f"    {one}," for one in each_given), f") -> {returned}"]
+    return ["```", *lines, "```"]
+
+
+def documentation(value: object) -> list[str]:
+    """Return a docstring as Markdown: paragraphs, then a list of arguments and a list of errors."""
+    lines: list[str] = []
+    for paragraph in docstring(value).split("\n\n"):
+        title, _, rest = paragraph.partition("\n")
+        if title in ("Args:", "Raises:"):
+            items = re.split(r"\n(?! )", textwrap.dedent(rest))
+            lines += ["", "Arguments:" if title == "Args:" else "Errors:", ""]
+            for item in items:
+                names, colon, text = inline(item).partition(":")
+                quoted = ", ".join(f"`{name.strip('. ')}`" for name in names.split(","))
+                lines += wrap(f"- {quoted}{colon}{text}", indent="  ")
+        else:
+            lines += ["", *wrap(inline(paragraph))]
+    return lines[1:]
+
+
+def docstring(value: object) -> str:
+    """Return the docstring. That of a class in the extension module is in its stub."""
+    if inspect.isclass(value) and value.__module__ == _core.__name__:
+        return ast.get_docstring(ast.ClassDef("", [], [], class_body(value), [])) or ""
+    return inspect.getdoc(value) or ""
+
+
+def errors() -> list[str]:
+    """Return a table of all public errors."""
+    found = [getattr(nacos_core, name) for name in nacos_core.__all__]
+    rows = [each for each in (*found, ClientError) if inspect.isclass(each) and issubclass(each, Exception)]
+    return [
+        "| Error | Base | Meaning |",
+        "|---|---|---|",
+        *(
+            f"| `{each.__name__}` | `{each.__base__.__name__}` | {inline(inspect.getdoc(each) or '')} |"
+            for each in sorted(rows, key=lambda each: each.__name__)
+        ),
+    ]
+
+
+def wrap(text: str, indent: str = "") -> list[str]:
+    """Break a paragraph into lines."""
+    return textwrap.wrap(text, WIDTH, subsequent_indent=indent, break_long_words=False, break_on_hyphens=False)
+
+
+def inline(text: str) -> str:
+    """Return a text of a docstring as one line of Markdown."""
+    return re.sub(r"\s+", " ", text).replace("``", "`").strip()
+
+
+def short(annotation: str) -> str:
+    """Remove the modules from the names of types."""
+    return re.sub(r"\b(?:\w+\.)+(?=\w)", "", annotation).translate({ord("'"): None, ord('"'): None})
+
+
+if __name__ == "__main__":
+    PAGE.write_text(render())
