@@ -18,6 +18,7 @@ from support.cluster_process import (
     wait_published,
     wait_ready,
     wait_until,
+    wait_without_leader,
 )
 from support.cluster_writers import Judge, Writers
 from support.slow import slow_after
@@ -147,7 +148,7 @@ def test_cluster_without_majority_is_read_only(cluster_of: MakeCluster) -> None:
     answer = publish(left, "known", "alone")
     assert not is_published(answer)
     assert read(left, "known") == "before"
-    time.sleep(1)
+    wait_without_leader(left)
     answer = publish(left, "other", "alone")
     assert answer is not None
     assert (answer.status, "no leader" in answer.text) == (503, True), answer

@@ -5,7 +5,16 @@ from __future__ import annotations
 import time
 from typing import TYPE_CHECKING
 
-from support.cluster_process import ask, is_published, is_ready, publish, read, wait_published, wait_until
+from support.cluster_process import (
+    ask,
+    is_published,
+    is_ready,
+    publish,
+    read,
+    wait_published,
+    wait_until,
+    wait_without_leader,
+)
 from support.cluster_writers import Writers
 from wire import phrases
 
@@ -105,8 +114,8 @@ def test_fully_partitioned_cluster_is_read_only(separate: Separate) -> None:
     wait_published(cluster.nodes[0], "known", "before")
     cluster.wait_same(["known"])
     cluster.cut(*cluster.nodes)
-    time.sleep(1)
     for number, node in enumerate(cluster.nodes):
+        wait_without_leader(node)
         answer = publish(node, f"alone-{number}", "x")
         assert answer is not None
         assert (answer.status, "no leader" in answer.text) == (503, True), answer

@@ -154,6 +154,16 @@ def wait_until(is_so: Callable[[], bool], within_s: float, complaint: Callable[[
         time.sleep(0.01)
 
 
+def wait_without_leader(node: NodeProcess) -> None:
+    """Wait until the node notices that it has no leader. That takes longer on a busy machine."""
+
+    def has_none() -> bool:
+        answer = ask(node, "GET", "/nacos/v3/admin/core/raft/state")
+        return answer is not None and not answer.json["data"]["leaderId"]
+
+    wait_until(has_none, PATIENCE_S, lambda: "the node still knows a leader")
+
+
 def wait_for_log(node: NodeProcess, text: str, within_s: float = PATIENCE_S) -> None:
     """Wait until the node has written this text to standard error."""
     wait_until(lambda: text in node.errors, within_s, lambda: f"{text!r} is not in the log: {node.errors}")
