@@ -74,7 +74,7 @@ def has_live_publishers(node: NodeProcess, service: str) -> bool:
 
 @pytest.mark.sdk
 @pytest.mark.slow
-@pytest.mark.timeout(600)  # the client programs may have to be built
+@pytest.mark.timeout(1800)  # the client programs may have to be built
 def test_crash_of_each_node_hides_no_provider(command_of: Callable[[ClientKind], list[str]], tmp_path: Path) -> None:
     commands = {port: command_of(kind) for port, kind in PROVIDERS.items()}
     service = unique("cluster")

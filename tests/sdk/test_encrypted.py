@@ -76,7 +76,8 @@ def test_clients_survive_the_switch_to_tls_and_a_new_certificate(
         node.start()
         within_s = kind.recovery_time.seconds + PATIENCE_S
         wait_until(lambda: has_recovered(encrypted, service), within_s, "the client to register again")
-        assert encrypted.publish(data_id, "second")
+        # SDKs have a second connection for configurations, which may return later.
+        wait_until(lambda: bool(encrypted.publish(data_id, "second")), within_s, "the client to publish again")
         wait_until(lambda: encrypted.get(data_id) == "second", PATIENCE_S, "the second content")
     finally:
         for client in clients:

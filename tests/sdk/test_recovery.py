@@ -84,7 +84,7 @@ def survivors(
 
 
 @pytest.mark.sdk
-@pytest.mark.timeout(600)  # the client programs may have to be built
+@pytest.mark.timeout(1800)  # the client programs may have to be built
 @pytest.mark.parametrize("kind", KINDS, ids=lambda kind: kind.name)
 def test_clients_recover_from_a_killed_server(
     kind: ClientKind,

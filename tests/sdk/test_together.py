@@ -33,7 +33,7 @@ def everyone(
 
 
 @pytest.mark.sdk
-@pytest.mark.timeout(600)  # the client programs may have to be built
+@pytest.mark.timeout(1800)  # the client programs may have to be built
 def test_all_sdks_find_each_other_and_see_a_removal(everyone: list[Client]) -> None:
     service = unique("together")
     ports = [7001 + number for number in range(len(everyone))]
@@ -51,7 +51,7 @@ def test_all_sdks_find_each_other_and_see_a_removal(everyone: list[Client]) -> N
 
 
 @pytest.mark.sdk
-@pytest.mark.timeout(600)
+@pytest.mark.timeout(1800)
 def test_configurations_of_each_sdk_reach_all_others(everyone: list[Client]) -> None:
     watched = unique("watched")
     assert everyone[0].publish(watched, "first")
