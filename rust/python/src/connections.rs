@@ -14,6 +14,10 @@ fn refused(error: &ForwardError) -> PyErr {
     PyValueError::new_err(error.to_string())
 }
 
+fn borrowed(headers: &[(String, String)]) -> Vec<(&str, &str)> {
+    headers.iter().map(|(name, value)| (name.as_str(), value.as_str())).collect()
+}
+
 pub fn watchable(module: &str) -> PyResult<Watchable> {
     let found = [Watchable::Services, Watchable::Configs].into_iter().find(|of| of.module() == module);
     found.ok_or_else(|| PyValueError::new_err(format!("{module:?}: naming or config wanted")))
@@ -27,13 +31,12 @@ impl Connections {
     }
 
     fn reply_http(&self, connection: u64, call: u32, status: u16, headers: Vec<(String, String)>, body: &[u8]) {
-        let headers: Vec<(&str, &str)> = headers.iter().map(|(name, value)| (name.as_str(), value.as_str())).collect();
-        self.0.lock_for(connection).reply_http(connection, call, status, &headers, body);
+        let body = body.to_vec();
+        self.0.reply(connection, move |hub| hub.reply_http(connection, call, status, &borrowed(&headers), &body));
     }
 
     fn begin_http(&self, connection: u64, call: u32, status: u16, headers: Vec<(String, String)>) -> bool {
-        let headers: Vec<(&str, &str)> = headers.iter().map(|(name, value)| (name.as_str(), value.as_str())).collect();
-        self.0.lock_for(connection).begin_http(connection, call, status, &headers)
+        self.0.lock_for(connection).begin_http(connection, call, status, &borrowed(&headers))
     }
 
     #[pyo3(signature = (connection, call, part))]
@@ -41,8 +44,9 @@ impl Connections {
         self.0.lock_for(connection).continue_http(connection, call, part)
     }
 
-    fn reply_grpc(&self, connection: u64, call: u32, r#type: &str, body: &[u8]) {
-        self.0.lock_for(connection).reply_grpc(connection, call, r#type, body);
+    fn reply_grpc(&self, connection: u64, call: u32, r#type: String, body: &[u8]) {
+        let body = body.to_vec();
+        self.0.reply(connection, move |hub| hub.reply_grpc(connection, call, &r#type, &body));
     }
 
     #[pyo3(signature = (connection, call, namespace, group, data_id, v3, *, client_ip = "", tag = None, by_tag = false))]
@@ -66,7 +70,7 @@ impl Connections {
     fn reply_long_poll(&self, connection: u64, call: u32, changed: Vec<(String, String, Option<String>)>) {
         let keys: Vec<ListenKey> =
             changed.into_iter().map(|(data_id, group, tenant)| ListenKey { data_id, group, tenant }).collect();
-        self.0.lock_for(connection).reply_long_poll(connection, call, &keys);
+        self.0.reply(connection, move |hub| hub.reply_long_poll(connection, call, &keys));
     }
 
     fn push(&self, connection: u64, r#type: &str, module: &str, fields: &[u8]) -> Option<u64> {
@@ -75,7 +79,7 @@ impl Connections {
 
     fn push_service(&self, namespace: &str, group: &str, service: &str, now_ms: u64) -> PyResult<Vec<(u64, u64)>> {
         let name = self::service((namespace, group, service))?;
-        Ok(self.0.push_from_each(|hub| hub.push_service(&name, now_ms)))
+        Ok(self.0.push_service(&name, now_ms))
     }
 
     fn push_service_to(
@@ -91,7 +95,7 @@ impl Connections {
     }
 
     fn push_config_change(&self, namespace: &str, group: &str, data_id: &str) -> Vec<(u64, u64)> {
-        self.0.push_from_each(|hub| hub.push_config_change((namespace, group, data_id)))
+        self.0.push_config_change((namespace, group, data_id))
     }
 
     fn push_config_change_to(&self, connection: u64, namespace: &str, group: &str, data_id: &str) -> Option<u64> {

@@ -1,5 +1,6 @@
 //! Replicated ephemeral publications for Python: opaque bytes for other nodes, and figures for operators.
 
+use nacos_core::registry::Registry;
 use nacos_core::registry::distro::{Applied, Differences, DistroError, OwnerView, PublisherName, PublisherView};
 use pyo3::exceptions::PyValueError;
 use pyo3::prelude::*;
@@ -137,7 +138,8 @@ impl Distro {
     }
 
     fn take_changes<'py>(&self, py: Python<'py>, bytes_max: usize) -> PyResult<Option<Bound<'py, PyBytes>>> {
-        let batch = py.detach(|| self.lock().registry_mut().distro_take_changes(bytes_max));
+        let take = |registry: &mut Registry| registry.distro_take_changes(bytes_max);
+        let batch = py.detach(|| self.lock().take_from_registry(Registry::distro_has_changes, take));
         batch.map(|batch| new_bytes(py, &batch)).transpose()
     }
 

@@ -2,7 +2,7 @@
 
 use std::net::IpAddr;
 
-use nacos_core::registry::{Publisher, View};
+use nacos_core::registry::{Publisher, Registry, View};
 use nacos_core::serve;
 use pyo3::prelude::*;
 use pyo3::types::PyBytes;
@@ -19,7 +19,7 @@ type Key = (String, String, String);
 #[pymethods]
 impl Naming {
     fn take_changed(&self) -> Vec<(String, String, String)> {
-        let changed = self.lock().registry_mut().take_changed();
+        let changed = self.lock().take_from_registry(Registry::has_changed, Registry::take_changed);
         let owned = |key: &nacos_core::registry::ResourceKey| {
             (key.namespace().to_owned(), key.group().to_owned(), key.name().to_owned())
         };
@@ -27,7 +27,7 @@ impl Naming {
     }
 
     fn take_new_subscriptions(&self) -> Vec<(u64, String, String, String)> {
-        let made = self.lock().registry_mut().take_subscribed();
+        let made = self.lock().take_from_registry(Registry::has_subscribed, Registry::take_subscribed);
         let owned = |(connection, key): &(u64, nacos_core::registry::ResourceKey)| {
             (*connection, key.namespace().to_owned(), key.group().to_owned(), key.name().to_owned())
         };
@@ -233,7 +233,7 @@ impl Naming {
 #[pymethods]
 impl Naming {
     fn take_presence_changes(&self) -> Vec<Key> {
-        let keys = self.lock().registry_mut().take_presence_changes();
+        let keys = self.lock().take_from_registry(Registry::has_presence_changes, Registry::take_presence_changes);
         keys.iter().map(|key| (key.namespace().to_owned(), key.group().to_owned(), key.name().to_owned())).collect()
     }
 }

@@ -146,6 +146,7 @@ impl Reactor {
 
     fn serve(&mut self, hub: &mut Hub, now_ms: u64, budget: Duration) -> io::Result<bool> {
         let started = Instant::now();
+        hub.pause(); // polling and accepting do not need the stores
         loop {
             self.poll(Some(Duration::ZERO))?;
             let polled = self.handle_events(hub, now_ms);

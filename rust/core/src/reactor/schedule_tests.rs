@@ -13,6 +13,7 @@ use shuttle::{Runner, thread};
 use super::threads_tests::{NOW_MS, settings};
 use super::{Hubs, Reactor};
 use crate::configs::{Config, KeyParts};
+use crate::registry::Registry;
 use crate::serve::{ConnectionId, Event, Owner};
 
 const SCHEDULES_COUNT: usize = 2_000;
@@ -148,5 +149,48 @@ fn queries_and_beats_never_restore_a_removed_instance() {
         assert!(responses(hubs, writer).contains(r#""hosts":[]"#));
         assert_eq!(responses(hubs, reader).matches("HTTP/1.1 200").count(), 3);
         assert!(responses(hubs, serve(hubs, 1, &[LIST])).contains(r#""hosts":[]"#));
+    });
+}
+
+#[test]
+fn response_in_the_mailbox_is_sent_before_a_later_close() {
+    explore(|hubs, reactor| {
+        let client = serve(hubs, 1, &["GET /1", "GET /2"]);
+        let [Event::Http(request)] = &wait_for_events(hubs, reactor)[..] else { panic!("one request at a time") };
+        let (id, call) = (request.connection, request.call);
+        hubs.reply(id, move |hub| hub.reply_http(id, call, 200, &[], b"first"));
+        hubs.lock_for(id).close(id);
+        assert!(responses(hubs, client).ends_with("first"));
+    });
+}
+
+#[test]
+fn caller_does_not_wait_for_a_thread_that_reads() {
+    explore(|hubs, _| {
+        let id = serve(hubs, 1, &["GET /1"]).join().expect("no panic");
+        let [Event::Http(request)] = &hubs.take_events()[..] else { panic!("one request") };
+        let call = request.call;
+        hubs.with_own_hub(1, |busy| {
+            busy.begin();
+            hubs.reply(id, move |hub| hub.reply_http(id, call, 200, &[], b"first"));
+            assert!(hubs.push_config_change(KEY).is_empty());
+            assert!(hubs.lock().take_from_registry(Registry::has_changed, Registry::take_changed).is_empty());
+        });
+        assert!(hubs.with_own_hub(1, |hub| hub.output(id).expect("open").ends_with(b"first")));
+    });
+}
+
+#[test]
+fn caller_is_woken_for_a_change_that_follows_its_response() {
+    explore(|hubs, reactor| {
+        let requests = &["GET /1", "POST /nacos/v1/ns/instance?serviceName=a&ip=10.0.0.1&port=1"];
+        let id = serve(hubs, 1, requests).join().expect("no panic");
+        let [Event::Http(request)] = &wait_for_events(hubs, reactor)[..] else { panic!("one request") };
+        let call = request.call;
+        hubs.reply(id, move |hub| hub.reply_http(id, call, 200, &[], b""));
+        serve(hubs, 1, &[]);
+        drop(hubs.lock_for(id)); // the caller or the thread delivers the response
+        wait_for_events(hubs, reactor);
+        assert!(hubs.lock().registry().has_changed());
     });
 }

@@ -2,21 +2,23 @@
 //!
 //! The first hub belongs to the caller, who accepts connections and handles events. With one thread, it serves the
 //! clients as well. A thread holds its hub for one round: some reads, the responses and their writes. The caller takes a
-//! hub in between, for example to answer a delegated request.
+//! hub in between, for example to push a change. It leaves responses in the thread's mailbox instead of waiting.
 
-use std::io;
+use std::collections::{BTreeSet, VecDeque};
 use std::ops::{Deref, DerefMut};
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::atomic::{AtomicBool, AtomicI64, AtomicUsize, Ordering};
 use std::sync::{Arc, OnceLock};
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
+use std::{fmt, io};
 
 use mio::{Events, Waker};
 use parking_lot::{Mutex, MutexGuard};
 
 use super::{Accepted, Reactor};
-use crate::serve::{ConnectionId, Event, Hub, HubSettings, LockWaits, hub_number};
+use crate::configs::KeyParts;
+use crate::serve::{ConnectionId, Event, Hub, HubSettings, LockWaits, ServiceName, hub_number};
 
 /// Few, so that the caller waits less than a quarter of a millisecond for a hub.
 const EVENTS_PER_ROUND: usize = 16;
@@ -47,6 +49,7 @@ pub struct Hubs {
 #[derive(Debug)]
 struct Slot {
     hub: Mutex<Hub>,
+    mailbox: Mailbox,
     /// New connections for the thread.
     accepted: Mutex<Vec<Accepted>>,
     /// Number of connections for the thread, and of those that are closed.
@@ -61,6 +64,7 @@ impl Slot {
     fn new(hub: Hub) -> Self {
         Self {
             hub: Mutex::new(hub),
+            mailbox: Mailbox::default(),
             accepted: Mutex::default(),
             added_count: AtomicUsize::new(0),
             closed_count: AtomicUsize::new(0),
@@ -76,6 +80,28 @@ impl Slot {
     fn wake(&self) {
         // A thread that cannot be woken has more connections than it can have descriptors.
         let _ = self.waker.get().map(|waker| waker.wake());
+    }
+}
+
+type Reply = Box<dyn FnOnce(&mut Hub) + Send>;
+
+/// Responses for a hub, at most one for each delegated request. The next user of the hub delivers them first, so all
+/// calls of the caller take effect in their order.
+#[derive(Default)]
+struct Mailbox(Mutex<VecDeque<Reply>>);
+
+impl Mailbox {
+    /// Take the responses one by one, so that a panic loses no others.
+    fn deliver(&self, hub: &mut Hub) {
+        for reply in std::iter::from_fn(|| self.0.lock().pop_front()) {
+            reply(hub);
+        }
+    }
+}
+
+impl fmt::Debug for Mailbox {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        formatter.debug_struct("Mailbox").finish_non_exhaustive()
     }
 }
 
@@ -104,11 +130,11 @@ impl DerefMut for HubGuard<'_> {
 
 impl Drop for HubGuard<'_> {
     fn drop(&mut self) {
-        self.hub.end();
+        let has_changed = self.hub.end();
         if !std::ptr::eq(self.slot, &self.hubs.slots[0]) {
             self.slot.was_used.store(true, Ordering::Release);
             // A response lets the next request of its connection begin.
-            if self.hubs.collect_events(&mut self.hub) {
+            if self.hubs.collect_events(&mut self.hub) || has_changed {
                 self.hubs.wake_caller();
             }
         }
@@ -151,26 +177,56 @@ impl Hubs {
         self.lock_slot(self.slots.get(hub_number(id)).unwrap_or(&self.slots[0]))
     }
 
+    /// Respond to a request of a connection without waiting for its thread. `flush` wakes the thread.
+    pub fn reply(&self, id: ConnectionId, reply: impl FnOnce(&mut Hub) + Send + 'static) {
+        match self.slots.get(hub_number(id)) {
+            Some(slot) if hub_number(id) != 0 => {
+                slot.mailbox.0.lock().push_back(Box::new(reply));
+                slot.was_used.store(true, Ordering::Release);
+            }
+            _ => reply(&mut self.lock()),
+        }
+    }
+
     /// Return one hub after the other.
     pub fn each(&self) -> impl Iterator<Item = HubGuard<'_>> {
         self.slots.iter().map(|slot| self.lock_slot(slot))
     }
 
-    /// Send pushes from each hub. A thread writes them while the next hub encodes its own.
-    pub fn push_from_each(&self, push: impl Fn(&mut Hub) -> Vec<(ConnectionId, u64)>) -> Vec<(ConnectionId, u64)> {
+    /// Send the current state of a service to its subscribers. Return connection and request id of each push.
+    pub fn push_service(&self, service: &ServiceName<'_>, now_ms: u64) -> Vec<(ConnectionId, u64)> {
+        let slots = self.slots_of(self.lock().registry().subscribers(service.key()).map(|(id, _)| id));
+        self.push_from(&slots, |hub| hub.push_service(service, now_ms))
+    }
+
+    /// Notify the gRPC listeners whose version of a config has changed. Return connection and request id of each push.
+    pub fn push_config_change(&self, key: KeyParts<'_>) -> Vec<(ConnectionId, u64)> {
+        let slots = self.slots_of(self.lock().configs().outdated_listeners(key).map(|(id, _)| id));
+        self.push_from(&slots, |hub| hub.push_config_change(key))
+    }
+
+    /// Return the slots that serve any of these connections.
+    fn slots_of(&self, connections: impl Iterator<Item = ConnectionId>) -> Vec<&Slot> {
+        let mut numbers = BTreeSet::new();
+        numbers.extend(connections.map(hub_number));
+        numbers.into_iter().filter_map(|number| self.slots.get(number)).collect()
+    }
+
+    /// Send pushes from some hubs. A thread writes them while the next hub encodes its own.
+    fn push_from<T>(&self, slots: &[&Slot], push: impl Fn(&mut Hub) -> Vec<T>) -> Vec<T> {
         let mut sent = Vec::new();
-        for mut hub in self.each() {
-            sent.append(&mut push(&mut hub));
-            drop(hub);
+        for slot in slots {
+            sent.append(&mut push(&mut self.lock_slot(slot)));
             self.flush();
         }
         sent
     }
 
     fn lock_slot<'a>(&'a self, slot: &'a Slot) -> HubGuard<'a> {
-        let mut hub = self.acquire(&slot.hub);
+        let mut hub = HubGuard { hub: self.acquire(&slot.hub), slot, hubs: self };
         hub.begin();
-        HubGuard { hub, slot, hubs: self }
+        slot.mailbox.deliver(&mut hub);
+        hub
     }
 
     fn acquire<'a, T>(&self, mutex: &'a Mutex<T>) -> MutexGuard<'a, T> {
@@ -323,6 +379,7 @@ impl Hubs {
     /// Run `work` on the hub of a thread. Then wake the caller if there is something to handle.
     pub(super) fn with_own_hub<T>(&self, number: usize, work: impl FnOnce(&mut Hub) -> T) -> T {
         let mut hub = self.acquire(&self.slots[number].hub);
+        self.slots[number].mailbox.deliver(&mut hub);
         let result = work(&mut hub);
         let has_changed = hub.end();
         let has_events = self.collect_events(&mut hub);

@@ -265,6 +265,11 @@ impl Services {
         changed.changed_ms = now_ms.max(*changed.last_sent_ms.get_mut() + 1);
     }
 
+    /// Return whether `take_changed` has work to do.
+    pub(super) fn has_changed(&self) -> bool {
+        !self.changed.is_empty()
+    }
+
     /// Return the services whose instance list changed since the last call, in order of their first change. A list that
     /// changed back before any client received it is not included.
     pub(super) fn take_changed(&mut self) -> Vec<ResourceKey> {

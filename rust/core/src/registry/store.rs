@@ -117,6 +117,11 @@ impl Registry {
         }
     }
 
+    /// Return whether `take_changed` has work to do.
+    pub fn has_changed(&self) -> bool {
+        self.services.has_changed()
+    }
+
     /// Return the services whose instance list changed since the last call, in order of their first change. A list that
     /// changed back before any client received it is not included.
     pub fn take_changed(&mut self) -> Vec<ResourceKey> {

@@ -108,6 +108,11 @@ impl Registry {
         Some(&self.subscribers.subscriptions.get(link).value)
     }
 
+    /// Return whether `take_subscribed` has work to do.
+    pub fn has_subscribed(&self) -> bool {
+        !self.subscribers.changed_subscriptions.is_empty()
+    }
+
     /// Return the subscriptions that were added or changed since the last call, in this order, without those that ended
     /// meanwhile. A new subscriber always gets a push, even if the list did not change.
     pub fn take_subscribed(&mut self) -> Vec<(u64, ResourceKey)> {

@@ -70,6 +70,11 @@ impl Registry {
         self.services.find(key).is_some_and(|service| is_present(&self.services, &self.publications, service))
     }
 
+    /// Return whether `take_presence_changes` has work to do.
+    pub fn has_presence_changes(&self) -> bool {
+        !self.watchers.presence_before.is_empty()
+    }
+
     /// Return the services that appeared or disappeared since the last call, sorted. Changes are recorded only while
     /// there are watches.
     pub fn take_presence_changes(&mut self) -> Vec<ResourceKey> {

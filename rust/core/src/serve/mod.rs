@@ -573,6 +573,15 @@ impl Hub {
         &mut self.state.stores.registry
     }
 
+    /// Take the changes that the registry has collected. Other threads only have to wait if there are any.
+    pub fn take_from_registry<T: Default>(
+        &mut self,
+        has_any: fn(&Registry) -> bool,
+        take: impl FnOnce(&mut Registry) -> T,
+    ) -> T {
+        if has_any(self.registry()) { take(self.registry_mut()) } else { T::default() }
+    }
+
     pub fn configs(&self) -> &Configs {
         &self.state.stores.configs
     }

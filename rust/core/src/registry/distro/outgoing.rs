@@ -32,6 +32,11 @@ impl Changes {
 }
 
 impl Registry {
+    /// Return whether `distro_take_changes` has work to do.
+    pub fn distro_has_changes(&self) -> bool {
+        self.distro.as_ref().is_some_and(|distro| !distro.changes.0.is_empty())
+    }
+
     /// Return a batch of this node's records and removals that changed since the last call, in the order of their last
     /// change and with their current state. The batch contains at least one change and about `bytes_max` bytes. Return
     /// `None` if there are no changes.
