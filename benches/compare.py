@@ -63,6 +63,8 @@ def load(title: str, arguments: str, at_least: float | None = None, *, durable: 
     return Load(title, tuple(arguments.split()), at_least, durable)
 
 
+SUBSCRIBE = load("gRPC subscribe, 1 in flight", "grpc-subscribe")
+"""Runs last, because r-nacos may end the connections of the next load."""
 LOADS = (
     load("HTTP instance list, 1 instance", "http-list", 2.0),
     load("HTTP instance list, 100 instances", "http-list --instances 100", 3.0),
@@ -83,7 +85,7 @@ LOADS = (
     load("gRPC config publish, 1 KB, 32 in flight", "grpc-config-publish --in-flight 32", 1.5, durable=True),
     load("gRPC config listen, 1 in flight", "grpc-config-listen"),
     load("gRPC config listen, 32 in flight", "grpc-config-listen --in-flight 32"),
-    load("gRPC subscribe, 1 in flight", "grpc-subscribe"),
+    SUBSCRIBE,
     load("gRPC health check, 1 in flight", "grpc-beat"),
     load("gRPC health check, 32 in flight", "grpc-beat --in-flight 32"),
 )
@@ -283,9 +285,12 @@ def all_loads(
     peak: list[list[float | None]] = []
     for is_config in (True, False):
         with running(servers, options.settle_seconds):
-            loads |= {each.title: load_row(servers, options, each) for each in of_kind(LOADS, is_config)}
+            first = [each for each in of_kind(LOADS, is_config) if each is not SUBSCRIBE]
+            loads |= {each.title: load_row(servers, options, each) for each in first}
             open_loads |= {each.title: load_row(servers, options, each) for each in of_kind(OPEN_LOADS, is_config)}
             pushes |= {each.title: push_row(servers, options, each) for each in of_kind(PUSHES, is_config)}
+            if not is_config:
+                loads[SUBSCRIBE.title] = load_row(servers, options, SUBSCRIBE)
             time.sleep(2)
             memory.append([server.rss_bytes() for server in servers])
             peak.append([server.rss_peak_bytes() for server in servers])
