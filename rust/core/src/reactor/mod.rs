@@ -67,6 +67,8 @@ pub struct Reactor {
     spare: Vec<Vec<u8>>,
     /// The threads that get the accepted connections. `None`: this reactor serves them itself.
     threads: Option<Arc<Hubs>>,
+    /// Where the reactor of a thread leaves events for the caller. `None`: this is the caller's own reactor.
+    caller: Option<Arc<Hubs>>,
     /// The process that opened the reactor.
     process_id: u32,
     /// Set during `close`: sockets are shut down, so that forked processes that inherited them cannot keep the
@@ -115,6 +117,7 @@ impl Reactor {
             scratch: vec![0; limits::READ_BYTES_PER_CALL].into_boxed_slice(),
             spare: Vec::new(),
             threads: None,
+            caller: None,
             process_id: std::process::id(),
             is_closing: false,
         })
@@ -312,6 +315,9 @@ impl Reactor {
 
     /// Write the waiting output. Close the connection if it was the last.
     fn write(&mut self, hub: &mut Hub, id: ConnectionId, now_ms: u64) {
+        if let Some(caller) = &self.caller {
+            caller.hand_over_events(hub);
+        }
         let Some(socket) = socket_of(&mut self.sockets, hub, id) else { return };
         loop {
             let Some(output) = hub.output(id) else { return };

@@ -245,6 +245,7 @@ impl Hubs {
         for (number, slot) in self.slots.iter().enumerate().skip(1) {
             let mut reactor = Reactor::new()?;
             reactor.events = Events::with_capacity(EVENTS_PER_ROUND);
+            reactor.caller = Some(Arc::clone(self));
             let _ = slot.waker.set(Arc::clone(&reactor.waker));
             let hubs = Arc::clone(self);
             let thread = std::thread::Builder::new().name(format!("clients {number}"));
@@ -388,6 +389,14 @@ impl Hubs {
             self.wake_caller();
         }
         result
+    }
+
+    /// Give the caller the events of a hub before responses are written. Otherwise the next request of a client could
+    /// reach the caller first, through another thread.
+    pub(super) fn hand_over_events(&self, hub: &mut Hub) {
+        if self.collect_events(hub) {
+            self.wake_caller();
+        }
     }
 
     /// Move the events of a hub to the common queue. Return false if there are none.

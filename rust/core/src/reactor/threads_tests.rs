@@ -54,7 +54,8 @@ fn serve(hubs: &Hubs, reactor: &mut Reactor, clients: Vec<thread::JoinHandle<()>
 
 /// Send a request and return the body of its response.
 fn exchange(stream: &mut TcpStream, method: &str, path: &str) -> String {
-    write!(stream, "{method} {path} HTTP/1.1\r\nHost: h\r\nContent-Length: 0\r\n\r\n").expect("sent");
+    let headers = "Host: h\r\nUser-Agent: Nacos-Java-Client:v1.4.0\r\nContent-Length: 0";
+    stream.write_all(format!("{method} {path} HTTP/1.1\r\n{headers}\r\n\r\n").as_bytes()).expect("sent");
     let (mut received, mut buffer) = (Vec::new(), [0; 4096]);
     loop {
         let count = stream.read(&mut buffer).expect("a response");
@@ -166,5 +167,19 @@ fn failed_thread_reports_the_reason_and_continues() {
         }
     });
     serve(&hubs, &mut reactor, vec![client]);
+    hubs.stop();
+}
+
+#[test]
+fn caller_has_a_subscription_before_its_client_has_the_response() {
+    let (hubs, mut reactor, address) = started(2);
+    let mut stream = TcpStream::connect(address).expect("a connection");
+    while hubs.connection_count() == 0 {
+        reactor.turn(&mut hubs.lock(), NOW_MS, Duration::from_millis(1)).expect("a turn");
+    }
+    for _ in 0..5_000 {
+        exchange(&mut stream, "GET", "/nacos/v1/ns/instance/list?serviceName=s&clientIP=127.0.0.1&udpPort=4000");
+        assert_eq!(hubs.take_events().len(), 1);
+    }
     hubs.stop();
 }
