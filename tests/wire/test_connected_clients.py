@@ -8,6 +8,7 @@ import trio
 
 import nacos_core
 from nacos_core.limits import GRPC_PORT_OFFSET
+from support.cluster_process import wait_until
 from support.patience import PATIENCE_S
 from wire import phrases
 from wire.client import GrpcConnection, call_http
@@ -43,7 +44,11 @@ def test_connected_clients_are_found(node: NodeProcess) -> None:
         assert (first["instances"], first["subscriptions"], first["listeners"]) == (1, 1, 1)
         assert (second["instances"], second["nodeAddress"]) == (0, node.address)
         assert get(node.port, "client/list", search=application, pageNo=2, pageSize=1)["totalCount"] == 2
-    assert get(node.port, "client/list", search=application)["pageItems"] == []
+    wait_until(
+        lambda: get(node.port, "client/list", search=application)["pageItems"] == [],
+        PATIENCE_S,
+        lambda: "closed connections are still listed",
+    )
     assert call_http(node.port, "GET", f"{CONSOLE}/client/list", {"orderBy": "x"}).status == 400
 
 
