@@ -9,17 +9,29 @@ pub fn write_string(out: &mut Vec<u8>, text: &str) {
 
 /// Append `text` as the content of a JSON string, without quotes.
 pub fn write_escaped(out: &mut Vec<u8>, text: &str) {
-    let bytes = text.as_bytes();
-    let mut written = 0;
-    for (at, byte) in bytes.iter().enumerate() {
-        if !needs_escape(*byte) {
-            continue;
-        }
-        out.extend_from_slice(&bytes[written..at]);
-        write_escape(out, *byte);
-        written = at + 1;
+    let mut rest = text.as_bytes();
+    while let Some(at) = find_escape(rest) {
+        out.extend_from_slice(&rest[..at]);
+        write_escape(out, rest[at]);
+        rest = &rest[at + 1..];
     }
-    out.extend_from_slice(&bytes[written..]);
+    out.extend_from_slice(rest);
+}
+
+/// Return the position of the first byte that needs an escape. This tests eight bytes at a time.
+fn find_escape(bytes: &[u8]) -> Option<usize> {
+    let each = |byte: u8| u64::from_ne_bytes([byte; 8]);
+    // Sets the top bit of the lowest byte that is below `limit`. A borrow may also mark higher bytes.
+    let below = |word: u64, limit: u8| word.wrapping_sub(each(limit)) & !word & each(0x80);
+    let (words, tail) = bytes.as_chunks::<8>();
+    for (number, word) in words.iter().enumerate() {
+        let word = u64::from_le_bytes(*word);
+        let marks = below(word, b' ') | below(word ^ each(b'"'), 1) | below(word ^ each(b'\\'), 1);
+        if marks != 0 {
+            return Some(number * 8 + marks.trailing_zeros() as usize / 8);
+        }
+    }
+    tail.iter().position(|byte| needs_escape(*byte)).map(|at| words.len() * 8 + at)
 }
 
 fn needs_escape(byte: u8) -> bool {
@@ -30,6 +42,8 @@ fn write_escape(out: &mut Vec<u8>, byte: u8) {
     const HEX: &[u8; 16] = b"0123456789abcdef";
     let short = match byte {
         b'"' | b'\\' => byte,
+        0x08 => b'b',
+        0x0c => b'f',
         b'\n' => b'n',
         b'\r' => b'r',
         b'\t' => b't',
@@ -88,6 +102,17 @@ mod tests {
         }
         for value in [f64::NAN, f64::INFINITY, f64::NEG_INFINITY] {
             assert_eq!(float(value), "0.0");
+        }
+    }
+
+    #[test]
+    fn every_character_at_every_position_is_written_as_by_serde() {
+        for character in '\0'..='\u{17f}' {
+            for (before, filler) in (0..20).flat_map(|before| ["a", " ", "#", "]", "é"].map(|filler| (before, filler)))
+            {
+                let text = format!("{}{character}{}{character}", filler.repeat(before), filler.repeat(19 - before));
+                assert_eq!(string(&text), serde_json::to_string(&text).unwrap());
+            }
         }
     }
 

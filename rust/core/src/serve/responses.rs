@@ -5,6 +5,7 @@ use std::time::{Duration, UNIX_EPOCH};
 
 use crate::configs::{Gray, StoredConfig};
 use crate::http1::DateLine;
+pub use crate::registry::json::write_string as json_string;
 
 /// Status line and headers of an HTTP response, without Content-Length and the blank line.
 #[derive(Debug, Clone)]
@@ -165,11 +166,6 @@ pub fn result(body: &mut Vec<u8>, code: u32, message: &str, data: Option<&str>) 
         None => body.extend_from_slice(b"null"),
     }
     body.push(b'}');
-}
-
-/// Appends `text` as a JSON string.
-pub fn json_string(body: &mut Vec<u8>, text: &str) {
-    serde_json::to_writer(body, text).expect("writing to memory cannot fail");
 }
 
 /// Format a time as `2026-11-23T11:57:17.762+00:00`. The parts come from the HTTP date, so that the library does the
