@@ -25,6 +25,11 @@ pub struct Metadata(Box<[u8]>);
 impl Metadata {
     /// Return the pairs in key order.
     pub fn iter(&self) -> impl Iterator<Item = (&str, &str)> {
+        self.iter_bytes().map(|(key, value)| (as_text(key), as_text(value)))
+    }
+
+    /// Like `iter`, without the cost of checking UTF-8.
+    pub fn iter_bytes(&self) -> impl Iterator<Item = (&[u8], &[u8])> {
         let mut rest = &*self.0;
         std::iter::from_fn(move || {
             if rest.is_empty() {
@@ -35,7 +40,7 @@ impl Metadata {
     }
 
     pub fn get(&self, key: &str) -> Option<&str> {
-        self.iter().find(|(of, _)| *of == key).map(|(_, value)| value)
+        self.iter_bytes().find(|(of, _)| *of == key.as_bytes()).map(|(_, value)| as_text(value))
     }
 
     pub fn is_empty(&self) -> bool {
@@ -99,7 +104,7 @@ fn put_text(out: &mut Vec<u8>, text: &str) {
 }
 
 /// Remove and return the first text, as `put_text` wrote it.
-fn take_text<'a>(rest: &mut &'a [u8]) -> &'a str {
+fn take_text<'a>(rest: &mut &'a [u8]) -> &'a [u8] {
     let (mut length, mut shift) = (0, 0);
     while let Some((byte, after)) = rest.split_first() {
         length |= usize::from(byte & 0x7f) << shift;
@@ -111,7 +116,11 @@ fn take_text<'a>(rest: &mut &'a [u8]) -> &'a str {
     }
     let (text, after) = rest.split_at(length);
     *rest = after;
-    std::str::from_utf8(text).expect("encoded from valid UTF-8")
+    text
+}
+
+fn as_text(bytes: &[u8]) -> &str {
+    std::str::from_utf8(bytes).expect("encoded from valid UTF-8")
 }
 
 impl<K: AsRef<str>, V: AsRef<str>> FromIterator<(K, V)> for Metadata {
@@ -122,8 +131,10 @@ impl<K: AsRef<str>, V: AsRef<str>> FromIterator<(K, V)> for Metadata {
         pairs.reverse();
         pairs.sort_by(|a, b| a.0.as_ref().cmp(b.0.as_ref()));
         pairs.dedup_by(|later, first| later.0.as_ref() == first.0.as_ref());
-        let mut encoded = Vec::new();
-        for text in pairs.iter().flat_map(|(key, value)| [key.as_ref(), value.as_ref()]) {
+        let texts = pairs.iter().flat_map(|(key, value)| [key.as_ref(), value.as_ref()]);
+        // The exact size for short texts: growing and shrinking the buffer would fragment the heap.
+        let mut encoded = Vec::with_capacity(texts.clone().map(|text| 1 + text.len()).sum());
+        for text in texts {
             put_text(&mut encoded, text);
         }
         Self(encoded.into())

@@ -91,10 +91,10 @@ pub(super) fn encode_instance(out: &mut Vec<u8>, instance: &Instance) {
     out.put_u8(flag(instance.healthy, HEALTHY) | flag(instance.enabled, ENABLED));
     out.put_bytes(instance.cluster.as_str().as_bytes());
     out.put_optional(instance.instance_id.as_deref());
-    out.put_count(instance.metadata.iter().count());
-    for (key, value) in instance.metadata.iter() {
-        out.put_bytes(key.as_bytes());
-        out.put_bytes(value.as_bytes());
+    out.put_count(instance.metadata.iter_bytes().count());
+    for (key, value) in instance.metadata.iter_bytes() {
+        out.put_bytes(key);
+        out.put_bytes(value);
     }
 }
 

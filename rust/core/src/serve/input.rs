@@ -118,10 +118,11 @@ impl InstanceInput<'_> {
             (None, IdStyle::AsSent) => {
                 let name = self.service_name.as_deref().filter(|name| !name.is_empty()).unwrap_or(service.name);
                 check_length("serviceName", name, limits::SERVICE_NAME_CHARACTERS_MAX + limits::GROUP_CHARACTERS_MAX)?;
-                Some(format!("{ip}#{port}#{cluster}#{name}").into())
+                Some([ip, itoa::Buffer::new().format(port), cluster, name].join("#").into())
             }
             (None, IdStyle::Grouped) => {
-                Some(format!("{ip}#{port}#{cluster}#{}@@{}", service.group, service.name).into())
+                let ServiceName { group, name, .. } = *service;
+                Some([ip, "#", itoa::Buffer::new().format(port), "#", cluster, "#", group, "@@", name].concat().into())
             }
             (_, IdStyle::Absent) => None,
         };
@@ -162,10 +163,9 @@ impl<'a> ServiceName<'a> {
     pub fn new(namespace: &'a str, group: &'a str, name: &'a str) -> Result<Self, InputError> {
         let namespace = or_default(namespace, DEFAULT_NAMESPACE);
         let name = name.trim();
-        // Searching for one character is much faster, and few names contain it.
-        let grouped = if name.contains('@') { name.split_once("@@") } else { None };
-        let (group, name) = match grouped {
-            Some((group, name)) => (group, name),
+        // For short names this is much faster than `split_once`.
+        let (group, name) = match name.as_bytes().windows(2).position(|pair| pair == b"@@") {
+            Some(at) => (&name[..at], &name[at + 2..]),
             None => (or_default(group, DEFAULT_GROUP), name),
         };
         if name.is_empty() {
@@ -177,10 +177,8 @@ impl<'a> ServiceName<'a> {
         check_namespace(namespace)?;
         check_name_characters("groupName", group, limits::GROUP_CHARACTERS_MAX, is_key_character)?;
         check_length("serviceName", name, limits::SERVICE_NAME_CHARACTERS_MAX)?;
-        if name.starts_with('@')
-            || (name.contains('@') && name.contains("@@"))
-            || name.chars().any(is_forbidden_in_service)
-        {
+        let is_plain = name.bytes().all(|byte| byte.is_ascii_graphic() && byte != b'@');
+        if !is_plain && (name.starts_with('@') || name.contains("@@") || name.chars().any(is_forbidden_in_service)) {
             return Err(InputError::Characters("serviceName"));
         }
         Ok(Self { namespace, group, name })
@@ -271,8 +269,9 @@ pub(super) fn check_ip(ip: &str) -> Result<(), InputError> {
 }
 
 pub(super) fn check_metadata(metadata: &Metadata) -> Result<(), InputError> {
-    let length: usize = metadata.iter().map(|(name, value)| name.chars().count() + value.chars().count()).sum();
-    if length > limits::METADATA_CHARACTERS_MAX {
+    let bytes: usize = metadata.iter_bytes().map(|(name, value)| name.len() + value.len()).sum();
+    let characters = metadata.iter().map(|(name, value)| name.chars().count() + value.chars().count());
+    if bytes > limits::METADATA_CHARACTERS_MAX && characters.sum::<usize>() > limits::METADATA_CHARACTERS_MAX {
         return Err(InputError::TooLong { name: "metadata", max: limits::METADATA_CHARACTERS_MAX });
     }
     let interval_ms = metadata.beat_interval_ms();
@@ -289,6 +288,7 @@ pub(super) fn check_length(name: &'static str, value: &str, max: usize) -> Resul
     Ok(())
 }
 
+/// Check a name that may only have certain ASCII characters.
 fn check_name_characters(
     name: &'static str,
     value: &str,
@@ -296,7 +296,7 @@ fn check_name_characters(
     is_allowed: impl Fn(char) -> bool,
 ) -> Result<(), InputError> {
     check_length(name, value, max)?;
-    if value.is_empty() || !value.chars().all(is_allowed) {
+    if value.is_empty() || !value.bytes().map(char::from).all(is_allowed) {
         return Err(InputError::Characters(name));
     }
     Ok(())
@@ -364,6 +364,16 @@ mod tests {
         assert_eq!(ServiceName::new("", "", "a b").unwrap_err(), InputError::Characters("serviceName"));
         assert_eq!(ServiceName::new("a/b", "", "x").unwrap_err(), InputError::Characters("namespaceId/tenant"));
         assert!(ServiceName::new("", "", "providers:com.example.Api:1.0:").is_ok(), "Dubbo names contain colons");
+    }
+
+    #[test]
+    fn names_and_metadata_are_checked_by_characters() {
+        for (name, is_valid) in [("é", true), ("a@b", true), ("g@@@a", false), ("g@@a@@b", false), ("服务", false)] {
+            assert_eq!(ServiceName::new("", "", name).is_ok(), is_valid, "{name}");
+        }
+        assert_eq!(ServiceName::new("", "é", "a").unwrap_err(), InputError::Characters("groupName"));
+        let check = |count| check_metadata(&Metadata::from_iter([("", "é".repeat(count))]));
+        assert!(check(limits::METADATA_CHARACTERS_MAX).is_ok() && check(limits::METADATA_CHARACTERS_MAX + 1).is_err());
     }
 
     #[test]

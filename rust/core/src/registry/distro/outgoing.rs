@@ -41,12 +41,10 @@ impl Registry {
     /// change and with their current state. The batch contains at least one change and about `bytes_max` bytes. Return
     /// `None` if there are no changes.
     pub fn distro_take_changes(&mut self, bytes_max: usize) -> Option<Vec<u8>> {
-        let distro = self.distro.as_deref_mut()?;
-        let mut taken = Vec::new();
+        let distro = self.distro.as_deref_mut().filter(|distro| !distro.changes.0.is_empty())?;
         let mut batch = Batch::default();
         while batch.is_below(bytes_max) {
             let Some((_, change)) = distro.changes.0.pop_first() else { break };
-            taken.push(change);
             match change {
                 Change::Record(link) => {
                     batch.record(&self.publications, &self.publishers, &self.services, distro, link)
@@ -54,7 +52,7 @@ impl Registry {
                 Change::Removal(key) => distro.removals.get(key).into_iter().for_each(|of| batch.removal(of)),
             }
         }
-        (!taken.is_empty()).then(|| batch.finish())
+        Some(batch.finish())
     }
 
     /// Return a page of the records of all owners for a node that starts, with at least one record and about
