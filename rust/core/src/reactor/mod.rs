@@ -5,13 +5,15 @@
 //! socket was not read until it would block, the system does not report it again, so the reactor keeps it in a separate
 //! list.
 
+mod lock_waits;
 #[cfg(test)]
-pub(crate) mod schedule_tests;
+mod schedule_tests;
 mod socket;
 mod threads;
 #[cfg(test)]
 mod threads_tests;
 
+pub use lock_waits::LockWaits;
 pub use threads::{HubGuard, Hubs};
 
 use std::collections::VecDeque;

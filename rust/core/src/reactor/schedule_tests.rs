@@ -61,6 +61,11 @@ fn serve(hubs: &Arc<Hubs>, number: usize, requests: &'static [&str]) -> thread::
             let request = format!("{line} HTTP/1.1\r\nHost: h\r\nLong-Pulling-Timeout: 30000\r\n\r\n");
             hubs.with_own_hub(number, |hub| hub.feed(id, request.as_bytes(), NOW_MS));
         }
+        let mut elapsed_ms = 0;
+        while let Some(timeout) = hubs.announce_news(elapsed_ms) {
+            thread::yield_now();
+            elapsed_ms += timeout.as_millis() as i64;
+        }
         id
     })
 }
@@ -192,5 +197,18 @@ fn caller_is_woken_for_a_change_that_follows_its_response() {
         drop(hubs.lock_for(id)); // the caller or the thread delivers the response
         wait_for_events(hubs, reactor);
         assert!(hubs.lock().registry().has_changed());
+    });
+}
+
+#[test]
+fn beat_after_a_change_lets_others_read_again() {
+    explore(|hubs, _| {
+        let id = serve(hubs, 1, &[]).join().expect("no panic");
+        let instance = "serviceName=s&ip=10.0.0.1&port=1 HTTP/1.1\r\nHost: h\r\n\r\n";
+        hubs.with_own_hub(1, |busy| {
+            busy.feed(id, format!("POST /nacos/v1/ns/instance?{instance}").as_bytes(), NOW_MS);
+            busy.feed(id, format!("PUT /nacos/v1/ns/instance/beat?{instance}").as_bytes(), NOW_MS);
+            assert!(hubs.lock().registry().has_changed());
+        });
     });
 }

@@ -16,12 +16,17 @@ use std::{fmt, io};
 use mio::{Events, Waker};
 use parking_lot::{Mutex, MutexGuard};
 
-use super::{Accepted, Reactor};
+use super::{Accepted, LockWaits, Reactor};
 use crate::configs::KeyParts;
-use crate::serve::{ConnectionId, Event, Hub, HubSettings, LockWaits, ServiceName, hub_number};
+use crate::serve::{ConnectionId, Event, Hub, HubSettings, ServiceName, hub_number};
 
-/// Few, so that the caller waits less than a quarter of a millisecond for a hub.
+/// Few, because the caller may wait a whole round for a hub.
 const EVENTS_PER_ROUND: usize = 16;
+/// Changes and acknowledgements of pushes wake the caller at most this often. No response depends on them, and a wake-up
+/// costs as much as dozens of requests.
+const NEWS_INTERVAL_MS: i64 = 2;
+/// The longest time that a thread pauses for a caller that starves.
+pub(super) const PAUSE_FOR_CALLER: Duration = Duration::from_millis(10);
 const PAUSE_AFTER_FAILURE: Duration = Duration::from_millis(100);
 
 /// The hubs of all threads, the events that the caller must handle, and the time.
@@ -31,8 +36,10 @@ pub struct Hubs {
     waits: Arc<LockWaits>,
     /// Events of all hubs but the first. They are added while their hub is locked, so they keep their order.
     events: Mutex<Vec<Event>>,
-    /// A thread may have changed the stores since the last call of `take_events`.
-    have_changed: AtomicBool,
+    /// There are changes or acknowledgements for which the caller was not woken yet.
+    has_news: AtomicBool,
+    /// The earliest `elapsed_ms` at which they may wake it.
+    news_due_ms: AtomicI64,
     /// Why a thread failed last.
     failure: Mutex<Option<String>>,
     /// Wakes the caller.
@@ -151,7 +158,8 @@ impl Hubs {
             waits: Arc::clone(first.lock_waits()),
             slots: std::iter::once(Slot::new(first)).chain(others).collect(),
             events: Mutex::default(),
-            have_changed: AtomicBool::new(false),
+            has_news: AtomicBool::new(false),
+            news_due_ms: AtomicI64::new(0),
             failure: Mutex::default(),
             waker: OnceLock::new(),
             started: Instant::now(),
@@ -217,7 +225,7 @@ impl Hubs {
         let mut sent = Vec::new();
         for slot in slots {
             sent.append(&mut push(&mut self.lock_slot(slot)));
-            self.flush();
+            self.wake_writers();
         }
         sent
     }
@@ -280,8 +288,14 @@ impl Hubs {
         self.slots[1..].iter().map(Slot::open_count).sum()
     }
 
-    /// Wake the threads whose connections have new output from the caller.
+    /// Let the threads write the output of the caller, who has finished its work.
     pub fn flush(&self) {
+        self.waits.resume();
+        self.wake_writers();
+    }
+
+    /// Wake the threads whose connections have new output from the caller.
+    fn wake_writers(&self) {
         for slot in &self.slots[1..] {
             if slot.was_used.swap(false, Ordering::Acquire) {
                 slot.wake();
@@ -291,7 +305,6 @@ impl Hubs {
 
     /// Return the events of all hubs.
     pub fn take_events(&self) -> Vec<Event> {
-        self.have_changed.store(false, Ordering::Release);
         let mut events = self.lock().take_events();
         let of_threads = std::mem::take(&mut *self.acquire(&self.events));
         events.extend(of_threads.into_iter().filter(|event| !self.answer_outdated_poll(event)));
@@ -360,7 +373,12 @@ impl Hubs {
     /// Wait for events, unless there is more to do, and handle them. Return true if there is more to do.
     fn play_round(&self, number: usize, reactor: &mut Reactor, is_unfinished: bool) -> io::Result<bool> {
         let slot = &self.slots[number];
-        reactor.poll(is_unfinished.then_some(Duration::ZERO))?;
+        let news_timeout = self.announce_news(self.elapsed_ms());
+        reactor.poll(if is_unfinished { Some(Duration::ZERO) } else { news_timeout })?;
+        if self.waits.is_main_starving() {
+            self.wake_caller(); // so that it calls `flush`, whatever it does now
+            self.waits.pause(PAUSE_FOR_CALLER);
+        }
         let accepted = std::mem::take(&mut *slot.accepted.lock());
         let is_unfinished = self.with_own_hub(number, |hub| {
             let now_ms = self.now_ms();
@@ -377,18 +395,36 @@ impl Hubs {
         Ok(is_unfinished)
     }
 
-    /// Run `work` on the hub of a thread. Then wake the caller if there is something to handle.
+    /// Run `work` on the hub of a thread. Then wake the caller if there are urgent events.
     pub(super) fn with_own_hub<T>(&self, number: usize, work: impl FnOnce(&mut Hub) -> T) -> T {
         let mut hub = self.acquire(&self.slots[number].hub);
         self.slots[number].mailbox.deliver(&mut hub);
         let result = work(&mut hub);
-        let has_changed = hub.end();
-        let has_events = self.collect_events(&mut hub);
+        if hub.end() {
+            self.has_news.store(true, Ordering::Release);
+        }
+        let is_urgent = self.collect_events(&mut hub);
         MutexGuard::unlock_fair(hub);
-        if has_events || (has_changed && !self.have_changed.swap(true, Ordering::AcqRel)) {
+        if is_urgent {
             self.wake_caller();
         }
         result
+    }
+
+    /// Wake the caller for changes and acknowledgements. If that is too early, return when to try again.
+    pub(super) fn announce_news(&self, elapsed_ms: i64) -> Option<Duration> {
+        if !self.has_news.load(Ordering::Acquire) {
+            return None;
+        }
+        let early_ms = self.news_due_ms.load(Ordering::Relaxed) - elapsed_ms;
+        if early_ms > 0 {
+            return Some(Duration::from_millis(early_ms.unsigned_abs()));
+        }
+        if self.has_news.swap(false, Ordering::AcqRel) {
+            self.news_due_ms.store(elapsed_ms + NEWS_INTERVAL_MS, Ordering::Relaxed);
+            self.wake_caller();
+        }
+        None
     }
 
     /// Give the caller the events of a hub before responses are written. Otherwise the next request of a client could
@@ -399,14 +435,18 @@ impl Hubs {
         }
     }
 
-    /// Move the events of a hub to the common queue. Return false if there are none.
+    /// Move the events of a hub to the common queue. Return true if the caller must be woken at once.
     fn collect_events(&self, hub: &mut Hub) -> bool {
         let events = hub.take_events();
-        let has_events = !events.is_empty();
-        if has_events {
-            self.acquire(&self.events).extend(events);
+        if events.is_empty() {
+            return false;
         }
-        has_events
+        let is_urgent = events.iter().any(|event| !matches!(event, Event::PushAcknowledged { .. }));
+        self.acquire(&self.events).extend(events);
+        if !is_urgent {
+            self.has_news.store(true, Ordering::Release);
+        }
+        is_urgent
     }
 
     fn wake_caller(&self) {

@@ -4,8 +4,9 @@ use std::io::{Read as _, Write as _};
 use std::net::{SocketAddr, TcpListener, TcpStream};
 use std::sync::Arc;
 use std::thread;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
+use super::threads::PAUSE_FOR_CALLER;
 use super::{Hubs, Reactor};
 use crate::serve::HubSettings;
 
@@ -170,13 +171,49 @@ fn failed_thread_reports_the_reason_and_continues() {
     hubs.stop();
 }
 
-#[test]
-fn caller_has_a_subscription_before_its_client_has_the_response() {
+/// Start two threads, and connect a client to the first one.
+fn connected() -> (Arc<Hubs>, Reactor, TcpStream) {
     let (hubs, mut reactor, address) = started(2);
-    let mut stream = TcpStream::connect(address).expect("a connection");
+    let stream = TcpStream::connect(address).expect("a connection");
     while hubs.connection_count() == 0 {
         reactor.turn(&mut hubs.lock(), NOW_MS, Duration::from_millis(1)).expect("a turn");
     }
+    (hubs, reactor, stream)
+}
+
+#[test]
+fn every_change_wakes_the_caller_but_not_too_often() {
+    let (hubs, mut reactor, mut stream) = connected();
+    let started = Instant::now();
+    for port in 1..=100 {
+        exchange(&mut stream, "POST", &format!("/nacos/v1/ns/instance?serviceName=s&ip=10.0.0.1&port={port}"));
+        reactor.poll(Some(Duration::from_secs(20))).expect("a poll");
+        assert!(!reactor.events.is_empty(), "change {port} did not wake the caller");
+    }
+    assert!(started.elapsed() >= Duration::from_millis(190));
+    hubs.stop();
+}
+
+#[test]
+fn threads_pause_for_a_starving_caller_but_not_forever() {
+    let (hubs, _reactor, mut stream) = connected();
+    let waits = Arc::clone(hubs.lock().lock_waits());
+    let starve = || waits.acquire(|| None, || thread::sleep(Duration::from_millis(2)));
+    starve();
+    for _ in 0..2 {
+        // The round of the first request may have begun already.
+        exchange(&mut stream, "GET", "/nacos/v1/ns/instance/list?serviceName=s");
+    }
+    assert!(!waits.is_main_starving() && waits.total() >= PAUSE_FOR_CALLER);
+    hubs.stop();
+    starve();
+    hubs.flush();
+    assert!(!waits.is_main_starving());
+}
+
+#[test]
+fn caller_has_a_subscription_before_its_client_has_the_response() {
+    let (hubs, _reactor, mut stream) = connected();
     for _ in 0..5_000 {
         exchange(&mut stream, "GET", "/nacos/v1/ns/instance/list?serviceName=s&clientIP=127.0.0.1&udpPort=4000");
         assert_eq!(hubs.take_events().len(), 1);

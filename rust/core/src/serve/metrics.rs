@@ -4,7 +4,6 @@
 //! counting it. It measures one of `MEASURED_EVERY` requests of a route, and the others count with the duration of the
 //! last measured one. Requests that Python answers, and scans in several slices, are all measured.
 
-use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
 use foldhash::fast::FixedState;
@@ -263,30 +262,6 @@ pub(super) fn grpc_status(body: &[u8]) -> u16 {
 fn number(text: &[u8]) -> u16 {
     let digits = text.iter().take_while(|byte| byte.is_ascii_digit()).take(4);
     digits.fold(0, |number, digit| number * 10 + u16::from(digit - b'0'))
-}
-
-/// The time that all threads of a node have waited for each other.
-#[derive(Debug, Default)]
-pub struct LockWaits(AtomicU64);
-
-impl LockWaits {
-    /// Take a lock. The clock is only read if the lock is not free.
-    pub fn acquire<G>(&self, try_lock: impl Fn() -> Option<G>, lock: impl FnOnce() -> G) -> G {
-        #[cfg(test)]
-        if let Some(guard) = crate::reactor::schedule_tests::acquire(&try_lock) {
-            return guard;
-        }
-        try_lock().unwrap_or_else(|| {
-            let started = Instant::now();
-            let guard = lock();
-            self.0.fetch_add(started.elapsed().as_nanos() as u64, Ordering::Relaxed);
-            guard
-        })
-    }
-
-    pub fn total(&self) -> Duration {
-        Duration::from_nanos(self.0.load(Ordering::Relaxed))
-    }
 }
 
 #[cfg(test)]

@@ -51,7 +51,7 @@ pub use event::{
 };
 pub use forwarded::ForwardError;
 pub use input::{IdStyle, InputError, InstanceInput, ServiceName, check_config_key, parse_metadata};
-pub use metrics::{BOUNDS, LockWaits, Metrics, Route, Series, SlowRequest};
+pub use metrics::{BOUNDS, Metrics, Route, Series, SlowRequest};
 pub use rights::{Action, Denied, Grant, GrantError, Kind, Resource};
 pub use scalar::read_flag;
 pub use snapshot::{DecodedSnapshot, Frozen, SnapshotError};
@@ -64,6 +64,7 @@ use std::sync::Arc;
 use crate::configs::{ClientContext, Configs, KeyParts};
 use crate::grpc::GrpcEvent;
 use crate::limits;
+use crate::reactor::LockWaits;
 use crate::registry::{Beat, ClientTiming, KeyParts as RegistryKey, Publisher, Registry, View};
 use connection::Connection;
 use encryption::Encryption;

@@ -11,10 +11,10 @@ use super::HubSettings;
 use super::access::Access;
 use super::clients::Clients;
 use super::encryption::ServerTls;
-use super::metrics::LockWaits;
 use super::route_set::RouteSet;
 use super::snowflake::Snowflakes;
 use crate::configs::Configs;
+use crate::reactor::LockWaits;
 use crate::registry::Registry;
 
 /// Data that requests read and change.
@@ -87,14 +87,16 @@ impl Totals {
 /// The use of the stores by one hub. Several hubs can read at the same time; a change excludes them.
 ///
 /// Reading begins with `begin`, once for a batch of requests. The first change of a request exchanges the shared lock
-/// for the exclusive one, and `relax` gives that back after the request. Other hubs may change the stores in between,
-/// so no value may be kept across a first change. The only hub of a node owns the exclusive lock all the time.
+/// for the exclusive one, and `relax` gives that back after a series of changes. Other hubs may change the stores in
+/// between, so no value may be kept across a first change. The only hub of a node owns the exclusive lock all the time.
 pub(super) struct Lease {
     stores: Arc<RwLock<Stores>>,
     pub waits: Arc<LockWaits>,
     held: Held,
     is_alone: bool,
     has_changed: bool,
+    /// There was a change since the last call of `relax`.
+    is_changing: bool,
 }
 
 enum Held {
@@ -113,6 +115,7 @@ impl Lease {
             waits: Arc::default(),
             is_alone: true,
             has_changed: false,
+            is_changing: false,
         }
     }
 
@@ -126,6 +129,7 @@ impl Lease {
             held: Held::Nothing,
             is_alone: false,
             has_changed: false,
+            is_changing: false,
         }
     }
 
@@ -136,9 +140,11 @@ impl Lease {
         }
     }
 
-    /// Let other hubs read again after a change.
+    /// Let other hubs read again, unless the last request was a change: passing the lock to another thread costs more
+    /// than a change does.
     pub fn relax(&mut self) {
-        if !self.is_alone && matches!(self.held, Held::Exclusive(_)) {
+        let is_changing = std::mem::take(&mut self.is_changing);
+        if !is_changing && !self.is_alone && matches!(self.held, Held::Exclusive(_)) {
             self.held = match std::mem::replace(&mut self.held, Held::Nothing) {
                 Held::Exclusive(guard) => Held::Shared(ArcRwLockWriteGuard::downgrade(guard)),
                 other => other,
@@ -172,7 +178,7 @@ impl Deref for Lease {
 
 impl DerefMut for Lease {
     fn deref_mut(&mut self) -> &mut Stores {
-        self.has_changed = true;
+        (self.has_changed, self.is_changing) = (true, true);
         if !matches!(self.held, Held::Exclusive(_)) {
             self.held = Held::Nothing; // release it first: the exclusive lock waits for all readers
             self.held = Held::Exclusive(self.waits.acquire(|| self.stores.try_write_arc(), || self.stores.write_arc()));
