@@ -38,6 +38,15 @@ def test_first_change_is_sent_at_once_and_a_burst_together() -> None:
     assert len(cluster["b"].listed()) == 100
 
 
+@pytest.mark.parametrize("full_count", [0, 2])
+def test_flush_ends_while_other_threads_add_changes(full_count: int, monkeypatch: pytest.MonkeyPatch) -> None:
+    node = cluster_of()["a"]
+    batches = iter([bytes(limits.DISTRO_BATCH_BYTES_MAX)] * full_count + [b"the rest", b"added meanwhile"])
+    monkeypatch.setattr(node.records, "take_changes", lambda _: next(batches, None))
+    node.changed()
+    assert list(batches) == [b"added meanwhile"]
+
+
 def test_older_record_never_overwrites_a_newer_one() -> None:
     cluster = cluster_of()
     taken: list[Changes] = []

@@ -1,7 +1,7 @@
 """The replication rules of one node: dispatches each event to the responsible part."""
 
 import math
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
 
 from nacos_core.distro.departures import DepartedOwners
 from nacos_core.distro.effects import Effect, ListsChanged, MemberChanged, Save, Send, Serve
@@ -236,14 +236,21 @@ class Machine:
             self._has_gathered = True
             return
         self._has_gathered = False
-        while (batch := self.records.take_changes(DISTRO_BATCH_BYTES_MAX)) is not None:
+        for batch in self._take_changes():
             self._gathers_until = now + self.timing.gather_seconds
             self._send_changes(batch)
 
     def _flush_all(self) -> None:
         # The receiver can only compare correctly if it has received all earlier changes.
-        while (batch := self.records.take_changes(DISTRO_BATCH_BYTES_MAX)) is not None:
+        for batch in self._take_changes():
             self._send_changes(batch)
+
+    def _take_changes(self) -> Iterator[bytes]:
+        """Yield batches until one is not full. Other threads may add new changes all the time."""
+        while (batch := self.records.take_changes(DISTRO_BATCH_BYTES_MAX)) is not None:
+            yield batch
+            if len(batch) < DISTRO_BATCH_BYTES_MAX:
+                return
 
     def _send_changes(self, batch: bytes) -> None:
         if self.members.others:

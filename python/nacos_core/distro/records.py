@@ -115,7 +115,10 @@ class Records(Protocol):
     """
 
     def take_changes(self, bytes_max: int) -> bytes | None:
-        """Return the newest state of own records that changed since the last call, or None if there are none."""
+        """Return the newest state of own records that changed since the last call, or None if there are none.
+
+        A batch below ``bytes_max`` contains all of them.
+        """
 
     def apply(self, batch: bytes, now_ms: int) -> Applied:
         """Apply each record that is newer than the copy here."""
