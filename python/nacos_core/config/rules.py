@@ -103,6 +103,8 @@ def known_type(name: str | None) -> str:
     """
     if not name:
         return DEFAULT_TYPE
+    if name in TYPES:
+        return name
     _check_length("type", name, limits.TYPE_CHARACTERS_MAX)
     lowered = name.lower()
     lowered = TYPE_ALIASES.get(lowered, lowered)

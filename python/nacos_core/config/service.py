@@ -11,7 +11,7 @@ if TYPE_CHECKING:
 
     from nacos_core._core import ConfigView
 
-_FLAGS: Final = tuple((name, each.omitted) for name, each in ATTRIBUTES.items() if each.omitted)
+_FLAGS: Final = tuple((name, int(each.omitted)) for name, each in ATTRIBUTES.items() if each.omitted)
 
 FindConfig: TypeAlias = "Callable[[str, str, str], ConfigView | None]"
 """Returns the current configuration of a namespace, group and data id."""

@@ -253,17 +253,20 @@ class Pushes:
 
     def _notify_listeners(self, key: Key, now: float) -> None:
         """Notify the clients for which the content has changed."""
+        if self._long_polls:
+            self._answer_long_polls(key)
+        for connection, request_id in self._hub.connections.push_config_change(*key):
+            self._config.record_sent(connection, request_id, key, now)
+            if self.observer is not None:
+                self.observer.push_sent(key, connection, request_id)
 
+    def _answer_long_polls(self, key: Key) -> None:
         def has_changed(request: "WaitingRequest", md5: str) -> bool:
             is_other = self._hub.configs.md5_for_client(*key, client_ip=request.client_ip, tag=request.tag) != md5
             return is_other and self._may_read(request.user, "config", key)
 
         for request, listen_key in self._long_polls.take_changed(*key, has_changed):
             self._hub.connections.reply_long_poll(request.connection, request.call, [listen_key])
-        for connection, request_id in self._hub.connections.push_config_change(*key):
-            self._config.record_sent(connection, request_id, key, now)
-            if self.observer is not None:
-                self.observer.push_sent(key, connection, request_id)
 
     def _push_service(self, key: Key, now: float) -> None:
         for connection, request_id in self._hub.connections.push_service(*key, self._wall_clock()):
@@ -283,8 +286,9 @@ class Pushes:
         return user is None or self._hub.access.denial_reason(user, "r", kind, *key) is None
 
     def _notify_watchers(self, kind: str, key: Key) -> None:
-        for watcher in list(self._watchers.get((kind, key), {}).values()):
-            watcher()
+        if self._watchers:
+            for watcher in list(self._watchers.get((kind, key), {}).values()):
+                watcher()
 
     # --- time
 

@@ -1,5 +1,7 @@
 """gRPC requests of configurations that the core does not answer itself (docs/protocol/grpc.md section 4)."""
 
+from typing import Final
+
 from nacos_core.config.attributes import ATTRIBUTES
 from nacos_core.config.gray import parse_terms
 from nacos_core.config.rules import DEFAULT_TYPE, check_key, namespace_of
@@ -8,6 +10,9 @@ from nacos_core.server.config.requests import build_publish_command, build_remov
 from nacos_core.server.grpc_endpoint import GrpcCall, GrpcError, GrpcParameters, grpc_endpoint
 from nacos_core.server.grpc_responses import CONFIG_ABSENT
 from nacos_core.server.parameters import read_flag
+
+_FIELDS: Final = {each.v1_name or each.name: field for field, each in ATTRIBUTES.items()}
+"""Names of attributes in commands, by their names in requests."""
 
 
 class NamedConfig(GrpcParameters):
@@ -35,16 +40,17 @@ def get_config(call: GrpcCall, asked: NamedConfig) -> None:
 @grpc_endpoint("ConfigPublishRequest", "ConfigPublishResponse", access="permission")
 def publish_config(call: GrpcCall, asked: PublishedConfig) -> None:
     """Publish a configuration."""
-    get = _named_attributes(asked.addition_map or {}).get
-    create_only = get("createOnly")
+    named = _named_attributes(asked.addition_map or {})
+    get = named.get
+    create_only, beta_ips, tag = get("createOnly"), get("betaIps"), get("tag") or asked.tag
     command = build_publish_command(
         call.context,
         call.request,
         (asked.tenant, asked.group or "", asked.data_id or ""),
         asked.content or "",
         get("type"),
-        parse_terms(get("betaIps"), get("tag") or asked.tag, lambda _: None),
-        {name: get(each.v1_name or each.name) for name, each in ATTRIBUTES.items()},
+        parse_terms(beta_ips, tag, lambda _: None) if beta_ips or tag else None,
+        {_FIELDS[name]: value for name, value in named.items() if name in _FIELDS},
         cas_md5=asked.cas_md5 or "",
         create_only=read_flag("createOnly", create_only) if create_only else False,
         encrypted_data_key=get("encryptedDataKey") or "",
