@@ -454,7 +454,8 @@ def test_commands_need_valid_credentials(start_node: StartNode, tmp_path: Path) 
             assert "{" not in run_ok.stderr, "the error contains only the message, not the JSON"
 
 
-def test_node_does_not_import_the_client() -> None:
-    program = "import sys, nacos_core.node; print([name for name in sys.modules if name in ('anyio', 'httpx')])"
+def test_node_imports_neither_the_client_nor_slow_modules() -> None:
+    unwanted = ("anyio", "httpx", "yaml", "email.utils", "html")
+    program = f"import sys, nacos_core.node; print([name for name in sys.modules if name in {unwanted}])"
     loaded = subprocess.check_output([sys.executable, "-c", program], text=True)
     assert loaded == "[]\n"

@@ -252,23 +252,21 @@ def core_endpoint(
 class Operation:
     """An endpoint under one of its routes, ready to handle requests."""
 
-    __slots__ = ("_plan", "_version", "_writer", "endpoint", "route")
+    __slots__ = ("_version", "_writer", "endpoint", "route")
 
     def __init__(self, endpoint: Endpoint, route: Route) -> None:
         self.endpoint = endpoint
         self.route = route
         self._version = route.version
         self._writer = writer_of(route.path)
-        parameters = endpoint.parameters
-        self._plan = None if parameters is None or endpoint.handler is None else plan(parameters, route.version)
 
     def handle(self, context: "Context", request: "HttpRequest") -> None:
         """Answer a request, now or once its work is done."""
-        endpoint, handler = self.endpoint, self.endpoint.handler
+        endpoint, handler, parameters = self.endpoint, self.endpoint.handler, self.endpoint.parameters
         assert handler is not None, "the core answers the others"
         call = Call(context, request, self._version, self._writer)
         try:
-            arguments = (call,) if self._plan is None else (call, self._plan.read(call))
+            arguments = (call,) if parameters is None else (call, plan(parameters, self._version).read(call))
             if endpoint.is_async:
                 call.start(partial(handler, *arguments))
                 return

@@ -2,7 +2,6 @@
 
 import argparse
 from collections.abc import Iterable, Sequence
-from difflib import get_close_matches
 from typing import Any, NoReturn
 
 
@@ -47,13 +46,13 @@ def guess_of(word: str, known: Iterable[str]) -> str:
     by_word: dict[str, str] = {}
     for text in known:
         by_word.setdefault(text.rpartition(" ")[2], text)
-    near = get_close_matches(word, by_word, n=1)
+    near = _most_similar(word, by_word)
     return f"; did you mean {by_word[near[0]]}?" if near else ""
 
 
 def guess_option(name: str, known: Iterable[str]) -> str:
     """Return a question that suggests a known option similar to ``name``; empty if there is none."""
-    near = get_close_matches(name, known, n=1)
+    near = _most_similar(name, known)
     return f"; did you mean {near[0]}?" if near else ""
 
 
@@ -75,3 +74,9 @@ def guess_command(words: Sequence[str]) -> str:
     if exact:
         return f"; did you mean {' or '.join(exact)}?"
     return guess_of(words[0], [f"nacos-core {name}" for name in SUMMARIES]) or guess_of(words[0], below)
+
+
+def _most_similar(word: str, known: Iterable[str]) -> list[str]:
+    from difflib import get_close_matches  # only mistakes need it
+
+    return get_close_matches(word, known, n=1)

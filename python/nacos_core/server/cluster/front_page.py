@@ -1,6 +1,5 @@
 """The page at the root. Browsers get the web console, other clients links to health, metrics and the API document."""
 
-from html import escape
 from typing import Final
 
 from nacos_core.server import responses
@@ -16,7 +15,7 @@ _LINKS: Final = {
     "metrics": "/nacos/actuator/prometheus",
     "api": "/nacos/v3/api-docs",
 }
-_ITEMS: Final = "".join(f'<li><a href="{escape(path)}">{escape(name)}</a></li>' for name, path in _LINKS.items())
+_ITEMS: Final = "".join(f'<li><a href="{path}">{name}</a></li>' for name, path in _LINKS.items())
 _HTML: Final = (
     '<!doctype html><html lang="en"><meta charset="utf-8"><title>nacos-core</title>'
     f"<h1>nacos-core</h1><p>Service discovery and configuration.</p><ul>{_ITEMS}</ul></html>\n"

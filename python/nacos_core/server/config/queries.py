@@ -3,7 +3,6 @@
 The core answers most of these requests itself. Here come those for absent configurations, and linearizable reads.
 """
 
-from email.utils import formatdate
 from typing import TYPE_CHECKING, Final
 
 from nacos_core.config.rules import namespace_of
@@ -109,6 +108,8 @@ def get_config_v2(call: Call, asked: ReadConfig) -> Reply | Deferred:
 
 
 def _headers(config: "ConfigView", release: "GrayView | None") -> responses.Headers:
+    from email.utils import formatdate  # slow to import, and few clients use this API
+
     hit: responses.Headers = ()
     if release is not None and release.kind == "beta":
         hit = (("isBeta", "true"),)
