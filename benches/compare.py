@@ -111,6 +111,7 @@ class Options:
     connections_count: int = 64
     only: str = ""
     settle_seconds: float = 0.0
+    warm_up_seconds: float = 0.5
 
 
 def main() -> int:
@@ -348,6 +349,7 @@ def one_run(server: Server, options: Options, arguments: tuple[str, ...]) -> Run
     http = f"{server.scheme}://{server.address.http}"
     command = [str(options.generator), *arguments, "--http", http, "--grpc", server.address.grpc]
     command += ["--seconds", str(options.seconds), "--connections", str(options.connections_count)]
+    command += ["--warm-up-seconds", str(options.warm_up_seconds)]
     if server.pid is not None:
         command += ["--pid", str(server.pid)]
     try:

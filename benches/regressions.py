@@ -12,7 +12,7 @@ import compare
 import compare_report as report
 from compare_servers import Server, find_load, get, machine_facts, this_server
 from restart import SEARCH, publish_configs
-from threads import LOADS
+from threads import LOADS, ROUNDS_COUNT, SECONDS, WARM_UP_SECONDS
 
 CONFIGS_COUNT = 100_000
 
@@ -21,9 +21,10 @@ def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("name", help="name of the earlier version in the results")
     parser.add_argument("python", help="Python interpreter with an optimized build of it")
-    parser.add_argument("--rounds", type=int, default=7, help="runs of each load on each server (%(default)s)")
+    parser.add_argument("--rounds", type=int, default=ROUNDS_COUNT, help="runs of each load (%(default)s)")
     arguments = parser.parse_args()
-    options = compare.Options(find_load(None, compare.CHECKOUT), arguments.rounds, seconds=1.0)
+    generator = find_load(None, compare.CHECKOUT)
+    options = compare.Options(generator, arguments.rounds, SECONDS, warm_up_seconds=WARM_UP_SECONDS)
     facts = machine_facts(compare.CHECKOUT)
     facts["Loads"] = f"64 connections over loopback, {arguments.rounds} runs each, alternating"
     with tempfile.TemporaryDirectory(prefix="nacos-regressions-") as folder:

@@ -9,7 +9,6 @@ from __future__ import annotations
 import argparse
 import sys
 import tempfile
-from dataclasses import replace
 from pathlib import Path
 
 import compare
@@ -17,6 +16,10 @@ import compare_report as report
 from compare_servers import find_load, machine_facts, raise_open_files_limit, this_server
 from threads_mix import estimates, wait_table
 
+# Many short runs, because the speed of a shared machine changes within seconds.
+ROUNDS_COUNT = 21
+SECONDS = 0.5
+WARM_UP_SECONDS = 0.15
 SUBSCRIBERS_COUNT = 5_000
 LOADS = (
     compare.load("gRPC service query, 32 in flight", "grpc-query --in-flight 32", 1.5),
@@ -38,13 +41,14 @@ PUSHES = (
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--threads", type=int, default=2, help="threads of the second server (2)")
-    parser.add_argument("--rounds", type=int, default=5, help="runs of each load on each server (5)")
-    parser.add_argument("--seconds", type=float, default=1.5, help="measured seconds per run (1.5)")
+    parser.add_argument("--rounds", type=int, default=ROUNDS_COUNT, help="runs of each load (%(default)s)")
+    parser.add_argument("--seconds", type=float, default=SECONDS, help="measured seconds per run (%(default)s)")
     arguments = parser.parse_args()
     raise_open_files_limit()
-    options = compare.Options(find_load(None, compare.CHECKOUT), arguments.rounds, arguments.seconds)
+    generator = find_load(None, compare.CHECKOUT)
+    options = compare.Options(generator, arguments.rounds, arguments.seconds, warm_up_seconds=WARM_UP_SECONDS)
     facts = machine_facts(compare.CHECKOUT)
-    facts["Loads"] = f"64 connections over loopback, {arguments.rounds} runs each, alternating; generator one thread"
+    facts["Loads"] = f"64 connections over loopback, {arguments.rounds} runs each (pushes: 5), alternating"
     with tempfile.TemporaryDirectory(prefix="nacos-threads-") as folder:
         several, one = (this_server(Path(folder), "--threads", str(count)) for count in (arguments.threads, 1))
         with compare.running((several, one), 1):
@@ -52,8 +56,8 @@ def main() -> int:
                 each.arguments[0]: row for each in LOADS if (row := compare.load_row((several, one), options, each))
             }
         with compare.running((several, one), 1):
-            waits = wait_table(several, options, arguments.threads)
-            many = replace(options, connections_count=SUBSCRIBERS_COUNT, seconds=3.0)
+            waits = wait_table(several, compare.Options(generator, 5, 1.5), arguments.threads)
+            many = compare.Options(generator, 5, 3.0, SUBSCRIBERS_COUNT)
             pushes = [
                 report.p99_cells(row, limit)
                 for each, limit in PUSHES

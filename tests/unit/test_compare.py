@@ -197,7 +197,8 @@ def test_generator_output_becomes_run(tmp_path: Path) -> None:
     assert generator("echo no such server >&2; exit 1").error == "no such server"
     arguments = generator('echo "$@" >&2').error
     expected = (
-        "http-list --instances 100 --http http://127.0.0.1:1 --grpc 127.0.0.1:2 --seconds 0.1 --connections 2 --pid 7"
+        "http-list --instances 100 --http http://127.0.0.1:1 --grpc 127.0.0.1:2 --seconds 0.1 --connections 2"
+        " --warm-up-seconds 0.5 --pid 7"
     )
     assert arguments == expected
 

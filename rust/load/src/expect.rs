@@ -3,6 +3,7 @@
 
 use memchr::memmem;
 use serde_json::Value;
+use std::sync::LazyLock;
 
 /// The expected content of responses.
 #[derive(Debug, Clone)]
@@ -66,7 +67,8 @@ pub fn shown(body: &[u8]) -> String {
 /// Return whether the JSON of a gRPC response reports success. Servers write the code without spaces, so a text search
 /// is nearly always enough. Otherwise the JSON is parsed.
 pub fn succeeded(body: &[u8]) -> bool {
-    if memmem::find(body, b"\"resultCode\":200").is_some() {
+    static SUCCESS: LazyLock<memmem::Finder<'_>> = LazyLock::new(|| memmem::Finder::new(b"\"resultCode\":200"));
+    if SUCCESS.find(body).is_some() {
         return true;
     }
     serde_json::from_slice::<Value>(body).is_ok_and(|json| json["resultCode"] == 200)
