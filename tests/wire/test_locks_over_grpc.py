@@ -65,9 +65,9 @@ def test_lock_outlives_the_connection_of_its_owner(node: NodeProcess, connection
 
 def test_lock_expires(connection: GrpcConnection) -> None:
     key = phrases.unique("lock")
-    assert acquire(connection, key, 300)
+    assert acquire(connection, key, 3000)  # long enough for the next request on a busy machine
     assert acquire(connection, key) == 0
-    connection.process_events(0.35)
+    connection.process_events(3.05)
     assert release(connection, key) is False
     assert acquire(connection, key, 300)
     connection.process_events(0.35)

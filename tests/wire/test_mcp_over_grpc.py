@@ -6,6 +6,8 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
+from support.cluster_process import wait_until
+from support.patience import PATIENCE_S
 from wire import phrases
 from wire.client import GrpcAnswer, GrpcConnection, call_http
 
@@ -133,8 +135,7 @@ def test_endpoint_disappears_with_its_connection(application: Application, other
     application.call("McpServerEndpoint", **deregistration, port=80)
     assert application.ports() == [81]
     other.connection.close()
-    application.connection.process_events(0.3)
-    assert application.ports() == []
+    wait_until(lambda: application.ports() == [], PATIENCE_S, lambda: "the endpoint outlives its connection")
 
 
 def test_endpoint_is_removed_from_the_version_it_belongs_to(application: Application) -> None:
