@@ -90,7 +90,7 @@ PYTEST := $(BIN)/python -m pytest --numprocesses=5 --dist=loadfile --no-loadscop
 FAST := tests/unit tests/property tests/raft
 OTHER_MAKE := $(MAKE) --no-print-directory# a variable, because `make -n` runs lines that contain $(MAKE)
 
-.PHONY: check test test-all rust-tests python-tests
+.PHONY: check test test-all rust-tests races python-tests
 
 ## check: linters, type checks and tests without servers
 check: verify
@@ -120,6 +120,11 @@ verify: build .venv/.test-tools
 
 rust-tests:
 	cargo test --profile quick --locked --quiet --workspace --features nacos-core/tls,nacos-core-python/tls
+
+## races: run the Rust tests with real threads under ThreadSanitizer; needs `rustup component add rust-src`
+races:
+	RUSTC_BOOTSTRAP=1 RUSTFLAGS=-Zsanitizer=thread cargo test -Zbuild-std --target $$(rustc --print host-tuple) \
+		--target-dir target/races --locked --package nacos-core --lib -- threads_tests lock_waits log::tests::threads
 
 python-tests: build .venv/.test-tools
 	$(PYTEST)
