@@ -227,8 +227,8 @@ impl<'a, C: Connection> Driver<'a, C> {
     fn refill(&mut self, index: usize) {
         if self.phase != Phase::Draining {
             let quota = self.plan.quota.unwrap_or(u64::MAX);
+            let now_ns = self.now_ns();
             while self.started[index] < quota && self.connections[index].room() > 0 {
-                let now_ns = self.now_ns();
                 if !self.start(index, now_ns) {
                     return;
                 }

@@ -67,11 +67,13 @@ pub fn shown(body: &[u8]) -> String {
 /// Return whether the JSON of a gRPC response reports success. Servers write the code without spaces, so a text search
 /// is nearly always enough. Otherwise the JSON is parsed.
 pub fn succeeded(body: &[u8]) -> bool {
+    succeeded_quickly(body) || serde_json::from_slice::<Value>(body).is_ok_and(|json| json["resultCode"] == 200)
+}
+
+/// Return whether a message certainly reports success, without decoding it.
+pub fn succeeded_quickly(message: &[u8]) -> bool {
     static SUCCESS: LazyLock<memmem::Finder<'_>> = LazyLock::new(|| memmem::Finder::new(b"\"resultCode\":200"));
-    if SUCCESS.find(body).is_some() {
-        return true;
-    }
-    serde_json::from_slice::<Value>(body).is_ok_and(|json| json["resultCode"] == 200)
+    SUCCESS.find(message).is_some()
 }
 
 #[cfg(test)]

@@ -2,7 +2,7 @@
 //! client sends ServerCheck, opens the stream, sends ConnectionSetup on it, and can then send any request.
 
 use crate::connection::{Answer, Connection, ConnectionError, SCRATCH_BYTES};
-use crate::expect::{Expect, shown, succeeded};
+use crate::expect::{Expect, shown, succeeded, succeeded_quickly};
 use crate::http_connection::Requests;
 use crate::http2::{Event, Http2};
 use crate::payload::{Payload, grpc_message};
@@ -51,6 +51,8 @@ struct Call {
 struct Calls {
     /// The stream of each entry in `calls`; 0 marks a free entry.
     streams: Vec<u32>,
+    /// Searches begin here, because responses mostly have the order of their requests.
+    last_index: usize,
     calls: Vec<Call>,
     in_flight: usize,
     expect: Expect,
@@ -211,6 +213,7 @@ impl Calls {
     fn new() -> Self {
         Self {
             streams: Vec::new(),
+            last_index: 0,
             calls: Vec::new(),
             in_flight: 0,
             expect: Expect::Success,
@@ -239,8 +242,10 @@ impl Calls {
     }
 
     /// Return the index of a stream's call. There are only a few calls, so a linear search is cheaper than hashing.
-    fn index(&self, stream: u32) -> Option<usize> {
-        self.streams.iter().position(|&candidate| candidate == stream)
+    fn index(&mut self, stream: u32) -> Option<usize> {
+        let mut indices = (self.last_index..self.streams.len()).chain(0..self.last_index);
+        self.last_index = indices.find(|index| self.streams[*index] == stream)?;
+        Some(self.last_index)
     }
 
     fn on_event(&mut self, event: &Event<'_>, answers: &mut Vec<Answer>) {
@@ -358,11 +363,6 @@ impl Calls {
         }
         Ok(())
     }
-}
-
-/// Return whether a message certainly reports success, without decoding it.
-fn succeeded_quickly(message: &[u8]) -> bool {
-    memchr::memmem::find(message, b"\"resultCode\":200").is_some()
 }
 
 /// Return the length of the gRPC message at the start of `bytes` with its prefix, or None if the prefix is incomplete.
