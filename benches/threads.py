@@ -73,6 +73,7 @@ def main() -> int:
         facts,
         report.table(head, [cells(row) for row in rows.values()]),
         report.table([*push_head, "ratio of p99", "at most", ""], pushes),
+        "The generator needs longer to read the pushes than the server to write them, so it limits the second row.",
         waits,
         estimates(rows, arguments.threads),
     )

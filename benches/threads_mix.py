@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+import statistics
 import time
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
@@ -32,7 +33,7 @@ as N / (1 + σ (N − 1) + κ N (N − 1)) times that of one.
   and publications count as completely serial, because they need the exclusive lock or Python.
 - κ is the cost of shared memory, from the additional processor time of gRPC queries with several threads. Only these
   loads keep all threads busy; with the others, threads also pay for sleeping and waking. The lower estimate uses the
-  worst run, the upper one the median, and κ is at least 0. Two cores tell little about κ.
+  third quartile of the runs, the upper one the median, and κ is at least 0. Two cores tell little about κ.
 """
 
 
@@ -65,9 +66,12 @@ def waited_seconds(server: Server) -> float:
 
 def estimates(rows: dict[str, report.LoadRow], threads_count: int) -> str:
     """Return the estimated gain of more cores. ``rows`` compare several threads with one, by operation."""
-    busy = [rows[name].cost_ratio for name in ("grpc-query", "grpc-config-get")]
-    ratios = max(each.high for each in busy), report.median([each.median for each in busy])
-    sharing = [max(ratio - 1, 0) / (threads_count * (threads_count - 1)) for ratio in ratios]
+    _, median, upper = statistics.quantiles(
+        replace(row, this=[several], other=[one]).cost_ratio.median
+        for row in (rows["grpc-query"], rows["grpc-config-get"])
+        for several, one in zip(row.this, row.other, strict=True)
+    )
+    sharing = [max(ratio - 1, 0) / (threads_count * (threads_count - 1)) for ratio in (upper, median)]
     cells = []
     for title, mix in (("instance lists and heartbeats", READS), ("the mix above", MIX)):
         costs = {
