@@ -17,7 +17,13 @@ IDLE_S = 20.0
 
 def test_unresponsive_client_is_disconnected(start_node: StartNode) -> None:
     node = start_node()
-    with GrpcConnection(node.grpc_port) as silent, GrpcConnection(node.grpc_port) as watching:
+    with (
+        GrpcConnection(node.grpc_port) as unused,
+        GrpcConnection(node.grpc_port) as silent,
+        GrpcConnection(node.grpc_port) as watching,
+    ):
+        unused.set_up()
+        unused.call("InstanceRequest", phrases.register("unused"))
         silent.acknowledges = False
         silent.set_up()
         watching.set_up()
@@ -36,3 +42,5 @@ def test_unresponsive_client_is_disconnected(start_node: StartNode) -> None:
         assert silent.stream_ended()
         hosts = watching.call("ServiceQueryRequest", phrases.query("stays")).body["serviceInfo"]["hosts"]
         assert len(hosts) == 1, "a client that answers the detection request stays connected"
+        hosts = unused.call("ServiceQueryRequest", phrases.query("unused")).body["serviceInfo"]["hosts"]
+        assert len(hosts) == 1, "so does a client that only sends messages"

@@ -1,7 +1,8 @@
 """HTTP and gRPC clients for tests. They can send requests that a correct SDK never sends.
 
-HTTP uses the standard library. gRPC uses `h2` and one blocking socket without a thread, so bytes are sent and received
-only while a method of the connection waits. Pushes are stored in order and acknowledged, as SDKs do.
+HTTP uses the standard library. gRPC uses `h2` and one blocking socket, so bytes are received only while a method of the
+connection waits. Pushes are stored in order and acknowledged, as SDKs do. While a test does other work, a thread keeps
+the connection alive: the server closes it after 25 s of silence, and a slow machine can need longer.
 """
 
 from __future__ import annotations
@@ -10,7 +11,9 @@ import http.client
 import json
 import select
 import socket
+import threading
 import time
+from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any, Self
 from urllib.parse import urlencode, urlsplit
@@ -24,13 +27,14 @@ from support.patience import PATIENCE_S
 from wire.payload import Payload
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Mapping, Sequence
+    from collections.abc import Callable, Iterator, Mapping, Sequence
     from typing import BinaryIO
 
 
 UNARY = "/Request/request"
 STREAM = "/BiRequestStream/requestBiStream"
 NEVER_ACKNOWLEDGED = frozenset({"SetupAckRequest"})
+KEEP_ALIVE_S = 5.0
 
 
 class Closed(Exception):
@@ -195,6 +199,10 @@ class GrpcConnection:
         self._closed: str | None = None
         self.pushes: list[GrpcAnswer] = []
         self.acknowledges = True
+        """False: the client responds to no push and does not keep the connection alive."""
+        self._lock = threading.RLock()
+        self._used_at = time.monotonic()
+        self._has_ended = threading.Event()
         self._flush()
 
     def __enter__(self) -> Self:
@@ -204,7 +212,9 @@ class GrpcConnection:
         self.close()
 
     def close(self) -> None:
-        self._socket.close()
+        self._has_ended.set()
+        with self._lock:
+            self._socket.close()
 
     # --- unary calls
 
@@ -264,13 +274,21 @@ class GrpcConnection:
         calls.
         """
         deadline = time.monotonic() + PATIENCE_S
-        while self.call("HealthCheckRequest", {}).body["errorCode"] == 301:
+        while self.call("HealthCheckRequest", {}).body.get("message") == "Connection is unregistered.":
             if time.monotonic() > deadline:
                 raise TimeoutError("the server did not register the connection")
             self.process_events(0.01)
 
     def open_stream(self) -> None:
         self._stream = self._open(STREAM, {})
+        threading.Thread(target=self._keep_alive, name="keep alive", daemon=True).start()
+
+    def _keep_alive(self) -> None:
+        """Send a message that needs no response whenever the test has not used the connection for a while."""
+        while not self._has_ended.wait(KEEP_ALIVE_S) and self._closed is None:
+            with self._lock, suppress(Closed, h2.exceptions.ProtocolError):  # the test notices a closed stream itself
+                if self.acknowledges and time.monotonic() - self._used_at >= KEEP_ALIVE_S:
+                    self.send("ClientDetectionResponse", {"resultCode": 200, "errorCode": 0})
 
     def send(
         self,
@@ -326,7 +344,8 @@ class GrpcConnection:
         """Wait until the server has closed the connection, without reading from it."""
         ended = select.poll()
         ended.register(self._socket, select.POLLRDHUP)
-        assert ended.poll(within_s * 1000), "the connection is still open"
+        with self._using():
+            assert ended.poll(within_s * 1000), "the connection is still open"
 
     def process_events(self, seconds: float) -> None:
         """Send and receive for `seconds` seconds, so that pushes arrive and are acknowledged."""
@@ -336,29 +355,40 @@ class GrpcConnection:
 
     # --- transport
 
+    @contextmanager
+    def _using(self) -> Iterator[None]:
+        """Exclude the thread that keeps the connection alive."""
+        with self._lock:
+            try:
+                yield
+            finally:
+                self._used_at = time.monotonic()
+
     def _open(self, path: str, headers: Mapping[str, str]) -> int:
-        number = self._h2.get_next_available_stream_id()
-        self._calls[number] = _Call()
-        base = {":method": "POST", ":scheme": "http", ":authority": self._authority, ":path": path}
-        base |= {"te": "trailers", "content-type": "application/grpc", "user-agent": "wire-test"}
-        self._h2.send_headers(number, list((base | dict(headers)).items()))
-        self._flush()
-        return number
+        with self._using():
+            number = self._h2.get_next_available_stream_id()
+            self._calls[number] = _Call()
+            base = {":method": "POST", ":scheme": "http", ":authority": self._authority, ":path": path}
+            base |= {"te": "trailers", "content-type": "application/grpc", "user-agent": "wire-test"}
+            self._h2.send_headers(number, list((base | dict(headers)).items()))
+            self._flush()
+            return number
 
     def _send(self, number: int, data: bytes, *, end: bool) -> None:
         """Send `data` as the flow control windows allow. Stop early if the server has already ended the call."""
-        call = self._calls[number]
-        while data and not call.ended:
-            room = min(self._h2.local_flow_control_window(number), self._h2.max_outbound_frame_size, len(data))
-            if room == 0:
-                self._receive(PATIENCE_S)
-                continue
-            self._h2.send_data(number, data[:room])
-            data = data[room:]
-            self._flush()
-        if end and not call.ended:
-            self._h2.end_stream(number)
-            self._flush()
+        with self._using():
+            call = self._calls[number]
+            while data and not call.ended:
+                room = min(self._h2.local_flow_control_window(number), self._h2.max_outbound_frame_size, len(data))
+                if room == 0:
+                    self._receive(PATIENCE_S)
+                    continue
+                self._h2.send_data(number, data[:room])
+                data = data[room:]
+                self._flush()
+            if end and not call.ended:
+                self._h2.end_stream(number)
+                self._flush()
 
     def _flush(self) -> None:
         data = self._h2.data_to_send()
@@ -378,27 +408,28 @@ class GrpcConnection:
             self._receive(rest_s)
 
     def _receive(self, within_s: float) -> None:
-        if self._closed is not None:
-            raise Closed(self._closed)
-        self._socket.settimeout(max(within_s, 0.001))
-        try:
-            data = self._socket.recv(65536)
-        except TimeoutError:
-            return
-        except OSError as error:
-            self._closed = f"receiving failed: {error}"
-            raise Closed(self._closed) from error
-        if not data:
-            self._closed = "end of input"
-            raise Closed(self._closed)
-        try:
-            events = self._h2.receive_data(data)
-        except h2.exceptions.ProtocolError as error:
-            self._closed = f"the server violated HTTP/2 or sent data after its GOAWAY: {error!r}"
-            raise Closed(self._closed) from error
-        for event in events:
-            self._take(event)
-        self._flush()
+        with self._using():
+            if self._closed is not None:
+                raise Closed(self._closed)
+            self._socket.settimeout(max(within_s, 0.001))
+            try:
+                data = self._socket.recv(65536)
+            except TimeoutError:
+                return
+            except OSError as error:
+                self._closed = f"receiving failed: {error}"
+                raise Closed(self._closed) from error
+            if not data:
+                self._closed = "end of input"
+                raise Closed(self._closed)
+            try:
+                events = self._h2.receive_data(data)
+            except h2.exceptions.ProtocolError as error:
+                self._closed = f"the server violated HTTP/2 or sent data after its GOAWAY: {error!r}"
+                raise Closed(self._closed) from error
+            for event in events:
+                self._take(event)
+            self._flush()
 
     def _take(self, event: h2.events.Event) -> None:
         if isinstance(event, h2.events.ConnectionTerminated):
