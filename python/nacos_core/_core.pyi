@@ -1623,8 +1623,8 @@ class GrpcClient:
     After each method call, send the result of `take_output()`.
     """
 
-    def __new__(cls, authority: str) -> GrpcClient:
-        """Create a connection. `authority` is `host:port` of the server."""
+    def __new__(cls, authority: str, *, is_encrypted: bool = False) -> GrpcClient:
+        """Create a connection. `authority` is `host:port` of the server. `is_encrypted`: the socket uses TLS."""
     def call(self, type: str, headers: Mapping[str, str], body: bytes) -> int | None:
         """Start a unary call with a Nacos payload. Return its number, or None if no more calls are accepted."""
     def open_stream(self) -> int | None:

@@ -9,8 +9,11 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 import anyio
+import h2.config
+import h2.connection
+import h2.events
 import pytest
-from anyio.streams.tls import TLSListener
+from anyio.streams.tls import TLSListener, TLSStream
 
 from nacos_core.client import Unreachable, open_client
 from nacos_core.client.admin import Admin
@@ -84,11 +87,36 @@ def test_client_and_admin_use_tls(backend: str, tmp_path: Path) -> None:
         run(backend, work, guarded)
 
 
+@pytest.mark.parametrize("scheme", ["http", "https"])
+async def test_calls_name_the_scheme_of_the_connection(scheme: str) -> None:
+    """Proxies may refuse a call whose scheme is not that of their port."""
+    context = ssl.create_default_context(ssl.Purpose.CLIENT_AUTH)
+    context.load_cert_chain(CERTIFICATE)
+    protocol = h2.connection.H2Connection(h2.config.H2Configuration(client_side=False, header_encoding="utf-8"))
+    async with await anyio.create_tcp_listener(local_host="127.0.0.1") as listener:
+        url = f"{scheme}://127.0.0.1:{listener.extra(anyio.abc.SocketAttribute.local_port)}"
+        async with open_client(url, grpc_port_offset=0, ca_file=CERTIFICATE if scheme == "https" else None):
+            with anyio.fail_after(PATIENCE_S):
+                stream = await listener.listeners[0].accept()
+                if scheme == "https":
+                    stream = await TLSStream.wrap(stream, ssl_context=context, standard_compatible=False)
+                async with stream:
+                    calls = []
+                    while not calls:
+                        events = protocol.receive_data(await stream.receive())
+                        calls = [event for event in events if isinstance(event, h2.events.RequestReceived)]
+    assert dict(calls[0].headers)[":scheme"] == scheme
+
+
 def test_untrusted_certificate_is_reported(backend: str, node: NodeThread) -> None:
     async def work() -> None:
         async with tls_proxy(node) as (url, offset), open_client(url, grpc_port_offset=offset) as client:
             with pytest.raises(Unreachable, match="certificate verify failed"):
                 await client.config.get("a")
+            servers = parse_servers(url)
+            login = Login("nacos", PASSWORD, tls_for(servers, None), timeout_seconds=PATIENCE_S)
+            with pytest.raises(Unreachable, match=r"login: .*certificate verify failed"):
+                await login.token(servers[0])
 
     run(backend, work)
 

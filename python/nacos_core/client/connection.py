@@ -9,6 +9,7 @@ from typing import Final
 import anyio
 import msgspec
 from anyio.abc import ByteStream, SocketAttribute
+from anyio.streams.tls import TLSStream
 
 from nacos_core._core import ClientClosed, ClientEnded, ClientGoingAway, ClientMessage, GrpcClient
 from nacos_core.client.errors import ClientError, ServerRefused
@@ -62,7 +63,7 @@ class Connection:
 
     def __init__(self, stream: ByteStream, authority: str, on_push: PushHandler) -> None:
         self._stream = stream
-        self._engine = GrpcClient(authority)
+        self._engine = GrpcClient(authority, is_encrypted=isinstance(stream, TLSStream))
         self._on_push = on_push
         self._calls: dict[int, _PendingCall] = {}
         self._push_stream: int | None = None

@@ -78,8 +78,9 @@ fn convert(py: Python<'_>, event: ClientEvent) -> PyResult<Py<PyAny>> {
 #[pymethods]
 impl GrpcClient {
     #[new]
-    fn new(authority: &str) -> Self {
-        Self(Mutex::new(client::GrpcClient::new(authority)))
+    #[pyo3(signature = (authority, *, is_encrypted = false))]
+    fn new(authority: &str, is_encrypted: bool) -> Self {
+        Self(Mutex::new(client::GrpcClient::new(authority, is_encrypted)))
     }
 
     fn call(&self, r#type: &str, headers: BTreeMap<String, String>, body: &[u8]) -> Option<u32> {

@@ -103,6 +103,8 @@ impl Grpc {
             kind::PRIORITY if payload.len() != 5 => {
                 Err(ConnectionError::new(Code::FrameSize, "a PRIORITY frame is not 5 bytes long"))
             }
+            kind::PRIORITY if head.stream == 0 => Err(ConnectionError::protocol("a PRIORITY frame names no stream")),
+            kind::GOAWAY if head.stream != 0 => Err(ConnectionError::protocol("a GOAWAY frame names a stream")),
             kind::PUSH_PROMISE => Err(ConnectionError::protocol("clients must not send PUSH_PROMISE")),
             // PRIORITY is deprecated. After its GOAWAY, the client closes the connection itself. Unknown types must be
             // ignored (RFC 9113 section 4.1).

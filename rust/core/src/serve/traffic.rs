@@ -292,7 +292,7 @@ mod tests {
 
     impl Connected {
         fn new(hub: &mut Hub) -> Self {
-            let mut client = Self { id: open(hub), engine: GrpcClient::new("h:1") };
+            let mut client = Self { id: open(hub), engine: GrpcClient::new("h:1", false) };
             let stream = client.engine.open_stream().expect("a stream");
             client.engine.send(stream, payload::encode("ConnectionSetupRequest", b"{}"));
             client.exchange(hub);

@@ -4,8 +4,10 @@ use crate::grpc::Method;
 
 /// Sets the size of the dynamic table to 0 (RFC 7541 section 6.3).
 const NO_TABLE: u8 = 0x20;
-/// `:method POST` and `:scheme http` in the static table.
-const METHOD_AND_SCHEME: [u8; 2] = [0x83, 0x86];
+/// `:method POST`, `:scheme http` and `:scheme https` in the static table.
+const POST: u8 = 0x83;
+const HTTP: u8 = 0x86;
+const HTTPS: u8 = 0x87;
 /// Literals without indexing. Their names are entries 1, 4, 31 and 58 in the static table; the last two need a second
 /// byte.
 const AUTHORITY: &[u8] = &[1];
@@ -16,12 +18,12 @@ const USER_AGENT: &[u8] = &[0x0f, 58 - 15];
 const TE: &[u8] = b"\x00\x02te";
 
 /// Return the header block of a call. The first block of a connection also disables the dynamic table.
-pub(super) fn block(method: Method, authority: &str, is_first: bool) -> Vec<u8> {
+pub(super) fn block(method: Method, authority: &str, is_encrypted: bool, is_first: bool) -> Vec<u8> {
     let mut out = Vec::with_capacity(160 + authority.len());
     if is_first {
         out.push(NO_TABLE);
     }
-    out.extend_from_slice(&METHOD_AND_SCHEME);
+    out.extend_from_slice(&[POST, if is_encrypted { HTTPS } else { HTTP }]);
     for (name, value) in [
         (PATH, method.path()),
         (AUTHORITY, authority),

@@ -63,6 +63,8 @@ pub enum ClientEvent {
 pub struct GrpcClient {
     /// `:authority` of all requests.
     authority: Box<str>,
+    /// Selects the `:scheme` of all requests.
+    is_encrypted: bool,
     /// The first SETTINGS frame of the server has arrived, so it supports HTTP/2.
     has_server_settings: bool,
     is_going_away: bool,
@@ -85,8 +87,8 @@ pub struct GrpcClient {
 
 impl GrpcClient {
     /// Create a connection that has received nothing yet. Its output already contains the first bytes to send.
-    /// `authority` is the `host:port` of the server.
-    pub fn new(authority: &str) -> Self {
+    /// `authority` is the `host:port` of the server. `is_encrypted`: the caller sends the bytes over TLS.
+    pub fn new(authority: &str, is_encrypted: bool) -> Self {
         let mut output = PREFACE.to_vec();
         let settings = [
             (setting::HEADER_TABLE_SIZE, 0),
@@ -98,6 +100,7 @@ impl GrpcClient {
         write_window_update(&mut output, 0, GRPC_CONNECTION_WINDOW_BYTES - WINDOW_INITIAL);
         Self {
             authority: authority.into(),
+            is_encrypted,
             has_server_settings: false,
             is_going_away: false,
             is_closed: false,

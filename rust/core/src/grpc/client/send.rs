@@ -15,7 +15,7 @@ impl GrpcClient {
             call.is_open = true;
             self.open_count += 1;
             // The block fits into one frame, because `host:port` is much shorter than a frame.
-            let block = head::block(call.method, &self.authority, id == 1);
+            let block = head::block(call.method, &self.authority, self.is_encrypted, id == 1);
             write_head(&mut self.output, block.len(), kind::HEADERS, flag::END_HEADERS, id);
             self.output.extend_from_slice(&block);
             self.pump(id);

@@ -21,7 +21,7 @@ struct Pair {
 impl Pair {
     fn new() -> Self {
         Self {
-            client: GrpcClient::new("127.0.0.1:9848"),
+            client: GrpcClient::new("127.0.0.1:9848", false),
             server: Grpc::new(),
             piece_bytes: 1 << 20,
             recorded: Vec::new(),
@@ -74,7 +74,7 @@ fn ended(call: CallId, code: u8, text: &'static str) -> ClientEvent {
 
 /// Return a client that has received the server's settings. The test writes all other frames.
 fn connected() -> GrpcClient {
-    let mut client = GrpcClient::new("a:1");
+    let mut client = GrpcClient::new("a:1", false);
     client.feed(&raw::frame(kind::SETTINGS, 0, 0, &[]));
     client.take_output();
     client
@@ -191,7 +191,7 @@ fn go_away_ends_calls_after_last_stream_id() {
 
 #[test]
 fn calls_above_server_limit_wait() {
-    let mut client = GrpcClient::new("a:1");
+    let mut client = GrpcClient::new("a:1", false);
     client.feed(&raw::setting(setting::MAX_CONCURRENT_STREAMS, 2));
     client.take_output();
     let calls: Vec<_> = (0..4).map(|_| client.call(Bytes::new()).unwrap()).collect();
@@ -253,7 +253,7 @@ fn response_without_grpc_is_described() {
     }
     for greeting in [&b"HTTP/1.1 400 Bad Request\r\n\r\n"[..], b"SSH-2.0-OpenSSH_9.6"] {
         let reason = "the server does not speak HTTP/2";
-        assert_eq!(feed(&mut GrpcClient::new("a:1"), greeting), [closed(reason)]);
+        assert_eq!(feed(&mut GrpcClient::new("a:1", false), greeting), [closed(reason)]);
     }
 }
 
@@ -308,7 +308,7 @@ fn connection_end_is_reported_once() {
     client.closed_by_peer();
     client.closed_by_peer();
     assert_eq!(feed(&mut client, b"x"), [closed("the connection ended inside a frame")]);
-    let mut silent = GrpcClient::new("a:1");
+    let mut silent = GrpcClient::new("a:1", false);
     silent.closed_by_peer();
     assert_eq!(feed(&mut silent, b""), [closed("the server closed the connection without sending anything")]);
 }
@@ -316,7 +316,7 @@ fn connection_end_is_reported_once() {
 #[test]
 fn authority_longer_than_127_bytes_is_encoded() {
     let mut pair = Pair::new();
-    pair.client = GrpcClient::new(&format!("{}:9848", "a".repeat(250)));
+    pair.client = GrpcClient::new(&format!("{}:9848", "a".repeat(250)), false);
     let call = pair.client.call(Bytes::from_static(b"x")).unwrap();
     assert_eq!(pair.run(echo), [message(call, b"x"), ok(call)]);
 }
@@ -345,7 +345,7 @@ fn start_calls(client: &mut GrpcClient) -> usize {
 fn response_byte_by_byte_gives_same_events() {
     let (recorded, whole) = conversation(1 << 20);
     assert_eq!(whole.len(), 1 + 7 * 2 - 1);
-    let mut client = GrpcClient::new("a:1");
+    let mut client = GrpcClient::new("a:1", false);
     start_calls(&mut client);
     let mut seen = Vec::new();
     for byte in &recorded {
@@ -365,7 +365,7 @@ proptest! {
         let mut at: Vec<usize> = cuts.iter().map(|cut| cut.index(recorded.len() + 1)).collect();
         at.extend([0, recorded.len()]);
         at.sort_unstable();
-        let mut client = GrpcClient::new("a:1");
+        let mut client = GrpcClient::new("a:1", false);
         start_calls(&mut client);
         let mut seen = Vec::new();
         for pair in at.windows(2) {
@@ -385,7 +385,7 @@ proptest! {
         for (at, byte) in changes {
             damaged[at.index(len)] = byte;
         }
-        let mut client = GrpcClient::new("a:1");
+        let mut client = GrpcClient::new("a:1", false);
         start_calls(&mut client);
         for piece in damaged.chunks(piece_bytes) {
             client.feed(piece);
@@ -409,7 +409,7 @@ proptest! {
 
     #[test]
     fn random_bytes_never_panic(bytes in prop::collection::vec(any::<u8>(), 0..300)) {
-        feed(&mut GrpcClient::new("a:1"), &bytes);
+        feed(&mut GrpcClient::new("a:1", false), &bytes);
         feed(&mut connected(), &bytes);
     }
 }
@@ -458,7 +458,7 @@ mod h2_server {
     #[test]
     fn h2_server_and_client_understand_each_other() {
         let memory = Memory::default();
-        let mut client = GrpcClient::new("127.0.0.1:9848");
+        let mut client = GrpcClient::new("127.0.0.1:9848", false);
         let mut context = Context::from_waker(Waker::noop());
         let mut handshake = pin!(h2::server::handshake(memory.clone()));
         memory.0.lock().unwrap().0.extend(client.take_output());

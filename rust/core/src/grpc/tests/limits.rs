@@ -59,6 +59,8 @@ fn invalid_frames_end_connection() {
         (number(kind::RST_STREAM, 1, 8), Code::Protocol),
         (number(kind::RST_STREAM, 0, 8), Code::Protocol),
         (frame(kind::PRIORITY, 0, 1, b""), Code::FrameSize),
+        (frame(kind::PRIORITY, 0, 0, b"12345"), Code::Protocol),
+        (frame(kind::GOAWAY, 0, 1, b"12345678"), Code::Protocol),
         (frame(kind::PUSH_PROMISE, 0, 1, b""), Code::Protocol),
         (frame(kind::CONTINUATION, 0, 1, b""), Code::Protocol),
         (headers(flag::END_HEADERS, 2, &block(&REQUEST)), Code::Protocol),
