@@ -6,6 +6,7 @@ import contextlib
 import io
 import random
 import traceback
+import tracemalloc
 import zipfile
 from typing import TYPE_CHECKING
 
@@ -321,6 +322,19 @@ def test_large_files_are_separate_parts() -> None:
     sizes = [len(part) for part in archive.pack(search.found, with_v2=True)]
     assert len(sizes) == 6
     assert max(sizes) < 1.1 * limits.ARCHIVE_PART_BYTES
+
+
+def test_large_entry_is_unpacked_only_up_to_the_limit(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(limits, "CONTENT_CHARACTERS_MAX", 1000)
+    whole = zipped(("G/a", bytes(20_000_000)))
+    tracemalloc.start()
+    try:
+        refused = archive.unpack(whole).refused
+        _, peak_bytes = tracemalloc.get_traced_memory()
+    finally:
+        tracemalloc.stop()
+    assert [each.data_id for each in refused] == ["a"]
+    assert peak_bytes < 5_000_000
 
 
 def test_entry_with_a_false_size_is_refused() -> None:

@@ -17,10 +17,13 @@ from nacos_core.client.diagnosis import Finding, diagnose
 from nacos_core.client.servers import ServerAddress
 from nacos_core.client.tls import tls_for
 from nacos_core.tools import doctor
+from support.cluster_process import wait_until
 from support.http2_proxy import http2_proxy
 from support.node_thread import NodeThread
 from support.patience import PATIENCE_S
 from support.ports import free_ports
+from wire import phrases
+from wire.client import GrpcConnection
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -78,6 +81,14 @@ def test_doctor_recognizes_http2_proxy(node: NodeThread) -> None:
     with http2_proxy(node.port + 1000) as port:
         found = examine(node.port, port)
     assert f"problem gRPC: port {port} is reached through an HTTP/2 proxy: forward TCP instead" in found
+
+
+def test_server_warns_of_http2_proxy(node: NodeThread, caplog: pytest.LogCaptureFixture) -> None:
+    with http2_proxy(node.port + 1000) as port, GrpcConnection(port) as connection:
+        connection.open_stream()
+        connection.send("ConnectionSetupRequest", {"clientVersion": "test"})
+        assert connection.call("ServiceQueryRequest", phrases.query("a")).body["errorCode"] == 301
+    wait_until(lambda: "HTTP/2 proxy in front of the gRPC port" in caplog.text, PATIENCE_S, lambda: caplog.text)
 
 
 def test_doctor_recognizes_proxy_without_http2(node: NodeThread) -> None:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 import threading
+from concurrent.futures import ThreadPoolExecutor, as_completed
 from typing import TYPE_CHECKING
 
 import pytest
@@ -14,10 +15,13 @@ from nacos_core.auth.accounts import Accounts, Administrator
 from nacos_core.auth.identity import Password
 from nacos_core.drivers import logins
 from nacos_core.drivers.logins import Logins
+from support.node_thread import NodeThread
 from support.patience import PATIENCE_S
+from wire.client import HttpAnswer, call_http
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
+    from pathlib import Path
 
 PROCESSORS = 6
 
@@ -71,3 +75,20 @@ async def test_logins_use_half_of_the_processors_and_a_short_queue(hashing: Hash
                     await trio.sleep(0.001)
     assert hashing.most == PROCESSORS // 2
     assert answers == [True] * limits.LOGINS_WAITING_MAX
+
+
+def test_login_beyond_the_queue_gets_429(hashing: Hashing, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(limits, "LOGINS_WAITING_MAX", 2)
+
+    def log_in(number: int) -> HttpAnswer:
+        form = {"username": "nacos", "password": f"guess {number}"}
+        return call_http(node.port, "POST", "/nacos/v3/auth/user/login", form=form)
+
+    with NodeThread(tmp_path, admin_password="correct horse battery staple") as node, ThreadPoolExecutor(3) as pool:
+        answers = as_completed([pool.submit(log_in, number) for number in range(3)])
+        try:
+            refused = next(answers).result()
+        finally:
+            hashing.release.release(3)
+        assert (refused.status, refused.headers["retry-after"]) == (429, "1")
+        assert [answer.result().status for answer in answers] == [200, 200]

@@ -46,6 +46,44 @@ async def test_changes_at_one_node_reach_all_nodes() -> None:
                 await content_at(node, "a-1", None)
 
 
+@pytest.mark.parametrize("event", ["acknowledged", "notified"])
+async def test_change_is_at_all_members_when_a_client_learns_of_it(event: str) -> None:
+    """Members that are late, or follow a new leader, are not awaited. So require an unbroken series of changes.
+
+    Without the wait, each series ends at the leader: it applies a change before the followers know of the commit.
+    """
+
+    async def change(node: nacos_core.Node, content: str) -> bool:
+        async with node.config.listen("a") as changes, trio.open_nursery() as nursery:
+            if event == "acknowledged":
+                await node.config.publish("a", content)
+            else:
+                nursery.start_soon(node.config.publish, "a", content)
+                async for view in changes:
+                    if view is not None and view.text == content:
+                        break
+            return all((view := each.config.get("a")) and view.text == content for each in cluster.nodes)
+
+    with trio.fail_after(PATIENCE_S):
+        async with nacos_core.open_cluster(3) as cluster:
+            series_count = 0
+            for number in range(300):
+                series_count = series_count + 1 if await change(cluster.nodes[number % 3], str(number)) else 0
+                if series_count == 30:
+                    break
+    assert series_count == 30
+
+
+async def test_log_names_the_address_of_the_leader(caplog: pytest.LogCaptureFixture) -> None:
+    caplog.set_level("INFO")
+    with trio.fail_after(PATIENCE_S):
+        async with nacos_core.open_cluster(3) as cluster:
+            await cluster.kill(cluster.nodes.index(await cluster.leader()))
+            leader = await cluster.leader()
+            while f"address={leader.address} term=" not in caplog.text:  # noqa: ASYNC110 - logs have no events
+                await trio.sleep(0.01)
+
+
 async def test_linearizable_read_sees_acknowledged_writes() -> None:
     with trio.fail_after(PATIENCE_S):
         async with nacos_core.open_cluster(3) as cluster:
