@@ -21,6 +21,7 @@ from support.cluster_process import (
     wait_without_leader,
 )
 from support.cluster_writers import Judge, Writers
+from support.patience import PATIENCE_S
 from support.slow import slow_after
 
 if TYPE_CHECKING:
@@ -98,7 +99,7 @@ def test_halted_leader_acknowledges_no_lost_write(cluster_of: MakeCluster) -> No
             try:
                 asking = threading.Thread(
                     target=lambda to=halted, text=content, into=acknowledged: into.append(
-                        is_published(publish(to, "halted", text, within_s=10))
+                        is_published(publish(to, "halted", text, within_s=3 * PATIENCE_S))
                     )
                 )
                 asking.start()  # stays in the socket until the node runs again and still believes that it leads
@@ -108,7 +109,7 @@ def test_halted_leader_acknowledges_no_lost_write(cluster_of: MakeCluster) -> No
                 time.sleep(2)
             finally:
                 halted.process.send_signal(signal.SIGCONT)
-            asking.join(12)
+            asking.join(PATIENCE_S)
             assert acknowledged, "the halted leader has not answered"
             if acknowledged[0]:
                 assert cluster.wait_same(["halted"]) == [content], "an acknowledged write was lost"
@@ -167,6 +168,6 @@ def test_cluster_without_majority_is_read_only(cluster_of: MakeCluster) -> None:
     assert judge.allows(held)
     wait_until(
         lambda: [read(node, "other") for node in cluster.nodes] == ["together"] * 3,
-        5,
+        PATIENCE_S,
         lambda: "not all nodes have the new content",
     )

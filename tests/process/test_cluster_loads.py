@@ -52,7 +52,7 @@ class Clients:
 
     def wait_redirects(self, wanted: dict[int, int]) -> None:
         """Wait until the redirects are exactly `wanted`."""
-        wait_until(lambda: self.redirects() == wanted, 5, lambda: f"{self.redirects()}, and not {wanted}")
+        wait_until(lambda: self.redirects() == wanted, PATIENCE_S, lambda: f"{self.redirects()}, and not {wanted}")
         assert self.redirects() == wanted
 
     def follow_redirects(self) -> None:
@@ -92,7 +92,7 @@ def test_clients_of_all_members_are_counted_and_rebalanced(cluster_of: MakeClust
     full, one, other = cluster.nodes
     clients.connect(9, full.port)
     clients.connect(1, one.port)
-    wait_until(lambda: cluster_load(other)["completed"], 5, lambda: f"{cluster_load(other)}")
+    wait_until(lambda: cluster_load(other)["completed"], PATIENCE_S, lambda: f"{cluster_load(other)}")
     summed = cluster_load(other)
     assert [each["address"] for each in summed.pop("detail")] == sorted(node.address for node in cluster.nodes)
     assert summed == {"memberCount": 3, "metricsCount": 3, "completed": True} | {
@@ -111,7 +111,7 @@ def test_clients_of_all_members_are_counted_and_rebalanced(cluster_of: MakeClust
     clients.follow_redirects()
     wait_until(
         lambda: client_counts(one) == {full.address: 4, one.address: 3, other.address: 3},
-        5,
+        PATIENCE_S,
         lambda: f"{client_counts(one)}",
     )
     assert rebalance(full, loaderFactorStr="0.3") == "ignore"
@@ -144,10 +144,10 @@ def test_raft_operations_work_as_in_nacos(cluster_of: MakeCluster) -> None:
     port_of_raft = target.port + 1001
     wait_until(
         lambda: operate(other, "transferLeader", f"127.0.0.1:{port_of_raft}") == (200, "None"),
-        10,
+        PATIENCE_S,
         lambda: "the node knows no leader",
     )
-    wait_until(lambda: cluster.leader() is target, 10, lambda: "the target does not lead")
+    wait_until(lambda: cluster.leader() is target, PATIENCE_S, lambda: "the target does not lead")
     assert is_published(publish(other, "d", "x"))
     status, text = operate(other, "doSnapshot", target.address)
     assert (status, f"snapshot of {target.address}: send the request to that node" in text) == (400, True)

@@ -39,7 +39,7 @@ def node_id(node: NodeProcess) -> str:
 
 def known_cluster_id(node: NodeProcess) -> str:
     """Wait until the node has stored its cluster id, which happens after it becomes ready, and return the id."""
-    wait_until(lambda: cluster_id(node) != "", 10.0, lambda: f"{node.address} has not stored a cluster id")
+    wait_until(lambda: cluster_id(node) != "", PATIENCE_S, lambda: f"{node.address} has not stored a cluster id")
     return cluster_id(node)
 
 
@@ -64,7 +64,7 @@ def roles_by_id(node: NodeProcess) -> dict[str, str]:
 def wait_role(node: NodeProcess, address: str, role: str) -> None:
     wait_until(
         lambda: roles_by_address(node).get(address) == role,
-        10,
+        PATIENCE_S,
         lambda: f"{roles_by_address(node)}: {address} is not a {role}",
     )
 
@@ -149,7 +149,7 @@ def test_node_with_a_lost_data_folder_rejoins_as_learner(cluster_of: MakeCluster
     answer = ask(cluster.leader(), "POST", MEMBER, address=lost.address)
     assert answer is not None
     assert answer.status == 200, answer
-    wait_until(lambda: roles_by_id(lost).get(new_id) == "voter", 10, lambda: f"{roles_by_id(lost)}")
+    wait_until(lambda: roles_by_id(lost).get(new_id) == "voter", PATIENCE_S, lambda: f"{roles_by_id(lost)}")
 
 
 def test_node_with_a_lost_log_does_not_start(cluster_of: MakeCluster) -> None:

@@ -16,6 +16,7 @@ from support.cluster_process import (
     wait_without_leader,
 )
 from support.cluster_writers import Writers
+from support.patience import PATIENCE_S
 from wire import phrases
 
 if TYPE_CHECKING:
@@ -142,4 +143,4 @@ def test_partial_partition_does_not_change_the_leader(separate: Separate) -> Non
         cluster.heal()
         wait_published(apart, "healed", "x")
     check_consistency(cluster, writers)
-    wait_until(lambda: read(apart, "healed") == "x", 10, lambda: "the separated follower does not catch up")
+    wait_until(lambda: read(apart, "healed") == "x", PATIENCE_S, lambda: "the separated follower does not catch up")

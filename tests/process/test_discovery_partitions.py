@@ -107,7 +107,7 @@ def test_partition_keeps_local_providers_and_heals(separate: Separate) -> None:
         wait_listed(cluster.nodes, now_all, 3 * limits.DISTRO_VERIFY_SECONDS)
         wait_until(
             lambda: all(consumer.told[-1] == tuple(now_all) for consumer in consumers),
-            5,
+            PATIENCE_S,
             lambda: "not all consumers received the complete list",
         )
         push_counts = [len(consumer.told) for consumer in consumers]

@@ -63,6 +63,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
+from support.patience import PATIENCE_S
 from support.processor_waits import ProcessorWaits
 
 if TYPE_CHECKING:
@@ -71,8 +72,8 @@ if TYPE_CHECKING:
 HERE = Path(__file__).parent
 GROUP = "DEFAULT_GROUP"
 NOTIFY_TIMEOUT_S = 2.0
-CALL_TIMEOUT_S = 20.0
-START_TIMEOUT_S = 60.0
+CALL_TIMEOUT_S = PATIENCE_S
+START_TIMEOUT_S = 2 * PATIENCE_S
 RECHECK_S = 0.2
 PAUSE_S = 0.3
 """Pause between two changes of a configuration: the Go SDK drops a change while it handles the previous one."""

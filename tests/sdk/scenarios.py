@@ -9,7 +9,7 @@ from urllib.request import Request, urlopen
 
 import pytest
 
-from harness import GROUP, NOTIFY_TIMEOUT_S, PAUSE_S, Client, ClientError, ClientKind, Instance, instance, unique
+from harness import GROUP, NOTIFY_TIMEOUT_S, PAUSE_S, WAITS, Client, ClientError, ClientKind, Instance, instance, unique
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -24,8 +24,12 @@ def md5(content: str) -> str:
 
 
 def wait_until(check: Callable[[], bool], within_s: float, what: str) -> None:
-    """Call `check` every 50 ms until it returns True. An error of the SDK counts as False."""
+    """Call `check` every 50 ms until it returns True. An error of the SDK counts as False.
+
+    The time in which the programs waited for a processor does not count.
+    """
     began = time.monotonic()
+    WAITS.record()
     while True:
         try:
             if check():
@@ -33,7 +37,7 @@ def wait_until(check: Callable[[], bool], within_s: float, what: str) -> None:
             last = "the condition was false"
         except ClientError as error:
             last = str(error)
-        if time.monotonic() - began > within_s:
+        if (waited_s := time.monotonic() - began) > within_s and waited_s > within_s + WAITS.delay_s(began):
             raise AssertionError(f"{what}: not within {within_s} s; last: {last}")
         time.sleep(0.05)
 

@@ -60,7 +60,7 @@ class _Task(ABC):
 
     def __exit__(self, *exception: object) -> None:
         self._is_over.set()
-        self._thread.join(20)
+        self._thread.join(PATIENCE_S)
         if self._error is not None and exception[0] is None:
             raise self._error
 
@@ -140,7 +140,7 @@ class Provider(_Task):
 
     def __enter__(self) -> Self:
         super().__enter__()
-        assert self._registered.wait(10), "the provider could not register"
+        assert self._registered.wait(PATIENCE_S), "the provider could not register"
         return self
 
     def run(self) -> None:
@@ -179,7 +179,7 @@ class HttpProvider(_Task):
 
     def __enter__(self) -> Self:
         super().__enter__()
-        assert self._registered.wait(10), "the provider could not register"
+        assert self._registered.wait(PATIENCE_S), "the provider could not register"
         return self
 
     def run(self) -> None:

@@ -8,8 +8,7 @@ from __future__ import annotations
 
 import os
 import time
-from collections import deque
-from pathlib import Path
+from collections import defaultdict, deque
 
 from support.patience import PATIENCE_S
 
@@ -24,7 +23,7 @@ class ProcessorWaits:
     """The waits of this process and all processes that it has started, recorded at several times."""
 
     def __init__(self) -> None:
-        self._recorded: deque[tuple[float, Waits]] = deque(maxlen=100)
+        self._recorded: deque[tuple[float, Waits]] = deque(maxlen=2000)
 
     def record(self) -> None:
         """Record the current waits. Call this before an action whose duration is limited."""
@@ -45,21 +44,39 @@ def delay_between(before: Waits, after: Waits) -> float:
     return min(max(0.0, sum(longest.values()) - IDLE_S), PATIENCE_S)
 
 
-def read_waits(process: int | None = None) -> Waits:
-    """Return the waits of a process and its descendants; None: this process."""
-    process = process or os.getpid()
+def read_waits() -> Waits:
+    """Return the waits of this process and its descendants."""
     found: Waits = {}
-    tasks = Path(f"/proc/{process}/task")
-    try:
-        threads = [int(task.name) for task in tasks.iterdir()]
-    except OSError:
-        return found
-    for thread in threads:
-        try:
-            found[process, thread] = int((tasks / str(thread) / "schedstat").read_text().split()[1]) / 1e9
-            children = (tasks / str(thread) / "children").read_text().split()
-        except OSError:  # the thread has ended, or the kernel does not count waits
-            continue
-        for child in children:
-            found |= read_waits(int(child))
+    children = children_by_parent()
+    processes = [os.getpid()]
+    while processes:
+        process = processes.pop()
+        processes += children[process]
+        for thread in list_numbers(f"/proc/{process}/task"):
+            if counters := read_text(f"/proc/{process}/task/{thread}/schedstat"):
+                found[process, thread] = int(counters.split()[1]) / 1e9
     return found
+
+
+def children_by_parent() -> defaultdict[int, list[int]]:
+    """Read the parent of every process, because not all kernels list the children of a process."""
+    children = defaultdict(list)
+    for process in list_numbers("/proc"):
+        if status := read_text(f"/proc/{process}/stat"):
+            children[int(status.rpartition(")")[2].split()[1])].append(process)
+    return children
+
+
+def list_numbers(folder: str) -> list[int]:
+    try:
+        return [int(name) for name in os.listdir(folder) if name.isdigit()]
+    except OSError:  # the process has ended, or this is not Linux
+        return []
+
+
+def read_text(path: str) -> str:
+    try:
+        with open(path, "rb", buffering=0) as file:
+            return file.read(4096).decode(errors="replace")
+    except OSError:  # the thread has ended, or the kernel does not count waits
+        return ""

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import os
+import subprocess
 import threading
 
 from support.patience import PATIENCE_S
@@ -25,9 +27,14 @@ def test_delay_is_limited() -> None:
 def test_waits_are_read_for_each_thread() -> None:
     ends = threading.Event()
     thread = threading.Thread(target=ends.wait)
-    before = read_waits()
     thread.start()
     during = read_waits()
     ends.set()
     thread.join()
-    assert len(during) == len(before) + 1 or not before, "empty on systems that do not count waits"
+    assert (os.getpid(), thread.native_id) in during or not during, "empty on systems that do not count waits"
+
+
+def test_waits_of_started_programs_are_read() -> None:
+    with subprocess.Popen(["cat"], stdin=subprocess.PIPE) as program:
+        during = read_waits()
+    assert (program.pid, program.pid) in during or not during, "empty on systems that do not count waits"

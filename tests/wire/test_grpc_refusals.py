@@ -243,7 +243,6 @@ GARBAGE = [
 @pytest.mark.parametrize("sent", GARBAGE, ids=lambda sent: repr(sent[:16]))
 def test_bytes_that_are_not_http2_end_the_connection(node: NodeProcess, sent: bytes) -> None:
     with socket.create_connection(("127.0.0.1", node.grpc_port), PATIENCE_S) as raw:
-        raw.settimeout(5)
         raw.sendall(sent)
         while True:
             try:

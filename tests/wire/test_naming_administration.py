@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
+from support.patience import PATIENCE_S
 from wire import phrases
 from wire.client import GrpcConnection, HttpAnswer, call_http
 
@@ -190,7 +191,7 @@ def test_protection_applies_to_all_queries_and_pushes(operator: Operator, connec
     operator.register(port=83, clusterName="c2", healthy="false")
     connection.wait_push(
         "NotifySubscriberRequest",
-        5,
+        PATIENCE_S,
         lambda body: body["serviceInfo"]["reachProtectionThreshold"] and len(body["serviceInfo"]["hosts"]) == 4,
     )
 
@@ -425,7 +426,7 @@ def test_subscribers_are_notified_of_instance_updates(operator: Operator, connec
     def weighs_4(body: dict[str, Any]) -> bool:
         return [host["weight"] for host in body["serviceInfo"]["hosts"]] == [4.0]
 
-    connection.wait_push("NotifySubscriberRequest", 5, weighs_4)
+    connection.wait_push("NotifySubscriberRequest", PATIENCE_S, weighs_4)
 
 
 def test_v3_admin_api_registers_instances(operator: Operator) -> None:

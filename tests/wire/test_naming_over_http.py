@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
+from support.patience import PATIENCE_S
 from wire import phrases
 from wire.client import GrpcConnection, HttpAnswer, call_http
 
@@ -132,10 +133,10 @@ def test_beat_makes_an_instance_healthy_again(node: NodeProcess, connection: Grp
     slow = SHORT_TIMEOUTS | {"preserved.ip.delete.timeout": "60000"}
     register(node, name, metadata=json.dumps(slow))
     connection.call("SubscribeServiceRequest", phrases.subscribe(name))
-    connection.wait_push("NotifySubscriberRequest", 10, lambda body: healths(body) == [False])
+    connection.wait_push("NotifySubscriberRequest", PATIENCE_S, lambda body: healths(body) == [False])
     assert listed(node, name, healthyOnly="true") == []
     assert beat(node, name)["code"] == 10200
-    connection.wait_push("NotifySubscriberRequest", 2, lambda body: healths(body) == [True])
+    connection.wait_push("NotifySubscriberRequest", PATIENCE_S, lambda body: healths(body) == [True])
 
 
 def test_operators_can_extend_the_timeouts_of_an_instance(node: NodeProcess) -> None:
@@ -267,7 +268,7 @@ def test_list_request_with_udp_port_subscribes(node: NodeProcess) -> None:
     name = phrases.unique("udp")
     with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as listener:
         listener.bind(("127.0.0.1", 0))
-        listener.settimeout(3)
+        listener.settimeout(PATIENCE_S)
         query = {"serviceName": name, "udpPort": listener.getsockname()[1], "clientIP": "127.0.0.1"}
         call_http(node.port, "GET", phrases.V1_LIST, query, headers={"User-Agent": JAVA_AGENT})
         register(node, name, 1)

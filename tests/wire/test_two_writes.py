@@ -18,7 +18,9 @@ from support.patience import PATIENCE_S
 if TYPE_CHECKING:
     from support.node_process import NodeProcess
 
-REQUESTS_COUNT = 30  # Linux acknowledges the first dozen segments of a connection without delay
+REQUESTS_COUNT = 50
+QUICK_COUNT = 20  # Linux acknowledges the first dozen segments of a connection without delay
+DELAY_S = 0.04  # the shortest delay of an acknowledgement
 FORM = b"serviceName=two-writes&ip=10.0.0.1&port=80"
 HEAD = (
     b"POST /nacos/v1/ns/instance HTTP/1.1\r\nHost: x\r\nContent-Type: application/x-www-form-urlencoded\r\n"
@@ -31,9 +33,11 @@ HEAD = (
 def test_first_part_of_a_request_is_acknowledged_at_once(node: NodeProcess) -> None:
     with socket.create_connection((node.host, node.port), timeout=PATIENCE_S) as client:
         client.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 0)
-        began = time.monotonic()
+        durations_s = []
         for _ in range(REQUESTS_COUNT):
+            began = time.monotonic()
             client.sendall(HEAD)
             client.sendall(FORM)
             assert client.recv(4096).startswith(b"HTTP/1.1 200 ")
-        assert time.monotonic() - began < REQUESTS_COUNT * 0.01
+            durations_s.append(time.monotonic() - began)
+    assert min(durations_s[QUICK_COUNT:]) < DELAY_S * 0.75, "a busy machine delays some requests, the timer all"
