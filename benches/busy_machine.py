@@ -1,5 +1,4 @@
-"""Check whether a cluster keeps its leader on a busy machine. Print how often the term increased while other processes
-used all processors.
+"""`make busy-bench`: count the elections of a cluster while other processes use all processors.
 
 `--beside PYTHON` runs a cluster of another version at the same time. The exit code is 1 if the term of the first
 cluster increased.
@@ -17,7 +16,10 @@ import time
 from pathlib import Path
 
 import cluster_nodes
+import compare
+import compare_report as report
 from cluster_nodes import this_cluster
+from compare_servers import machine_facts
 
 BUSY = "import os; os.nice(10)\nwhile True: pass"
 
@@ -29,7 +31,9 @@ def main() -> int:
         "--busy", type=int, default=8, help="number of busy processes, with nice level 10 (%(default)s)"
     )
     parser.add_argument("--beside", metavar="PYTHON", help="Python interpreter with another version of nacos_core")
+    parser.add_argument("--name", default="8c2211f", help="name of that version (%(default)s)")
     arguments = parser.parse_args()
+    facts = machine_facts(compare.CHECKOUT)
     cluster_nodes.START_SECONDS = 120.0  # other processes may be busy already
     with contextlib.ExitStack() as stack:
         folder = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="nacos-busy-")))
@@ -48,13 +52,12 @@ def main() -> int:
             stack.callback(busy.kill)
         time.sleep(arguments.seconds)
         after = [cluster.term() for cluster in clusters]
-        load = os.getloadavg()[0]
-        for cluster, first, last in zip(clusters, before, after, strict=True):
-            stalls = sum(node.log.count("stall: the timer") for node in cluster.nodes)
-            print(
-                f"{cluster.name}: term {first} before, {last} after {arguments.seconds:.0f} s with {arguments.busy} "
-                f"busy processes; {stalls} stalls; load average {load:.1f}"
-            )
+        facts["Load"] = f"{arguments.busy} busy processes for {arguments.seconds:.0f} s"
+        facts["Load average at the end"] = f"{os.getloadavg()[0]:.1f}"
+    names = ("this version", arguments.name)
+    rows = [[name, str(first), str(last)] for name, first, last in zip(names, before, after, strict=False)]
+    title = 'Elections on a busy machine (`make busy-bench ARGS="--beside PYTHON"`)'
+    compare.save_section("busy", title, facts, report.table(["Version", "term before", "term after"], rows))
     return 0 if before[0] == after[0] else 1
 
 

@@ -1,5 +1,4 @@
-"""Check whether a cluster behaves like a single server. Count how often a node returns content that another node has
-already replaced.
+"""`make visibility-bench`: count how often a node returns content that another node has already replaced.
 
 Each round publishes on one node. It reads on a second node as soon as the publish is acknowledged, and on a third node
 as soon as a long poll on the second one was answered. `--beside PYTHON` runs the same rounds on a cluster of another
@@ -12,7 +11,6 @@ from __future__ import annotations
 import argparse
 import contextlib
 import hashlib
-import os
 import sys
 import tempfile
 import threading
@@ -21,7 +19,10 @@ from dataclasses import dataclass, field
 from pathlib import Path
 
 import cluster_nodes
+import compare
+import compare_report as report
 from cluster_nodes import CONFIG_PATH, GROUP, Cluster, connect, publish_over, this_cluster
+from compare_servers import machine_facts
 
 SECONDS_MAX = 60.0
 
@@ -36,12 +37,9 @@ class Observations:
     publish_seconds: list[float] = field(default_factory=list)
     notify_seconds: list[float] = field(default_factory=list)
 
-    def report(self) -> str:
-        return (
-            f"{self.cluster.name}: {len(self.notify_seconds)} changes; old content after publishing "
-            f"{self.old_after_publishing}, after a notification {self.old_after_notification}; publishing took "
-            f"{_figures(self.publish_seconds)}, notifying {_figures(self.notify_seconds)}"
-        )
+    def cells(self) -> list[str]:
+        counts = (len(self.notify_seconds), self.old_after_publishing, self.old_after_notification)
+        return [*(f"{count:,}" for count in counts), _figures(self.publish_seconds), _figures(self.notify_seconds)]
 
 
 class Client(threading.Thread):
@@ -88,7 +86,7 @@ class Client(threading.Thread):
 def _figures(seconds: list[float]) -> str:
     ordered = sorted(seconds)
     median, high = (ordered[int(len(ordered) * part)] * 1000 for part in (0.5, 0.99))
-    return f"{median:.2f} ms (99 %: {high:.1f})"
+    return f"{median:.2f} / {high:.1f}"
 
 
 def main() -> int:
@@ -99,7 +97,10 @@ def main() -> int:
     )
     parser.add_argument("--minutes", type=float, default=8.0, help="maximum duration (%(default)s)")
     parser.add_argument("--beside", metavar="PYTHON", help="Python interpreter with another version of nacos_core")
+    parser.add_argument("--name", default="8c2211f", help="name of that version (%(default)s)")
     arguments = parser.parse_args()
+    facts = machine_facts(compare.CHECKOUT)
+    facts["Load"] = f"three nodes per version, all at the same time; clients per version: {arguments.clients}"
     cluster_nodes.START_SECONDS = 120.0  # other processes may be busy already
     with contextlib.ExitStack() as stack:
         folder = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="nacos-one-server-")))
@@ -122,9 +123,12 @@ def main() -> int:
             client.start()
         for client in clients:
             client.join()
-        for observations in all_observations:
-            print(observations.report())
-        print(f"load average {os.getloadavg()[0]:.1f} with {os.cpu_count()} processors")
+    head = ["Version", "changes", "old content after the response", "after the notification"]
+    head += ["until the response, p50 / p99 ms", "until the notification"]
+    names = ("this version", arguments.name)
+    rows = [[name, *each.cells()] for name, each in zip(names, all_observations, strict=False)]
+    title = 'Reading a change at another member (`make visibility-bench ARGS="--beside PYTHON"`)'
+    compare.save_section("visibility", title, facts, report.table(head, rows))
     return 1 if all_observations[0].old_after_notification or all_observations[0].old_after_publishing else 0
 
 
