@@ -13,22 +13,27 @@ from pathlib import Path
 import pytest
 
 from harness import run
+from java_build import MAVEN_OPTS
 from support.examples import copy, path_with_command, require
-from support.node_process import NodeProcess, clean_environment
+from support.node_process import COMMAND, NodeProcess, clean_environment
+from test_go import QUICK_BUILD
 from wire import phrases
 from wire.client import call_http
 
 ROOT = Path(__file__).parents[2]
 WHEEL_BYTES_MAX = 3_000_000
-METADATA_OPTIONS = ("-m", "pip", "install", "--dry-run", "--no-deps", "--no-build-isolation", "--ignore-installed")
-"""Options with which pip reads the sources like an installation, but compiles and installs nothing."""
+INSTALL = (sys.executable, "-m", "pip", "install", "--no-deps", "--no-build-isolation", "--ignore-installed")
+UNOPTIMIZED = "--profile quick --features tls " + " ".join(
+    f"--config profile.quick.package.{name}.opt-level=0" for name in ("nacos-core", "nacos-core-python")
+)
+"""Options of maturin that reuse the libraries of `make build` and compile the rest in seconds."""
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(3600)]  # for the compiler on a busy machine
 
 
 def run_with_maturin(*command: str | Path) -> None:
     """Run a command with maturin on its PATH and with the shared build cache of the compiler."""
     path = os.pathsep.join((str(Path(sys.executable).parent), os.environ["PATH"]))
-    environment = clean_environment() | {"PATH": path, "CARGO_TARGET_DIR": str(ROOT / "target")}
+    environment = {"CARGO_TARGET_DIR": str(ROOT / "target")} | clean_environment() | {"PATH": path}
     subprocess.run(command, cwd=ROOT, env=environment, check=True, timeout=3500)
 
 
@@ -87,9 +92,28 @@ def test_description_has_no_links_to_files(wheel: Path) -> None:
     assert "](" not in description
 
 
-def test_checkout_and_git_address_are_installable() -> None:
-    for source in (str(ROOT), f"git+file://{ROOT}"):
-        run_with_maturin(sys.executable, *METADATA_OPTIONS, source)
+def test_pip_reads_the_metadata_of_the_checkout() -> None:
+    run_with_maturin(*INSTALL, "--dry-run", ROOT)
+
+
+def test_installation_from_git_serves_clients_and_console(tmp_path: Path) -> None:
+    """Unlike the source distribution, git has only the sources of the console."""
+    packages = tmp_path / "packages"
+    run_with_maturin(
+        *INSTALL, "--target", packages, f"--config-settings=build-args={UNOPTIMIZED}", f"git+file://{ROOT}"
+    )
+    environment = {"PYTHONPATH": os.pathsep.join((str(packages), os.environ["PYTHONPATH"]))}
+    program = [sys.executable, "-c", "import nacos_core._core as core; print(core.__file__)"]
+    assert subprocess.check_output(program, env=os.environ | environment, text=True).startswith(str(packages))
+    with NodeProcess(tmp_path / "node", command=COMMAND, environment=environment) as node:
+        assert_serves(node)
+
+
+def assert_serves(node: NodeProcess) -> None:
+    named = {"dataId": "installed", "group": phrases.GROUP}
+    assert call_http(node.port, "POST", phrases.V1_CONFIG, form=named | {"content": "a"}).text == "true"
+    assert call_http(node.port, "GET", phrases.V1_CONFIG, named).text == "a"
+    assert '<div id="app">' in call_http(node.port, "GET", "/nacos/ui/").text
 
 
 @pytest.fixture(scope="module")
@@ -114,11 +138,7 @@ def test_wheel_serves_without_rust(installed: Path, tmp_path: Path) -> None:
     commands = {"module": (str(python), "-m", "nacos_core"), "script": (str(installed / "bin" / "nacos-core"),)}
     for name, command in commands.items():
         with NodeProcess(tmp_path / name, command=command, environment=environment) as node:
-            named = {"dataId": "from-a-wheel", "group": phrases.GROUP}
-            published = call_http(node.port, "POST", phrases.V1_CONFIG, form=named | {"content": "a"})
-            assert published.text == "true"
-            assert call_http(node.port, "GET", phrases.V1_CONFIG, named).text == "a"
-            assert '<div id="app">' in call_http(node.port, "GET", "/nacos/ui/").text
+            assert_serves(node)
 
 
 @pytest.mark.parametrize("name", ["flask", "fastapi"])
@@ -140,9 +160,10 @@ def test_node_example_passes_with_the_wheel(tmp_path: Path, command_path: str) -
 
 def test_go_example_passes_with_the_wheel(tmp_path: Path, command_path: str) -> None:
     require("go")
-    run(["go", "test", "-count=2", "./..."], copy("go", tmp_path), PATH=command_path, CGO_ENABLED="0", GOWORK="off")
+    command = ["go", "test", *QUICK_BUILD, "-vet=off", "-count=2", "./..."]
+    run(command, copy("go", tmp_path), PATH=command_path, CGO_ENABLED="0", GOWORK="off")
 
 
 def test_spring_boot_example_passes_with_the_wheel(tmp_path: Path, command_path: str) -> None:
     require("javac", "mvn")
-    run(["mvn", "--batch-mode", "test"], copy("spring-boot", tmp_path), PATH=command_path)
+    run(["mvn", "--batch-mode", "test"], copy("spring-boot", tmp_path), PATH=command_path, MAVEN_OPTS=MAVEN_OPTS)

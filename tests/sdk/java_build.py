@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 from typing import TYPE_CHECKING
 
 from harness import HERE, build_if_changed, run
@@ -12,7 +13,10 @@ if TYPE_CHECKING:
 FOLDER = HERE / "java"
 POM = FOLDER / "pom.xml"
 SPRING = HERE / "spring"
-SMALL_JVM = ("-Xmx128m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-XX:-UsePerfData")
+SHORT_RUN = ("-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-XX:-UsePerfData")
+"""Options for programs that end before the optimizing compiler pays off."""
+SMALL_JVM = ("-Xmx128m", *SHORT_RUN)
+MAVEN_OPTS = " ".join([*SHORT_RUN, os.environ.get("MAVEN_OPTS", "")])
 TOOLCHAIN = ("java", "javac", "mvn")
 
 
@@ -45,9 +49,9 @@ def compile_sources(choice: list[str], poms: list[Path], sources: list[Path], ta
     classes = target / "classes"
 
     def resolve_and_compile() -> None:
-        run(["mvn", "--batch-mode", "--quiet", *choice], root)
+        run(["mvn", "--batch-mode", "--quiet", *choice], root, MAVEN_OPTS=MAVEN_OPTS)
         javac = ["javac", "--release", str(release), "-encoding", "UTF-8", "-classpath", jars, "-d", str(classes)]
-        run([*javac, *map(str, sources)], root)
+        run([*javac, *(f"-J{option}" for option in SHORT_RUN), *map(str, sources)], root)
 
     build_if_changed(target, [*poms, *sources], resolve_and_compile)
     return f"{classes}:{jars}"

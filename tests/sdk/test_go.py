@@ -14,19 +14,15 @@ if TYPE_CHECKING:
 
 FOLDER = HERE / "go"
 PROGRAM = FOLDER / ".build" / "client"
+QUICK_BUILD = ("-gcflags=all=-N -l", "-trimpath")
+"""Options without optimization. Programs with the same options share the compiled SDK."""
 
 
 def build() -> list[str]:
     """Compile the client program with the locked modules and return its command line."""
 
     def compile_it() -> None:
-        no_optimization = "-gcflags=all=-N -l"
-        run(
-            ["go", "build", no_optimization, "-trimpath", "-o", str(PROGRAM), "."],
-            FOLDER,
-            CGO_ENABLED="0",
-            GOWORK="off",
-        )
+        run(["go", "build", *QUICK_BUILD, "-o", str(PROGRAM), "."], FOLDER, CGO_ENABLED="0", GOWORK="off")
 
     build_if_changed(PROGRAM.parent, [FOLDER / "go.mod", FOLDER / "go.sum", FOLDER / "main.go"], compile_it)
     return [str(PROGRAM)]
