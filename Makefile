@@ -6,7 +6,7 @@ SHELL := /bin/sh
 .NOTPARALLEL:
 .DEFAULT_GOAL := build
 .PHONY: build optimized serve verify fix bench compare threads cluster-bench scale load notices api clean
-.PHONY: generator tls-bench restart-bench regressions
+.PHONY: generator tls-bench restart-bench regressions visibility-bench busy-bench
 
 # The first suitable interpreter on PATH: new enough, with TLS for downloads and with venv.
 PYTHON ?= $(shell IFS=:; for folder in $$PATH; do \
@@ -66,8 +66,8 @@ optimized: .venv/.optimized
 	@touch $@
 
 # Compiles changed tests once, because each worker would compile all of them.
-.venv/.tests: $(shell find tests -name '.venv*' -prune -o -name node_modules -prune -o -name '*.py' -print)
-	@$(BIN)/python -m pytest --collect-only --quiet >/dev/null
+.venv/.tests: .venv/.test-tools $(shell find tests -name '.venv*' -prune -o -name node_modules -prune -o -name '*.py' -print)
+	@$(BIN)/python -m pytest --collect-only --quiet >.venv/collect.log || { tail -n 50 .venv/collect.log; exit 1; }
 	@touch $@
 
 .venv/.quick: .venv/.maturin $(SOURCES)
@@ -86,9 +86,15 @@ serve: build
 
 # Tests mostly wait for servers and clients, so there are more workers than processors. One worker runs all tests of a
 # file, because they share servers. Folders with slow files come first.
-PYTEST := $(BIN)/python -m pytest --numprocesses=5 --dist=loadfile --no-loadscope-reorder --durations=15
+PYTEST := $(BIN)/python -m pytest --numprocesses=6 --dist=loadfile --no-loadscope-reorder --durations=15
 FAST := tests/unit tests/property tests/raft
 OTHER_MAKE := $(MAKE) --no-print-directory# a variable, because `make -n` runs lines that contain $(MAKE)
+
+# Runs the Rust tests with the options $(1), and beside them the Python tests with the markers $(2).
+test_both = $(OTHER_MAKE) rust-tests ARGS="$(1)" >.venv/rust-tests.log 2>&1 & rust=$$!; \
+	$(OTHER_MAKE) .venv/.tests && $(PYTEST) -m "$(2)"; status=$$?; \
+	wait $$rust && grep '^test result' .venv/rust-tests.log || { cat .venv/rust-tests.log; status=1; }; \
+	exit $$status
 
 .PHONY: check test test-all rust-tests races python-tests
 
@@ -97,16 +103,12 @@ check: verify
 	$(PYTEST) $(FAST)
 
 ## test: Rust tests and all Python tests except the slow ones
-test: build .venv/.test-tools
-	@$(OTHER_MAKE) rust-tests >.venv/rust-tests.log 2>&1 & rust=$$!; \
-	$(OTHER_MAKE) .venv/.tests; \
-	$(PYTEST) -m "not slow"; status=$$?; \
-	wait $$rust || { cat .venv/rust-tests.log; status=1; }; \
-	exit $$status
+test: build
+	@$(call test_both,,not slow)
 
 ## test-all: linters and all tests; the slow ones cover all SDK versions, every mutant and the whole API
 test-all: verify test
-	$(PYTEST) -m slow
+	@$(call test_both,--ignored mutants,slow)
 
 ## verify: linters and type checks; changes nothing
 verify: build .venv/.test-tools
@@ -118,8 +120,10 @@ verify: build .venv/.test-tools
 	cargo clippy --profile quick --locked --workspace --all-features --all-targets -- -D warnings
 	$(BIN)/python build_backend/console.py --check
 
+# Optimizing these tests takes longer than running them. The binding has no Rust tests, and `verify` checks the examples.
 rust-tests:
-	cargo test --profile quick --locked --quiet --workspace --features nacos-core/tls,nacos-core-python/tls
+	cargo test --profile quick --config profile.quick.package.nacos-core.opt-level=0 --locked --quiet \
+		--package nacos-core --package nacos-load --features nacos-core/tls --tests -- $(ARGS)
 
 ## races: run the Rust tests with real threads under ThreadSanitizer; needs `rustup component add rust-src`
 races:
@@ -165,6 +169,14 @@ regressions: optimized generator
 ## cluster-bench: measure leader failures, writes and recovery of a three-node cluster; writes benches/RESULTS.md
 cluster-bench: optimized generator
 	$(BIN)/python benches/cluster.py $(ARGS)
+
+## visibility-bench: read each change at other members at once, and count old contents; writes benches/RESULTS.md
+visibility-bench: optimized
+	$(BIN)/python benches/one_server.py $(ARGS)
+
+## busy-bench: count elections while other programs use all processors; writes benches/RESULTS.md
+busy-bench: optimized
+	$(BIN)/python benches/busy_machine.py $(ARGS)
 
 ## scale: list, search and export 100,000 configurations and 100,000 instances; writes benches/RESULTS.md
 scale: optimized

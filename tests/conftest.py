@@ -1,5 +1,6 @@
 """Settings for all tests: no test connects to another machine or depends on the speed of this one."""
 
+import gc
 import os
 from pathlib import Path
 
@@ -21,3 +22,8 @@ settings.register_profile(
     suppress_health_check=[HealthCheck.too_slow],
 )
 settings.load_profile("project")
+
+
+def pytest_collection_finish() -> None:
+    """Exclude the thousands of collected tests from garbage collections, which would scan them again and again."""
+    gc.freeze()

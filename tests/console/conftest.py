@@ -56,7 +56,7 @@ def accounts(guarded: NodeProcess) -> Accounts:
 def started() -> Iterator[tuple[Browser, AbstractEventLoop]]:
     """Start the browser. Return it with the event loop of Playwright, which runs until the end of the session."""
     if CHROMIUM is None and not os.environ.get("CI"):
-        pytest.skip("there is no Chromium on PATH: apt install chromium")
+        pytest.skip("there is no Chromium on PATH: apt install chromium-headless-shell")
     with started_browser() as running:
         loop = asyncio.get_running_loop()
         asyncio._set_running_loop(None)

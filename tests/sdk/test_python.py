@@ -13,6 +13,7 @@ from mcp_scenarios import McpServers
 from scenarios import Scenarios
 
 FOLDER = HERE / "python"
+SETUPTOOLS = "setuptools==80.9.0"
 
 
 def build(major: int) -> list[str]:
@@ -23,8 +24,10 @@ def build(major: int) -> list[str]:
 
     def install() -> None:
         run([sys.executable, "-m", "venv", "--clear", "--without-pip", str(environment)], FOLDER)
-        pip = [sys.executable, "-m", "pip", "--python", str(python)]
-        run([*pip, "install", "--no-deps", "--no-compile", "-r", str(requirements)], FOLDER)
+        pip = [sys.executable, "-m", "pip", "--python", str(python), "install", "--no-deps", "--no-compile"]
+        # Some packages have no wheels. With build isolation, pip would install setuptools again for each of them.
+        run([*pip, SETUPTOOLS], FOLDER)
+        run([*pip, "--no-build-isolation", "-r", str(requirements)], FOLDER)
 
     build_if_changed(environment, [requirements, Path(sys.executable)], install)
     return [str(python), str(FOLDER / "client.py")]

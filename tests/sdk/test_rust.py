@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import shutil
 from dataclasses import replace
 from functools import partial
@@ -20,7 +21,7 @@ def build(name: str = "plain", *options: str) -> list[str]:
 
     The variants have a common folder, because most of their libraries are the same.
     """
-    target = FOLDER / "target"
+    target = Path(os.environ["CARGO_TARGET_DIR"], "sdk") if "CARGO_TARGET_DIR" in os.environ else FOLDER / "target"
     program = target / name / "sdk-client"
     with locked(target):
         command = ["cargo", "build", "--quiet", "--locked", *options]

@@ -57,11 +57,13 @@ def test_tracing_does_not_change_run() -> None:
     assert DistroSimulation(6, trace=Trace()).run().digest != traced.digest
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("mutant", MUTANTS, ids=lambda mutant: mutant.name)
 def test_mutant_is_detected(mutant: Mutant, monkeypatch: pytest.MonkeyPatch) -> None:
     assert_found(mutant, monkeypatch)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", WORLDS)
 def test_simulation_of_mutants_passes_unchanged_code(name: str) -> None:
     assert_nothing_found(WORLDS[name], CLEAN_SEEDS_COUNT)

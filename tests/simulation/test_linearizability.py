@@ -1,4 +1,7 @@
-"""Histories of clients are linearizable for each key. The checker uses only the histories."""
+"""Histories of clients are linearizable for each key. The checker uses only the histories.
+
+`test_seeds.py` checks the histories of ordinary seeds.
+"""
 
 from __future__ import annotations
 
@@ -6,7 +9,7 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from nacos_core.simulation import Simulation, clients
+from nacos_core.simulation import clients
 from nacos_core.simulation.history import Call, History
 from simulation import mutants
 from support.slow import slow_after
@@ -14,14 +17,7 @@ from support.slow import slow_after
 if TYPE_CHECKING:
     from simulation.conftest import Judge
 
-SEEDS = range(1, 21)
 CROWDED_SEEDS = range(1, 4)
-
-
-def test_histories_are_linearizable(judge: Judge) -> None:
-    histories = [Simulation(seed).run().history for seed in SEEDS]
-    assert judge(histories) == ["linearizable"] * len(histories)
-    assert sum(call.returned_at is None and not call.is_refused for history in histories for call in history.calls) > 10
 
 
 def test_histories_of_many_clients_are_linearizable(judge: Judge) -> None:
@@ -34,8 +30,8 @@ def test_judge_detects_stale_reads(mutant: str, judge: Judge, monkeypatch: pytes
     """Disable the check inside the simulation, which knows the order of the operations."""
     monkeypatch.setattr(clients._ClientCall, "_check_position", lambda self, position: None)
     getattr(mutants, mutant)(monkeypatch)
-    histories = [mutants.readers(seed).run().history for seed in range(1, 21)]
-    assert any(verdict.startswith("not linearizable") for verdict in judge(histories))
+    verdicts = (judge([mutants.readers(seed).run().history])[0] for seed in range(1, 21))
+    assert any(verdict.startswith("not linearizable") for verdict in verdicts)
 
 
 def history(*calls: Call) -> History:

@@ -97,7 +97,7 @@ def test_judge_detects_wrong_locks(mutant: str, judge: Judge, monkeypatch: pytes
     monkeypatch.setattr(GrayClients, "read_all", return_true)
     monkeypatch.setattr(GrayClients, "run", return_true)
     getattr(nodes_mutants, mutant)(monkeypatch)
-    verdicts = judge([run_with_equal_clocks(seed).history for seed in (3, 5)])  # one run may not reveal the error
+    verdicts = (judge([run_with_equal_clocks(seed).history])[0] for seed in (3, 5))  # one run may not reveal the error
     assert any(verdict.startswith("not linearizable: ") for verdict in verdicts)
 
 

@@ -5,6 +5,8 @@ from __future__ import annotations
 import os
 import subprocess
 import sys
+from functools import cache
+from typing import TYPE_CHECKING
 
 import pytest
 
@@ -13,17 +15,33 @@ from nacos_core.simulation.timeline import Timeline, Trace
 from support.patience import PATIENCE_S
 from support.slow import slow_after
 
+if TYPE_CHECKING:
+    from nacos_core.simulation.world import Report
+    from simulation.conftest import Judge
+
 SEEDS = range(1, 41)
+FAST_SEEDS_COUNT = 20
 
 
-@pytest.mark.parametrize("seed", slow_after(15, SEEDS))
+@cache
+def report_of(seed: int) -> Report:
+    return Simulation(seed).run()
+
+
+@pytest.mark.parametrize("seed", slow_after(FAST_SEEDS_COUNT, SEEDS))
 def test_seed_has_no_violation(seed: int) -> None:
-    report = Simulation(seed).run()
+    report = report_of(seed)
     assert not report.failure, f"python -m nacos_core simulate --seed {seed}\n{report.details}"
     assert sum(report.faults.values()) >= 3
     assert report.calls_count >= 100
     assert report.answered_count > report.calls_count / 2
     assert report.elections_count >= 1
+
+
+def test_histories_are_linearizable(judge: Judge) -> None:
+    histories = [report_of(seed).history for seed in SEEDS[:FAST_SEEDS_COUNT]]
+    assert judge(histories) == ["linearizable"] * len(histories)
+    assert sum(call.returned_at is None and not call.is_refused for history in histories for call in history.calls) > 10
 
 
 def test_same_seed_gives_same_trace_in_any_process() -> None:

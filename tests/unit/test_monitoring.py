@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import re
 import subprocess
+import time
 from dataclasses import replace
 from datetime import timedelta
 from pathlib import Path
@@ -54,6 +55,7 @@ def exported(tmp_path_factory: pytest.TempPathFactory) -> str:
             text = call_http(port, "GET", "/nacos/actuator/prometheus").text
             if "nacos_core_backup_age_seconds" in text:  # the leader has seen that there is no backup yet
                 return text
+            time.sleep(0.1)
 
     async def run() -> str:
         settings = [

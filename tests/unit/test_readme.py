@@ -56,6 +56,7 @@ def test_readme_example_of_client_runs(tmp_path: Path) -> None:
     assert (tmp_path / "nacos-cache" / "config").exists()
 
 
+@pytest.mark.slow  # `make check` runs it as well: mypy has its cache then
 def test_examples_pass_the_type_checker(tmp_path: Path) -> None:
     paths = [tmp_path / f"example_{number}.py" for number in range(len(EXAMPLES))]
     for path, example in zip(paths, EXAMPLES, strict=True):

@@ -152,7 +152,7 @@ fn used_window_is_renewed() {
     let mut http2 = connected();
     let data = frame(DATA, 0, 1, &vec![0; FRAME_BYTES_MAX]);
     for _ in 0..WINDOW_RENEWAL_BYTES as usize / FRAME_BYTES_MAX {
-        feed(&mut http2, &[&data]).expect("valid");
+        http2.feed(&data, &mut |_| {}).expect("valid");
     }
     assert!(http2.out.is_empty());
     feed(&mut http2, &[&data]).expect("valid");

@@ -78,7 +78,7 @@ impl Content {
     pub fn resize(&mut self, length: usize) {
         let before = self.cached.len();
         if length != before {
-            self.cached.resize(length, 0);
+            set_length(&mut self.cached, length);
             let (low, high) = (before.min(length), before.max(length));
             self.dirty.insert(low / SECTOR_BYTES..high.div_ceil(SECTOR_BYTES));
             self.length_is_dirty = true;
@@ -97,7 +97,7 @@ impl Content {
             write_back(&self.cached, &mut self.on_disk, sectors);
         }
         if std::mem::take(&mut self.length_is_dirty) {
-            self.on_disk.resize(self.cached.len(), 0);
+            set_length(&mut self.on_disk, self.cached.len());
         }
     }
 
@@ -117,7 +117,7 @@ impl Content {
             write_back(&self.cached, &mut self.on_disk, sector..sector + 1);
         }
         if std::mem::take(&mut self.length_is_dirty) && rng.one_in(2) {
-            self.on_disk.resize(self.cached.len(), 0);
+            set_length(&mut self.on_disk, self.cached.len());
         }
         self.cached.truncate(self.on_disk.len());
         self.cached.extend_from_slice(&self.on_disk[self.cached.len()..]);
@@ -137,11 +137,17 @@ impl Content {
     }
 }
 
+/// Cut bytes or add zeros. Without optimization `Vec::resize` writes single bytes, which doubles the time of crash tests.
+fn set_length(bytes: &mut Vec<u8>, length: usize) {
+    bytes.truncate(length);
+    bytes.extend_from_slice(&vec![0; length - bytes.len()]);
+}
+
 /// Copy sectors, up to the end of the file.
 fn write_back(from: &[u8], to: &mut Vec<u8>, sectors: Range<usize>) {
     let (start, end) = (sectors.start * SECTOR_BYTES, (sectors.end * SECTOR_BYTES).min(from.len()));
     if start < end {
-        to.resize(to.len().max(end), 0);
+        set_length(to, to.len().max(end));
         to[start..end].copy_from_slice(&from[start..end]);
     }
 }

@@ -127,8 +127,8 @@ impl Harness {
         self.counter += 1;
         let bytes = self.counter.to_le_bytes().map(|byte| byte.wrapping_mul(31) | 1);
         // Some payloads are all zeros, to test that recovery distinguishes blank sectors from torn ones.
-        let fill = |at: usize| if size.is_multiple_of(5) { 0 } else { bytes[at % 8] };
-        let mut payload: Vec<u8> = (0..usize::from(size)).map(fill).collect();
+        let mut payload = if size.is_multiple_of(5) { [0; 8] } else { bytes }.repeat(usize::from(size).div_ceil(8));
+        payload.truncate(size.into());
         let head = [&[0xa5, 0x5a], &self.counter.to_le_bytes()[..]].concat();
         let length = payload.len().min(head.len());
         payload[..length].copy_from_slice(&head[..length]);

@@ -77,7 +77,8 @@ fn first_failure(cases: u32) -> Option<String> {
 }
 
 #[test]
-fn simulation_fails_without_any_one_rule() {
+#[ignore = "slow: `make test-all` runs it"]
+fn mutants_without_any_one_rule_are_detected() {
     assert_eq!(first_failure(1_000), None);
     for (rule, complaint) in [
         (Rule::NewerVersionWins, "decreased from"),
