@@ -29,9 +29,15 @@ SOURCES := Cargo.toml Cargo.lock pyproject.toml $(shell find rust/core rust/pyth
 # .venv contains one compiled extension. It is up to date if .venv/.quick is newer than all sources. It is optimized if
 # .venv/.optimized is newer, too.
 
+# While pip prepares a new .venv, a free processor compiles the largest libraries that do not depend on Python. If that
+# fails, the main build reports the reason.
+HEAD_START := nice -n 10 cargo build --profile quick --locked -p rustls -p serde -p serde_json -p thiserror >/dev/null 2>&1
+
 ## build: install the package into .venv, with a quickly compiled extension and the web console
-build: .venv/.maturin
-	@nice -n 10 $(BIN)/python build_backend/console.py >.venv/console.log 2>&1 & console=$$!; \
+build:
+	@test -e .venv/.maturin || $(HEAD_START) & \
+	$(OTHER_MAKE) --silent .venv/.maturin || exit; \
+	nice -n 10 $(BIN)/python build_backend/console.py >.venv/console.log 2>&1 & console=$$!; \
 	$(OTHER_MAKE) .venv/.quick; status=$$?; \
 	wait $$console || { cat .venv/console.log; echo "make: the node works, but without its web console" >&2; }; \
 	exit $$status
@@ -54,7 +60,7 @@ optimized: .venv/.optimized
 	@touch $@
 
 .venv/.maturin: .venv/.created requirements-dev.txt
-	@echo "Installing into .venv and compiling: the first time takes two to three minutes"
+	@echo "Installing into .venv and compiling: the first time takes about two minutes"
 	@$(BIN)/python -m pip install --quiet $$(grep ^maturin= requirements-dev.txt) \
 	|| { echo "make: pip could not download packages: check the network and the proxy settings" >&2; exit 1; }
 	@touch $@
