@@ -18,7 +18,7 @@ class Instance(msgspec.Struct, frozen=True, kw_only=True, rename="camel"):
     """An address that offers a service."""
 
     ip: str
-    """An IP address. Clients may also register a host name, as at Nacos; DNS and health checks skip such instances."""
+    """An IP address. Clients may also register a host name, as at Nacos, but health checks do not resolve it."""
     port: int
     weight: float = 1.0
     """0 to 10000. Clients select instances at random, in proportion to their weight. 0 means no requests."""
