@@ -92,7 +92,13 @@ def test_fuzzy_watches_and_locks_survive_a_server_crash(
         own_node.kill()
         own_node.start()
         began, limit_s = time.monotonic(), V3.recovery_time.seconds
-        wait_until(lambda: bool(alice.register(f"{stem}-a", instance(7001))), limit_s, "registering again")
+
+        def has_reached_bob() -> bool:
+            """Register repeatedly: the SDK may reconnect twice, and loses a registration between the two times."""
+            alice.register(f"{stem}-a", instance(7001))
+            return any(event["name"] == f"{stem}-a" for event in bob.events("watch", began))
+
+        wait_until(has_reached_bob, 2 * limit_s, "the new service")
         wait_until(lambda: bool(alice.publish(f"{stem}-b", "1")), limit_s, "publishing again")
         services.wait_for("ADD_SERVICE", f"{stem}-a", began, 2 * limit_s)
         configs.wait_for("ADD_CONFIG", f"{stem}-b", began, 2 * limit_s)
