@@ -21,6 +21,7 @@ from wire import phrases
 from wire.client import call_http
 
 ROOT = Path(__file__).parents[2]
+TARGET = Path(os.environ.get("CARGO_TARGET_DIR", ROOT / "target"))
 WHEEL_BYTES_MAX = 3_000_000
 INSTALL = (sys.executable, "-m", "pip", "install", "--no-deps", "--no-build-isolation", "--ignore-installed")
 UNOPTIMIZED = "--profile quick --features tls " + " ".join(
@@ -33,7 +34,7 @@ pytestmark = [pytest.mark.slow, pytest.mark.timeout(3600)]  # for the compiler o
 def run_with_maturin(*command: str | Path) -> None:
     """Run a command with maturin on its PATH and with the shared build cache of the compiler."""
     path = os.pathsep.join((str(Path(sys.executable).parent), os.environ["PATH"]))
-    environment = {"CARGO_TARGET_DIR": str(ROOT / "target")} | clean_environment() | {"PATH": path}
+    environment = clean_environment() | {"PATH": path, "CARGO_TARGET_DIR": str(TARGET)}
     subprocess.run(command, cwd=ROOT, env=environment, check=True, timeout=3500)
 
 
@@ -102,6 +103,8 @@ def test_installation_from_git_serves_clients_and_console(tmp_path: Path) -> Non
     run_with_maturin(
         *INSTALL, "--target", packages, f"--config-settings=build-args={UNOPTIMIZED}", f"git+file://{ROOT}"
     )
+    for library in (TARGET / "quick" / "deps").glob("lib_core.*"):
+        library.unlink()  # it has the same name as that of `make build`, which would take it for its own
     environment = {"PYTHONPATH": os.pathsep.join((str(packages), os.environ["PYTHONPATH"]))}
     program = [sys.executable, "-c", "import nacos_core._core as core; print(core.__file__)"]
     assert subprocess.check_output(program, env=os.environ | environment, text=True).startswith(str(packages))
