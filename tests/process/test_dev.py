@@ -60,6 +60,7 @@ class Dev:
             f"http://{self.address}/nacos/v1/cs/configs",
             params={"dataId": data_id, "group": "DEFAULT_GROUP"} | parameters,
             trust_env=False,
+            timeout=PATIENCE_S,
         )
         return found.text if found.status_code == 200 else None
 
@@ -192,6 +193,7 @@ def test_dev_with_authentication_has_a_known_password(dev: Callable[..., Dev]) -
             f"http://{node.address}/nacos/v1/auth/login",
             data={"username": "nacos", "password": password},
             trust_env=False,
+            timeout=PATIENCE_S,
         )
         assert login.json()["accessToken"]
         assert node.get("a") is None
@@ -256,12 +258,14 @@ def control(node: Dev, method: str, path: str, status: int = 200, **options: Any
 
 def register(node: Dev) -> None:
     instance = {"serviceName": "orders", "ip": "10.0.0.7", "port": "80", "ephemeral": "true"}
-    httpx.post(f"http://{node.address}/nacos/v1/ns/instance", data=instance, trust_env=False).raise_for_status()
+    httpx.post(
+        f"http://{node.address}/nacos/v1/ns/instance", data=instance, trust_env=False, timeout=PATIENCE_S
+    ).raise_for_status()
 
 
 def listed(node: Dev) -> int:
     url = f"http://{node.address}/nacos/v1/ns/instance/list"
-    return len(httpx.get(url, params={"serviceName": "orders"}, trust_env=False).json()["hosts"])
+    return len(httpx.get(url, params={"serviceName": "orders"}, trust_env=False, timeout=PATIENCE_S).json()["hosts"])
 
 
 def test_control_returns_recorded_requests_without_its_own(controlled: Dev) -> None:
@@ -311,7 +315,12 @@ def test_control_lets_time_pass_and_restores_the_start(controlled: Dev) -> None:
     control(controlled, "POST", "/advance", json={"seconds": 31})
     assert listed(controlled) == 0
     url = f"http://{controlled.address}/nacos/v1/cs/configs"
-    httpx.post(url, data={"dataId": "app.yaml", "group": "DEFAULT_GROUP", "content": "a: 2"}, trust_env=False)
+    httpx.post(
+        url,
+        data={"dataId": "app.yaml", "group": "DEFAULT_GROUP", "content": "a: 2"},
+        trust_env=False,
+        timeout=PATIENCE_S,
+    )
     assert controlled.get("app.yaml") == "a: 2"
     control(controlled, "POST", "/reset")
     assert controlled.get("app.yaml") == "a: 1"

@@ -10,6 +10,7 @@ import httpx
 import nacos_core.testing
 from nacos_core.tools import migrate
 from process.test_health_mysql import database, pytestmark  # noqa: F401 - a fixture, and when it is skipped
+from support.patience import PATIENCE_S
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -86,7 +87,7 @@ def test_migrate_reads_a_running_database(
         for kind in ("namespaces", "gray releases", "quotas", "roles", "permissions"):
             assert report[kind]["new"] == 1, report
         query = {"namespaceId": "dev", "groupName": "G", "dataId": "a"}
-        found = httpx.get(f"{target}/nacos/v3/admin/cs/config", params=query).json()["data"]
+        found = httpx.get(f"{target}/nacos/v3/admin/cs/config", params=query, timeout=PATIENCE_S).json()["data"]
         assert (found["content"], found["type"]) == ("ü: C:\\", "yaml")
         assert (found["desc"], found["configTags"]) == ("paths", "shop")
         database.execute("insert into nacos.roles values ('ann', 'ROLE_READ_ALL')")  # an ordinary role in Nacos

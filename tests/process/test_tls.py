@@ -70,8 +70,11 @@ def test_both_protocols_use_tls_beside_plain_text(open_node: NodeProcess, folder
             client.naming.register("orders", f"10.0.0.{len(trust)}", 80)
             assert client.server == server
     secure = ssl.create_default_context(cafile=folder / "ca.pem")
-    assert httpx.get(https + LIST, verify=secure).json()["name"] == httpx.get(http + LIST).json()["name"]
-    metrics = httpx.get(f"{https}/nacos/actuator/prometheus", verify=secure).text
+    assert (
+        httpx.get(https + LIST, verify=secure, timeout=PATIENCE_S).json()["name"]
+        == httpx.get(http + LIST, timeout=PATIENCE_S).json()["name"]
+    )
+    metrics = httpx.get(f"{https}/nacos/actuator/prometheus", verify=secure, timeout=PATIENCE_S).text
     assert "nacos_core_tls_connections 1\n" in metrics
     assert "nacos_core_tls_days_left 364.9" in metrics
 
@@ -91,7 +94,7 @@ def test_changed_certificate_is_loaded_while_the_node_runs(open_node: NodeProces
 
 
 def test_plain_text_is_refused_if_tls_is_required(strict_node: NodeProcess) -> None:
-    refused = httpx.get(f"http://{strict_node.address}{LIST}")
+    refused = httpx.get(f"http://{strict_node.address}{LIST}", timeout=PATIENCE_S)
     assert (refused.status_code, refused.text) == (400, "This server accepts only encrypted connections (https).\r\n")
 
 

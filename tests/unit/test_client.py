@@ -109,7 +109,7 @@ def test_create_only_refuses_existing_config(backend: str, node: NodeThread) -> 
 
 def test_publish_stores_all_attributes(node: NodeThread) -> None:
     async def work() -> None:
-        async with open_client(node.url) as client, httpx.AsyncClient(base_url=node.url) as http:
+        async with open_client(node.url) as client, httpx.AsyncClient(base_url=node.url, timeout=PATIENCE_S) as http:
             more = {"description": "what for", "application": "shop", "tags": "a,b", "encrypted_data_key": "key"}
             await client.config.publish("a", "1", type="yaml", **more)
             config = await client.config.get("a")

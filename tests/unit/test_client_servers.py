@@ -143,7 +143,7 @@ def test_unconfirmed_publish_has_unknown_outcome(backend: str, node: NodeThread,
 
 
 async def ask_to_leave(server: str | None) -> None:
-    async with httpx.AsyncClient() as http:
+    async with httpx.AsyncClient(timeout=PATIENCE_S) as http:
         answer = await http.post(f"{server}/nacos/v3/admin/core/loader/reloadCurrent", data={"count": "0"})
         assert answer.status_code == 200, answer.text
 
@@ -210,7 +210,7 @@ def test_client_stays_if_other_server_refuses_its_instances(backend: str, node: 
 
 def test_client_follows_redirect_to_named_server(backend: str, tmp_path: Path) -> None:
     async def work(nodes: dict[str, NodeThread]) -> None:
-        async with open_client(list(nodes)) as client, httpx.AsyncClient() as http:
+        async with open_client(list(nodes)) as client, httpx.AsyncClient(timeout=PATIENCE_S) as http:
 
             async def is_at(url: str) -> bool:
                 return client.server == url

@@ -29,10 +29,10 @@ class Node:
         self._capsys = capsys
 
     def get(self, path: str, **query: str) -> Any:
-        return httpx.get(f"{self.url}{V3}/{path}", params=query).json()["data"]
+        return httpx.get(f"{self.url}{V3}/{path}", params=query, timeout=PATIENCE_S).json()["data"]
 
     def post(self, path: str, headers: dict[str, str] | None = None, **form: str) -> None:
-        answer = httpx.post(f"{self.url}{V3}/{path}", data=form, headers=headers)
+        answer = httpx.post(f"{self.url}{V3}/{path}", data=form, headers=headers, timeout=PATIENCE_S)
         assert answer.json()["code"] == 0, answer.text
 
     def migrate(self, source: str, *arguments: str, code: int = 0, server: str = "") -> Any:
@@ -119,7 +119,7 @@ def test_migrate_copies_everything_that_nacos_tells(node: Node, version: int) ->
     assert {name: config[name] for name in wanted} == wanted
     if version == 2:  # version 3 does not tell them
         v1 = {"show": "all", "tenant": "dev", "group": "G", "dataId": "app.yaml"}
-        config = httpx.get(f"{node.url}/nacos/v1/cs/configs", params=v1).json()
+        config = httpx.get(f"{node.url}/nacos/v1/cs/configs", params=v1, timeout=PATIENCE_S).json()
         assert (config["use"], config["effect"]) == ("tests", "soon")
     (gray,) = node.get("cs/config/gray/list", dataId="app.yaml", **place)
     assert json.loads(gray["grayRule"])["expr"] == "10.0.0.1"
@@ -166,7 +166,7 @@ def test_migrate_never_overwrites_changes_on_the_target(node: Node) -> None:
         report = node.migrate(nacos.url, code=1)
         assert [each["name"] for each in report["configurations"]["refusedItems"]] == ["public/G/d"]
         node.post("cs/config", dataId="a", content="changed here", **key)
-        httpx.delete(f"{node.url}{V3}/cs/config", params=key | {"dataId": "b"})
+        httpx.delete(f"{node.url}{V3}/cs/config", params=key | {"dataId": "b"}, timeout=PATIENCE_S)
         for name in "abcd":
             nacos.publish("public", "G", name, "second", desc="new")
         report = node.migrate(nacos.url, code=1)

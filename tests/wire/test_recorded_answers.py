@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import json
 import re
+import time
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
@@ -14,6 +15,7 @@ from typing import TYPE_CHECKING, Any
 import pytest
 
 from support.node_process import NodeProcess
+from support.patience import PATIENCE_S
 from wire.client import GrpcAnswer, GrpcConnection, HttpAnswer, call_http
 from wire.likeness import differences
 
@@ -33,13 +35,15 @@ LAST_REQUEST = "NamingFuzzyWatchRequest"
 """The recording ended before the client acknowledged the push after this request, so the replay sends none."""
 
 PUSH_FOLLOWS = {
-    "InstanceRequest",
-    "deregister",
-    "ConfigPublishRequest",
-    "publish while listened to",
-    "ConfigRemoveRequest",
+    "InstanceRequest": 1,
+    "deregister": 2,
+    "ConfigPublishRequest": 3,
+    "publish while listened to": 4,
+    "ConfigRemoveRequest": 5,
+    "ConfigFuzzyWatchRequest": 6,
+    "NamingFuzzyWatchRequest": 7,
 }
-"""Requests that cause a push. The replay waits for it, because the server would merge it with the next push."""
+"""Requests and the numbers of their recorded pushes. The replay waits for each, so that it is not merged."""
 
 
 @dataclass
@@ -80,17 +84,22 @@ def replay_grpc(connection: GrpcConnection, done: Replay) -> None:
             connection.acknowledges = False
         done.grpc[entry["name"]] = connection.call(asked["type"], body)
         if entry["name"] in PUSH_FOLLOWS:
-            wait_for_next_push(connection, seen)
+            wait_for_push(connection, seen, GRPC["pushes"][PUSH_FOLLOWS[entry["name"]]]["push"])
     connection.process_events(0.8)
     done.pushes = connection.pushes
 
 
-def wait_for_next_push(connection: GrpcConnection, seen: int) -> None:
-    """Wait for the next push, but not longer than the recording did."""
-    for _ in range(8):
-        if len(connection.pushes) > seen:
-            return
-        connection.process_events(0.1)
+def wait_for_push(connection: GrpcConnection, seen: int, recorded: dict[str, Any]) -> None:
+    """Wait until a new push has the type and the number of instances of the recorded one."""
+    deadline = time.monotonic() + PATIENCE_S
+    while not any(corresponds(push, recorded) for push in connection.pushes[seen:]):
+        assert time.monotonic() < deadline, f"no push like {recorded}: {connection.pushes[seen:]}"
+        connection.process_events(0.02)
+
+
+def corresponds(push: GrpcAnswer, recorded: dict[str, Any]) -> bool:
+    ours, theirs = (len(body.get("serviceInfo", {}).get("hosts", ())) for body in (push.body, recorded["body"]))
+    return push.kind == recorded["type"] and ours == theirs
 
 
 @pytest.mark.parametrize("entry", HTTP, ids=lambda entry: entry["name"])
@@ -110,10 +119,16 @@ def test_grpc(replay: Replay, entry: dict[str, Any]) -> None:
 
 
 def test_pushes_match_the_recorded_ones(replay: Replay) -> None:
-    recorded = [entry["push"] for entry in GRPC["pushes"]]
-    assert [push.kind for push in replay.pushes] == [push["type"] for push in recorded]
-    for push, ours in zip(recorded, replay.pushes, strict=True):
-        assert differences(push["body"], ours.body, ours.kind) == []
+    """A slow replay also gets the states of a service that were merged during the recording."""
+    expected = [entry["push"] for entry in GRPC["pushes"]]
+    others = []
+    for ours in replay.pushes:
+        if expected and corresponds(ours, expected[0]):
+            assert differences(expected.pop(0)["body"], ours.body, ours.kind) == []
+        else:
+            others.append(ours.kind)
+    assert expected == []
+    assert set(others) <= {"NotifySubscriberRequest"}
 
 
 def test_pushes_have_unique_request_ids(replay: Replay) -> None:
