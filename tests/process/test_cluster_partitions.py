@@ -43,7 +43,7 @@ def term(node: NodeProcess) -> int:
 
 def read_linearizable(node: NodeProcess, data_id: str) -> int:
     query = {"dataId": data_id, "group": phrases.GROUP, "linearizable": "true"}
-    answer = ask(node, "GET", phrases.V1_CONFIG, within_s=6, **query)
+    answer = ask(node, "GET", phrases.V1_CONFIG, **query)
     assert answer is not None
     return answer.status
 
