@@ -19,7 +19,7 @@ from nacos_core._core import Log
 from nacos_core.raft import entries
 from nacos_core.raft.entries import Entry
 from nacos_core.replication import commands
-from support.node_process import NodeProcess, clean_environment
+from support.node_process import NodeProcess, clean_environment, log_lines
 from support.patience import PATIENCE_S
 from support.ports import free_ports
 from wire import phrases
@@ -77,7 +77,7 @@ def test_startup_output_shows_version_addresses_and_folder(start_node: StartNode
     assert str(node.data) in text
     assert "authentication off" in text
     assert re.fullmatch(r"ready in \d+ ms", ready)
-    (line,) = node.errors.splitlines()
+    (line,) = log_lines(node.errors)
     assert (
         f"INFO nacos_core: nacos-core {metadata.version('nacos-core')} starts: HTTP http://127.0.0.1:{node.port}/"
         in line
@@ -130,7 +130,7 @@ def test_signal_stops_a_node_with_open_requests(start_node: StartNode, by: signa
             code, took_s = node.end(by)
         assert connection.stream_ended()
     assert (code, took_s <= SHUTDOWN_TIMEOUT_S) == (0, True), took_s
-    assert len(node.errors.splitlines()) == 1, "only the start is logged"
+    assert len(log_lines(node.errors)) == 1, "only the start is logged"
     node.start()
     assert call_http(node.port, "GET", phrases.V1_CONFIG, {"dataId": "kept", "group": phrases.GROUP}).text == "a"
 
@@ -149,7 +149,7 @@ def test_node_runs_with_a_closed_output_pipe(tmp_path: Path) -> None:
             time.sleep(0.05)
         process.send_signal(signal.SIGTERM)
         assert process.stderr is not None
-        assert process.stderr.read().count(b"\n") == 1, "only the start is logged"
+        assert len(log_lines(process.stderr.read().decode())) == 1, "only the start is logged"
     assert process.returncode == 0
 
 

@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, Any
 import httpx
 import pytest
 
-from support.node_process import clean_environment
+from support.node_process import clean_environment, log_lines
 from support.patience import PATIENCE_S
 from support.ports import free_ports
 
@@ -109,7 +109,7 @@ def test_dev_announces_its_address_and_stops_at_a_signal(dev: Callable[..., Dev]
     assert node.lines == [f"nacos-core dev is ready at {node.address}"]
     node.process.send_signal(number)
     assert node.process.wait(PATIENCE_S) == 0
-    assert node.errors == ""
+    assert log_lines(node.errors) == []
     assert sorted(path.name for path in node.folder.iterdir()) == ["errors", "out"], "the address file is removed"
 
 
@@ -245,7 +245,7 @@ def controlled(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Dev]:
     yield node
     node.process.terminate()
     assert node.process.wait(PATIENCE_S) == 0
-    assert node.errors == ""
+    assert log_lines(node.errors) == []
 
 
 def control(node: Dev, method: str, path: str, status: int = 200, **options: Any) -> Any:

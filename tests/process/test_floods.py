@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from support.node_process import NodeProcess
+from support.node_process import NodeProcess, log_lines
 from support.patience import PATIENCE_S
 from wire.client import GrpcConnection
 from wire.payload import Payload
@@ -93,8 +93,7 @@ FLOODS += [window_updates, open_streams, half_messages]
 def node(tmp_path_factory: pytest.TempPathFactory) -> Iterator[NodeProcess]:
     with NodeProcess(tmp_path_factory.mktemp("flooded")) as running:
         yield running
-    logged = [line for line in running.errors.splitlines() if "slow request" not in line]
-    assert len(logged) == 1, "only the start is logged"
+    assert len(log_lines(running.errors)) == 1, "only the start is logged"
 
 
 def test_frames_of_the_floods_are_valid(node: NodeProcess) -> None:

@@ -190,6 +190,11 @@ def clean_environment() -> dict[str, str]:
     return {name: value for name, value in os.environ.items() if not name.upper().startswith("NACOS")}
 
 
+def log_lines(errors: str) -> list[str]:
+    """Return the lines of a log without those about slow requests, which depend on the speed of the machine."""
+    return [line for line in errors.splitlines() if "slow request: " not in line]
+
+
 def printed_port(lines: list[str]) -> int:
     """Return the HTTP port: one of two printed ports that differ by 1000."""
     printed = {int(port) for line in lines for port in re.findall(r"(?:\d|\]|localhost):(\d{2,5})\b", line)}

@@ -24,6 +24,7 @@ from nacos_core.client import (
     Unreachable,
 )
 from nacos_core.client.blocking import BlockingConfigClient, BlockingNamingClient
+from support.node_process import log_lines
 from support.patience import PATIENCE_S
 from support.ports import closed_address
 
@@ -49,7 +50,7 @@ def run_program(program: str, node: NodeThread) -> str:
     )
     command = [sys.executable, "-W", "error", "-c", start + inspect.cleandoc(program)]
     done = subprocess.run(command, capture_output=True, text=True, timeout=PATIENCE_S, check=False)
-    assert (done.returncode, done.stderr) == (0, "")
+    assert (done.returncode, log_lines(done.stderr)) == (0, [])
     return done.stdout
 
 

@@ -17,6 +17,7 @@ import pytest
 from nacos_core import cli, client
 from nacos_core.settings import OPTIONS, Settings
 from nacos_core.simulation import command as simulate
+from support.node_process import log_lines
 from support.node_thread import NodeThread
 from support.patience import PATIENCE_S
 
@@ -40,7 +41,7 @@ def test_readme_example_of_node_runs(tmp_path: Path) -> None:
     example, _ = EXAMPLES
     command = [sys.executable, "-W", "error", "-c", example]
     done = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, timeout=PATIENCE_S, check=False)
-    assert (done.returncode, done.stderr) == (0, "")
+    assert (done.returncode, log_lines(done.stderr)) == (0, [])
     assert re.search(r"127\.0\.0\.1:\d+ greeting: hello .*10\.0\.0\.7", done.stdout)
     assert list(tmp_path.iterdir()) == [], "the example creates no files"
 
@@ -50,7 +51,7 @@ def test_readme_example_of_client_runs(tmp_path: Path) -> None:
     with NodeThread(tmp_path / "node") as node:
         command = [sys.executable, "-W", "error", "-c", example.replace("127.0.0.1:8848", node.url)]
         done = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, timeout=PATIENCE_S, check=False)
-    assert (done.returncode, done.stderr) == (0, "")
+    assert (done.returncode, log_lines(done.stderr)) == (0, [])
     assert done.stdout.startswith("greeting: hi False\n")
     assert "10.0.0.7" in done.stdout
     assert (tmp_path / "nacos-cache" / "config").exists()

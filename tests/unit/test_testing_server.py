@@ -22,6 +22,7 @@ import trio
 import nacos_core
 import nacos_core.testing
 from nacos_core.embedded import ConfigService
+from support.node_process import log_lines
 from support.patience import PATIENCE_S
 from support.ports import free_ports
 
@@ -254,7 +255,7 @@ with nacos_core.testing.server() as server:
     os._exit(3)
 """
     done = run(program, tmp_path)
-    assert (done.returncode, done.stderr) == (3, "")
+    assert (done.returncode, log_lines(done.stderr)) == (3, [])
     assert list(tmp_path.iterdir()) == []
 
 
@@ -265,7 +266,7 @@ server = nacos_core.testing.server()
 print(server.__enter__().config.publish("a", "1"))
 """
     done = run(program, tmp_path)
-    assert (done.returncode, done.stderr) == (0, "")
+    assert (done.returncode, log_lines(done.stderr)) == (0, [])
 
 
 FORKING = """
@@ -301,12 +302,12 @@ with nacos_core.testing.server() as server:
 
 def test_forked_process_can_only_use_the_address(tmp_path: Path) -> None:
     done = run(FORKING, tmp_path)
-    assert (done.returncode, done.stderr) == (0, "")
+    assert (done.returncode, log_lines(done.stderr)) == (0, [])
 
 
 def test_forked_process_does_not_keep_the_ports_of_a_killed_one(tmp_path: Path) -> None:
     done = run(FORKING, tmp_path, "stay")
-    assert (done.returncode, done.stderr) == (0, "")
+    assert (done.returncode, log_lines(done.stderr)) == (0, [])
     address, child = done.stdout.split()
     host, port = address.split(":")
     try:
