@@ -356,9 +356,9 @@ class FuzzyWatchesAndLocks(Scenarios):
 
     def test_lock_expires(self, alice: Client, bob: Client) -> None:
         key = unique("lock")
-        assert alice.lock(key, 1000)
+        assert alice.lock(key, 3000)  # long enough for the next request on a busy machine
         assert not bob.lock(key)
-        time.sleep(1.1)
+        time.sleep(3.1)
         assert bob.lock(key)
 
 

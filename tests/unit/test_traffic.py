@@ -441,6 +441,8 @@ async def _is(value: bool) -> bool:
 
 def test_push_without_acknowledgement_is_sent_again(server: Server, connection: GrpcConnection) -> None:
     connection.call("SubscribeServiceRequest", phrases.subscribe("orders"))
+    connection.wait_push("NotifySubscriberRequest")  # every subscription is followed by one push
+    connection.call("HealthCheckRequest", {})  # the server has read the acknowledgement, too
     fault = server.faults.drop_acknowledgements(name="orders", times=1)
     server.naming.register("orders", "10.0.0.1", 80)
     for _ in range(2):

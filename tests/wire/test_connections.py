@@ -111,7 +111,8 @@ def test_unchanged_service_is_not_pushed_again(connection: GrpcConnection) -> No
     name = phrases.unique("same")
     connection.call("InstanceRequest", phrases.register(name))
     connection.call("SubscribeServiceRequest", phrases.subscribe(name))
-    connection.process_events(1.0)
+    connection.wait_push("NotifySubscriberRequest")  # every subscription is followed by one push
+    connection.process_events(1.0)  # the first registration may cause another
     connection.pushes.clear()
     connection.call("InstanceRequest", phrases.register(name))
     connection.process_events(1.0)

@@ -69,8 +69,7 @@ def test_disabled_pushes_are_sent_after_reenabling(node: NodeProcess) -> None:
     with GrpcConnection(node.grpc_port) as connection:
         connection.set_up()
         connection.call("SubscribeServiceRequest", phrases.subscribe(name))
-        connection.process_events(0.3)
-        connection.pushes.clear()
+        connection.wait_push("NotifySubscriberRequest")  # every subscription is followed by one push
         call_http(node.port, "PUT", SWITCHES[-1], form={"entry": "pushEnabled", "value": "false"})
         form = {"serviceName": name, "ip": "10.7.0.1", "port": 80}
         assert call_http(node.port, "POST", phrases.V1_INSTANCE, form=form).text == "ok"
@@ -108,13 +107,13 @@ def test_push_metrics_are_reported(node: NodeProcess, path: str) -> None:
         connection.set_up()
         connection.call("SubscribeServiceRequest", phrases.subscribe(name))
         connection.wait_push("NotifySubscriberRequest")
-        connection.process_events(0.2)
+        connection.call("HealthCheckRequest", {})  # the server has read the acknowledgement, too
         assert call_http(node.port, "GET", path, {"reset": "true"}).json["reset"] is True
         none = {"succeed": 0, "total": 0, "ratio": 0, "reset": False}
         assert call_http(node.port, "GET", path).json == none
         connection.call("InstanceRequest", phrases.register(name))
         connection.wait_push("NotifySubscriberRequest")
-        connection.process_events(0.2)
+        connection.call("HealthCheckRequest", {})  # the server has read the acknowledgement, too
         statistics = call_http(node.port, "GET", path, {"detail": "true"}).json
     assert (statistics["succeed"], statistics["total"], statistics["ratio"]) == (1, 1, 1.0)
     assert 0 <= statistics["detail"]["avgPushCost"] == statistics["detail"]["maxPushCost"] < 5000
