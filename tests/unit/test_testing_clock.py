@@ -48,17 +48,36 @@ def connections(server: nacos_core.testing.Server) -> list[tuple[int, str]]:
     return server._running.node.hub.connections.clients()
 
 
-def test_instance_without_beats_becomes_unhealthy_and_is_removed(server) -> None:
+@pytest.mark.parametrize(
+    ("metadata", "steps"),
+    [
+        ({}, (14, 2, 13, 2)),
+        ({"preserved.heart.beat.timeout": "120000", "preserved.ip.delete.timeout": "240000"}, (100, 21, 100, 20)),
+    ],
+    ids=["default timeouts", "timeouts in the metadata"],
+)
+def test_instance_without_beats_becomes_unhealthy_and_is_removed(server, metadata, steps) -> None:
     register = {"serviceName": "orders", "ip": "10.0.0.1", "port": 80, "accessToken": log_in(server)}
-    call(server, "POST", "/nacos/v1/ns/instance", **register)
+    call(server, "POST", "/nacos/v1/ns/instance", metadata=json.dumps(metadata), **register)
     server.naming.register("orders", "10.0.0.2", 80)
     healthy = []
-    for seconds in (14, 2, 13, 2):
+    for seconds in steps:
         server.advance(seconds=seconds)
         healthy.append({host.ip: host.healthy for host in server.naming.list("orders").hosts})
     both, late, gone = ({"10.0.0.1": flag, "10.0.0.2": True} for flag in (True, False, None))
     gone.pop("10.0.0.1")
     assert healthy == [both, late, late, gone]
+
+
+def test_metadata_can_shorten_the_timeouts_of_beats(server) -> None:
+    short = {"heart.beat.interval": "1000", "heart.beat.timeout": "2000", "ip.delete.timeout": "4000"}
+    metadata = json.dumps({f"preserved.{name}": value for name, value in short.items()})
+    register = {"serviceName": "orders", "ip": "10.0.0.1", "port": 80, "accessToken": log_in(server)}
+    call(server, "POST", "/nacos/v1/ns/instance", metadata=metadata, **register)
+    server.advance(seconds=3)
+    assert not any(host.healthy for host in server.naming.list("orders").hosts)
+    server.advance(seconds=2)
+    assert server.naming.list("orders").hosts == ()
 
 
 def test_locks_expire(server) -> None:
