@@ -8,6 +8,8 @@
 mod lock_waits;
 #[cfg(test)]
 mod schedule_tests;
+#[cfg(target_os = "linux")]
+mod scheduling;
 mod socket;
 mod threads;
 #[cfg(test)]

@@ -354,6 +354,8 @@ impl Hubs {
 
     /// Serve the connections of one thread until `stop`.
     fn serve(&self, number: usize, mut reactor: Reactor) {
+        #[cfg(target_os = "linux")]
+        super::scheduling::prefer_batches();
         let slot = &self.slots[number];
         let mut is_unfinished = false;
         while !self.is_stopping.load(Ordering::Acquire) {
