@@ -18,7 +18,7 @@ import compare
 import compare_report as report
 from compare_servers import Address, Server, get, machine_facts, this_server
 
-ROUNDS_COUNT = 5
+ROUNDS_COUNT = 9
 CONNECTIONS_COUNT = 250
 SEARCH = "/nacos/v1/cs/configs?search=blur&dataId=&group=&pageNo=1&pageSize=1"
 
@@ -26,11 +26,18 @@ SEARCH = "/nacos/v1/cs/configs?search=blur&dataId=&group=&pageNo=1&pageSize=1"
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--count", type=int, default=250_000, help="configurations of 1 KB (%(default)s)")
-    count = parser.parse_args().count
+    parser.add_argument("--beside", metavar="PYTHON", help="Python interpreter with another version of nacos_core")
+    parser.add_argument("--name", default="8c2211f", help="name of that version (%(default)s)")
+    arguments = parser.parse_args()
+    count = arguments.count
     facts = machine_facts(compare.CHECKOUT)
     with tempfile.TemporaryDirectory(prefix="nacos-restart-") as folder:
-        imports = [import_seconds() for _ in range(ROUNDS_COUNT)]
-        empty = [start_and_kill(this_server(Path(folder)), 0) for _ in range(ROUNDS_COUNT)]
+        imports, empty, beside = [], [], []
+        for _ in range(ROUNDS_COUNT):
+            imports.append(import_seconds())
+            empty.append(start_and_kill(this_server(Path(folder)), 0))
+            if arguments.beside:
+                beside.append(start_and_kill(this_server(Path(folder), python=arguments.beside), 0))
         server = this_server(Path(folder), "--data", f"{folder}/kept")
         with server.running():
             publish_configs(server.address, count)
@@ -39,10 +46,13 @@ def main() -> int:
     rows = [
         cells("Python with `import trio` alone", imports, None),
         cells("an empty node", empty, 0.2),
+        *([cells(f"an empty node of {arguments.name}", beside, None)] if beside else []),
         cells(f"after `kill -9` with {count:,} configurations of 1 KB, files in the page cache", full, 2),
     ]
     head = ["Start until ready", f"seconds, median of {ROUNDS_COUNT} (range)", "at most", ""]
-    compare.save_section("restart", "Start and restart (`make restart-bench`)", facts, report.table(head, rows))
+    title = 'Start and restart (`make restart-bench ARGS="--beside PYTHON"`)'
+    note = "The empty starts alternate. No node can start faster than the first row, because it runs on trio."
+    compare.save_section("restart", title, facts, report.table(head, rows), note)
     return 0
 
 
