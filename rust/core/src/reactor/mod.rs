@@ -146,9 +146,14 @@ impl Reactor {
     /// request. Return true if there is more work.
     pub fn turn(&mut self, hub: &mut Hub, now_ms: u64, budget: Duration) -> io::Result<bool> {
         let is_ready = self.serve(hub, now_ms, budget)?;
-        let is_unfinished = hub.resume_pending(now_ms);
+        Ok(self.resume(hub, now_ms) || is_ready)
+    }
+
+    /// Continue one long-running request and write its response. Return true if there is more work.
+    fn resume(&mut self, hub: &mut Hub, now_ms: u64) -> bool {
+        let has_requests = hub.resume_pending(now_ms);
         self.write_dirty(hub, now_ms);
-        Ok(is_ready || is_unfinished)
+        has_requests || !self.unfinished.is_empty() // a write can end the pause of a socket
     }
 
     fn serve(&mut self, hub: &mut Hub, now_ms: u64, budget: Duration) -> io::Result<bool> {

@@ -389,9 +389,7 @@ impl Hubs {
             }
             reactor.handle_events(hub, now_ms);
             let has_input = reactor.finish(hub, now_ms);
-            let has_requests = hub.resume_pending(now_ms);
-            reactor.write_dirty(hub, now_ms);
-            has_input || has_requests
+            reactor.resume(hub, now_ms) || has_input
         });
         slot.closed_count.store(reactor.added_count - reactor.connection_count(), Ordering::Relaxed);
         Ok(is_unfinished)

@@ -220,3 +220,17 @@ fn caller_has_a_subscription_before_its_client_has_the_response() {
     }
     hubs.stop();
 }
+
+#[test]
+fn last_write_of_a_turn_reports_input_that_it_unblocks() {
+    let (hubs, mut reactor, address) = started(1);
+    let mut stream = TcpStream::connect(address).expect("a connection");
+    let hub = &mut *hubs.lock();
+    while !reactor.sockets.iter().any(|(_, socket)| socket.is_paused) {
+        stream.write_all(b"GET /delegated HTTP/1.1\r\nHost: h\r\n\r\n").expect("sent");
+        reactor.turn(hub, NOW_MS, Duration::from_millis(1)).expect("a turn");
+    }
+    assert!(!reactor.resume(hub, NOW_MS));
+    hub.reply_http(reactor.sockets[0].id, 1, 200, &[], b"");
+    assert!(reactor.resume(hub, NOW_MS));
+}
