@@ -25,7 +25,7 @@ async def run_pump(
 
     def turn() -> None:
         events = reactor.turn(wall_clock(), limits.TURN_BUDGET_US)
-        if events or reactor.has_changed or not reactor.more:  # between turns of only reads, Python has nothing to do
+        if events or reactor.has_changed:  # after a turn of only reads, Python has nothing to do
             dispatch(events)
             process_events()
 
