@@ -510,6 +510,9 @@ DISTRO_LEAVES_AT_ONCE: Final = 256
 """Leaves whose records are compared at once. This limits the size of responses."""
 SAVED_INSTANCES_GATHER_SECONDS: Final = 0.1
 """A single node collects changes for this time before it writes them to its file."""
+SAVED_INSTANCES_BATCH_BYTES: Final = 128 * 1024
+"""Size of a batch of changes. Other threads wait while it is encoded, and each copy of a buffer of 1 MiB needs new
+memory pages (system/memory.py)."""
 SAVED_INSTANCES_PAGE_BYTES: Final = 64 * 1024
 SAVED_INSTANCES_BYTES_MIN: Final = 4 * 1024 * 1024
 """Smaller files are not rewritten, however often their records have changed."""

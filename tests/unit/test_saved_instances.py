@@ -37,8 +37,14 @@ def run_in_virtual_time(main: Callable[[], Awaitable[None]]) -> None:
     trio.run(main, clock=trio.testing.MockClock(autojump_threshold=0.02))
 
 
+async def run_at_once(call: Callable[..., object], *arguments: object, abandon_on_cancel: bool = False) -> object:
+    """Replace threads: the virtual clock does not wait for them."""
+    await trio.lowlevel.checkpoint()
+    return call(*arguments)
+
+
 def open_node(data: Path) -> object:
-    return run_node(Settings(port=None, data=data), runtime=Runtime(wall_clock=wall_clock))
+    return run_node(Settings(port=None, data=data), runtime=Runtime(wall_clock=wall_clock, run_in_thread=run_at_once))
 
 
 class Client:
@@ -184,6 +190,25 @@ def test_file_is_rewritten_when_it_has_grown(tmp_path: Path, monkeypatch: pytest
             assert len(listed(node)) == 20
             (host,) = (host for host in node.naming.list("orders").hosts if host.ip == "10.0.0.1")
             assert host.metadata == {"n": "99"}
+
+    run_in_virtual_time(main)
+
+
+def test_changes_in_many_batches_survive_a_crash(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(limits, "SAVED_INSTANCES_BATCH_BYTES", 500)
+    ips = sorted(f"10.0.0.{number}" for number in range(50))
+
+    async def main() -> None:
+        async with open_node(tmp_path / "first") as node:
+            await trio.sleep(1)  # the file is rewritten at the start
+            client = Client(node)
+            for ip in ips:
+                client.register(ip)
+            await trio.sleep(2 * limits.SAVED_INSTANCES_GATHER_SECONDS)
+            await trio.testing.wait_all_tasks_blocked()
+            shutil.copytree(tmp_path / "first", tmp_path / "second")
+        async with open_node(tmp_path / "second") as node:
+            assert listed(node) == ips
 
     run_in_virtual_time(main)
 

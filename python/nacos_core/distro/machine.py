@@ -52,6 +52,7 @@ class Machine:
         incarnation: increases with each start of the node.
         records: the records of this node. Only this machine may change the copies of other nodes' records.
         wall_clock: milliseconds, passed to the core; the rules here do not use it.
+        changes_bytes_max: size of a batch of this node's changes.
     """
 
     def __init__(
@@ -62,6 +63,7 @@ class Machine:
         records: Records,
         wall_clock: Callable[[], int],
         timing: Timing | None = None,
+        changes_bytes_max: int = DISTRO_BATCH_BYTES_MAX,
     ) -> None:
         self.node_id = node_id
         self.incarnation = incarnation
@@ -69,6 +71,7 @@ class Machine:
         self.records = records
         """Read-only for others, like the next four."""
         self._wall_clock = wall_clock
+        self._changes_bytes_max = changes_bytes_max
         self.members = Members(node_id, timing)
         self.departures = DepartedOwners(
             node_id=node_id, incarnation=incarnation, records=records, members=self.members, timing=timing
@@ -247,9 +250,9 @@ class Machine:
 
     def _take_changes(self) -> Iterator[bytes]:
         """Yield batches until one is not full. Other threads may add new changes all the time."""
-        while (batch := self.records.take_changes(DISTRO_BATCH_BYTES_MAX)) is not None:
+        while (batch := self.records.take_changes(self._changes_bytes_max)) is not None:
             yield batch
-            if len(batch) < DISTRO_BATCH_BYTES_MAX:
+            if len(batch) < self._changes_bytes_max:
                 return
 
     def _send_changes(self, batch: bytes) -> None:

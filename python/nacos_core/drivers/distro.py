@@ -317,7 +317,7 @@ def make_driver(
         address_grace_seconds=settings.distro_address_grace_ms / 1000,
         load_seconds=settings.distro_load_timeout_ms / 1000,
     )
-    machine = _make_machine(identity, hub, wall_clock, timing)
+    machine = _make_machine(identity, hub, wall_clock, timing, limits.DISTRO_BATCH_BYTES_MAX)
 
     async def ask(node_id: str, request: "msgspec.Struct") -> Any:
         return await cluster.ask(node_id, request, limits.PEER_CALL_SECONDS)
@@ -354,7 +354,7 @@ def make_lone_driver(
     async def ask(node_id: str, request: "msgspec.Struct") -> Any:
         raise NotReady("a single node has no peers")
 
-    machine = _make_machine(identity, hub, wall_clock, timing)
+    machine = _make_machine(identity, hub, wall_clock, timing, limits.SAVED_INSTANCES_BATCH_BYTES)
     return DistroDriver(
         machine=machine,
         hub=hub,
@@ -366,11 +366,14 @@ def make_lone_driver(
     )
 
 
-def _make_machine(identity: "NodeIdentity", hub: "Hub", wall_clock: "WallClock", timing: Timing) -> Machine:
+def _make_machine(
+    identity: "NodeIdentity", hub: "Hub", wall_clock: "WallClock", timing: Timing, changes_bytes_max: int
+) -> Machine:
     return Machine(
         node_id=identity.node_id,
         incarnation=identity.incarnation,
         records=hub.distro,
         wall_clock=wall_clock,
         timing=timing,
+        changes_bytes_max=changes_bytes_max,
     )

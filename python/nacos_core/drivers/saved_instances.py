@@ -48,8 +48,8 @@ class SavedInstances:
         self._writing = threading.Lock()
         """Held while a thread appends to a file. After ``close`` a late thread must not write."""
         self._is_closed = False
-        self._in_flight = b""
-        """Batch that a thread is about to append to the instances file."""
+        self._in_flight: list[bytes] = []
+        """Batches that a thread is about to append to the instances file."""
         self._size_bytes = 0
         self._rewrite_bytes = 0
         """Size at which the file is rewritten."""
@@ -105,7 +105,7 @@ class SavedInstances:
         with self._writing:
             self._is_closed = True
             try:
-                self._storage.append(INSTANCES_FILE, self._in_flight + b"".join(self._pending))
+                self._storage.append(INSTANCES_FILE, b"".join(self._in_flight + self._pending))
             except OSError as error:
                 _logger.warning("cannot save instances: %s", error.strerror)
         self._pending.clear()
@@ -118,20 +118,21 @@ class SavedInstances:
     async def _append(self) -> None:
         pending, self._pending = self._pending, []
         if pending:
-            self._in_flight = b"".join(pending)
-            self._size_bytes += len(self._in_flight)
-            await self._append_to(INSTANCES_FILE, self._in_flight)
+            self._in_flight = pending
+            self._size_bytes += sum(map(len, pending))
+            await self._append_to(INSTANCES_FILE, pending)
 
-    async def _append_to(self, name: str, content: bytes) -> None:
+    async def _append_to(self, name: str, batches: list[bytes]) -> None:
         # Allow cancellation: in a fork of this process the thread does not exist, and nothing may wait for it.
-        await self._run_in_thread(self._write, name, content, abandon_on_cancel=True)
+        await self._run_in_thread(self._write, name, batches, abandon_on_cancel=True)
 
-    def _write(self, name: str, content: bytes) -> None:
+    def _write(self, name: str, batches: list[bytes]) -> None:
         """Append to a file, in a thread. After ``close`` the folder may belong to another node, so do nothing."""
         with self._writing:
             if not self._is_closed:
-                self._in_flight = b""
-                self._storage.append(name, content)
+                self._in_flight = []
+                for batch in batches:
+                    self._storage.append(name, batch)
 
     async def _rewrite(self) -> None:
         """Write all current records to a new file. Changes in the meantime are queued and appended afterwards."""
@@ -144,7 +145,7 @@ class SavedInstances:
             is_done = not cursor
             framed = _framed(batch)
             self._size_bytes += len(framed)
-            await self._append_to(REWRITTEN_FILE, framed)
+            await self._append_to(REWRITTEN_FILE, [framed])
         if self._is_closed:
             return  # ``close`` has written the last changes to the current file
         self._storage.rename(REWRITTEN_FILE, INSTANCES_FILE)
