@@ -455,7 +455,8 @@ def test_commands_need_valid_credentials(start_node: StartNode, tmp_path: Path) 
 
 
 def test_node_imports_neither_the_client_nor_slow_modules() -> None:
-    unwanted = ("anyio", "httpx", "yaml", "email.utils", "html")
+    optional = ("nacos_core.config.archive", "nacos_core.server.authentication")
+    unwanted = ("anyio", "httpx", "yaml", "email.utils", "html", *optional)
     program = f"import sys, nacos_core.node; print([name for name in sys.modules if name in {unwanted}])"
     loaded = subprocess.check_output([sys.executable, "-c", program], text=True)
     assert loaded == "[]\n"

@@ -7,7 +7,7 @@ Another cookie, which scripts cannot read, then holds the new token for a minute
 import hmac
 import logging
 import re
-from typing import Final
+from typing import TYPE_CHECKING, Final
 
 import msgspec
 
@@ -15,12 +15,14 @@ from nacos_core import limits
 from nacos_core.drivers.oidc import NoRole, Provider, SignInFailed
 from nacos_core.server import responses
 from nacos_core.server.accounts.login import Token
-from nacos_core.server.authentication import Authenticator
 from nacos_core.server.call import Call
 from nacos_core.server.endpoint import GET, POST, endpoint
 from nacos_core.server.parameters import Input, Parameters, optional_text, text
 from nacos_core.server.responses import NOT_FOUND, Reply
 from nacos_core.server.writers import RequestError
+
+if TYPE_CHECKING:
+    from nacos_core.server.authentication import Authenticator
 
 _PATH: Final = "/nacos/v3/auth/oidc"
 _CONSOLE: Final = "/nacos/ui/"
@@ -130,7 +132,7 @@ def take_token(call: Call, asked: SignedIn) -> Reply:
     return Reply(200, (*responses.JSON, _cookie(call, _RESULT, "", 0, "Strict")), body)
 
 
-def _require(call: Call) -> tuple[Authenticator, Provider]:
+def _require(call: Call) -> "tuple[Authenticator, Provider]":
     authenticator = call.context.authenticator
     if authenticator is None or authenticator.provider is None:
         raise RequestError(404, NOT_FOUND, "this node has no OpenID Connect provider (--oidc-issuer)")

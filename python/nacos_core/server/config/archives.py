@@ -1,13 +1,14 @@
-"""Endpoints that export and import configurations as archives (docs/protocol/semantics.md section 4.4)."""
+"""Endpoints that export and import configurations as archives (docs/protocol/semantics.md section 4.4).
+
+Handlers import the formats of archives when they run, because most nodes never need them and they delay the start.
+"""
 
 import re
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from nacos_core import _core
-from nacos_core.config import archive, copies
-from nacos_core.config.archive import ArchiveRefused
+from nacos_core.config import copies
 from nacos_core.config.copies import BulkResult, Name, Policy
-from nacos_core.config.metadata_yaml import MetadataIllegal
 from nacos_core.config.rules import ConfigRefused, ParameterRefused, check_key, namespace_of
 from nacos_core.errors import InvalidParameter
 from nacos_core.server import responses
@@ -25,6 +26,7 @@ from nacos_core.server.writers import RequestError
 from nacos_core.system import clock
 
 if TYPE_CHECKING:
+    from nacos_core.config.archive import ArchivedConfig
     from nacos_core.replication.commands import PublishConfig
 
 _ZIP_SIGNATURE: Final = b"PK"
@@ -84,6 +86,8 @@ async def export_configs(call: Call, asked: Export) -> Deferred:
 
 
 async def _export(call: Call, selection: Selection, *, with_v2: bool) -> Deferred:
+    from nacos_core.config import archive
+
     context, background, search = call.context, call.context.background, selection.search
 
     async def parts() -> Parts:
@@ -97,7 +101,7 @@ async def _export(call: Call, selection: Selection, *, with_v2: bool) -> Deferre
         await check_found(context, call.request, "r", search)
     try:
         archive.check_size(search.content_bytes)
-    except ArchiveRefused as error:
+    except archive.ArchiveRefused as error:
         raise RequestError(400, responses.VALIDATION, str(error)) from None
     stamp = "".join(re.findall(r"\d+", clock.timestamp(context.wall_clock()))[:6])
     headers = (
@@ -121,6 +125,9 @@ class Import(CopyTarget):
 )
 async def import_configs(call: Call, asked: Import) -> Reply | RestResult[BulkResult]:
     """Publish the configurations of an archive of either layout."""
+    from nacos_core.config.archive import ArchiveRefused
+    from nacos_core.config.metadata_yaml import MetadataIllegal
+
     try:
         return rest_result(await _import(call, asked), "Import Completed Successfully")
     except NotCopied as error:
@@ -155,7 +162,7 @@ async def _import(call: Call, asked: Import) -> BulkResult:
         return await _unpack(call, asked, packed, policy)
 
 
-def build_import(call: Call, asked: Import, each: archive.ArchivedConfig) -> "PublishConfig":
+def build_import(call: Call, asked: Import, each: "ArchivedConfig") -> "PublishConfig":
     """Return the command that publishes a configuration of an archive.
 
     Raises:
@@ -189,6 +196,8 @@ def describe_refusal(error: InvalidParameter) -> str:
 
 async def _unpack(call: Call, asked: Import, packed: bytes, policy: Policy) -> BulkResult:
     """Publish the configurations in the archive. Only one archive is in memory at a time."""
+    from nacos_core.config import archive
+
     context, background = call.context, call.context.background
     unpacked = await background.run_in_thread(archive.unpack, packed)
     refused = [Name(each.data_id, each.group, each.why) for each in unpacked.refused]
@@ -197,7 +206,7 @@ async def _unpack(call: Call, asked: Import, packed: bytes, policy: Policy) -> B
         raise NotCopied(responses.DATA_EMPTY, f"the archive has no file named group/dataId{others}")
     commands: list[PublishConfig] = []
 
-    def add(each: archive.ArchivedConfig) -> None:
+    def add(each: "ArchivedConfig") -> None:
         try:
             command = build_import(call, asked, each)
         except InvalidParameter as error:

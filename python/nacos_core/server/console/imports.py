@@ -4,9 +4,7 @@ from typing import Final, Literal
 
 import msgspec
 
-from nacos_core.config import archive, copies
-from nacos_core.config.archive import ArchiveRefused
-from nacos_core.config.metadata_yaml import MetadataIllegal
+from nacos_core.config import copies
 from nacos_core.errors import InvalidParameter
 from nacos_core.server import responses
 from nacos_core.server.call import Call
@@ -45,6 +43,9 @@ class ImportPreview(msgspec.Struct, rename="camel"):
 )
 async def preview_import(call: Call, asked: Import) -> ImportPreview:
     """Compare the configurations of an archive with the current ones. Nothing is written."""
+    from nacos_core.config.archive import ArchiveRefused
+    from nacos_core.config.metadata_yaml import MetadataIllegal
+
     try:
         packed, _ = await read_upload(call, asked)
         async with call.context.background.archive:
@@ -59,6 +60,8 @@ async def preview_import(call: Call, asked: Import) -> ImportPreview:
 
 
 async def _compare(call: Call, asked: Import, packed: bytes) -> ImportPreview:
+    from nacos_core.config import archive
+
     background, configs = call.context.background, call.context.hub.configs
     unpacked = await background.run_in_thread(archive.unpack, packed)
     found = [ImportedConfig(each.group, each.data_id, "refused", each.why) for each in unpacked.refused]
