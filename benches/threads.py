@@ -25,6 +25,7 @@ LOADS = (
     compare.load("gRPC service query, 32 in flight", "grpc-query --in-flight 32", 1.5),
     compare.load("gRPC config query, 32 in flight", "grpc-config-get --in-flight 32", 1.5),
     compare.load("gRPC register, 32 in flight", "grpc-register --in-flight 32"),
+    compare.load("gRPC register, 1 in flight", "grpc-register"),
     compare.load("HTTP instance list", "http-list"),
     compare.load("HTTP heartbeat", "http-beat"),
     compare.load("gRPC config publish, 1 KB", "grpc-config-publish"),
@@ -52,9 +53,7 @@ def main() -> int:
     with tempfile.TemporaryDirectory(prefix="nacos-threads-") as folder:
         several, one = (this_server(Path(folder), "--threads", str(count)) for count in (arguments.threads, 1))
         with compare.running((several, one), 1):
-            rows = {
-                each.arguments[0]: row for each in LOADS if (row := compare.load_row((several, one), options, each))
-            }
+            rows = {each.arguments: row for each in LOADS if (row := compare.load_row((several, one), options, each))}
         with compare.running((several, one), 1):
             waits = wait_table(several, compare.Options(generator, 5, 1.5), arguments.threads)
             many = compare.Options(generator, 5, 3.0, SUBSCRIBERS_COUNT)

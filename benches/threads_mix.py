@@ -64,18 +64,18 @@ def waited_seconds(server: Server) -> float:
     return float(re.findall(r"^nacos_core_thread_wait_seconds_total (\S+)", metrics, re.MULTILINE)[0])
 
 
-def estimates(rows: dict[str, report.LoadRow], threads_count: int) -> str:
-    """Return the estimated gain of more cores. ``rows`` compare several threads with one, by operation."""
+def estimates(rows: dict[tuple[str, ...], report.LoadRow], threads_count: int) -> str:
+    """Return the estimated gain of more cores. ``rows`` compare several threads with one, by arguments of the load."""
     _, median, upper = statistics.quantiles(
         replace(row, this=[several], other=[one]).cost_ratio.median
-        for row in (rows["grpc-query"], rows["grpc-config-get"])
+        for row in (rows["grpc-query", "--in-flight", "32"], rows["grpc-config-get", "--in-flight", "32"])
         for several, one in zip(row.this, row.other, strict=True)
     )
     sharing = [max(ratio - 1, 0) / (threads_count * (threads_count - 1)) for ratio in (upper, median)]
     cells = []
     for title, mix in (("instance lists and heartbeats", READS), ("the mix above", MIX)):
         costs = {
-            name: share / report.median([run.requests_per_cpu_second or 0.0 for run in rows[name].other])
+            name: share / report.median([run.requests_per_cpu_second or 0.0 for run in rows[name,].other])
             for name, share in mix.items()
         }
         serial = sum(cost for name, cost in costs.items() if name not in READS) / sum(costs.values())
