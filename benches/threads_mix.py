@@ -7,7 +7,7 @@ import statistics
 import time
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, NamedTuple
 
 import compare
 import compare_report as report
@@ -19,10 +19,17 @@ if TYPE_CHECKING:
 READS = {"http-list": 0.80, "http-beat": 0.15}
 MIX = READS | {"grpc-register": 0.025, "grpc-config-publish": 0.025}
 """Share of each operation among all requests."""
-MIX_TITLE = "80 % instance lists, 15 % heartbeats, 2.5 % registrations, 2.5 % publications"
 RATES = (2_000, 5_000, 10_000, 20_000)
-WAIT_SECONDS = 4.0
+ROUNDS_COUNT = 5
+SETTLE_SECONDS = 1.5
+WAIT_SECONDS = 3.0
 CORES = (4, 8, 16)
+WAITING = """### Waiting for locks
+
+80 % instance lists, 15 % heartbeats, 2.5 % registrations, 2.5 % publications, from four generators. The share is the
+mean of the threads for clients and the main thread. It grows when the machine has no free processor, because the
+system then interrupts threads that hold a lock.
+"""
 METHOD = """
 ### Larger machines, estimated
 
@@ -37,26 +44,54 @@ as N / (1 + σ (N − 1) + κ N (N − 1)) times that of one.
 """
 
 
+class MixRun(NamedTuple):
+    """One run of the mix."""
+
+    waiting_percent: float
+    answered_per_second: float
+    server_cores: float
+    generator_cores: float
+
+
 def wait_table(server: Server, options: compare.Options, threads_count: int) -> str:
-    """Run the mix at several rates. Return the share of time that threads waited for locks."""
-    options = replace(options, seconds=WAIT_SECONDS + 1.5, connections_count=16)
+    """Run the mix at several rates, in turn. Return the share of time that threads waited for locks."""
+    options = replace(options, seconds=SETTLE_SECONDS + WAIT_SECONDS, connections_count=16)
+    rounds = [[run_mix(server, options, rate, threads_count) for rate in RATES] for _ in range(ROUNDS_COUNT)]
     rows = []
-    for rate in RATES:
-        with ThreadPoolExecutor(len(MIX)) as pool:
-            loads = [(name, "--rate", str(rate * share)) for name, share in MIX.items()]
-            started = [pool.submit(compare.one_run, server, options, each) for each in loads]
-            time.sleep(1.5)
-            before, began_at = waited_seconds(server), time.monotonic()
-            time.sleep(WAIT_SECONDS)
-            percent = 100 * (waited_seconds(server) - before) / (time.monotonic() - began_at) / (threads_count + 1)
-        runs = [each.result() for each in started]
-        if error := report.first_error(runs):
-            raise RuntimeError(error)
-        answered = report.rate(sum(run.requests_per_second for run in runs))
-        rows.append([f"{rate:,}", answered, report.cores(runs), f"{percent:.1f}", *report.at_most_cells(percent, 5)])
-    head = ["Sent /s", "answered /s", "server cores", "waiting, % of the time", "at most", ""]
-    text = f"{MIX_TITLE}, from four generators.\nThe share is the mean of the threads for clients and the main thread."
-    return f"### Waiting for locks\n\n{text}\n\n{report.table(head, rows)}"
+    for rate, runs in zip(RATES, zip(*rounds, strict=True), strict=True):
+        median = MixRun(*map(statistics.median, zip(*runs, strict=True)))
+        percents = [run.waiting_percent for run in runs]
+        rows.append(
+            [
+                f"{rate:,}",
+                report.rate(median.answered_per_second),
+                f"{median.server_cores:.2f} / {median.generator_cores:.2f}",
+                f"{median.waiting_percent:.1f} ({min(percents):.1f}–{max(percents):.1f})",
+                *report.at_most_cells(median.waiting_percent, 5),
+            ]
+        )
+    head = ["Sent /s", "answered /s", "cores of server / generators"]
+    head += [f"waiting, % of the time, median of {ROUNDS_COUNT} (range)", "at most", ""]
+    return f"{WAITING}\n{report.table(head, rows)}"
+
+
+def run_mix(server: Server, options: compare.Options, rate: int, threads_count: int) -> MixRun:
+    with ThreadPoolExecutor(len(MIX)) as pool:
+        loads = [(name, "--rate", str(rate * share)) for name, share in MIX.items()]
+        started = [pool.submit(compare.one_run, server, options, each) for each in loads]
+        time.sleep(SETTLE_SECONDS)
+        before, began_at = waited_seconds(server), time.monotonic()
+        time.sleep(WAIT_SECONDS)
+        percent = 100 * (waited_seconds(server) - before) / (time.monotonic() - began_at) / (threads_count + 1)
+    runs = [each.result() for each in started]
+    if error := report.first_error(runs):
+        raise RuntimeError(error)
+    return MixRun(
+        percent,
+        sum(run.requests_per_second for run in runs),
+        report.median([run.server_cores or 0.0 for run in runs]),
+        sum(run.generator_busy for run in runs),
+    )
 
 
 def waited_seconds(server: Server) -> float:
