@@ -1,6 +1,7 @@
 """The replicated log through its Python interface, in memory and on a real folder."""
 
 import os
+import random
 import select
 import subprocess
 import sys
@@ -351,10 +352,13 @@ def test_missing_segment_is_refused(tmp_path: Path) -> None:
         Log.open(str(tmp_path))
 
 
-def test_damaged_snapshot_is_refused(tmp_path: Path) -> None:
-    log = Log.open(str(tmp_path))
+@pytest.mark.parametrize("size", [1, 15, 33 * 2**20 + 1], ids=["one byte", "small", "for several threads"])
+def test_damaged_snapshot_is_refused(tmp_path: Path, size: int) -> None:
+    log, data = Log.open(str(tmp_path)), random.Random(size).randbytes(size)
     log.append(1, [b"a"])
-    log.save_snapshot(1, 1, b"the whole state")
+    log.save_snapshot(1, 1, data)
+    is_whole = log.load_snapshot() == (1, 1, data)  # pytest would need minutes to show a difference
+    assert is_whole
     [path] = tmp_path.glob("snapshot-*.data")
     content = bytearray(path.read_bytes())
     content[-1] ^= 1

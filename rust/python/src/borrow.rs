@@ -105,6 +105,21 @@ pub fn new_bytes<'py>(py: Python<'py>, data: &[u8]) -> PyResult<Bound<'py, PyByt
     Ok(made.cast_into::<PyBytes>()?)
 }
 
+/// Create a bytes object of `length` and let `fill` write its contents, without the GIL.
+pub fn filled_bytes<'py>(
+    py: Python<'py>,
+    length: usize,
+    fill: impl FnOnce(&mut [u8]) -> PyResult<()> + Send,
+) -> PyResult<Bound<'py, PyBytes>> {
+    // `bytes(length)` gets zeroed pages from the system without writing to them.
+    let made = py.get_type::<PyBytes>().call1((length,))?.cast_into::<PyBytes>()?;
+    // SAFETY: it has `length` initialised bytes and lives as long as `made`. Only the empty object is shared, so no
+    // other code can see a change.
+    let contents = unsafe { slice::from_raw_parts_mut(ffi::PyBytes_AsString(made.as_ptr()).cast::<u8>(), length) };
+    py.detach(|| fill(contents))?;
+    Ok(made)
+}
+
 fn isize_of(data: &[u8]) -> PyResult<ffi::Py_ssize_t> {
     Ok(ffi::Py_ssize_t::try_from(data.len())?)
 }

@@ -4,7 +4,7 @@ use std::hash::{BuildHasher, Hasher, RandomState};
 use std::path::PathBuf;
 use std::time::Duration;
 
-use crate::borrow::{as_tuple, entries_of, new_bytes, payloads_of};
+use crate::borrow::{as_tuple, entries_of, filled_bytes, payloads_of};
 use crate::runs::EntryRun;
 use crate::simulated_disk::SimulatedDisk;
 use nacos_core::limits::{LOG_CACHE_BYTES, LOG_SEGMENT_BYTES};
@@ -394,8 +394,10 @@ impl Log {
 
     /// Return index, term and data of the last snapshot after checking all bytes, or None if there is none.
     fn load_snapshot<'py>(&self, py: Python<'py>) -> PyResult<Option<(u64, u64, Bound<'py, PyBytes>)>> {
-        let found = py.detach(|| self.log.load_snapshot()).map_err(to_py_err)?;
-        found.map(|found| Ok((found.id.index, found.id.term, new_bytes(py, &found.data)?))).transpose()
+        let Some(reader) = py.detach(|| self.log.open_snapshot()).map_err(to_py_err)? else { return Ok(None) };
+        let id = reader.id;
+        let data = filled_bytes(py, reader.bytes, |data| reader.read_into(data).map_err(to_py_err))?;
+        Ok(Some((id.index, id.term, data)))
     }
 
     /// Remove the entries up to `index`, which the last snapshot must cover.

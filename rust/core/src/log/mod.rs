@@ -23,6 +23,7 @@ mod signal;
 mod simulated_disk;
 mod simulated_file;
 mod snapshot;
+mod snapshot_reader;
 mod state;
 mod storage;
 #[cfg(test)]
@@ -37,6 +38,7 @@ pub use real_disk::RealDisk;
 pub use recover::Options;
 pub use shared::SharedLog;
 pub use simulated_disk::{Faults, SimulatedDisk};
-pub use snapshot::{Snapshot, SnapshotFailure, SnapshotSource, SnapshotWork};
+pub use snapshot::{SnapshotFailure, SnapshotWork};
+pub use snapshot_reader::{SnapshotReader, SnapshotSource};
 pub use state::{AppendResult, HardState, Log, SnapshotId, Synced, Work};
 pub use writer::Writer;

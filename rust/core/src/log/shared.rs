@@ -17,7 +17,7 @@ use super::read::{EntryBuffer, ReadResult};
 use super::real_disk::RealDisk;
 use super::recover::Options;
 use super::signal::Signal;
-use super::snapshot::Snapshot;
+use super::snapshot_reader::SnapshotReader;
 use super::state::{Log, SnapshotId, Synced, Work};
 use super::writer::Writer;
 use crate::limits::{LOG_FULL_RETRY_MS, LOG_LOCK_PAUSES_COUNT, LOG_LOCK_TRIES_COUNT};
@@ -178,10 +178,10 @@ impl SharedLog {
         result
     }
 
-    /// Load the last snapshot and verify its checksum.
-    pub fn load_snapshot(&self) -> Result<Option<Snapshot>, LogError> {
+    /// Open the last snapshot. Return None if there is none.
+    pub fn open_snapshot(&self) -> Result<Option<SnapshotReader>, LogError> {
         let _guard = self.snapshots.lock().unwrap_or_else(|poisoned| poisoned.into_inner());
-        self.with(|log| log.snapshot_source())?.load()
+        self.with(|log| log.snapshot_source())?.open()
     }
 
     /// Sync all pending records, stop the thread and unlock the folder. Later operations return `Closed`. Closing twice

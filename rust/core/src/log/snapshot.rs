@@ -11,10 +11,10 @@ use super::writer::{remove, sync_directory};
 
 const MAGIC: &[u8; 8] = b"nacossnp";
 const VERSION: u64 = 1;
-const HEADER_BYTES: usize = 56;
+pub(super) const HEADER_BYTES: usize = 56;
 const TEMPORARY_SUFFIX: &str = ".unfinished";
 
-fn snapshot_name(snapshot: SnapshotId) -> String {
+pub(super) fn snapshot_name(snapshot: SnapshotId) -> String {
     format!("snapshot-{:020}-{:020}.data", snapshot.index, snapshot.term)
 }
 
@@ -30,35 +30,6 @@ pub struct SnapshotWork {
     pub(super) id: SnapshotId,
     /// None if the log is in memory.
     pub(super) disk: Option<Arc<dyn Disk>>,
-}
-
-/// A snapshot with its data.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Snapshot {
-    pub id: SnapshotId,
-    pub data: Arc<Vec<u8>>,
-}
-
-/// The location of the last snapshot.
-#[derive(Debug)]
-pub struct SnapshotSource {
-    pub(super) id: SnapshotId,
-    pub(super) disk: Option<Arc<dyn Disk>>,
-    /// The data, if the log is in memory.
-    pub(super) data: Option<Arc<Vec<u8>>>,
-}
-
-impl SnapshotSource {
-    /// Load the last snapshot and verify its checksum. Return None if there is none.
-    pub fn load(self) -> Result<Option<Snapshot>, LogError> {
-        let Self { id, disk, data } = self;
-        let data = match disk {
-            None => data,
-            Some(_) if id.index == 0 => None,
-            Some(disk) => Some(Arc::new(read_snapshot(disk.as_ref(), id)?)),
-        };
-        Ok(data.map(|data| Snapshot { id, data }))
-    }
 }
 
 /// The error of a snapshot that was not saved.
@@ -108,36 +79,10 @@ fn write_temporary(disk: &dyn Disk, name: &str, snapshot: SnapshotId, data: &[u8
     };
     let file = disk.open(name, true).map_err(failed("create"))?;
     file.set_length(0).map_err(failed("shorten"))?;
-    file.write_at(&encode_header(snapshot, data), 0).map_err(failed("write to"))?;
+    let header = encode_header(snapshot, data.len(), crc32fast::hash(data));
+    file.write_at(&header, 0).map_err(failed("write to"))?;
     file.write_at(data, HEADER_BYTES as u64).map_err(failed("write to"))?;
     file.sync().map_err(failed("sync"))
-}
-
-/// Read a snapshot and verify its checksum.
-fn read_snapshot(disk: &dyn Disk, snapshot: SnapshotId) -> Result<Vec<u8>, LogError> {
-    let name = snapshot_name(snapshot);
-    let path = disk.path(&name);
-    let damaged = |offset: usize, what: &str| LogError::Damaged {
-        path: path.clone(),
-        offset: offset as u64,
-        what: what.to_owned(),
-    };
-    let file = disk.open(&name, false).map_err(|error| LogError::io("open", path.clone(), error))?;
-    let length = file.length().map_err(|error| LogError::io("read the length of", path.clone(), error))? as usize;
-    if length < HEADER_BYTES {
-        return Err(damaged(0, "the snapshot is shorter than its header"));
-    }
-    let mut header = [0; HEADER_BYTES];
-    let mut data = vec![0; length - HEADER_BYTES];
-    let read = file.read_at(&mut header, 0).and_then(|()| file.read_at(&mut data, HEADER_BYTES as u64));
-    read.map_err(|error| LogError::io("read", path.clone(), error))?;
-    let expected = encode_header(snapshot, &data);
-    let difference = header.iter().zip(&expected).position(|(found, expected)| found != expected);
-    match difference {
-        None => Ok(data),
-        Some(offset) if offset < 40 => Err(damaged(offset, "the header of the snapshot does not match its file name")),
-        Some(_) => Err(damaged(HEADER_BYTES, "the checksum or the length of the snapshot's data does not match")),
-    }
 }
 
 /// Return the newest snapshot in the folder. Remove older and incomplete ones.
@@ -159,10 +104,10 @@ fn remove_others(disk: &dyn Disk, names: &[String], kept: SnapshotId) -> Result<
     Ok(())
 }
 
-fn encode_header(snapshot: SnapshotId, data: &[u8]) -> [u8; HEADER_BYTES] {
+pub(super) fn encode_header(snapshot: SnapshotId, data_bytes: usize, checksum: u32) -> [u8; HEADER_BYTES] {
     let mut header = [0; HEADER_BYTES];
     header[..8].copy_from_slice(MAGIC);
-    let numbers = [VERSION, snapshot.index, snapshot.term, 0, data.len() as u64, u64::from(crc32fast::hash(data))];
+    let numbers = [VERSION, snapshot.index, snapshot.term, 0, data_bytes as u64, u64::from(checksum)];
     for (slot, number) in header[8..].chunks_exact_mut(8).zip(numbers) {
         slot.copy_from_slice(&number.to_le_bytes());
     }

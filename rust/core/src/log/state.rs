@@ -13,7 +13,8 @@ use super::error::LogError;
 use super::index::Index;
 use super::record::{BlankSectors, Kind, encode, fill_checksums, mark_payload, record_bytes};
 use super::segment::{SEGMENT_HEADER_BYTES, SegmentHeader};
-use super::snapshot::{SnapshotFailure, SnapshotSource, SnapshotWork};
+use super::snapshot::{SnapshotFailure, SnapshotWork};
+use super::snapshot_reader::SnapshotSource;
 use super::storage::{Segment, Storage};
 use crate::limits::{
     LOG_CHECKSUM_LAG_BYTES, LOG_CHUNK_BYTES, LOG_ENTRY_BYTES_MAX, LOG_FULL_BYTES_MAX, LOG_VOTE_BYTES_MAX,

@@ -168,7 +168,7 @@ impl Model {
         }
         self.attempted = None;
         let loaded = log.snapshot_source().load().expect("the snapshot is whole");
-        assert_eq!(loaded.map(|loaded| loaded.data.to_vec()).unwrap_or_default(), self.data);
+        assert_eq!(loaded, self.data);
         let lowest = self.commit_synced.max(found.index);
         assert!(
             log.committed() >= lowest,
