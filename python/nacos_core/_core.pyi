@@ -1240,8 +1240,11 @@ class Hub:
         """Return the current state produced by the log. It shares the contents with the stores, so it takes little time
         and memory.
         """
-    def restore_snapshot(self, data: bytes | memoryview, now_ms: int) -> list[tuple[str, str, str]]:
-        """Replace the state by the result of `Frozen.encode`. Return the configs whose content changed.
+    def restore_snapshot(
+        self, data: bytes | memoryview, now_ms: int, *, group: str | None = None
+    ) -> list[tuple[str, str, str]]:
+        """Replace the state by the result of `Frozen.encode`. Return the configs whose content changed, or only those
+        of `group`.
 
         Raise ValueError if the data is invalid; nothing has changed then. Decoding takes longest and needs neither the
         stores nor the GIL, so call this from a worker thread if the data is large.

@@ -653,24 +653,21 @@ class Node:
 
     def _make_replica(self) -> Replica:
         try:
-            replica = Replica(
-                node_id=self.identity.node_id,
-                incarnation=self.identity.incarnation,
-                log=self._log,
-                state_machine=self._runtime.shown(self._state_machine),
-                wall_clock=self._wall_clock,
-                rng=random.Random(self._random_bytes(8)).random,
-                timing=raft_timing(self.settings),
-                listener=self._cluster,
-                snapshot_log_bytes=self.settings.snapshot_log_bytes,
-                trailing_entries_count=self.settings.trailing_entries_count,
-            )
+            with self._state_machine.without_listeners():
+                return Replica(
+                    node_id=self.identity.node_id,
+                    incarnation=self.identity.incarnation,
+                    log=self._log,
+                    state_machine=self._runtime.shown(self._state_machine),
+                    wall_clock=self._wall_clock,
+                    rng=random.Random(self._random_bytes(8)).random,
+                    timing=raft_timing(self.settings),
+                    listener=self._cluster,
+                    snapshot_log_bytes=self.settings.snapshot_log_bytes,
+                    trailing_entries_count=self.settings.trailing_entries_count,
+                )
         except ValueError as error:
             raise StartError(f"the snapshot in {self.data} cannot be read: {error}") from None
-        # There are no listeners yet.
-        self._state_machine.take_changed_configs()
-        self._state_machine.take_changed_grays()
-        return replica
 
     def _build_authenticator(self) -> "Authenticator":
         from nacos_core.server.authentication import build_authenticator

@@ -2,11 +2,14 @@
 
 from __future__ import annotations
 
+from uuid import UUID
+
 import msgspec
 import pytest
 
 from nacos_core import _core
 from nacos_core.errors import AlreadyExists, CasMismatch, CommandRefused
+from nacos_core.mcp.rules import VERSIONS_GROUP
 from nacos_core.raft import entries
 from nacos_core.raft.entries import Entry
 from nacos_core.replication import commands
@@ -310,6 +313,26 @@ def test_restored_snapshot_reports_changed_configurations(machine: StateMachine)
     machine.restore(leader.freeze().encode())
     changed = sorted(name for _, _, name in machine.take_changed_configs())
     assert changed == ["gone", "new", "other"]
+
+
+def test_restore_without_listeners_still_indexes_mcp_servers() -> None:
+    leader, machine, server_id = StateMachine(a_hub(), lambda: 1), StateMachine(a_hub(), lambda: 1), str(UUID(int=1))
+    apply(leader, PublishConfig("public", "G", "other", b"1", "text"))
+    apply(leader, PublishConfig("public", VERSIONS_GROUP, f"{server_id}-mcp-versions.json", b'{"name":"a"}', "json"))
+    data = leader.freeze().encode()
+    with machine.without_listeners():
+        machine.restore(data)
+    assert machine.mcp_servers.find("public", "a") == server_id
+    assert machine.take_changed_configs() == []
+    machine.restore(StateMachine(a_hub(), lambda: 1).freeze().encode())
+    assert len(machine.take_changed_configs()) == 2
+
+
+def test_core_returns_only_changed_keys_of_a_given_group() -> None:
+    hub = a_hub()
+    for group in ("A", "B"):
+        hub.configs.put("public", group, "a", b"1", type="text", now_ms=1)
+    assert a_hub().restore_snapshot(hub.freeze().encode(), 1, group="B") == [("public", "B", "a")]
 
 
 def test_core_restores_only_from_memory_that_cannot_change() -> None:

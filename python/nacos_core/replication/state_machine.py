@@ -6,7 +6,8 @@ An invalid command results in a refusal as its outcome. It never prevents later 
 """
 
 import logging
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager
 from typing import TYPE_CHECKING, TypeAlias
 
 import msgspec
@@ -28,6 +29,7 @@ from nacos_core.errors import (
 )
 from nacos_core.locks.state import Lock, Locks
 from nacos_core.mcp.index import McpIndex
+from nacos_core.mcp.rules import VERSIONS_GROUP
 from nacos_core.namespaces.state import Namespace, Namespaces
 from nacos_core.naming.switches import Switches, with_switch
 from nacos_core.replication import chunked_msgpack, commands
@@ -176,6 +178,7 @@ class StateMachine:
         self.mcp_servers = McpIndex(hub)
         self._changed_configs: dict[ConfigKey, None] = {}
         self._changed_grays: dict[ConfigKey, None] = {}
+        self._has_listeners = True
 
     def apply(self, batch: Sequence[tuple[int, int, bytes | msgspec.Raw]]) -> list[RawOutcome]:
         """Apply commands, given with their log indexes and timestamps, in order."""
@@ -206,6 +209,17 @@ class StateMachine:
         self._changed_grays.clear()
         return changed
 
+    @contextmanager
+    def without_listeners(self) -> Iterator[None]:
+        """Collect no changed configurations inside the block. Listing those of a large snapshot delays the start."""
+        self._has_listeners = False
+        try:
+            yield
+        finally:
+            self._has_listeners = True
+            self._changed_configs.clear()
+            self._changed_grays.clear()
+
     def freeze(self) -> _Frozen:
         """Return the current state for ``restore``."""
         return _Frozen(
@@ -227,8 +241,8 @@ class StateMachine:
         if version != SNAPSHOT_VERSION:
             raise ValueError(f"the state has version {version}, this program reads {SNAPSHOT_VERSION}")
         snapshot = msgspec.msgpack.decode(data, type=_Snapshot)
-        changed = self._hub.restore_snapshot(snapshot.stores, self._wall_clock())
-        self._configs_changed(changed)
+        group = None if self._has_listeners else VERSIONS_GROUP  # the index of MCP servers always needs its keys
+        self._configs_changed(self._hub.restore_snapshot(snapshot.stores, self._wall_clock(), group=group))
         self.accounts.replace(snapshot.administrator, snapshot.accounts)
         self.namespaces.replace(snapshot.namespaces)
         self.locks.replace(snapshot.locks)

@@ -185,7 +185,13 @@ impl Hub {
         Frozen(py.detach(|| self.lock().freeze()))
     }
 
-    fn restore_snapshot<'py>(&self, data: &Bound<'py, PyAny>, now_ms: u64) -> PyResult<Bound<'py, PyList>> {
+    #[pyo3(signature = (data, now_ms, *, group = None))]
+    fn restore_snapshot<'py>(
+        &self,
+        data: &Bound<'py, PyAny>,
+        now_ms: u64,
+        group: Option<&str>,
+    ) -> PyResult<Bound<'py, PyList>> {
         let (py, view) = (data.py(), BytesView::of(data)?);
         let data = view.as_slice();
         let restored = py.detach(|| {
@@ -195,7 +201,8 @@ impl Hub {
             drop(replaced.before);
             Ok(replaced.changed)
         });
-        let changed = restored.map_err(|error| errors::snapshot(&error))?;
+        let mut changed = restored.map_err(|error| errors::snapshot(&error))?;
+        changed.retain(|key| group.is_none_or(|group| key.group() == group));
         // Namespaces and groups repeat, so their keys share the strings.
         let mut strings = HashMap::new();
         let mut shared = |text| strings.entry(text).or_insert_with(|| PyString::new(py, text)).clone();
