@@ -2,18 +2,14 @@
 
 from __future__ import annotations
 
-import os
 import random
-import sys
 import threading
-from contextlib import ExitStack, closing, suppress
+from contextlib import ExitStack, closing
 from http.client import HTTPConnection
-from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 import pytest
 
-from support.cluster_process import wait_until
 from support.patience import PATIENCE_S
 from wire import phrases
 from wire.client import GrpcConnection, call_http
@@ -92,22 +88,6 @@ def test_one_and_four_threads_give_the_same_lists(start_node: StartNode) -> None
 def test_number_of_threads_has_limits(start_node: StartNode, count: str) -> None:
     with pytest.raises(RuntimeError, match="must be a whole number from 1 to 15"):
         start_node("--threads", count)
-
-
-@pytest.mark.skipif(sys.platform != "linux", reason="only Linux has this scheduling policy")
-def test_only_threads_for_clients_wait_for_a_free_processor(start_node: StartNode) -> None:
-    """The main thread must still interrupt others, because it sends the heartbeats of Raft."""
-    tasks = Path(f"/proc/{start_node('--threads', '2').process.pid}/task")
-
-    def batch_threads() -> set[str]:
-        found = set()
-        for task in tasks.iterdir():
-            with suppress(OSError):  # the thread has ended
-                if os.sched_getscheduler(int(task.name)) == os.SCHED_BATCH:
-                    found.add((task / "comm").read_text().strip())
-        return found
-
-    wait_until(lambda: batch_threads() == {"clients 1", "clients 2"}, PATIENCE_S, lambda: str(batch_threads()))
 
 
 def test_long_polls_that_begin_during_a_publication_are_answered(start_node: StartNode) -> None:

@@ -1,13 +1,43 @@
-//! The scheduling policy of the threads that serve clients; Linux only.
+//! The scheduling policy of a thread that serves clients; Linux only.
+//!
+//! Without a free processor, each request interrupts a running thread, which is often its sender. With `SCHED_BATCH`
+//! (sched(7)), requests collect until a processor is free, and one round answers many. That saves processor time at high
+//! rates, but a request may wait some milliseconds. So a thread uses this policy only while it is busy.
 
-/// Keep the current thread from interrupting others when it wakes up (sched(7), `SCHED_BATCH`).
-///
-/// Without a free processor, each request would otherwise interrupt a running thread, which is often its sender. Now
-/// requests collect until a processor is free, and one round answers many. The share of processor time stays the same.
-/// A policy that the operator has chosen is kept, and so is the default if the system refuses the change.
-pub(super) fn prefer_batches() {
-    if policy() == libc::SCHED_OTHER {
-        set_policy(libc::SCHED_BATCH);
+const PERIOD_MS: i64 = 50;
+/// Number of socket events in one period from which a thread is busy. Tests must reach it on any machine.
+const BUSY_EVENTS_COUNT: usize = if cfg!(test) { 2 } else { 500 };
+
+/// Chooses the policy of the current thread. A policy that the operator has set is kept.
+#[derive(Debug, Default)]
+pub(super) struct Scheduling {
+    period: i64,
+    events_count: usize,
+    has_set_batch: bool,
+}
+
+impl Scheduling {
+    /// Count the events of a round. In a new period, choose the policy by the events of the one before.
+    pub fn record_round(&mut self, events_count: usize, elapsed_ms: i64) {
+        let period = elapsed_ms / PERIOD_MS;
+        if period != self.period {
+            let is_busy = period == self.period + 1 && self.events_count >= BUSY_EVENTS_COUNT;
+            (self.period, self.events_count) = (period, 0);
+            if is_busy != self.has_set_batch {
+                self.switch(is_busy);
+            }
+        }
+        self.events_count += events_count;
+    }
+
+    fn switch(&mut self, is_busy: bool) {
+        let (from, to) =
+            if is_busy { (libc::SCHED_OTHER, libc::SCHED_BATCH) } else { (libc::SCHED_BATCH, libc::SCHED_OTHER) };
+        let is_ours = policy() == from;
+        if is_ours {
+            set_policy(to); // if the system refuses, the thread keeps its policy
+        }
+        self.has_set_batch = is_busy && is_ours;
     }
 }
 
@@ -26,15 +56,31 @@ fn set_policy(policy: libc::c_int) {
 
 #[cfg(test)]
 mod tests {
+    use libc::{SCHED_BATCH, SCHED_IDLE, SCHED_OTHER};
+
     use super::*;
+
+    /// Return the policy after a busy period, a quiet one, a busy one, and a busy one with a pause after it.
+    fn policies(first: libc::c_int) -> [libc::c_int; 4] {
+        let thread = std::thread::spawn(move || {
+            set_policy(first);
+            let mut scheduling = Scheduling::default();
+            scheduling.record_round(BUSY_EVENTS_COUNT, 0);
+            [(1, 1), (BUSY_EVENTS_COUNT, 2), (BUSY_EVENTS_COUNT, 3), (1, 9)].map(|(count, period)| {
+                scheduling.record_round(count, period * PERIOD_MS);
+                policy()
+            })
+        });
+        thread.join().expect("no panic")
+    }
+
+    #[test]
+    fn thread_prefers_batches_only_while_it_is_busy() {
+        assert_eq!(policies(SCHED_OTHER), [SCHED_BATCH, SCHED_OTHER, SCHED_BATCH, SCHED_OTHER]);
+    }
 
     #[test]
     fn policy_of_the_operator_is_kept() {
-        let thread = std::thread::spawn(|| {
-            set_policy(libc::SCHED_IDLE);
-            prefer_batches();
-            policy()
-        });
-        assert_eq!(thread.join().expect("no panic"), libc::SCHED_IDLE);
+        assert_eq!([SCHED_IDLE, SCHED_BATCH].map(policies), [[SCHED_IDLE; 4], [SCHED_BATCH; 4]]);
     }
 }

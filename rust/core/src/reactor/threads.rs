@@ -355,7 +355,7 @@ impl Hubs {
     /// Serve the connections of one thread until `stop`.
     fn serve(&self, number: usize, mut reactor: Reactor) {
         #[cfg(target_os = "linux")]
-        super::scheduling::prefer_batches();
+        let mut scheduling = super::scheduling::Scheduling::default();
         let slot = &self.slots[number];
         let mut is_unfinished = false;
         while !self.is_stopping.load(Ordering::Acquire) {
@@ -368,6 +368,8 @@ impl Hubs {
                     self.fail(describe_panic(&*panic))
                 }
             };
+            #[cfg(target_os = "linux")]
+            scheduling.record_round(reactor.events.iter().count(), self.elapsed_ms());
         }
         reactor.close(&mut self.lock_slot(slot), self.now_ms());
     }

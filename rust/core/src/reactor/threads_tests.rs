@@ -234,3 +234,26 @@ fn last_write_of_a_turn_reports_input_that_it_unblocks() {
     hub.reply_http(reactor.sockets[0].id, 1, 200, &[], b"");
     assert!(reactor.resume(hub, NOW_MS));
 }
+
+#[cfg(target_os = "linux")]
+#[test]
+fn busy_thread_waits_for_a_free_processor() {
+    let is_batch_thread = |task: std::fs::DirEntry| {
+        let read = |name| std::fs::read_to_string(task.path().join(name)).unwrap_or_default();
+        // The policy is field 41 of proc_pid_stat(5); the name is field 2.
+        let policy = read("stat").rsplit(") ").next().and_then(|rest| rest.split(' ').nth(41 - 3)?.parse().ok());
+        read("comm").starts_with("clients") && policy == Some(libc::SCHED_BATCH)
+    };
+    let (hubs, mut reactor, address) = started(2);
+    let client = thread::spawn(move || {
+        let (mut stream, began) = (TcpStream::connect(address).expect("a connection"), Instant::now());
+        while !std::fs::read_dir("/proc/self/task").expect("threads").flatten().any(is_batch_thread) {
+            assert!(began.elapsed() < Duration::from_secs(30), "no thread has changed its policy");
+            for _ in 0..100 {
+                exchange(&mut stream, "GET", "/nacos/v1/ns/instance/list?serviceName=s");
+            }
+        }
+    });
+    serve(&hubs, &mut reactor, vec![client]);
+    hubs.stop();
+}
