@@ -340,7 +340,8 @@ def alternating(servers: tuple[Server, Server], options: Options, each: Load) ->
     runs: tuple[list[Run], list[Run]] = ([], [])
     for _ in range(options.rounds_count):
         for server, found in zip(servers, runs, strict=True):
-            found.append(one_run(server, options, each.arguments))
+            run = one_run(server, options, each.arguments)
+            found.append(replace(run, error=f"{server.name}: {run.error}") if run.errors_count else run)
     return runs
 
 
