@@ -5,8 +5,7 @@
 //! borrowed from a tuple that the caller keeps alive; tuples and bytes are immutable.
 
 use std::ffi::c_char;
-use std::mem::MaybeUninit;
-use std::ptr::{null, null_mut};
+use std::ptr::null_mut;
 use std::slice;
 
 use pyo3::buffer::PyBuffer;
@@ -92,17 +91,10 @@ impl BytesView {
 /// Create a bytes object and fill it without the GIL, because copying many megabytes would block all other Python
 /// threads.
 pub fn new_bytes<'py>(py: Python<'py>, data: &[u8]) -> PyResult<Bound<'py, PyBytes>> {
-    // SAFETY: without a source it creates an object of uninitialised bytes, which no other code can access yet.
-    let made = unsafe { Bound::from_owned_ptr_or_err(py, ffi::PyBytes_FromStringAndSize(null(), isize_of(data)?))? };
-    // SAFETY: it is a bytes object, alive as long as `made`, of the length of `data`.
-    let contents = unsafe {
-        slice::from_raw_parts_mut(ffi::PyBytes_AsString(made.as_ptr()).cast::<MaybeUninit<u8>>(), data.len())
-    };
-    py.detach(|| {
-        // SAFETY: both are of the same length, and a MaybeUninit may hold any byte.
-        contents.copy_from_slice(unsafe { slice::from_raw_parts(data.as_ptr().cast(), data.len()) });
-    });
-    Ok(made.cast_into::<PyBytes>()?)
+    filled_bytes(py, data.len(), |contents| {
+        contents.copy_from_slice(data);
+        Ok(())
+    })
 }
 
 /// Create a bytes object of `length` and let `fill` write its contents, without the GIL.
@@ -118,8 +110,4 @@ pub fn filled_bytes<'py>(
     let contents = unsafe { slice::from_raw_parts_mut(ffi::PyBytes_AsString(made.as_ptr()).cast::<u8>(), length) };
     py.detach(|| fill(contents))?;
     Ok(made)
-}
-
-fn isize_of(data: &[u8]) -> PyResult<ffi::Py_ssize_t> {
-    Ok(ffi::Py_ssize_t::try_from(data.len())?)
 }
