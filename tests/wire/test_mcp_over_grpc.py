@@ -118,7 +118,8 @@ def test_concurrent_releases_are_all_stored(application: Application) -> None:
     wanted = [{"serverSpecification": specification(application.name, version)} for version in versions]
     calls = [application.connection.start("ReleaseMcpServerRequest", each) for each in wanted]
     codes = [application.connection.finish(call).body["errorCode"] for call in calls]
-    assert codes == [0] * 5 + [409]
+    assert codes[:4] == [0] * 4
+    assert sorted(codes[4:]) == [0, 409], "both releases of version 5 run at the same time, so either may win"
     assert sorted(each["version"] for each in application.shown()["allVersions"]) == versions[:5]
 
 
