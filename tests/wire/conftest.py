@@ -11,11 +11,20 @@ from wire.client import GrpcConnection
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
+    from pathlib import Path
 
 
 @pytest.fixture(scope="session")
 def node(tmp_path_factory: pytest.TempPathFactory) -> Iterator[NodeProcess]:
     with NodeProcess(tmp_path_factory.mktemp("wire")) as running:
+        yield running
+    assert "Traceback" not in running.errors
+
+
+@pytest.fixture
+def new_node(tmp_path: Path) -> Iterator[NodeProcess]:
+    """Start a node for a test of totals. On the shared node, instances and subscribers of other tests expire."""
+    with NodeProcess(tmp_path) as running:
         yield running
     assert "Traceback" not in running.errors
 

@@ -116,11 +116,11 @@ def test_subscriptions_of_a_client_are_listed(node: NodeProcess) -> None:
         assert get(node, f"{ADMIN}/client/subscribe/list", clientId=client_id) == []
 
 
-def test_subscribers_are_listed_by_connection_and_udp(node: NodeProcess) -> None:
+def test_subscribers_are_listed_by_connection_and_udp(new_node: NodeProcess) -> None:
     name = phrases.unique("subscribed")
     with (
-        GrpcConnection(node.grpc_port) as connection,
-        GrpcConnection(node.grpc_port) as second_connection,
+        GrpcConnection(new_node.grpc_port) as connection,
+        GrpcConnection(new_node.grpc_port) as second_connection,
         socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as udp,
     ):
         for each in (connection, second_connection):
@@ -129,12 +129,12 @@ def test_subscribers_are_listed_by_connection_and_udp(node: NodeProcess) -> None
         udp.bind(("127.0.0.1", 0))
         query = {"serviceName": name, "udpPort": udp.getsockname()[1], "clusters": "a"}
         agent = {"User-Agent": "Nacos-Java-Client:v1.4.7"}
-        metrics = partial(get, node, f"{ADMIN}/ops/metrics", onlyStatus="false")
+        metrics = partial(get, new_node, f"{ADMIN}/ops/metrics", onlyStatus="false")
         before = metrics()["subscribeCount"]
-        assert call_http(node.port, "GET", phrases.V1_LIST, query, headers=agent).status == 200
+        assert call_http(new_node.port, "GET", phrases.V1_LIST, query, headers=agent).status == 200
         assert metrics()["subscribeCount"] == before + 1
         for base in (ADMIN, "/nacos/v3/console/ns"):
-            page = get(node, f"{base}/service/subscribers", serviceName=name)
+            page = get(new_node, f"{base}/service/subscribers", serviceName=name)
             assert (page["totalCount"], page["pageNumber"], page["pagesAvailable"]) == (2, 1, 1)
             assert {each["agent"] for each in page["pageItems"]} == {
                 "Nacos-Java-Client:v2.4.3",
@@ -154,9 +154,11 @@ def test_subscribers_are_listed_by_connection_and_udp(node: NodeProcess) -> None
                 assert (each["serviceName"], each["ip"], each["appName"]) == (name, "127.0.0.1", "unknown")
                 assert each["address"] == f"127.0.0.1:{each['port']}"
                 assert (each["port"] == 0) == each["agent"].endswith("v2.4.3")
-        second = get(node, f"{ADMIN}/service/subscribers", serviceName=name, pageNo=2, pageSize=1, aggregation="false")
+        second = get(
+            new_node, f"{ADMIN}/service/subscribers", serviceName=name, pageNo=2, pageSize=1, aggregation="false"
+        )
         assert (second["pagesAvailable"], len(second["pageItems"])) == (2, 1)
-        v1 = call_http(node.port, "GET", "/nacos/v1/ns/service/subscribers", {"serviceName": name}).json
+        v1 = call_http(new_node.port, "GET", "/nacos/v1/ns/service/subscribers", {"serviceName": name}).json
         assert v1["count"] == 2
         by_udp = next(each for each in v1["subscribers"] if each["agent"].endswith("v1.4.7"))
         by_connection = next(each for each in v1["subscribers"] if each["agent"].endswith("v2.4.3"))

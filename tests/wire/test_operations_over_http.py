@@ -83,41 +83,41 @@ def test_disabled_pushes_are_sent_after_reenabling(node: NodeProcess) -> None:
 @pytest.mark.parametrize(
     "path", ["/nacos/v1/ns/ops/metrics", "/nacos/v2/ns/operator/metrics", "/nacos/v3/admin/ns/ops/metrics"]
 )
-def test_naming_metrics_count_the_registry(node: NodeProcess, path: str) -> None:
+def test_naming_metrics_count_the_registry(new_node: NodeProcess, path: str) -> None:
     def metrics(**fields: str) -> dict[str, Any]:
-        answer = call_http(node.port, "GET", path, fields).json
+        answer = call_http(new_node.port, "GET", path, fields).json
         shown: dict[str, Any] = answer if "/v1/" in path else answer["data"]
         return shown
 
     assert metrics() == {"status": "UP"}
     before = metrics(onlyStatus="false")
     form = {"serviceName": phrases.unique("counted"), "ip": "10.7.0.2", "port": time.monotonic_ns() % 60_000}
-    assert call_http(node.port, "POST", phrases.V1_INSTANCE, form=form).text == "ok"
+    assert call_http(new_node.port, "POST", phrases.V1_INSTANCE, form=form).text == "ok"
     after = metrics(onlyStatus="false")
     assert after["instanceCount"] == before["instanceCount"] + 1
     assert after["serviceCount"] == before["serviceCount"] + 1
-    call_http(node.port, "PUT", SWITCHES[-1], form={"entry": "overriddenServerStatus", "value": "DOWN"})
+    call_http(new_node.port, "PUT", SWITCHES[-1], form={"entry": "overriddenServerStatus", "value": "DOWN"})
     assert metrics() == {"status": "DOWN"}
 
 
 @pytest.mark.parametrize("path", ["/nacos/v1/ns/operator/push/state", "/nacos/v1/ns/ops/push/state"])
-def test_push_metrics_are_reported(node: NodeProcess, path: str) -> None:
+def test_push_metrics_are_reported(new_node: NodeProcess, path: str) -> None:
     name = phrases.unique("pushed")
-    with GrpcConnection(node.grpc_port) as connection:
+    with GrpcConnection(new_node.grpc_port) as connection:
         connection.set_up()
         connection.call("SubscribeServiceRequest", phrases.subscribe(name))
         connection.wait_push("NotifySubscriberRequest")
         connection.call("HealthCheckRequest", {})  # the server has read the acknowledgement, too
-        assert call_http(node.port, "GET", path, {"reset": "true"}).json["reset"] is True
+        assert call_http(new_node.port, "GET", path, {"reset": "true"}).json["reset"] is True
         none = {"succeed": 0, "total": 0, "ratio": 0, "reset": False}
-        assert call_http(node.port, "GET", path).json == none
+        assert call_http(new_node.port, "GET", path).json == none
         connection.call("InstanceRequest", phrases.register(name))
         connection.wait_push("NotifySubscriberRequest")
         connection.call("HealthCheckRequest", {})  # the server has read the acknowledgement, too
-        statistics = call_http(node.port, "GET", path, {"detail": "true"}).json
+        statistics = call_http(new_node.port, "GET", path, {"detail": "true"}).json
     assert (statistics["succeed"], statistics["total"], statistics["ratio"]) == (1, 1, 1.0)
     assert 0 <= statistics["detail"]["avgPushCost"] == statistics["detail"]["maxPushCost"] < 5000
-    metrics = samples(call_http(node.port, "GET", "/nacos/actuator/prometheus").text)
+    metrics = samples(call_http(new_node.port, "GET", "/nacos/actuator/prometheus").text)
     assert metrics['nacos_core_pushes_total{kind="service",result="acknowledged"}'] >= 2
 
 
@@ -180,22 +180,22 @@ def samples(text: str) -> dict[str, float]:
     return found
 
 
-def test_prometheus_metrics_are_complete(node: NodeProcess) -> None:
+def test_prometheus_metrics_are_complete(new_node: NodeProcess) -> None:
     def scrape() -> dict[str, float]:
-        answer = call_http(node.port, "GET", "/nacos/actuator/prometheus")
+        answer = call_http(new_node.port, "GET", "/nacos/actuator/prometheus")
         assert answer.status == 200
         assert answer.headers["content-type"].startswith("text/plain; version=0.0.4")
         return samples(answer.text)
 
     before = scrape()
     name = phrases.unique("scraped")
-    with GrpcConnection(node.grpc_port) as connection:
+    with GrpcConnection(new_node.grpc_port) as connection:
         connection.set_up()
         connection.call("SubscribeServiceRequest", phrases.subscribe(name))
         connection.call("InstanceRequest", phrases.register(name))
         connection.call("ConfigBatchListenRequest", phrases.listen((name, "")))
         form = {"dataId": name, "group": phrases.GROUP, "content": "a"}
-        assert call_http(node.port, "POST", phrases.V1_CONFIG, form=form).text == "true"
+        assert call_http(new_node.port, "POST", phrases.V1_CONFIG, form=form).text == "true"
         after = scrape()
     grown = {key: after[key] - before[key] for key in after if key in before}
     for key in ("instances", "services", "subscriptions", "grpc_clients", "config_listeners", "configs"):
