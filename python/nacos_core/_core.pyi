@@ -1068,10 +1068,13 @@ class Configs:
         "quota.namespace", "quota.group" or "quota.size" (the quota would be exceeded). Raise ValueError for any other
         command.
         """
-    def publish_run(self, run: EntryRun, first: int) -> tuple[list[str | list[str]], list[tuple[str, str, str]]]:
+    def publish_run(
+        self, run: EntryRun, first: int, *, group: str | None = None
+    ) -> tuple[list[str | list[str]], list[tuple[str, str, str]]]:
         """Store the publications of a run from the position `first` up to the next other command.
 
-        Return the outcome of each, as in `publish`, and the keys of those that changed a content.
+        Return the outcome of each, as in `publish`, and the keys of those that changed a content; with `group`, only
+        the keys in that group.
         """
 
 @final

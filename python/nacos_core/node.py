@@ -4,7 +4,7 @@ import logging
 import os
 import random
 from collections.abc import AsyncIterator, Awaitable, Callable
-from contextlib import ExitStack, asynccontextmanager
+from contextlib import ExitStack, asynccontextmanager, nullcontext
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
@@ -345,7 +345,9 @@ class Node:
             start("certificates", self._certificates.run)
         if self._dns is not None:
             start("dns", self._dns.run)
-        await self._raft.wait_applied(self._raft.replica.is_caught_up)
+        # A member needs the changed keys: it hides them from listeners until the other members have them.
+        with self._state_machine.without_listeners() if self._cluster is None else nullcontext():
+            await self._raft.wait_applied(self._raft.replica.is_caught_up)
         await self._distro.wait_serving()
         for name, task in upkeep_tasks(
             hub=self._hub,

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import hashlib
 from uuid import UUID
 
 import msgspec
@@ -53,6 +54,15 @@ def apply(machine: StateMachine, command: commands.Command, stamped_ms: int = 10
 
 def instance(ip: str = "10.0.0.1") -> bytes:
     return msgspec.json.encode({"ip": ip, "port": 80, "ephemeral": False})
+
+
+def as_run(encoded: list[bytes]) -> _core.EntryRun:
+    log = _core.Log.in_memory()
+    log.append(
+        1, [entries.encode(Entry("a", 1, at, 1, 1000 + at, msgspec.Raw(each))) for at, each in enumerate(encoded, 1)]
+    )
+    (run,) = log.runs(1, log.last_index, 1 << 24)
+    return run
 
 
 def test_published_configuration_has_its_md5_and_time(machine: StateMachine, hub: _core.Hub) -> None:
@@ -128,11 +138,7 @@ def test_run_of_the_log_is_applied_like_single_commands() -> None:
         *(msgspec.msgpack.encode(each) for each in (["config.publish", *KEY, "no bytes", "text"], ["unknown"])),
         commands.encode(publication("4")),
     ]
-    log = _core.Log.in_memory()
-    log.append(
-        1, [entries.encode(Entry("a", 1, at, 1, 1000 + at, msgspec.Raw(each))) for at, each in enumerate(encoded, 1)]
-    )
-    (run,) = log.runs(1, log.last_index, 1 << 20)
+    run = as_run(encoded)
     assert (len(run), run.origin, run.last_index) == (len(encoded), ("a", 1, 1), len(encoded))
     at_once, one_by_one = StateMachine(a_hub(), lambda: 1000), StateMachine(a_hub(), lambda: 1000)
     outcomes = at_once.apply(run)
@@ -140,6 +146,13 @@ def test_run_of_the_log_is_applied_like_single_commands() -> None:
     assert [type(outcome) for outcome in outcomes] == [str, str, list, bool, str, str, list, list, str]
     assert at_once.take_changed_configs() == one_by_one.take_changed_configs() == [("public", "g", "full"), KEY]
     assert at_once.freeze().encode() == one_by_one.freeze().encode()
+
+
+def test_long_run_returns_the_md5_of_each_content(machine: StateMachine) -> None:
+    """The run fills several buffers, and several threads hash it."""
+    contents = [f"{number:04}" * (100_000 if number == 700 else number) for number in range(1, 1000)]
+    outcomes = machine.apply(as_run([commands.encode(publication(content)) for content in contents]))
+    assert outcomes == [hashlib.md5(content.encode()).hexdigest() for content in contents]
 
 
 def test_publication_keeps_all_its_attributes(machine: StateMachine, hub: _core.Hub) -> None:
@@ -326,6 +339,18 @@ def test_restore_without_listeners_still_indexes_mcp_servers() -> None:
     assert machine.take_changed_configs() == []
     machine.restore(StateMachine(a_hub(), lambda: 1).freeze().encode())
     assert len(machine.take_changed_configs()) == 2
+
+
+def test_replay_without_listeners_lists_only_mcp_servers(machine: StateMachine) -> None:
+    server_id = str(UUID(int=1))
+    server = ("public", VERSIONS_GROUP, f"{server_id}-mcp-versions.json")
+    run = as_run(
+        [commands.encode(each) for each in (publication("1"), PublishConfig(*server, b'{"name":"a"}', "json"))]
+    )
+    with machine.without_listeners():
+        machine.apply(run)
+        assert machine.take_changed_configs() == [server]
+    assert machine.mcp_servers.find("public", "a") == server_id
 
 
 def test_core_returns_only_changed_keys_of_a_given_group() -> None:

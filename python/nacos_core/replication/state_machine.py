@@ -178,14 +178,15 @@ class StateMachine:
         self.mcp_servers = McpIndex(hub)
         self._changed_configs: dict[ConfigKey, None] = {}
         self._changed_grays: dict[ConfigKey, None] = {}
-        self._has_listeners = True
+        self._only_group: str | None = None
+        """If set, the core lists changed configurations only of this group."""
 
     def apply(self, batch: Sequence[tuple[int, int, bytes | msgspec.Raw]]) -> list[RawOutcome]:
         """Apply commands, given with their log indexes and timestamps, in order."""
         outcomes: list[RawOutcome] = []
         while len(outcomes) < len(batch):
             if isinstance(batch, EntryRun):  # the core reads publications itself
-                published, changed = self._hub.configs.publish_run(batch, len(outcomes))
+                published, changed = self._hub.configs.publish_run(batch, len(outcomes), group=self._only_group)
                 outcomes += published
                 self._configs_changed(changed)
                 if len(outcomes) == len(batch):
@@ -211,12 +212,12 @@ class StateMachine:
 
     @contextmanager
     def without_listeners(self) -> Iterator[None]:
-        """Collect no changed configurations inside the block. Listing those of a large snapshot delays the start."""
-        self._has_listeners = False
+        """Collect no changed configurations inside the block. Listing those of a snapshot or log delays the start."""
+        self._only_group = VERSIONS_GROUP  # the index of MCP servers always needs its keys
         try:
             yield
         finally:
-            self._has_listeners = True
+            self._only_group = None
             self._changed_configs.clear()
             self._changed_grays.clear()
 
@@ -241,8 +242,7 @@ class StateMachine:
         if version != SNAPSHOT_VERSION:
             raise ValueError(f"the state has version {version}, this program reads {SNAPSHOT_VERSION}")
         snapshot = msgspec.msgpack.decode(data, type=_Snapshot)
-        group = None if self._has_listeners else VERSIONS_GROUP  # the index of MCP servers always needs its keys
-        self._configs_changed(self._hub.restore_snapshot(snapshot.stores, self._wall_clock(), group=group))
+        self._configs_changed(self._hub.restore_snapshot(snapshot.stores, self._wall_clock(), group=self._only_group))
         self.accounts.replace(snapshot.administrator, snapshot.accounts)
         self.namespaces.replace(snapshot.namespaces)
         self.locks.replace(snapshot.locks)

@@ -216,10 +216,10 @@ pub const LOG_FULL_RETRY_MS: u64 = 250;
 pub const LOG_CACHE_BYTES: usize = 1024 * 1024;
 /// Number of bytes that are read from a segment or a snapshot at once.
 pub const LOG_READ_BLOCK_BYTES: usize = 256 * 1024;
-/// A snapshot is read by one thread for each part of this size.
-pub const SNAPSHOT_BYTES_PER_THREAD: usize = 16 * 1024 * 1024;
-/// Maximum number of threads that read a snapshot.
-pub const SNAPSHOT_THREADS_COUNT_MAX: usize = 4;
+/// A snapshot is read, and contents are hashed, by one thread for each part of this size.
+pub const PARALLEL_BYTES_PER_THREAD: usize = 512 * 1024;
+/// Maximum number of these threads.
+pub const PARALLEL_THREADS_COUNT_MAX: usize = 4;
 /// Size of the buffers in which the log is kept and written.
 pub const LOG_CHUNK_BYTES: usize = 256 * 1024;
 /// Number of bytes that are encoded before their checksums are computed. By then the first bytes are stored, but still

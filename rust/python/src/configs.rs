@@ -207,7 +207,7 @@ impl HistoryEvent {
 /// Return the md5 of a publication, or the code and the text of an error.
 fn outcome<'py>(py: Python<'py>, published: &Published) -> PyResult<Bound<'py, PyAny>> {
     let (code, text) = match published {
-        Published::Stored { md5, .. } => return Ok(PyString::new(py, md5.as_str()).into_any()),
+        Published::Stored { config, .. } => return Ok(PyString::new(py, config.md5()).into_any()),
         Published::Exists => ("exists", String::new()),
         Published::Md5Mismatch => ("cas", String::new()),
         Published::OverQuota(over) => (quotas::kind_of(over), over.to_string()),
@@ -276,25 +276,30 @@ impl Configs {
 
     /// Apply the publications from a position of a run up to the next other command. Return the outcome of each, and
     /// the keys of those that changed a content.
+    #[pyo3(signature = (run, first, *, group = None))]
     fn publish_run<'py>(
         &self,
         py: Python<'py>,
         run: &Bound<'py, EntryRun>,
         first: usize,
+        group: Option<&str>,
     ) -> PyResult<(Bound<'py, PyList>, Bound<'py, PyList>)> {
-        let (outcomes, changed) = (PyList::empty(py), PyList::empty(py));
         let run = &run.get().0;
+        let (mut published, mut changed) = (Vec::new(), Vec::new());
         let mut hub = self.lock();
         for (at, write) in run.writes().iter().enumerate().skip(first) {
             let Some(publication) = read_publication(run.command(at).1, write.stamped_ms) else { break };
             let key = publication.key;
-            let published = hub.configs_mut().publish(publication);
-            outcomes.append(outcome(py, &published)?)?;
-            if has_changed(&published) {
-                changed.append(key)?;
+            let one = hub.configs_mut().publish(publication);
+            if has_changed(&one) && group.is_none_or(|group| key.1 == group) {
+                changed.push(key);
             }
+            published.push(one);
         }
-        Ok((outcomes, changed))
+        drop(hub);
+        Published::hash_all(&published);
+        let outcomes: PyResult<Vec<_>> = published.iter().map(|one| outcome(py, one)).collect();
+        Ok((PyList::new(py, outcomes?)?, PyList::new(py, changed)?))
     }
 
     fn get(&self, namespace: &str, group: &str, data_id: &str) -> Option<ConfigView> {

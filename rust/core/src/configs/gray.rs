@@ -1,7 +1,9 @@
 //! Gray releases: versions of a config for some clients, beside the formal version for all others (docs/gray.md,
 //! protocol/semantics.md section 4.1).
 
-use super::{Change, ClientContext, Config, Configs, Entry, KeyParts, Md5, OverQuota, Removal, Rule, StoredConfig};
+use super::{
+    Change, ClientContext, Config, ConfigKey, Configs, Entry, KeyParts, Md5, OverQuota, Removal, Rule, StoredConfig,
+};
 use crate::limits::GRAYS_PER_CONFIG_COUNT_MAX;
 use std::cmp::Reverse;
 use std::sync::Arc;
@@ -94,7 +96,7 @@ impl Configs {
             None if grays.len() >= GRAYS_PER_CONFIG_COUNT_MAX => return Err(GrayRefused::TooMany),
             _ => self.check_size_quota(key, &config.content)?,
         }
-        let id = found.unwrap_or_else(|| self.insert(key));
+        let id = found.unwrap_or_else(|| self.insert(ConfigKey::new(key)));
         if config.kind.is_empty() {
             let formal = self.entries[id].config.as_ref();
             config.kind = formal.map_or_else(|| "text".into(), |formal| formal.kind.clone());

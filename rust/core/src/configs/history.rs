@@ -158,7 +158,9 @@ impl Configs {
         self.history.last_id = event.id;
         self.history.index.insert(event.id, at);
         self.history.bytes += event.estimated_bytes();
-        let events = Arc::make_mut(self.entries[at].history.get_or_insert_default());
+        // Many configs are never changed, and a list would otherwise begin with room for four events.
+        let events = self.entries[at].history.get_or_insert_with(|| Arc::new(VecDeque::with_capacity(1)));
+        let events = Arc::make_mut(events);
         events.push_back(event);
         if events.len() > HISTORY_EVENTS_PER_KEY_MAX {
             let oldest = events.pop_front().expect("one was just added");
@@ -170,7 +172,8 @@ impl Configs {
 
     /// Update `has_old_events` after a change of the config or of its history.
     fn update_old_entries(&mut self, at: u32) {
-        let has_old_events = self.entries[at].may_have_old_events();
+        let Entry { config, history, .. } = &self.entries[at];
+        let has_old_events = may_have_old_events(config.is_some(), history.as_ref());
         if self.entries[at].has_old_events != has_old_events {
             self.entries[at].has_old_events = has_old_events;
             let count = &mut self.history.old_entries_count;
@@ -304,11 +307,6 @@ impl Configs {
 }
 
 impl Entry {
-    /// Return whether `may_forget` may be true for an event.
-    pub(super) fn may_have_old_events(&self) -> bool {
-        self.history.as_deref().is_some_and(|events| self.config.is_none() || events.len() > HISTORY_KEEP_COUNT)
-    }
-
     /// Return whether the event may be removed: the config does not exist, or at least `keep_count` events are newer.
     fn may_forget(&self, id: u64, keep_count: usize) -> bool {
         let has_newer = |events: &VecDeque<Event>| {
@@ -316,6 +314,11 @@ impl Entry {
         };
         self.config.is_none() || self.history.as_deref().is_some_and(has_newer)
     }
+}
+
+/// Return whether `Entry::may_forget` may be true for an event of this history.
+pub(super) fn may_have_old_events(has_config: bool, history: Option<&Events>) -> bool {
+    history.is_some_and(|events| !has_config || events.len() > HISTORY_KEEP_COUNT)
 }
 
 fn position(events: &VecDeque<Event>, id: u64) -> Option<usize> {

@@ -5,7 +5,7 @@ use std::fmt;
 use std::ops::Deref;
 use std::sync::OnceLock;
 
-/// Largest restored content whose md5 is computed at its first use. That delays a request by some microseconds.
+/// Largest content whose md5 is computed at its first use. That delays a request by some microseconds.
 const LAZY_MD5_BYTES_MAX: usize = 4096;
 
 /// A published config. The content is opaque here; the caller checks that it is text.
@@ -111,17 +111,11 @@ impl PartialEq for StoredConfig {
 }
 
 impl StoredConfig {
+    /// Create a version. Small contents are hashed later: outside the lock, or never if no client reads the version.
     pub(super) fn new(config: Config) -> Self {
-        let md5 = Md5::of(&config.content).into();
+        let is_large = config.content.len() > LAZY_MD5_BYTES_MAX;
+        let md5 = if is_large { Md5::of(&config.content).into() } else { OnceLock::new() };
         Self { config, md5, id: 0 }
-    }
-
-    /// Create a version from a snapshot. Hashing all contents would delay the start, and few old versions are read.
-    pub(super) fn restored(config: Config) -> Self {
-        if config.content.len() > LAZY_MD5_BYTES_MAX {
-            return Self::new(config);
-        }
-        Self { config, md5: OnceLock::new(), id: 0 }
     }
 
     /// Set the id.

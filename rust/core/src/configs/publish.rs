@@ -6,7 +6,9 @@
 //! Most attributes are omitted if the command of the log does not contain them. For type, description, use and effect,
 //! the command says so in `omitted`, because commands of earlier releases removed attributes that they did not contain.
 
-use super::{ATTRIBUTES, Config, Configs, KeyParts, Md5, OverQuota, StoredConfig};
+use super::{ATTRIBUTES, Config, ConfigKey, Configs, KeyParts, OverQuota, StoredConfig};
+use crate::parallel;
+use std::sync::Arc;
 
 /// The type that clients send if they specify none.
 const DEFAULT_KIND: &str = "text";
@@ -33,14 +35,29 @@ pub struct Publication<'a> {
 /// Outcome of a publication.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Published {
-    /// Stored. `changed` tells whether the md5 differs from the previous version.
-    Stored { md5: Md5, changed: bool },
+    /// Stored. `changed` tells whether the content differs from the previous version.
+    Stored { config: Arc<StoredConfig>, changed: bool },
     /// Rejected: the config exists.
     Exists,
     /// Rejected: the existing config does not have the expected md5.
     Md5Mismatch,
     /// Rejected: a quota would be exceeded.
     OverQuota(OverQuota),
+}
+
+impl Published {
+    /// Compute the md5 of each stored content. Many contents, as in a replay of the log, are hashed by several threads.
+    pub fn hash_all(all: &[Self]) {
+        const CONTENTS_PER_STEP: usize = 32;
+        let bytes = all.iter().filter_map(Self::stored).map(|config| config.content.len()).sum();
+        parallel::for_each(all.chunks(CONTENTS_PER_STEP), parallel::threads_count(bytes), |some| {
+            some.iter().filter_map(Self::stored).for_each(|config| _ = config.md5());
+        });
+    }
+
+    fn stored(&self) -> Option<&StoredConfig> {
+        if let Self::Stored { config, .. } = self { Some(config) } else { None }
+    }
 }
 
 impl Configs {
@@ -56,18 +73,17 @@ impl Configs {
     pub fn publish(&mut self, publication: Publication<'_>) -> Published {
         let Publication { key, mut config, names_app, omitted, cas_md5, create_only } = publication;
         let found = self.find(key);
-        let before = found.and_then(|id| self.entries[id].config.as_ref()).map(|before| before.digest());
-        if before.is_some() && create_only {
+        let stored = found.and_then(|id| self.entries[id].config.as_deref());
+        if stored.is_some() && create_only {
             return Published::Exists;
         }
-        if before.is_some_and(|before| !cas_md5.is_empty() && before.as_str() != cas_md5) {
+        if stored.is_some_and(|stored| !cas_md5.is_empty() && stored.md5() != cas_md5) {
             return Published::Md5Mismatch;
         }
-        let room = if before.is_none() { self.check_count_quota(key) } else { Ok(()) };
+        let room = if stored.is_none() { self.check_count_quota(key) } else { Ok(()) };
         if let Err(over) = room.and_then(|()| self.check_size_quota(key, &config.content)) {
             return Published::OverQuota(over);
         }
-        let stored = found.and_then(|id| self.entries[id].config.as_deref());
         if let Some(stored) = stored {
             if omitted & OMITTED_KIND != 0 {
                 config.kind.clone_from(&stored.kind);
@@ -91,8 +107,9 @@ impl Configs {
                 (attribute.set)(&mut config, None);
             }
         }
-        let id = found.unwrap_or_else(|| self.insert(key));
-        let md5 = self.store(id, StoredConfig::new(config)).digest();
-        Published::Stored { md5, changed: before != Some(md5) }
+        let config = StoredConfig::new(config);
+        let changed = stored.is_none_or(|stored| !config.has_content_of(stored));
+        let id = found.unwrap_or_else(|| self.insert(ConfigKey::new(key)));
+        Published::Stored { config: self.store(id, config), changed }
     }
 }

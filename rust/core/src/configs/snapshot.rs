@@ -1,7 +1,7 @@
 //! Encoding of configs with their history. Listeners are not included, because clients send their keys again.
 
 use super::gray::Grays;
-use super::history::{Events, History};
+use super::history::{Events, History, may_have_old_events};
 use super::pages::Pages;
 use super::{
     ATTRIBUTES, Change, Config, ConfigKey, Configs, Entry, Event, Gray, GraySpec, KeyParts, Removal, Rule,
@@ -58,41 +58,40 @@ impl Configs {
     }
 
     /// Install decoded configs. This is the second part of [`restore`](Self::restore) and cannot fail.
-    pub(crate) fn replace(&mut self, configs: DecodedConfigs<'_>) -> Replaced {
-        let taken = self.entries.iter_mut().filter(|(_, entry)| entry.has_data());
-        let before: Vec<ReplacedEntry> =
-            taken.map(|(id, entry)| (id, entry.config.take(), entry.grays.take(), entry.history.take())).collect();
+    pub(crate) fn replace(&mut self, configs: DecodedConfigs) -> Replaced {
+        let mut before: Vec<ReplacedEntry> = Vec::new();
+        for (id, entry) in self.entries.iter_mut().filter(|(_, entry)| entry.has_data()) {
+            entry.has_old_events = false;
+            before.push((id, entry.config.take(), entry.grays.take(), entry.history.take()));
+        }
         self.counts.clear();
         self.gray_count = 0;
-        let count = configs.kept.len();
+        let count = configs.entries.len();
         self.index.reserve(count.saturating_sub(self.index.len()), |(hash, _)| *hash);
-        let (mut index, mut order) = (Vec::with_capacity(count), Vec::with_capacity(count));
-        for kept in configs.kept {
-            let id = self.find_or_insert(kept.key);
-            index.extend(kept.events.iter().flat_map(|events| events.iter()).map(|event| (event.id, id)));
-            self.gray_count += kept.grays.as_ref().map_or(0, |grays| grays.len());
-            let entry = &mut self.entries[id];
-            (entry.config, entry.grays, entry.history) = (kept.config, kept.grays, kept.events);
-            if entry.config.is_some() {
-                order.push((entry.key.clone(), id));
-                self.counts.add(&entry.key);
+        let (mut ids, mut order) = (Vec::with_capacity(count), Vec::with_capacity(count));
+        let mut old_entries_count = 0;
+        for decoded in configs.entries {
+            let id = self.find(decoded.key.parts()).unwrap_or_else(|| self.insert(decoded.key.clone()));
+            ids.push(id);
+            self.gray_count += decoded.grays.as_ref().map_or(0, |grays| grays.len());
+            old_entries_count += usize::from(decoded.has_old_events);
+            if decoded.config.is_some() {
+                order.push((decoded.key.clone(), id));
+                self.counts.add(&decoded.key);
             }
+            self.entries[id] = decoded;
         }
-        // The keys are sorted, so the map is built in one pass.
+        // Keys and events are sorted, so each map is built in one pass.
         self.order = order.into_iter().collect();
         self.watches.forget_matches();
         self.history = History {
             last_id: configs.last_id,
             scanned_to_id: configs.scanned_to_id,
-            index: index.into_iter().collect(),
+            index: configs.events.into_iter().map(|(event_id, at)| (event_id, ids[at])).collect(),
             bytes: configs.history_bytes,
             bytes_max: self.history.bytes_max,
-            old_entries_count: 0,
+            old_entries_count,
         };
-        for (_, entry) in self.entries.iter_mut() {
-            entry.has_old_events = entry.may_have_old_events();
-            self.history.old_entries_count += usize::from(entry.has_old_events);
-        }
         let changed = self.changed_keys(&before);
         before.iter().for_each(|(id, ..)| self.remove_if_unused(*id));
         Replaced { changed, before }
@@ -131,19 +130,28 @@ type ReplacedEntry = (u32, Option<Arc<StoredConfig>>, Option<Grays>, Option<Even
 
 /// Decoded data of one key.
 #[derive(Debug)]
-struct StoredEntry<'a> {
-    key: KeyParts<'a>,
-    events: Option<Events>,
+struct KeyData {
     config: Option<Arc<StoredConfig>>,
     grays: Option<Grays>,
+    history: Option<Events>,
+    has_old_events: bool,
+}
+
+impl KeyData {
+    fn into_entry(self, key: ConfigKey) -> Entry {
+        let Self { config, grays, history, has_old_events } = self;
+        Entry { key, config, grays, history, has_old_events }
+    }
 }
 
 /// Decoded configs of a snapshot that are not in a store yet.
 #[derive(Debug)]
-pub struct DecodedConfigs<'a> {
+pub struct DecodedConfigs {
     last_id: u64,
     scanned_to_id: u64,
-    kept: Vec<StoredEntry<'a>>,
+    entries: Vec<Entry>,
+    /// The id of each event with the position of its entry, sorted by id.
+    events: Vec<(u64, usize)>,
     history_bytes: usize,
 }
 
@@ -277,45 +285,35 @@ fn encode_attributes(out: &mut Vec<u8>, config: &Config) {
     out.put_u64(config.modified_ms);
 }
 
-impl<'a> DecodedConfigs<'a> {
+impl DecodedConfigs {
     /// Decode configs. This is the slow part of a restoration, and it does not need the store.
-    pub(crate) fn decode(bytes: &'a [u8]) -> Result<Self, SnapshotError> {
+    ///
+    /// It also collects all data that the store needs about events. A second pass would miss the processor cache.
+    pub(crate) fn decode(bytes: &[u8]) -> Result<Self, SnapshotError> {
         let mut reader = Reader::new(bytes, Content::Configs)?;
         let (last_id, scanned_to_id) = (reader.u64()?, reader.u64()?);
-        let mut kept: Vec<StoredEntry<'a>> = Vec::new();
-        for _ in 0..reader.count(KEY_BYTES_MIN)? {
+        let (mut stored, mut events, mut history_bytes) = (Vec::<(KeyParts<'_>, KeyData)>::new(), Vec::new(), 0);
+        for at in 0..reader.count(KEY_BYTES_MIN)? {
             let key = (reader.text("namespace")?, reader.text("group")?, reader.text("data id")?);
-            if kept.last().is_some_and(|last| last.key >= key) {
+            if stored.last().is_some_and(|(last, _)| *last >= key) {
                 return Err(reader.invalid("order of keys"));
             }
-            let mut versions = VersionReader { reader: &mut reader, last: None };
-            let events = versions.events(last_id)?;
-            let flags = versions.reader.u8()?;
-            if flags & !(HAS_CONFIG | HAS_GRAYS) != 0 {
-                return Err(reader.invalid("flag"));
+            let data = VersionReader { reader: &mut reader, last: None }.key_data(last_id)?;
+            for event in data.history.iter().flat_map(|history| history.iter()) {
+                events.push((event.id, at));
+                history_bytes += event.estimated_bytes();
             }
-            let config = if flags & HAS_CONFIG != 0 { Some(versions.next()?) } else { None };
-            let grays = if flags & HAS_GRAYS != 0 { Some(versions.grays()?) } else { None };
-            if flags == 0 && events.is_none() {
-                return Err(reader.invalid("key"));
-            }
-            kept.push(StoredEntry { key, events, config, grays });
+            stored.push((key, data));
         }
-        let history_bytes = check_events(&reader, &kept)?;
+        events.sort_unstable_by_key(|(id, _)| *id);
+        if events.windows(2).any(|pair| pair[0].0 == pair[1].0) {
+            return Err(reader.invalid("event id"));
+        }
         reader.finish()?;
-        Ok(Self { last_id, scanned_to_id, kept, history_bytes })
+        // The keys are allocated together, so that scans of them read adjacent memory.
+        let entries = stored.into_iter().map(|(key, data)| data.into_entry(ConfigKey::new(key))).collect();
+        Ok(Self { last_id, scanned_to_id, entries, events, history_bytes })
     }
-}
-
-/// Check that event ids are unique. Return the estimated memory of all events.
-fn check_events(reader: &Reader<'_>, kept: &[StoredEntry<'_>]) -> Result<usize, SnapshotError> {
-    let events = || kept.iter().flat_map(|kept| kept.events.iter()).flat_map(|events| events.iter());
-    let mut ids: Vec<_> = events().map(|event| event.id).collect();
-    ids.sort_unstable();
-    if ids.windows(2).any(|pair| pair[0] == pair[1]) {
-        return Err(reader.invalid("event id"));
-    }
-    Ok(events().map(Event::estimated_bytes).sum())
 }
 
 /// Reads the output of `VersionWriter`.
@@ -325,6 +323,21 @@ struct VersionReader<'r, 'a> {
 }
 
 impl VersionReader<'_, '_> {
+    fn key_data(&mut self, last_id: u64) -> Result<KeyData, SnapshotError> {
+        let history = self.events(last_id)?;
+        let flags = self.reader.u8()?;
+        if flags & !(HAS_CONFIG | HAS_GRAYS) != 0 {
+            return Err(self.reader.invalid("flag"));
+        }
+        let config = if flags & HAS_CONFIG != 0 { Some(self.next()?) } else { None };
+        let grays = if flags & HAS_GRAYS != 0 { Some(self.grays()?) } else { None };
+        if flags == 0 && history.is_none() {
+            return Err(self.reader.invalid("key"));
+        }
+        let has_old_events = may_have_old_events(config.is_some(), history.as_ref());
+        Ok(KeyData { config, grays, history, has_old_events })
+    }
+
     fn events(&mut self, last_id: u64) -> Result<Option<Events>, SnapshotError> {
         let count = self.reader.count(EVENT_BYTES_MIN)?;
         let mut events = VecDeque::<Event>::with_capacity(count);
@@ -366,7 +379,7 @@ impl VersionReader<'_, '_> {
             (NEW_VERSION, _) => Bytes::copy_from_slice(self.reader.bytes()?),
             _ => return Err(self.reader.invalid("version")),
         };
-        let config = StoredConfig::restored(decode_attributes(self.reader, content)?);
+        let config = StoredConfig::new(decode_attributes(self.reader, content)?);
         let version = Arc::new(config.with_id(self.reader.u64()?));
         self.last = Some(Arc::clone(&version));
         Ok(version)

@@ -90,12 +90,12 @@ impl Configs {
     }
 
     pub(super) fn find_or_insert(&mut self, key: KeyParts<'_>) -> u32 {
-        self.find(key).unwrap_or_else(|| self.insert(key))
+        self.find(key).unwrap_or_else(|| self.insert(ConfigKey::new(key)))
     }
 
     /// Insert an entry for a new key.
-    pub(super) fn insert(&mut self, key: KeyParts<'_>) -> u32 {
-        let (key, hash) = (ConfigKey::new(key), self.hash.of(key));
+    pub(super) fn insert(&mut self, key: ConfigKey) -> u32 {
+        let hash = self.hash.of(key.parts());
         let entry = Entry { key, config: None, grays: None, history: None, has_old_events: false };
         let inserted = self.entries.insert(entry);
         self.index.insert_unique(hash, (hash, inserted), |(hash, _)| *hash);

@@ -205,12 +205,15 @@ fn conditional_publication_checks_the_existing_config() {
             create_only,
         })
     };
-    let stored = |content: &str, changed: bool| Published::Stored { md5: Md5::of(content.as_bytes()), changed };
-    assert_eq!(publish("a: 1", "ignored", true), stored("a: 1", true));
+    let stored = |published: Published| match published {
+        Published::Stored { config, changed } => (config.digest(), changed),
+        refused => panic!("{refused:?}"),
+    };
+    assert_eq!(stored(publish("a: 1", "ignored", true)), (Md5::of(b"a: 1"), true));
     assert_eq!(publish("a: 2", "", true), Published::Exists);
     assert_eq!(publish("a: 2", "9de2a49d06deb9c0194660123ef188d8", false), Published::Md5Mismatch);
-    assert_eq!(publish("a: 1", "", false), stored("a: 1", false));
-    assert_eq!(publish("a: 2", "270f9e65a80226eccd82c99cdd0dd2fb", false), stored("a: 2", true));
+    assert_eq!(stored(publish("a: 1", "", false)), (Md5::of(b"a: 1"), false));
+    assert_eq!(stored(publish("a: 2", "270f9e65a80226eccd82c99cdd0dd2fb", false)), (Md5::of(b"a: 2"), true));
     assert_eq!(configs.md5_of(KEY), "9de2a49d06deb9c0194660123ef188d8");
 }
 

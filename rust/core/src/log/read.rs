@@ -8,13 +8,16 @@ use super::error::LogError;
 use super::record::{Defect, Kind, Place, RECORD_HEADER_BYTES, Record, decode};
 use super::segment::{SEGMENT_HEADER_BYTES, segment_name};
 use super::state::Log;
-use crate::limits::LOG_READ_BLOCK_BYTES;
+use crate::limits::{LOG_CHUNK_BYTES, LOG_READ_BLOCK_BYTES};
 
-/// Entries that were read. One buffer holds all payloads.
+/// Entries that were read.
 #[derive(Debug, Default)]
 pub struct Slice {
-    bytes: Vec<u8>,
-    entries: Vec<(u64, u64, Range<usize>)>,
+    /// The payloads. The allocator reuses small buffers, but gets new pages from the system for each large one.
+    chunks: Vec<Vec<u8>>,
+    payload_bytes: usize,
+    /// Index, term, number of the chunk, and range in it.
+    entries: Vec<(u64, u64, usize, Range<usize>)>,
 }
 
 impl Slice {
@@ -30,20 +33,29 @@ impl Slice {
 
     /// Return index, term and payload of the entry at this position in the slice.
     pub(crate) fn get(&self, at: usize) -> (u64, u64, &[u8]) {
-        let (index, term, range) = &self.entries[at];
-        (*index, *term, &self.bytes[range.clone()])
+        let (index, term, chunk, range) = &self.entries[at];
+        (*index, *term, &self.chunks[*chunk][range.clone()])
     }
 
     fn push(&mut self, index: u64, term: u64, payload: &[u8]) {
-        let start = self.bytes.len();
-        self.bytes.extend_from_slice(payload);
-        self.entries.push((index, term, start..self.bytes.len()));
+        match self.chunks.last() {
+            None => self.chunks.push(Vec::new()), // most slices are small
+            Some(chunk) if chunk.len() + payload.len() > LOG_CHUNK_BYTES => {
+                self.chunks.push(Vec::with_capacity(LOG_CHUNK_BYTES.max(payload.len())));
+            }
+            Some(_) => {}
+        }
+        let number = self.chunks.len() - 1;
+        let chunk = &mut self.chunks[number];
+        self.entries.push((index, term, number, chunk.len()..chunk.len() + payload.len()));
+        chunk.extend_from_slice(payload);
+        self.payload_bytes += payload.len();
     }
 }
 
 impl EntryBuffer for Slice {
     fn take(&mut self, index: u64, term: u64, payload: &[u8], max_bytes: usize) -> bool {
-        let fits = self.entries.is_empty() || self.bytes.len() + payload.len() <= max_bytes;
+        let fits = self.entries.is_empty() || self.payload_bytes + payload.len() <= max_bytes;
         if fits {
             self.push(index, term, payload);
         }

@@ -1,18 +1,17 @@
 //! Reads the last snapshot into memory of the caller. A node waits for this when it starts, so the data is copied only
 //! once, and several threads read a large file.
 
-use std::num::NonZero;
+use std::io;
 use std::sync::Arc;
-use std::{io, thread};
 
 use crc32fast::Hasher;
-use parking_lot::Mutex;
 
 use super::disk::{Disk, DiskFile};
 use super::error::LogError;
 use super::snapshot::{HEADER_BYTES, encode_header, snapshot_name};
 use super::state::SnapshotId;
-use crate::limits::{LOG_READ_BLOCK_BYTES, SNAPSHOT_BYTES_PER_THREAD, SNAPSHOT_THREADS_COUNT_MAX};
+use crate::limits::LOG_READ_BLOCK_BYTES;
+use crate::parallel::{self, threads_count};
 
 /// The part of the header that the file name determines.
 const NAMED_HEADER_BYTES: usize = 40;
@@ -96,33 +95,17 @@ impl SnapshotReader {
     }
 }
 
-/// Small snapshots get no other thread, so simulations stay deterministic.
-fn threads_count(bytes: usize) -> usize {
-    match bytes / SNAPSHOT_BYTES_PER_THREAD {
-        0 | 1 => 1,
-        count => count.min(SNAPSHOT_THREADS_COUNT_MAX).min(thread::available_parallelism().map_or(1, NonZero::get)),
-    }
-}
-
 /// Fill `data` from the file and return its checksum. Each block is hashed while it is in the processor cache.
 fn read_blocks(file: &dyn DiskFile, data: &mut [u8], threads_count: usize) -> io::Result<u32> {
     let mut results: Vec<io::Result<Hasher>> = data.chunks(LOG_READ_BLOCK_BYTES).map(|_| Ok(Hasher::new())).collect();
     let offsets = (HEADER_BYTES as u64..).step_by(LOG_READ_BLOCK_BYTES);
-    let blocks = Mutex::new(data.chunks_mut(LOG_READ_BLOCK_BYTES).zip(offsets).zip(&mut results));
-    let work = || {
-        for ((block, offset), result) in std::iter::from_fn(|| blocks.lock().next()) {
-            *result = file.read_at(block, offset).map(|()| {
-                let mut hasher = Hasher::new();
-                hasher.update(block);
-                hasher
-            });
-        }
-    };
-    thread::scope(|scope| {
-        for _ in 1..threads_count {
-            let _ = thread::Builder::new().spawn_scoped(scope, work); // without it, the others read more blocks
-        }
-        work();
+    let blocks = data.chunks_mut(LOG_READ_BLOCK_BYTES).zip(offsets).zip(&mut results);
+    parallel::for_each(blocks, threads_count, |((block, offset), result)| {
+        *result = file.read_at(block, offset).map(|()| {
+            let mut hasher = Hasher::new();
+            hasher.update(block);
+            hasher
+        });
     });
     let mut whole = Hasher::new();
     for result in results {

@@ -48,7 +48,7 @@ impl Frozen {
 /// A decoded snapshot that is not in the stores yet.
 #[derive(Debug)]
 pub struct DecodedSnapshot<'a> {
-    configs: DecodedConfigs<'a>,
+    configs: DecodedConfigs,
     instances: &'a [u8],
     metadata: DecodedMetadata,
 }
