@@ -672,8 +672,11 @@ class Connections:
 class Naming:
     """The registry of services and instances."""
 
-    def take_changed(self) -> list[tuple[str, str, str]]:
-        """Return (namespace, group, service) of the services whose effective list has changed since the last call."""
+    def take_changed(self, *, only_subscribed: bool = False) -> list[tuple[str, str, str]]:
+        """Return (namespace, group, service) of the services whose effective list has changed since the last call.
+
+        With `only_subscribed`, changes of services without a subscriber over gRPC are dropped.
+        """
     def take_new_subscriptions(self) -> list[tuple[int, str, str, str]]:
         """Return (connection, namespace, group, service) of the subscriptions added since the last call."""
     def take_presence_changes(self) -> list[tuple[str, str, str]]:

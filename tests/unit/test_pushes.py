@@ -50,9 +50,9 @@ class Hub:
         self.sent.append((trio.current_time(), connection, kind))
         return self._ids
 
-    def take_changed(self) -> list[tuple[str, str, str]]:
+    def take_changed(self, *, only_subscribed: bool) -> list[tuple[str, str, str]]:
         taken, self.changed_services = self.changed_services, []
-        return taken
+        return [] if only_subscribed and not self.subscribers else taken
 
     def take_new_subscriptions(self) -> list[tuple[int, str, str, str]]:
         taken, self.new_subscriptions = self.new_subscriptions, []
@@ -173,6 +173,24 @@ async def test_changes_are_merged(autojump_clock: trio.testing.MockClock) -> Non
         assert world.times == [0.0, 0.1, 0.2]
 
 
+async def test_change_without_subscribers_delays_no_later_push(autojump_clock: trio.testing.MockClock) -> None:
+    async with a_world() as world:
+        world.hub.subscribers.clear()
+        world.service_changes()
+        world.hub.subscribers[7] = None
+        world.service_changes()
+        assert world.times == [0.0]
+
+
+async def test_watcher_is_notified_without_subscribers(autojump_clock: trio.testing.MockClock) -> None:
+    async with a_world() as world:
+        calls: list[None] = []
+        world.hub.subscribers.clear()
+        world.pushes.watch("service", SERVICE, object(), lambda: calls.append(None))
+        world.service_changes()
+        assert len(calls) == 1
+
+
 async def test_new_subscription_gets_one_push(autojump_clock: trio.testing.MockClock) -> None:
     async with a_world() as world:
         world.hub.new_subscriptions.append((7, *SERVICE))
@@ -201,6 +219,7 @@ async def test_datagram_without_acknowledgement_is_sent_once_more(
     async with a_world() as world:
         subscribed = SimpleNamespace(**fields, ip=address[0], port=address[1], clusters="", agent="a", user=None)
         world.pushes.add_udp_subscription(subscribed)  # type: ignore[arg-type]
+        world.hub.subscribers.clear()
         world.service_changes()
         if is_acknowledged:
             world.datagrams.on_acknowledged(address, 0)

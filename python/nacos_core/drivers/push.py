@@ -242,7 +242,8 @@ class Pushes:
         if not self._state_machine.switches.push_enabled:
             self._hub.naming.take_new_subscriptions()  # the response already contained the list
             return  # the registry collects changes until pushes are enabled again
-        for key in self._hub.naming.take_changed():
+        # The core knows only the subscribers over gRPC.
+        for key in self._hub.naming.take_changed(only_subscribed=not (self._watchers or self._udp)):
             self._notify_watchers("service", key)
             if self._schedule.record_change(key, now):
                 self._push_service(key, now)

@@ -18,8 +18,10 @@ type Key = (String, String, String);
 
 #[pymethods]
 impl Naming {
-    fn take_changed(&self) -> Vec<(String, String, String)> {
-        let changed = self.lock().take_from_registry(Registry::has_changed, Registry::take_changed);
+    #[pyo3(signature = (*, only_subscribed = false))]
+    fn take_changed(&self, only_subscribed: bool) -> Vec<(String, String, String)> {
+        let take = if only_subscribed { Registry::take_subscribed_changes } else { Registry::take_changed };
+        let changed = self.lock().take_from_registry(Registry::has_changed, take);
         let owned = |key: &nacos_core::registry::ResourceKey| {
             (key.namespace().to_owned(), key.group().to_owned(), key.name().to_owned())
         };

@@ -272,12 +272,14 @@ impl Services {
 
     /// Return the services whose instance list changed since the last call, in order of their first change. A list that
     /// changed back before any client received it is not included.
-    pub(super) fn take_changed(&mut self) -> Vec<ResourceKey> {
-        let mut keys = Vec::with_capacity(self.changed.len());
+    pub(super) fn take_changed(&mut self, is_wanted: impl Fn(u32) -> bool) -> Vec<ResourceKey> {
+        let mut keys = Vec::new();
         for id in std::mem::take(&mut self.changed) {
             let service = &mut self.services[id as usize];
             let pending = service.pending.take();
-            if pending.is_some_and(|pending| pending.was_sent.into_inner() || pending.digest_before != service.digest) {
+            if pending.is_some_and(|pending| pending.was_sent.into_inner() || pending.digest_before != service.digest)
+                && is_wanted(id)
+            {
                 keys.push(service.key.clone());
             }
         }

@@ -125,7 +125,12 @@ impl Registry {
     /// Return the services whose instance list changed since the last call, in order of their first change. A list that
     /// changed back before any client received it is not included.
     pub fn take_changed(&mut self) -> Vec<ResourceKey> {
-        self.services.take_changed()
+        self.services.take_changed(|_| true)
+    }
+
+    /// Take all changes like `take_changed`, but return only services with subscribers.
+    pub fn take_subscribed_changes(&mut self) -> Vec<ResourceKey> {
+        self.services.take_changed(|service| self.subscribers.has_any(service))
     }
 
     pub(super) fn find_or_create_service(&mut self, key: KeyParts<'_>) -> u32 {

@@ -85,6 +85,16 @@ fn changed_subscriptions_are_returned_once() {
 }
 
 #[test]
+fn changes_can_be_limited_to_subscribed_services() {
+    let mut registry = registry();
+    registry.subscribe(1, KEY, "");
+    publish(&mut registry, 7, ("public", "g", "unsubscribed"), 80);
+    publish(&mut registry, 7, KEY, 80);
+    assert_eq!(registry.take_subscribed_changes(), [ServiceKey::new(KEY)]);
+    assert!(!registry.has_changed());
+}
+
+#[test]
 fn subscriber_of_unknown_service_is_notified_when_it_appears() {
     let mut registry = registry();
     registry.subscribe(1, KEY, "");
