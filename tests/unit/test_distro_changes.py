@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from nacos_core import limits
-from nacos_core.distro.events import Received
+from nacos_core.distro.events import OwnChanges, Received, Stopping
 from nacos_core.distro.messages import Changes, Heartbeat
 from support.distro_cluster import LATENCY_SECONDS, Cluster
 from support.distro_records import FakeRecords, Record, encode
@@ -38,12 +38,23 @@ def test_first_change_is_sent_at_once_and_a_burst_together() -> None:
     assert len(cluster["b"].listed()) == 100
 
 
+def test_full_batches_are_sent_one_per_step_without_a_pause(monkeypatch: pytest.MonkeyPatch) -> None:
+    cluster = cluster_of()
+    machine, now = cluster["a"].machine, cluster.now
+    batches = [bytes(limits.DISTRO_BATCH_BYTES_MAX)] * 5 + [b"the rest"]
+    monkeypatch.setattr(cluster["a"].records, "take_changes", lambda _: batches.pop(0))
+    for left_count in reversed(range(len(batches))):
+        machine.step(OwnChanges(), now)
+        assert len(batches) == left_count
+        assert (machine.deadline == now) == (left_count > 0)
+
+
 @pytest.mark.parametrize("full_count", [0, 2])
-def test_flush_ends_while_other_threads_add_changes(full_count: int, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_last_flush_ends_while_other_threads_add_changes(full_count: int, monkeypatch: pytest.MonkeyPatch) -> None:
     node = cluster_of()["a"]
     batches = iter([bytes(limits.DISTRO_BATCH_BYTES_MAX)] * full_count + [b"the rest", b"added meanwhile"])
     monkeypatch.setattr(node.records, "take_changes", lambda _: next(batches, None))
-    node.changed()
+    node.machine.step(Stopping(), 0.0)
     assert list(batches) == [b"added meanwhile"]
 
 

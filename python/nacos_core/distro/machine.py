@@ -1,7 +1,7 @@
 """The replication rules of one node: dispatches each event to the responsible part."""
 
 import math
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Sequence
 
 from nacos_core.distro.departures import DepartedOwners
 from nacos_core.distro.effects import Effect, ListsChanged, MemberChanged, Save, Send, Serve
@@ -226,7 +226,7 @@ class Machine:
             self._beat(self.members.others)
 
     def _stop(self) -> None:
-        self._flush(math.inf)
+        self._flush_all()
         self._is_stopping = True
         self.records.leave()
         self._send_all(Leaving(self.incarnation))
@@ -234,24 +234,23 @@ class Machine:
     # --- outgoing messages -------------------------------------------------------------------------------------------
 
     def _flush(self, now: float) -> None:
-        """Send own changes at once, then collect further changes for a short time and send them together."""
+        """Send own changes at once, then collect further changes for a short time and send them together.
+
+        After a full batch the next ``Tick`` is due at once, so that clients are served between batches.
+        """
         if now < self._gathers_until:
             self._has_gathered = True
             return
-        self._has_gathered = False
-        for batch in self._take_changes():
-            self._gathers_until = now + self.timing.gather_seconds
+        batch = self.records.take_changes(self._changes_bytes_max)
+        self._has_gathered = batch is not None and len(batch) >= self._changes_bytes_max
+        if batch is not None:
+            self._gathers_until = now if self._has_gathered else now + self.timing.gather_seconds
             self._send_changes(batch)
 
     def _flush_all(self) -> None:
-        # The receiver can only compare correctly if it has received all earlier changes.
-        for batch in self._take_changes():
-            self._send_changes(batch)
-
-    def _take_changes(self) -> Iterator[bytes]:
-        """Yield batches until one is not full. Other threads may add new changes all the time."""
+        """Send batches until one is not full. Other threads may add new changes all the time."""
         while (batch := self.records.take_changes(self._changes_bytes_max)) is not None:
-            yield batch
+            self._send_changes(batch)
             if len(batch) < self._changes_bytes_max:
                 return
 
@@ -268,7 +267,7 @@ class Machine:
         self._effects += [Send(member.node_id, heartbeat) for member in members]
 
     def _verify(self, members: Sequence[Member]) -> None:
-        self._flush_all()
+        self._flush_all()  # the receiver can only compare correctly if it has received all earlier changes
         own = self.records.owners()[0]
         verify = Verify(self.incarnation, own.revision, own.records, own.instances, own.digest)
         self._effects += [Send(member.node_id, verify) for member in members if member.is_serving]
