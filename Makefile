@@ -134,7 +134,7 @@ rust-tests:
 ## races: run the Rust tests with real threads under ThreadSanitizer; needs `rustup component add rust-src`
 races:
 	RUSTC_BOOTSTRAP=1 RUSTFLAGS=-Zsanitizer=thread cargo test -Zbuild-std --target $$(rustc --print host-tuple) \
-		--target-dir target/races --locked --package nacos-core --lib -- threads_tests lock_waits log::tests::threads
+		--target-dir target/races --locked --package nacos-core --lib -- threads_tests lock_waits log::tests::threads parallel snapshot_reader
 
 python-tests: build .venv/.test-tools
 	$(PYTEST)

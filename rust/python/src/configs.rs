@@ -297,7 +297,7 @@ impl Configs {
             published.push(one);
         }
         drop(hub);
-        Published::hash_all(&published);
+        StoredConfig::hash_all(published.iter().filter_map(Published::stored));
         let outcomes: PyResult<Vec<_>> = published.iter().map(|one| outcome(py, one)).collect();
         Ok((PyList::new(py, outcomes?)?, PyList::new(py, changed)?))
     }

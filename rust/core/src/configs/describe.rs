@@ -21,7 +21,7 @@ impl Configs {
             modified_ms: by.stamped_ms,
             ..Config::clone(&config)
         };
-        self.store(id, StoredConfig::new(described));
+        self.store(id, StoredConfig::new(described)).digest(); // so that no client waits for it
         true
     }
 }

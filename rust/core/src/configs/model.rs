@@ -1,12 +1,10 @@
 //! A config and its md5.
 
+use crate::parallel;
 use bytes::Bytes;
 use std::fmt;
 use std::ops::Deref;
 use std::sync::OnceLock;
-
-/// Largest content whose md5 is computed at its first use. That delays a request by some microseconds.
-const LAZY_MD5_BYTES_MAX: usize = 4096;
 
 /// A published config. The content is opaque here; the caller checks that it is text.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
@@ -111,11 +109,19 @@ impl PartialEq for StoredConfig {
 }
 
 impl StoredConfig {
-    /// Create a version. Small contents are hashed later: outside the lock, or never if no client reads the version.
+    /// Create a version. Its md5 is computed by `hash_all` or at its first use, so a change holds the lock only briefly.
     pub(super) fn new(config: Config) -> Self {
-        let is_large = config.content.len() > LAZY_MD5_BYTES_MAX;
-        let md5 = if is_large { Md5::of(&config.content).into() } else { OnceLock::new() };
-        Self { config, md5, id: 0 }
+        Self { config, md5: OnceLock::new(), id: 0 }
+    }
+
+    /// Compute the md5 of each version now. Several threads share a large amount, as in a replay of the log.
+    pub fn hash_all<'a>(versions: impl Iterator<Item = &'a Self>) {
+        const VERSIONS_PER_STEP: usize = 8;
+        let versions: Vec<_> = versions.collect();
+        let threads_count = parallel::threads_count(versions.iter().map(|version| version.content.len()).sum());
+        parallel::for_each(versions.chunks(VERSIONS_PER_STEP), threads_count, |some| {
+            some.iter().for_each(|version| _ = version.computed_md5());
+        });
     }
 
     /// Set the id.
@@ -154,6 +160,11 @@ impl StoredConfig {
 
     pub(super) fn digest(&self) -> Md5 {
         *self.computed_md5()
+    }
+
+    #[cfg(test)]
+    pub(super) fn is_hashed(&self) -> bool {
+        self.md5.get().is_some()
     }
 
     fn computed_md5(&self) -> &Md5 {

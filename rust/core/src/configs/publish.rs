@@ -7,7 +7,6 @@
 //! the command says so in `omitted`, because commands of earlier releases removed attributes that they did not contain.
 
 use super::{ATTRIBUTES, Config, ConfigKey, Configs, KeyParts, OverQuota, StoredConfig};
-use crate::parallel;
 use std::sync::Arc;
 
 /// The type that clients send if they specify none.
@@ -46,16 +45,8 @@ pub enum Published {
 }
 
 impl Published {
-    /// Compute the md5 of each stored content. Many contents, as in a replay of the log, are hashed by several threads.
-    pub fn hash_all(all: &[Self]) {
-        const CONTENTS_PER_STEP: usize = 32;
-        let bytes = all.iter().filter_map(Self::stored).map(|config| config.content.len()).sum();
-        parallel::for_each(all.chunks(CONTENTS_PER_STEP), parallel::threads_count(bytes), |some| {
-            some.iter().filter_map(Self::stored).for_each(|config| _ = config.md5());
-        });
-    }
-
-    fn stored(&self) -> Option<&StoredConfig> {
+    /// Return the stored version, or `None` after a rejection.
+    pub fn stored(&self) -> Option<&StoredConfig> {
         if let Self::Stored { config, .. } = self { Some(config) } else { None }
     }
 }

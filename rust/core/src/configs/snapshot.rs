@@ -20,6 +20,10 @@ const EVENT_BYTES_MIN: usize = 8 + 1 + 1;
 /// Minimum size of an encoded config: seven lengths, seven flags, id, two times.
 const CONFIG_BYTES_MIN: usize = 7 * 4 + 7 + 3 * 8;
 
+/// Largest restored content whose md5 is computed at its first use. That delays a request by some microseconds, whereas
+/// hashing all contents would delay the start.
+const LAZY_MD5_BYTES_MAX: usize = 4096;
+
 const INSERTED: u8 = 0;
 const UPDATED: u8 = 1;
 const REMOVED: u8 = 2;
@@ -293,12 +297,13 @@ impl DecodedConfigs {
         let mut reader = Reader::new(bytes, Content::Configs)?;
         let (last_id, scanned_to_id) = (reader.u64()?, reader.u64()?);
         let (mut stored, mut events, mut history_bytes) = (Vec::<(KeyParts<'_>, KeyData)>::new(), Vec::new(), 0);
+        let mut large = Vec::new();
         for at in 0..reader.count(KEY_BYTES_MIN)? {
             let key = (reader.text("namespace")?, reader.text("group")?, reader.text("data id")?);
             if stored.last().is_some_and(|(last, _)| *last >= key) {
                 return Err(reader.invalid("order of keys"));
             }
-            let data = VersionReader { reader: &mut reader, last: None }.key_data(last_id)?;
+            let data = VersionReader { reader: &mut reader, last: None, large: &mut large }.key_data(last_id)?;
             for event in data.history.iter().flat_map(|history| history.iter()) {
                 events.push((event.id, at));
                 history_bytes += event.estimated_bytes();
@@ -310,6 +315,7 @@ impl DecodedConfigs {
             return Err(reader.invalid("event id"));
         }
         reader.finish()?;
+        StoredConfig::hash_all(large.iter().map(Arc::as_ref));
         // The keys are allocated together, so that scans of them read adjacent memory.
         let entries = stored.into_iter().map(|(key, data)| data.into_entry(ConfigKey::new(key))).collect();
         Ok(Self { last_id, scanned_to_id, entries, events, history_bytes })
@@ -320,6 +326,8 @@ impl DecodedConfigs {
 struct VersionReader<'r, 'a> {
     reader: &'r mut Reader<'a>,
     last: Option<Arc<StoredConfig>>,
+    /// Collects the versions that must be hashed before they are served.
+    large: &'r mut Vec<Arc<StoredConfig>>,
 }
 
 impl VersionReader<'_, '_> {
@@ -381,6 +389,9 @@ impl VersionReader<'_, '_> {
         };
         let config = StoredConfig::new(decode_attributes(self.reader, content)?);
         let version = Arc::new(config.with_id(self.reader.u64()?));
+        if version.content.len() > LAZY_MD5_BYTES_MAX {
+            self.large.push(Arc::clone(&version));
+        }
         self.last = Some(Arc::clone(&version));
         Ok(version)
     }
@@ -414,4 +425,22 @@ fn decode_attributes(reader: &mut Reader<'_>, content: Bytes) -> Result<Config, 
     config.create_ip = reader.optional("address")?.map(Box::from);
     (config.created_ms, config.modified_ms) = (reader.u64()?, reader.u64()?);
     Ok(config)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn restoration_hashes_only_large_versions() {
+        let key = ("public", "g", "a");
+        let (mut from, mut to, mut bytes) = (Configs::new([7; 16]), Configs::new([7; 16]), Vec::new());
+        for length in [LAZY_MD5_BYTES_MAX + 1, LAZY_MD5_BYTES_MAX] {
+            from.put(key, Config { content: vec![b'a'; length].into(), ..Config::default() });
+        }
+        from.encode(&mut bytes);
+        to.restore(&bytes).expect("a valid snapshot");
+        assert!(to.history(key)[0].config().is_hashed());
+        assert!(!to.get(key).expect("a config").is_hashed());
+    }
 }
