@@ -30,12 +30,13 @@ STUB_LINES_MAX = 1200
 RUST_EFFECTS = {
     "time": (re.compile(r"\b(SystemTime|Instant)::now\b"), ("reactor/", "log/shared.rs", "serve/metrics.rs")),
     "sockets": (re.compile(r"\b(TcpListener|TcpStream|UdpSocket|UnixStream|mio)::"), ("reactor/",)),
-    "threads": (re.compile(r"\bthread::(spawn|Builder)\b"), ("log/", "reactor/threads")),
+    "threads": (re.compile(r"\bthread::(spawn|Builder)\b"), ("log/", "reactor/threads", "parallel.rs")),
     "files": (re.compile(r"\b(std::fs|fs::File|File::(open|create)|OpenOptions)\b"), ("log/",)),
     "random numbers": (re.compile(r"\b(thread_rng|rand::|getrandom)\b"), ()),
 }
 """Effects and the folders of the core that may use them. The reactor owns sockets and threads, and measures its budget.
-The log owns files and a thread, and limits how long callers wait for it. Metrics measure requests."""
+The log owns files and a thread, and limits how long callers wait for it. Metrics measure requests. The threads of
+`parallel.rs` end before its function returns."""
 
 REGISTRY_HOSTS = re.compile(
     r"https?://[^\s\"'<>]*(pypi|pythonhosted|npmjs|npmmirror|registry|maven|goproxy|proxy\.golang|sonatype|artifactory|nexus)"
