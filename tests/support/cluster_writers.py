@@ -106,7 +106,7 @@ class Writer(threading.Thread):
         if outcome == "acknowledged":
             self.chain.acknowledged = content
         elif outcome != "refused":
-            self.chain_id += "+"
+            self.chain_id = f"{self.chain_id.partition('.')[0]}.{self._written_count}"
 
     def _new_content(self) -> str:
         self._written_count += 1
@@ -127,6 +127,9 @@ class Writer(threading.Thread):
         if answer.status == 200 and answer.text == "true":
             self.acknowledged_count += 1
             return "acknowledged"
+        if answer.status == 400:
+            self.broken = f"{data_id}: the request is invalid: {answer.text}"
+            return "refused"
         if answer.status == 500 and answer.text == "false":
             return "mismatch"
         if answer.status == 503 and "outcome unknown" not in answer.text:
