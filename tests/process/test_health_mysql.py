@@ -49,6 +49,7 @@ class Database:
         self._data.mkdir()
         assert SERVER is not None
         self._command = [SERVER, "--no-defaults", "--user=root", f"--datadir={self._data}", "--innodb-log-file-size=8M"]
+        self._command.append(f"--tmpdir={folder}")  # at its start, a server deletes all temporary tables there
         names = ("mysql_system_tables.sql", "mysql_system_tables_data.sql")
         tables = "\n".join((TABLES / name).read_text() for name in names)
         sql = f"create database mysql;\nuse mysql;\nset @auth_root_socket=NULL;\n{tables}"
