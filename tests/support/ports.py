@@ -15,6 +15,7 @@ PORTS = range(18_000, 30_000)
 PORTS_OF_A_WORKER = 100
 """Number of ports per worker in each thousand, because pytest workers search for ports at the same time."""
 PORTS_OF_A_NODE = (0, 1000, 1001)
+OVERLAPPING_DISTANCES = {one - other for one in PORTS_OF_A_NODE for other in PORTS_OF_A_NODE}
 _given: deque[int] = deque(maxlen=60)
 """The latest ports of this worker. Their nodes may be down and start again."""
 
@@ -29,7 +30,7 @@ def free_ports(count: int) -> list[int]:
     found: list[int] = []
     with contextlib.ExitStack() as stack:
         for port in random.SystemRandom().sample(_ports_of_this_worker(), 400):
-            if any(abs(port - given) in PORTS_OF_A_NODE for given in _given):
+            if any(port - given in OVERLAPPING_DISTANCES for given in _given):
                 continue
             with contextlib.suppress(OSError), contextlib.ExitStack() as tried:
                 for offset in PORTS_OF_A_NODE:
