@@ -10,8 +10,8 @@ import random
 import socket
 from collections import deque
 
-PORTS = range(18_000, 30_000)
-"""Below the port range that the system uses for outgoing connections."""
+PORTS = range(11_000, 19_000)
+"""Below the ports of outgoing connections, and below those that a node with `--port 0` chooses."""
 PORTS_OF_A_WORKER = 100
 """Number of ports per worker in each thousand, because pytest workers search for ports at the same time."""
 PORTS_OF_A_NODE = (0, 1000, 1001)
