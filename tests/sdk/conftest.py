@@ -21,6 +21,17 @@ def pytest_configure(config: pytest.Config) -> None:
     config.stash[MISSING] = {}
 
 
+def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
+    """Leave out the scenarios that an SDK cannot run, so that a skipped test always points to a missing tool."""
+    impossible = {item for item in items if _is_unsupported(item)}
+    config.hook.pytest_deselected(items=list(impossible))
+    items[:] = [item for item in items if item not in impossible]
+
+
+def _is_unsupported(item: pytest.Item) -> bool:
+    return any(operation in item.cls.kind.lacks for mark in item.iter_markers("needs") for operation in mark.args)
+
+
 def pytest_terminal_summary(terminalreporter: pytest.TerminalReporter, config: pytest.Config) -> None:
     for what, why in config.stash[MISSING].items():
         terminalreporter.section(f"NOT TESTED: {what}", sep="!", red=True, bold=True)

@@ -109,7 +109,8 @@ class ClientKind:
     lacks: Mapping[str, str] = field(default_factory=dict)
     """Unsupported operation → reason. Operations are those of the table above and these: `persistent` instances;
     `underscores` in cluster names; `empty_notifications` of an empty instance list; `creation_notifications` of the
-    first content of an absent configuration; `removal_notifications` of a removed configuration.
+    first content of an absent configuration; `removal_notifications` of a removed configuration; `tagged_releases`.
+    A test with the mark `needs` is left out for an SDK that lacks one of the named operations.
     """
     listen_delay: Allowance = Allowance(0.5, "")
     """Time from the reply to `listen` until the server has certainly registered the listener."""

@@ -56,12 +56,6 @@ def wait_listed(client: Client, service: str, wanted: list[Instance]) -> None:
 class Scenarios:
     kind: ClassVar[ClientKind]
 
-    def skip_unless_supported(self, *operations: str) -> None:
-        """Skip the test, with the declared reason, if the SDK does not support one of these operations."""
-        for operation in operations:
-            if operation in self.kind.lacks:
-                pytest.skip(f"{self.kind.name} does not support {operation}: {self.kind.lacks[operation]}")
-
     def client_without_poll(self, start: Callable[[], Client], other: Client) -> Client:
         """Return a client without a running long poll. During a poll, an SDK cannot register another listener."""
         return start().wait_ready() if self.kind.sends_beats else other
@@ -75,8 +69,8 @@ class Scenarios:
         assert alice.register(service, given)
         assert bob.instances(service) == [given]
 
+    @pytest.mark.needs("select_healthy")
     def test_only_healthy_instances_are_selected(self, start: Callable[[], Client], alice: Client, bob: Client) -> None:
-        self.skip_unless_supported("select_healthy")
         service = unique("selected")
         carol = (
             start().wait_ready() if self.kind.sends_beats else bob
@@ -86,8 +80,8 @@ class Scenarios:
         wait_listed(bob, service, [instance(7001), instance(7002, healthy=False)])
         assert bob.select_healthy(service) == [instance(7001)]
 
+    @pytest.mark.needs("batch_register")
     def test_batch_replaces_the_previous_batch(self, alice: Client, bob: Client) -> None:
-        self.skip_unless_supported("batch_register")
         service = unique("batch")
         batch = [instance(7001), instance(7002, healthy=False, weight=3.0), instance(7003, metadata={"k": "v"})]
         assert alice.batch_register(service, batch)
@@ -95,8 +89,8 @@ class Scenarios:
         assert alice.batch_register(service, batch[:1])
         wait_listed(bob, service, batch[:1])
 
+    @pytest.mark.needs("batch_register", "batch_deregister")
     def test_part_of_a_batch_is_deregistered(self, alice: Client, bob: Client) -> None:
-        self.skip_unless_supported("batch_register", "batch_deregister")
         service = unique("batch")
         batch = [instance(7001), instance(7002, weight=3.0), instance(7003)]
         assert alice.batch_register(service, batch)
@@ -120,8 +114,8 @@ class Scenarios:
         assert alice.of_cluster(service, "west") == [west]
         assert alice.of_cluster(service, "north") == []
 
+    @pytest.mark.needs("select_one")
     def test_one_healthy_instance_is_selected(self, start: Callable[[], Client], alice: Client, bob: Client) -> None:
-        self.skip_unless_supported("select_one")
         service = unique("one")
         carol = (
             start().wait_ready() if self.kind.sends_beats else bob
@@ -139,8 +133,8 @@ class Scenarios:
         assert alice.deregister(service, instance(7001))
         wait_listed(bob, service, [instance(7002)])
 
+    @pytest.mark.needs("services")
     def test_services_are_listed_by_group_and_page(self, alice: Client, bob: Client) -> None:
-        self.skip_unless_supported("services")
         group = unique("group")
         names = sorted(unique("service") for _ in range(3))
         for name in names:
@@ -165,8 +159,8 @@ class Scenarios:
             assert alice.deregister(service, instance(7001))
             subscription.wait_for([7000], began)
 
+    @pytest.mark.needs("empty_notifications")
     def test_subscriber_is_notified_of_an_empty_list(self, alice: Client, bob: Client) -> None:
-        self.skip_unless_supported("empty_notifications")
         service = unique("emptied")
         began = time.monotonic()
         assert alice.register(service, instance(7001))
@@ -188,8 +182,8 @@ class Scenarios:
         time.sleep(QUIET_S)
         assert [event for event in bob.events("instances", left) if event["service"] == service] == []
 
+    @pytest.mark.needs("server_is_up")
     def test_sdk_reports_that_the_server_is_up(self, alice: Client) -> None:
-        self.skip_unless_supported("server_is_up")
         wait_until(lambda: alice.call("server_is_up") is True, NOTIFY_TIMEOUT_S, "the server is up")
 
     def test_instances_of_a_killed_client_are_removed(self, start: Callable[[], Client], bob: Client) -> None:
@@ -205,8 +199,8 @@ class Scenarios:
         subscription.wait_for([7000], began, self.kind.removal_delay.seconds)
         assert bob.instances(service) == [instance(7000)]
 
+    @pytest.mark.needs("persistent")
     def test_persistent_instance_outlives_its_client(self, start: Callable[[], Client], bob: Client) -> None:
-        self.skip_unless_supported("persistent")
         service = unique("persistent")
         owner = start().wait_ready()
         persistent = [instance(port, ephemeral=False) for port in (7001, 7002)]
@@ -281,16 +275,16 @@ class Scenarios:
         assert alice.publish_as(data_id, '{"a": 1}', "json")
         assert read_at(server, data_id) == ('{"a": 1}', "json")
 
+    @pytest.mark.needs("publish_beta")
     def test_beta_is_published_for_an_address(self, server: str, alice: Client) -> None:
-        self.skip_unless_supported("publish_beta")
         data_id = unique("beta")
         assert alice.publish(data_id, "formal")
         assert alice.publish_beta(data_id, "beta", "10.1.2.3,10.1.2.4")
         read = [read_at(server, data_id, client)[0] for client in ("10.1.2.4", "10.1.2.5")]
         assert read == ["beta", "formal"]
 
+    @pytest.mark.needs("publish_cas")
     def test_conditional_publish_compares_the_md5(self, alice: Client, bob: Client) -> None:
-        self.skip_unless_supported("publish_cas")
         data_id = unique("compared")
         assert alice.publish(data_id, "first")
         assert not succeeds(lambda: alice.publish_cas(data_id, "second", NO_MD5))

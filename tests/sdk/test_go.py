@@ -34,7 +34,10 @@ class TestGo(Scenarios):
         "go",
         ("go",),
         build,
-        lacks={"batch_deregister": "the SDK has no such function"},
+        lacks={
+            "batch_deregister": "the SDK has no such function",
+            "tagged_releases": "the SDK cannot parse the response: it expects a boolean as tag",
+        },
         listen_delay=Allowance(5.5, "a timer of 5 s registers new listeners (executorErrDelay)"),
     )
 

@@ -75,11 +75,10 @@ class GrayReleases:
         listener.wait_for("formal", began)
         assert bob.get(data_id) == "formal"
 
+    @pytest.mark.needs("tagged_releases")
     def test_tagged_release_reaches_its_clients_then_all(
         self, server: str, carol: Client, alice: Client, bob: Client
     ) -> None:
-        if self.kind.name == "go":
-            pytest.skip("the Go SDK cannot parse the response: it expects a boolean as tag")
         self.check_release_for_carol(server, (alice, bob, carol), "tag_t1", tag="t1")
 
     def test_labelled_release_reaches_its_clients_then_all(
