@@ -115,12 +115,16 @@ impl StoredConfig {
     }
 
     /// Compute the md5 of each version now. Several threads share a large amount, as in a replay of the log.
-    pub fn hash_all<'a>(versions: impl Iterator<Item = &'a Self>) {
+    pub fn hash_all<'a>(versions: impl Iterator<Item = &'a Self> + Clone) {
         const VERSIONS_PER_STEP: usize = 8;
+        let hash = |version: &Self| _ = version.computed_md5();
+        let threads_count = parallel::threads_count(versions.clone().map(|version| version.content.len()).sum());
+        if threads_count == 1 {
+            return versions.for_each(hash);
+        }
         let versions: Vec<_> = versions.collect();
-        let threads_count = parallel::threads_count(versions.iter().map(|version| version.content.len()).sum());
         parallel::for_each(versions.chunks(VERSIONS_PER_STEP), threads_count, |some| {
-            some.iter().for_each(|version| _ = version.computed_md5());
+            some.iter().copied().for_each(hash)
         });
     }
 
@@ -192,5 +196,15 @@ mod tests {
     fn md5_equals_the_recorded_responses() {
         assert_eq!(Md5::of(b"a: 1").as_str(), "270f9e65a80226eccd82c99cdd0dd2fb");
         assert_eq!(Md5::of(b"a: 2").as_str(), "9de2a49d06deb9c0194660123ef188d8");
+    }
+
+    #[test]
+    fn hash_all_hashes_each_version_of_a_small_or_large_amount() {
+        for length in [1, crate::limits::PARALLEL_BYTES_PER_THREAD / 4] {
+            let version = |byte| StoredConfig::new(Config { content: vec![byte; length].into(), ..Config::default() });
+            let versions: Vec<_> = (0..20).map(version).collect();
+            StoredConfig::hash_all(versions.iter());
+            assert!(versions.iter().all(StoredConfig::is_hashed));
+        }
     }
 }
