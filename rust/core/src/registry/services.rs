@@ -271,7 +271,8 @@ impl Services {
     }
 
     /// Return the services whose instance list changed since the last call, in order of their first change. A list that
-    /// changed back before any client received it is not included.
+    /// changed back before any client received it is not included. A service whose id `is_wanted` rejects is left out,
+    /// and its change is forgotten.
     pub(super) fn take_changed(&mut self, is_wanted: impl Fn(u32) -> bool) -> Vec<ResourceKey> {
         let mut keys = Vec::new();
         for id in std::mem::take(&mut self.changed) {
