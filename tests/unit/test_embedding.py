@@ -14,6 +14,7 @@ import trio.testing
 
 import nacos_core
 from nacos_core._core import LogLocked
+from nacos_core.replication.state_machine import StateMachine
 from support.patience import PATIENCE_S
 
 if TYPE_CHECKING:
@@ -224,6 +225,24 @@ async def test_service_cannot_mix_ephemeral_and_persistent_instances() -> None:
         with pytest.raises(nacos_core.InvalidParameter, match="ephemeral service"):
             await node.naming.register("stock", "10.0.0.2", 80, ephemeral=False)
         assert [host.ephemeral for host in node.naming.list("stock").hosts] == [True]
+
+
+async def test_replay_at_the_start_lists_no_changed_keys(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """A starting node has no listeners, and a list of all keys in the log would delay the start."""
+    async with nacos_core.open_node(port=None, data=tmp_path) as node:
+        await node.config.publish("replayed", "1")
+    take, listed = StateMachine.take_changed_configs, []
+
+    def take_and_record(machine: StateMachine) -> list[tuple[str, str, str]]:
+        keys = take(machine)
+        listed.extend(data_id for _, _, data_id in keys)
+        return keys
+
+    monkeypatch.setattr(StateMachine, "take_changed_configs", take_and_record)
+    async with nacos_core.open_node(port=None, data=tmp_path) as node:
+        await node.config.publish("new", "1")
+        await trio.testing.wait_all_tasks_blocked()
+    assert listed == ["new"]
 
 
 async def test_acknowledged_writes_survive_a_restart(tmp_path: Path) -> None:
