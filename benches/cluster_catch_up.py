@@ -15,8 +15,8 @@ import msgspec
 from cluster_nodes import Cluster, Node, raft_state, this_cluster, wait_for
 from cluster_report import Row
 from nacos_core._core import Log
-from nacos_core.raft import entries
-from nacos_core.raft.entries import Entry
+from nacos_core.consensus.raft import entries
+from nacos_core.consensus.raft.entries import Entry
 from nacos_core.replication import commands
 
 if TYPE_CHECKING:

@@ -8,11 +8,11 @@ from collections.abc import Awaitable, Callable
 import msgspec
 import trio
 
-from nacos_core.peers.addresses import PeerAddress
-from nacos_core.peers.handshake import Identity
-from nacos_core.peers.network import TcpNetwork
-from nacos_core.peers.protocol import Protocol
-from nacos_core.peers.transport import Peers
+from nacos_core.consensus.peers.addresses import PeerAddress
+from nacos_core.consensus.peers.handshake import Identity
+from nacos_core.consensus.peers.network import TcpNetwork
+from nacos_core.consensus.peers.protocol import Protocol
+from nacos_core.consensus.peers.transport import Peers
 
 SMALL_COUNT, LARGE_COUNT, ROUND_TRIPS_COUNT, REQUESTS_COUNT, CLIENTS_COUNT = 500_000, 200, 5_000, 25_600, 256
 MIB = 1024 * 1024

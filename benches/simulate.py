@@ -23,7 +23,7 @@ sys.path.insert(0, str(Path(__file__).parent.parent))
 
 from benches.compare_report import with_section
 
-from nacos_core.raft.state import Timing
+from nacos_core.consensus.raft.state import Timing
 from nacos_core.simulation import Simulation
 from nacos_core.simulation.clients import ClientProfile
 from nacos_core.simulation.faults import FaultProfile

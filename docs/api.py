@@ -13,10 +13,11 @@ from pathlib import Path
 from typing import Any, NamedTuple, get_args, get_origin
 
 import nacos_core
-from nacos_core import _core, embedded, testing
+from nacos_core import _core, testing
 from nacos_core.client import ClientError, ServiceName, blocking
-from nacos_core.locks.state import Lock
-from nacos_core.naming.model import ServicePage
+from nacos_core.features.locks.state import Lock
+from nacos_core.features.naming.model import ServicePage
+from nacos_core.node import embedded
 
 PAGE = Path(__file__).with_suffix(".md")
 STUB = Path(nacos_core.__file__).with_name("_core.pyi")

@@ -31,8 +31,11 @@ Errors; NacosCoreError is the base class of all:
     Unreachable         no server responded to a client; nothing was changed
 """
 
+import sys
 from importlib import import_module
 from typing import TYPE_CHECKING, Final
+
+from nacos_core.moved import MovedModules
 
 if TYPE_CHECKING:
     from nacos_core import client, testing
@@ -50,7 +53,6 @@ if TYPE_CHECKING:
         open_client,
     )
     from nacos_core.client.blocking import BlockingClient, connect
-    from nacos_core.embedded_cluster import EmbeddedCluster, open_cluster
     from nacos_core.errors import (
         AlreadyExists,
         CasMismatch,
@@ -65,6 +67,7 @@ if TYPE_CHECKING:
         StartError,
     )
     from nacos_core.node import Node, open_node
+    from nacos_core.node.embedded_cluster import EmbeddedCluster, open_cluster
     from nacos_core.settings import Settings
 
 __all__ = [
@@ -105,8 +108,8 @@ _MODULES: Final = {
     **dict.fromkeys(("AccessDenied", "ClientClosed", "NotFound", "ServerRefused", "Unreachable"), "client.errors"),
     **dict.fromkeys(("BlockingClient", "connect"), "client.blocking"),
     **dict.fromkeys(("Client", "Config", "open_client"), "client"),
-    **dict.fromkeys(("EmbeddedCluster", "open_cluster"), "embedded_cluster"),
-    **dict.fromkeys(("Instance", "Service"), "naming.model"),
+    **dict.fromkeys(("EmbeddedCluster", "open_cluster"), "node.embedded_cluster"),
+    **dict.fromkeys(("Instance", "Service"), "features.naming.model"),
     **dict.fromkeys(("Node", "open_node"), "node"),
     "Settings": "settings",
     "__version__": "_core",
@@ -114,6 +117,8 @@ _MODULES: Final = {
     "testing": "",
 }
 """Modules that define the public names; empty: the name is a module. All others are defined in ``errors``."""
+
+sys.meta_path.insert(0, MovedModules())
 
 
 def __dir__() -> list[str]:

@@ -235,7 +235,7 @@ _IN_BROWSERS: Final = {"0.0.0.0": "127.0.0.1", "[::]": "[::1]"}
 def _announce(node: "Node") -> None:
     """Show version, addresses and settings: one log record for machines, some lines for people."""
     from nacos_core import __version__
-    from nacos_core.server.console.pages import is_built
+    from nacos_core.features.console.api.pages import is_built
     from nacos_core.settings import changed_options
 
     host = f"[{node.host}]" if ":" in node.host else node.host

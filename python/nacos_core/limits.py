@@ -156,7 +156,7 @@ LEADER_LOST_HEARTBEATS: Final = 3
 LATE_TIMERS_COUNT_MAX: Final = 10
 """How often in a row a timer that fired late is extended before the node acts on it."""
 
-# Consistency of notifications (raft/visibility.py)
+# Consistency of notifications (consensus/raft/visibility.py)
 VISIBILITY_WAIT_SECONDS: Final = 1.0
 """How long responses and notifications wait for a member that does not apply the log. Then they ignore it."""
 
@@ -302,7 +302,7 @@ PUSH_CACHE_MS_MIN: Final = 1000
 BEAT_INTERVAL_MS_MIN: Final = 1000
 SWITCH_MS_MAX: Final = 86_400_000
 
-# The last hour, for the charts of the console (drivers/samples.py)
+# The last hour, for the charts of the console (server/samples.py)
 SAMPLE_SECONDS: Final = 10
 SAMPLES_COUNT: Final = 360
 

@@ -10,7 +10,7 @@ from pathlib import Path
 from typing import Any, Final, Literal, TypeAlias
 
 from nacos_core import limits
-from nacos_core.config.validation import Strictness
+from nacos_core.features.config.validation import Strictness
 
 _logger = logging.getLogger(__name__)
 
@@ -195,7 +195,7 @@ def _strictness(value: object) -> Strictness:
 
 
 def _networks(value: object) -> str:
-    from nacos_core.naming.health_targets import parse_networks
+    from nacos_core.features.naming.health_targets import parse_networks
 
     text = _list(value)
     parse_networks(text)

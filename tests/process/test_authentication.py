@@ -21,7 +21,7 @@ import pytest
 import nacos_core.testing
 from nacos_core import limits
 from nacos_core._core import Log
-from nacos_core.raft import entries
+from nacos_core.consensus.raft import entries
 from nacos_core.replication import commands
 from nacos_core.replication.commands import SetAdministrator
 from support.accounts import SCRYPT_WITHIN_S, Accounts

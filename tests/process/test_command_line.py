@@ -16,8 +16,8 @@ import msgspec
 import pytest
 
 from nacos_core._core import Log
-from nacos_core.raft import entries
-from nacos_core.raft.entries import Entry
+from nacos_core.consensus.raft import entries
+from nacos_core.consensus.raft.entries import Entry
 from nacos_core.replication import commands
 from support.cluster_process import wait_until
 from support.node_process import NodeProcess, clean_environment, log_lines

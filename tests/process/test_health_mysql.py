@@ -11,9 +11,9 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from nacos_core.drivers.health_mysql import check_mysql
-from nacos_core.naming.changes import HealthChecker
-from nacos_core.naming.health import Verdict
+from nacos_core.features.naming.changes import HealthChecker
+from nacos_core.features.naming.health import Verdict
+from nacos_core.features.naming.tasks.health_mysql import check_mysql
 from support.patience import PATIENCE_S
 from support.ports import free_ports
 

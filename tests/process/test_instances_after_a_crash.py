@@ -5,7 +5,7 @@ from __future__ import annotations
 import time
 from typing import TYPE_CHECKING
 
-from nacos_core.drivers.saved_instances import INSTANCES_FILE
+from nacos_core.consensus.distro.saved_instances import INSTANCES_FILE
 from wire import phrases
 from wire.client import call_http
 

@@ -8,10 +8,10 @@ from pathlib import Path
 
 import trio
 
-from nacos_core.backup.content import BackupContent
-from nacos_core.backup.restoration import restore
+from nacos_core.features.backup.restoration import restore
 from nacos_core.node import run_node
-from nacos_core.runtime import Runtime
+from nacos_core.node.backup_content import BackupContent
+from nacos_core.node.runtime import Runtime
 from nacos_core.settings import Settings
 from released import content
 from support.accounts import ADMINISTRATOR_PASSWORD

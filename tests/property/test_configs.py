@@ -11,9 +11,9 @@ from hypothesis import example, given, settings
 from hypothesis import strategies as st
 from hypothesis.stateful import RuleBasedStateMachine, invariant, rule
 
-from nacos_core.config import rules
-from nacos_core.config.service import ConfigCommands
 from nacos_core.errors import InvalidParameter
+from nacos_core.features.config import rules
+from nacos_core.features.config.service import ConfigCommands
 from property.sessions import NOW_MS, new_hub
 
 namespaces = st.sampled_from(["public", "other"])

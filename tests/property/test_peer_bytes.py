@@ -8,11 +8,11 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from nacos_core import limits
+from nacos_core.consensus.peers.addresses import parse_member, parse_members
+from nacos_core.consensus.peers.frames import FrameReader, encode
+from nacos_core.consensus.peers.handshake import NONCE_BYTES, Handshake, Identity
+from nacos_core.consensus.peers.protocol import Error, Notify, Request, Response
 from nacos_core.errors import FrameError, WrongAddress
-from nacos_core.peers.addresses import parse_member, parse_members
-from nacos_core.peers.frames import FrameReader, encode
-from nacos_core.peers.handshake import NONCE_BYTES, Handshake, Identity
-from nacos_core.peers.protocol import Error, Notify, Request, Response
 from property.sessions import changed, pieces
 from support.peers import PROTOCOL, Note, Question, Reply
 

@@ -10,9 +10,9 @@ from hypothesis import settings
 from hypothesis import strategies as st
 from hypothesis.stateful import RuleBasedStateMachine, invariant, rule
 
-from nacos_core.config import copies
-from nacos_core.config.copies import Policy
 from nacos_core.errors import AlreadyExists, OverQuota, QuotaLevel
+from nacos_core.features.config import copies
+from nacos_core.features.config.copies import Policy
 from nacos_core.replication import commands
 from nacos_core.replication.commands import Command, PublishConfig, RemoveConfig, SetConfigQuota, SetQuotaDefaults
 from nacos_core.replication.state_machine import Outcome, StateMachine, read_outcome

@@ -12,9 +12,9 @@ from hypothesis import strategies as st
 from hypothesis.stateful import RuleBasedStateMachine, initialize, invariant, precondition, rule
 
 from nacos_core._core import Log, SimulatedDisk
-from nacos_core.raft.configuration import AddMember, Member, RemoveMember
-from nacos_core.raft.machine import bootstrap
-from nacos_core.raft.messages import RequestVote, VoteResponse
+from nacos_core.consensus.raft.configuration import AddMember, Member, RemoveMember
+from nacos_core.consensus.raft.machine import bootstrap
+from nacos_core.consensus.raft.messages import RequestVote, VoteResponse
 from support.raft_cluster import MANY_BYTES, Cluster, Flight, Node, members
 
 NODES = ("a", "b", "c")

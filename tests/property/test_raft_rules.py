@@ -11,8 +11,8 @@ from hypothesis import example, given
 from hypothesis import strategies as st
 
 from nacos_core._core import Log, LogError
-from nacos_core.raft import messages
-from nacos_core.raft.configuration import (
+from nacos_core.consensus.raft import messages
+from nacos_core.consensus.raft.configuration import (
     AddMember,
     Configuration,
     EnrolMember,
@@ -22,10 +22,10 @@ from nacos_core.raft.configuration import (
     PromoteMember,
     RemoveMember,
 )
-from nacos_core.raft.entries import Request
-from nacos_core.raft.events import LogSynced, Proposed, Tick
-from nacos_core.raft.sessions import Sessions, Verdict
-from nacos_core.raft.state import Role
+from nacos_core.consensus.raft.entries import Request
+from nacos_core.consensus.raft.events import LogSynced, Proposed, Tick
+from nacos_core.consensus.raft.sessions import Sessions, Verdict
+from nacos_core.consensus.raft.state import Role
 from support.raft_machine import a_follower, a_leader, a_server
 
 names = st.sampled_from(["a", "b", "c", "d", "e", "f"])
@@ -157,7 +157,7 @@ def test_invalid_message_bytes_are_refused(noise: bytes, message: messages.Messa
     for data in (noise, bytes(encoded), bytes(encoded[: at % len(encoded)])):
         try:
             decoded = DECODER.decode(data)
-        except (msgspec.DecodeError, UnicodeDecodeError):  # peers/frames.py handles these errors
+        except (msgspec.DecodeError, UnicodeDecodeError):  # consensus/peers/frames.py handles these errors
             continue
         assert DECODER.decode(msgspec.msgpack.encode(decoded)) == decoded
 

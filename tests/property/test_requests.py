@@ -10,11 +10,11 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from nacos_core._core import Log
-from nacos_core.raft import entries
-from nacos_core.raft.configuration import Configuration, Member
-from nacos_core.raft.entries import Entry
-from nacos_core.raft.replica import Replica
-from nacos_core.raft.sessions import Sessions, Verdict
+from nacos_core.consensus.raft import entries
+from nacos_core.consensus.raft.configuration import Configuration, Member
+from nacos_core.consensus.raft.entries import Entry
+from nacos_core.consensus.raft.replica import Replica
+from nacos_core.consensus.raft.sessions import Sessions, Verdict
 from nacos_core.simulation.nodes.requests import Requests
 from support.raft_cluster import Words
 

@@ -5,11 +5,11 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from nacos_core._core import Log, unpack
-from nacos_core.raft.configuration import AddMember, Change, Configuration, Member, RemoveMember
-from nacos_core.raft.effects import Effect, Send, SendSnapshot
-from nacos_core.raft.events import LogSynced, PeerLost, Received, Started, Tick
-from nacos_core.raft.machine import Machine, bootstrap
-from nacos_core.raft.messages import (
+from nacos_core.consensus.raft.configuration import AddMember, Change, Configuration, Member, RemoveMember
+from nacos_core.consensus.raft.effects import Effect, Send, SendSnapshot
+from nacos_core.consensus.raft.events import LogSynced, PeerLost, Received, Started, Tick
+from nacos_core.consensus.raft.machine import Machine, bootstrap
+from nacos_core.consensus.raft.messages import (
     AppendEntries,
     AppendResponse,
     Heartbeat,
@@ -20,7 +20,7 @@ from nacos_core.raft.messages import (
 from support.raft_cluster import Cluster
 
 if TYPE_CHECKING:
-    from nacos_core.raft.messages import Message
+    from nacos_core.consensus.raft.messages import Message
 
 TWO = Configuration.make("c", [Member("a", "a:1", 2), Member("b", "b:1", 2)])
 

@@ -14,7 +14,7 @@ import pytest
 
 from nacos_core import limits
 from nacos_core._core import Log
-from nacos_core.raft.configuration import AddMember, Change, Member, RemoveMember
+from nacos_core.consensus.raft.configuration import AddMember, Change, Member, RemoveMember
 from support.raft_cluster import Cluster, Flight, Node, log_of, members
 
 if TYPE_CHECKING:

@@ -10,13 +10,13 @@ from dataclasses import dataclass
 from math import inf
 from typing import TYPE_CHECKING, Any
 
-from nacos_core.distro.departures import DepartedOwners
-from nacos_core.distro.effects import Send
-from nacos_core.distro.loading import Loading
-from nacos_core.distro.machine import Machine
-from nacos_core.distro.members import Members
-from nacos_core.distro.messages import Changes, Leaving, Verify
-from nacos_core.distro.repairs import Repairs
+from nacos_core.consensus.distro.departures import DepartedOwners
+from nacos_core.consensus.distro.effects import Send
+from nacos_core.consensus.distro.loading import Loading
+from nacos_core.consensus.distro.machine import Machine
+from nacos_core.consensus.distro.members import Members
+from nacos_core.consensus.distro.messages import Changes, Leaving, Verify
+from nacos_core.consensus.distro.repairs import Repairs
 from nacos_core.simulation.distro import DistroSimulation, node
 from nacos_core.simulation.distro.clients import ClientProfile
 from nacos_core.simulation.distro.faults import FaultProfile

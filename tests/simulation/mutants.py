@@ -12,20 +12,20 @@ from typing import TYPE_CHECKING, Any
 
 import msgspec
 
+from nacos_core.consensus.raft import writes
+from nacos_core.consensus.raft.effects import Send
+from nacos_core.consensus.raft.elections import Elections
+from nacos_core.consensus.raft.follower import Follower
+from nacos_core.consensus.raft.leader import Leader
+from nacos_core.consensus.raft.messages import AppendEntries, AppendResponse
+from nacos_core.consensus.raft.pending_reads import PendingReads
+from nacos_core.consensus.raft.read_index import ReadIndex
+from nacos_core.consensus.raft.replica import Replica
+from nacos_core.consensus.raft.server import Server
+from nacos_core.consensus.raft.sessions import Sessions, Verdict
+from nacos_core.consensus.raft.state import State
+from nacos_core.consensus.raft.writes import Writes
 from nacos_core.errors import NotReady
-from nacos_core.raft import writes
-from nacos_core.raft.effects import Send
-from nacos_core.raft.elections import Elections
-from nacos_core.raft.follower import Follower
-from nacos_core.raft.leader import Leader
-from nacos_core.raft.messages import AppendEntries, AppendResponse
-from nacos_core.raft.pending_reads import PendingReads
-from nacos_core.raft.read_index import ReadIndex
-from nacos_core.raft.replica import Replica
-from nacos_core.raft.server import Server
-from nacos_core.raft.sessions import Sessions, Verdict
-from nacos_core.raft.state import State
-from nacos_core.raft.writes import Writes
 from nacos_core.simulation import Simulation
 from nacos_core.simulation.clients import ClientProfile
 from nacos_core.simulation.cluster import Cluster

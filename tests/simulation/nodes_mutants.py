@@ -11,13 +11,13 @@ import msgspec
 import trio
 
 from nacos_core import limits
-from nacos_core.config import gray
-from nacos_core.config.quotas import Quotas
-from nacos_core.drivers.locks import run_lock_expiry
-from nacos_core.locks.state import Locks
-from nacos_core.raft.replica import Replica
-from nacos_core.raft.sessions import Sessions
-from nacos_core.raft.writes import Writes
+from nacos_core.consensus.raft.replica import Replica
+from nacos_core.consensus.raft.sessions import Sessions
+from nacos_core.consensus.raft.writes import Writes
+from nacos_core.features.config import gray
+from nacos_core.features.config.quotas import Quotas
+from nacos_core.features.locks.state import Locks
+from nacos_core.features.locks.tasks import run_lock_expiry
 from nacos_core.replication.commands import AcquireLock, PromoteGray, PublishGray, RemoveGray
 from nacos_core.replication.commands import decode as decode_command
 from nacos_core.replication.state_machine import StateMachine, read_outcome
@@ -131,7 +131,9 @@ def renumber_resent_writes(patch: pytest.MonkeyPatch) -> None:
 
 def report_refused_writes_as_done(patch: pytest.MonkeyPatch) -> None:
     original = read_outcome
-    patch.setattr("nacos_core.drivers.raft.read_outcome", lambda raw: "" if isinstance(raw, list) else original(raw))
+    patch.setattr(
+        "nacos_core.consensus.raft.driver.read_outcome", lambda raw: "" if isinstance(raw, list) else original(raw)
+    )
 
 
 # --- locks ------------------------------------------------------------------------------------------------------------
@@ -178,7 +180,7 @@ def expire_by_the_own_clock(patch: pytest.MonkeyPatch) -> None:
                 await trio.sleep(limits.LOCK_EXPIRY_SECONDS)
                 locks.expire(wall_clock(), limits.LOCKS_EXPIRED_COUNT)
 
-    patch.setattr("nacos_core.drivers.upkeep.run_lock_expiry", run)
+    patch.setattr("nacos_core.node.upkeep.run_lock_expiry", run)
 
 
 def hold_by_the_own_clock(patch: pytest.MonkeyPatch) -> None:
@@ -196,7 +198,7 @@ def never_expire(patch: pytest.MonkeyPatch) -> None:
     async def run(**_: Any) -> None:
         await trio.sleep_forever()
 
-    patch.setattr("nacos_core.drivers.upkeep.run_lock_expiry", run)
+    patch.setattr("nacos_core.node.upkeep.run_lock_expiry", run)
 
 
 def locks_missing_in_snapshots(patch: pytest.MonkeyPatch) -> None:

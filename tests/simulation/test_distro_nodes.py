@@ -8,7 +8,7 @@ import trio
 import trio.testing
 
 from nacos_core import limits
-from nacos_core.drivers.cluster import ClusterDriver
+from nacos_core.consensus.membership.driver import ClusterDriver
 from support.distro_nodes import NAMES, Nodes, play
 
 if TYPE_CHECKING:

@@ -187,7 +187,7 @@ def assert_detected(seeds: int, rules: set[str]) -> None:
 
 
 def test_acknowledgement_before_sync_is_detected(monkeypatch: pytest.MonkeyPatch) -> None:
-    from nacos_core.raft.replica import Replica
+    from nacos_core.consensus.raft.replica import Replica
 
     def send(self: Replica, send: object) -> None:
         self._outbox.append((send.to, send.message))  # type: ignore[attr-defined]

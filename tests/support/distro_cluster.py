@@ -5,8 +5,8 @@ from __future__ import annotations
 import heapq
 from typing import TYPE_CHECKING, NamedTuple
 
-from nacos_core.distro.effects import MemberChanged, OwnerDeparted, RequestPage, Send, Serve
-from nacos_core.distro.events import (
+from nacos_core.consensus.distro.effects import MemberChanged, OwnerDeparted, RequestPage, Send, Serve
+from nacos_core.consensus.distro.events import (
     Event,
     Linked,
     MembersListed,
@@ -18,14 +18,14 @@ from nacos_core.distro.events import (
     Tick,
     Unlinked,
 )
-from nacos_core.distro.machine import Machine
+from nacos_core.consensus.distro.machine import Machine
 from support.distro_records import FakeRecords
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from nacos_core.distro.messages import DistroMessage
-    from nacos_core.distro.timing import Timing
+    from nacos_core.consensus.distro.messages import DistroMessage
+    from nacos_core.consensus.distro.timing import Timing
 
 LATENCY_SECONDS = 0.002
 EPOCH_MS = 1_700_000_000_000
@@ -210,7 +210,7 @@ class Cluster:
 
     def ask(self, sender: Node, effect: RequestPage) -> None:
         def answer() -> None:
-            from nacos_core.distro.messages import Load
+            from nacos_core.consensus.distro.messages import Load
 
             if not self._is_reachable(sender.node_id, effect.to):
                 sender.take(PageRefused(effect.number))

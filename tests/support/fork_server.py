@@ -26,10 +26,10 @@ USED = (
     "httpcore",
     "httpx",
     "nacos_core.client.admin",
-    "nacos_core.drivers.cluster",
-    "nacos_core.drivers.forwarding",
+    "nacos_core.consensus.membership.driver",
+    "nacos_core.consensus.distro.forwarding_driver",
     "nacos_core.node",
-    "nacos_core.server.authentication",
+    "nacos_core.features.accounts.tasks.authentication",
     "nacos_core.system.memory",
     "nacos_core.system.service_manager",
     "nacos_core.tools.accounts",
@@ -47,7 +47,7 @@ def use_quick_hashes() -> None:
 
     A hash contains its costs, so every node can verify it.
     """
-    from nacos_core.auth import passwords
+    from nacos_core.features.accounts import passwords
 
     passwords.LOG2_N = 8  # type: ignore[misc]
 

@@ -54,7 +54,7 @@ DICTIONARY = {
     "ip": ("10.0.0.1", "10.0.0.2", "::1", "127.0.0.1"),
     "loaderFactor": ("", "0", "0.1", "nan", "-1", "1e400"),
     "logLevel": ("debug", "INFO", "loud"),
-    "logName": ("nacos_core.drivers.raft", "core-raft", "nacos_core.", "root"),
+    "logName": ("nacos_core.consensus.raft.driver", "core-raft", "nacos_core.", "root"),
     "mcpId": ("", "6a1b2c3d-0000-4000-8000-000000000001"),
     "mcpName": ("orders", "", "o"),
     "metadata": METADATA,

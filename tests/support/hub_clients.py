@@ -9,8 +9,8 @@ from types import SimpleNamespace
 import trio
 
 from nacos_core import _core
-from nacos_core.drivers.push import Pushes
-from nacos_core.naming.switches import Switches
+from nacos_core.features.naming.switches import Switches
+from nacos_core.server.push.driver import Pushes
 from wire import phrases
 
 NO_LIMIT = 2**40

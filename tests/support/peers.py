@@ -11,12 +11,12 @@ import msgspec
 import trio
 import trio.testing
 
-from nacos_core.peers.addresses import PeerAddress
-from nacos_core.peers.handshake import Identity
-from nacos_core.peers.network import Connection, Network
-from nacos_core.peers.protocol import Protocol
-from nacos_core.peers.transport import Peers
-from nacos_core.peers.wire import Callbacks
+from nacos_core.consensus.peers.addresses import PeerAddress
+from nacos_core.consensus.peers.handshake import Identity
+from nacos_core.consensus.peers.network import Connection, Network
+from nacos_core.consensus.peers.protocol import Protocol
+from nacos_core.consensus.peers.transport import Peers
+from nacos_core.consensus.peers.wire import Callbacks
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Awaitable, Callable

@@ -7,18 +7,18 @@ from typing import TYPE_CHECKING, Any
 import msgspec
 
 from nacos_core._core import Log, LogError
-from nacos_core.raft.configuration import Configuration, Member
-from nacos_core.raft.effects import RoleChanged
-from nacos_core.raft.jobs import LoadSnapshot, RestoreSnapshot, SaveSnapshot
-from nacos_core.raft.machine import BOOTSTRAP_TERM, bootstrap
-from nacos_core.raft.replica import Listener, Replica
-from nacos_core.raft.state import Timing
+from nacos_core.consensus.raft.configuration import Configuration, Member
+from nacos_core.consensus.raft.effects import RoleChanged
+from nacos_core.consensus.raft.jobs import LoadSnapshot, RestoreSnapshot, SaveSnapshot
+from nacos_core.consensus.raft.machine import BOOTSTRAP_TERM, bootstrap
+from nacos_core.consensus.raft.replica import Listener, Replica
+from nacos_core.consensus.raft.state import Timing
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
+    from nacos_core.consensus.raft.messages import ReplicaMessage
     from nacos_core.errors import NacosCoreError
-    from nacos_core.raft.messages import ReplicaMessage
 
 MANY_BYTES = 1 << 60
 STEPS_MAX = 10_000

@@ -8,15 +8,15 @@ import msgspec
 import pytest
 
 from nacos_core import _core, limits
-from nacos_core.auth.access_tokens import AccessToken, create_secret, digest_of
-from nacos_core.auth.accounts import Accounts, AccountsRecord, Permission
-from nacos_core.auth.rules import AccountRefused, check_new_token
-from nacos_core.cluster.loads import ClientCount, MemberReport
+from nacos_core.consensus.membership.loads import ClientCount, MemberReport
 from nacos_core.errors import CommandRefused
+from nacos_core.features.accounts.access_tokens import AccessToken, create_secret, digest_of
+from nacos_core.features.accounts.api.access_tokens import check_members
+from nacos_core.features.accounts.rules import AccountRefused, check_new_token
+from nacos_core.features.accounts.state import Accounts, AccountsRecord, Permission
 from nacos_core.replication import commands
 from nacos_core.replication.commands import AddToken, RemoveToken
 from nacos_core.replication.state_machine import StateMachine
-from nacos_core.server.accounts.access_tokens import check_members
 
 READ_DEV = Permission("dev", "dev:*:*", "r")
 DAY_MS = 86_400_000

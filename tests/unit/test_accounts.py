@@ -14,11 +14,11 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from nacos_core import _core, limits
-from nacos_core.auth.accounts import Accounts, AccountsRecord, Administrator, Permission
-from nacos_core.auth.listing import matches_pattern
-from nacos_core.auth.rules import AccountRefused
-from nacos_core.auth.service import AccountService
 from nacos_core.errors import CommandRefused, Overloaded
+from nacos_core.features.accounts.listing import matches_pattern
+from nacos_core.features.accounts.rules import AccountRefused
+from nacos_core.features.accounts.service import AccountService
+from nacos_core.features.accounts.state import Accounts, AccountsRecord, Administrator, Permission
 from nacos_core.replication import commands
 from nacos_core.replication.commands import (
     BindRole,
@@ -30,7 +30,7 @@ from nacos_core.replication.commands import (
     UnbindRole,
 )
 from nacos_core.replication.state_machine import StateMachine
-from nacos_core.runtime import SerialRunner
+from nacos_core.system.services import SerialRunner
 
 if TYPE_CHECKING:
     from collections.abc import Callable

@@ -10,9 +10,9 @@ import pytest
 import trio
 
 from nacos_core import limits
-from nacos_core.auth.audit import AuditEntry, AuditQuery, describe
-from nacos_core.drivers.audit import AuditLog
-from nacos_core.naming import changes
+from nacos_core.features.audit.entries import AuditEntry, AuditQuery, describe
+from nacos_core.features.audit.tasks import AuditLog
+from nacos_core.features.naming import changes
 from nacos_core.replication import commands
 from nacos_core.system.storage import Folder
 

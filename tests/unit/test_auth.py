@@ -11,11 +11,11 @@ import runpy
 import pytest
 
 from nacos_core import limits
-from nacos_core.auth import passwords
-from nacos_core.auth.attempts import CheckedPasswords, FailedLogins, LoginQueue
-from nacos_core.auth.identity import Password, Token, read_identity, read_login
-from nacos_core.auth.passwords import hash_password, verify_password
-from nacos_core.auth.tokens import KNOWN_KEYS, TokenRefused, Tokens
+from nacos_core.features.accounts import passwords
+from nacos_core.features.accounts.attempts import CheckedPasswords, FailedLogins, LoginQueue
+from nacos_core.features.accounts.identity import Password, Token, read_identity, read_login
+from nacos_core.features.accounts.passwords import hash_password, verify_password
+from nacos_core.features.accounts.tokens import KNOWN_KEYS, TokenRefused, Tokens
 
 KEY = bytes(range(32))
 NOW_MS = 1_800_000_000_000

@@ -9,8 +9,8 @@ from typing import TYPE_CHECKING
 import msgspec
 import pytest
 
-from nacos_core.backup import file_format
-from nacos_core.backup.file_format import BackupRefused, Description
+from nacos_core.features.backup import file_format
+from nacos_core.features.backup.file_format import BackupRefused, Description
 
 if TYPE_CHECKING:
     from pathlib import Path

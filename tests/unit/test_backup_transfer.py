@@ -15,13 +15,13 @@ import trio
 
 import nacos_core
 from nacos_core import cli, limits
-from nacos_core.backup import file_format, folder, restoration
-from nacos_core.backup.content import BackupContent
-from nacos_core.backup.file_format import BackupRefused, Description
-from nacos_core.backup.restoration import RestorationFailed, restore
+from nacos_core.consensus.raft import snapshots
+from nacos_core.consensus.raft.snapshots import SNAPSHOT_VERSION, Snapshot
 from nacos_core.errors import NotReady
-from nacos_core.raft import snapshots
-from nacos_core.raft.snapshots import SNAPSHOT_VERSION, Snapshot
+from nacos_core.features.backup import file_format, folder, restoration
+from nacos_core.features.backup.file_format import BackupRefused, Description
+from nacos_core.features.backup.restoration import RestorationFailed, restore
+from nacos_core.node.backup_content import BackupContent
 from support.patience import PATIENCE_S
 
 if TYPE_CHECKING:

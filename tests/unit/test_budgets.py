@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 import trio
 
-from nacos_core.drivers.budgets import log_excesses
+from nacos_core.server.connections.budgets import log_excesses
 from support.hub_clients import World, open_world
 from wire import phrases
 

@@ -13,10 +13,10 @@ import trio.testing
 from nacos_core import _core, limits
 from nacos_core.client.servers import parse_servers
 from nacos_core.client.tls import tls_for
-from nacos_core.drivers import certificates
-from nacos_core.drivers.certificates import Certificates
 from nacos_core.errors import SettingsError, StartError
 from nacos_core.node import run_node
+from nacos_core.server.connections import certificates
+from nacos_core.server.connections.certificates import Certificates
 from nacos_core.settings import Settings, check
 from nacos_core.tools import tls
 from nacos_core.tools.authority import create_authority, issue_certificate

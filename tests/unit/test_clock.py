@@ -8,7 +8,7 @@ import trio.testing
 
 from nacos_core import limits
 from nacos_core.node import run_node
-from nacos_core.runtime import Runtime
+from nacos_core.node.runtime import Runtime
 from nacos_core.settings import Settings
 from nacos_core.system.clock import SteppingClock
 

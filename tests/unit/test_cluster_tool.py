@@ -10,9 +10,9 @@ import pytest
 import trio
 
 import nacos_core
-from nacos_core.embedded_cluster import _free_ports
+from nacos_core.consensus.membership.view import ClusterView
 from nacos_core.node import run_node
-from nacos_core.server.cluster.view import ClusterView
+from nacos_core.node.embedded_cluster import _free_ports
 from nacos_core.settings import Settings
 from nacos_core.tools import cluster as tool
 from nacos_core.tools import remote
@@ -23,7 +23,7 @@ if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Awaitable, Callable
     from pathlib import Path
 
-    from nacos_core.embedded_cluster import EmbeddedCluster
+    from nacos_core.node.embedded_cluster import EmbeddedCluster
 
 
 @pytest.fixture

@@ -15,10 +15,10 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from nacos_core import _core, limits
-from nacos_core.config import archive, metadata_yaml
-from nacos_core.config.archive import ArchivedConfig, ArchiveRefused
-from nacos_core.config.metadata_yaml import MetadataIllegal
-from nacos_core.server.config.multipart import parts
+from nacos_core.features.config import archive, metadata_yaml
+from nacos_core.features.config.api.multipart import parts
+from nacos_core.features.config.archive import ArchivedConfig, ArchiveRefused
+from nacos_core.features.config.metadata_yaml import MetadataIllegal
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

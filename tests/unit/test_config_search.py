@@ -12,11 +12,11 @@ import pytest
 import trio
 
 from nacos_core import _core, limits
-from nacos_core.config import copies
-from nacos_core.drivers.background import Background
 from nacos_core.errors import AlreadyExists
+from nacos_core.features.config import copies
+from nacos_core.features.config.api import archives
+from nacos_core.server.background import Background
 from nacos_core.server.call import Call
-from nacos_core.server.config import archives
 from nacos_core.server.routes import OPERATIONS
 from nacos_core.server.writers import writer_of
 
@@ -26,7 +26,7 @@ if TYPE_CHECKING:
     from trio.testing import MockClock
 
     from nacos_core._core import HttpRequest
-    from nacos_core.embedded import Proposer
+    from nacos_core.node.embedded import Proposer
     from nacos_core.replication.commands import Command
     from nacos_core.server.context import Context
 

@@ -7,9 +7,9 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from nacos_core import _core, limits
-from nacos_core.config.attributes import ATTRIBUTES
-from nacos_core.config.rules import ConfigRefused, ParameterRefused, namespace_of
-from nacos_core.config.service import ConfigCommands
+from nacos_core.features.config.attributes import ATTRIBUTES
+from nacos_core.features.config.rules import ConfigRefused, ParameterRefused, namespace_of
+from nacos_core.features.config.service import ConfigCommands
 from nacos_core.replication.commands import PublishConfig
 
 SERVICE = ConfigCommands()

@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, Any
 import pytest
 
 from nacos_core import settings
-from nacos_core.cluster.settings import cluster_settings
+from nacos_core.consensus.membership.settings import cluster_settings
 from nacos_core.container import __main__ as container
 from nacos_core.container import kubernetes
 from nacos_core.container.kubernetes import LEFT_FILE, StatefulSet

@@ -5,7 +5,7 @@ from __future__ import annotations
 import trio
 
 from nacos_core import limits
-from nacos_core.push.metrics import PushCounts
+from nacos_core.server.push.metrics import PushCounts
 from support.hub_clients import Client, World, open_world
 from wire import phrases
 

@@ -5,12 +5,12 @@ from __future__ import annotations
 import pytest
 
 from nacos_core import limits
-from nacos_core.distro.departures import Reason
-from nacos_core.distro.events import Linked, MembersListed, Received
-from nacos_core.distro.members import Liveness
-from nacos_core.distro.messages import Heartbeat
-from nacos_core.distro.timing import Timing
-from nacos_core.distro.view import consistency
+from nacos_core.consensus.distro.departures import Reason
+from nacos_core.consensus.distro.events import Linked, MembersListed, Received
+from nacos_core.consensus.distro.members import Liveness
+from nacos_core.consensus.distro.messages import Heartbeat
+from nacos_core.consensus.distro.timing import Timing
+from nacos_core.consensus.distro.view import consistency
 from support.distro_cluster import Cluster, Node
 
 GRACE = limits.DISTRO_CONNECTION_GRACE_SECONDS

@@ -5,7 +5,7 @@ from __future__ import annotations
 from types import SimpleNamespace
 
 from nacos_core import limits
-from nacos_core.drivers.detection import detect
+from nacos_core.server.connections.detection import detect
 
 ANSWER = limits.DETECTION_ANSWER_SECONDS
 

@@ -8,7 +8,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from nacos_core import limits
-from nacos_core.config.difference import unified
+from nacos_core.features.config.difference import unified
 
 
 def patched(old: str, text: str) -> str:

@@ -5,8 +5,8 @@ from __future__ import annotations
 import pytest
 
 from nacos_core import limits
-from nacos_core.distro.events import OwnChanges, Received, Stopping
-from nacos_core.distro.messages import Changes, Heartbeat
+from nacos_core.consensus.distro.events import OwnChanges, Received, Stopping
+from nacos_core.consensus.distro.messages import Changes, Heartbeat
 from support.distro_cluster import LATENCY_SECONDS, Cluster
 from support.distro_records import FakeRecords, Record, encode
 

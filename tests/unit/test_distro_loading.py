@@ -5,12 +5,21 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from nacos_core import limits
-from nacos_core.distro.events import MembersListed, Received
-from nacos_core.distro.messages import Changes, Digests, DigestsWanted, DistroMessage, Load, Page, Verified, Verify
+from nacos_core.consensus.distro.events import MembersListed, Received
+from nacos_core.consensus.distro.messages import (
+    Changes,
+    Digests,
+    DigestsWanted,
+    DistroMessage,
+    Load,
+    Page,
+    Verified,
+    Verify,
+)
 from support.distro_cluster import Cluster, Node
 
 if TYPE_CHECKING:
-    from nacos_core.distro.effects import RequestPage
+    from nacos_core.consensus.distro.effects import RequestPage
 
 LOAD = limits.DISTRO_LOAD_SECONDS
 

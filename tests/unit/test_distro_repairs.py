@@ -7,8 +7,8 @@ from typing import TYPE_CHECKING
 import msgspec
 
 from nacos_core import limits
-from nacos_core.distro.events import Received
-from nacos_core.distro.messages import (
+from nacos_core.consensus.distro.events import Received
+from nacos_core.consensus.distro.messages import (
     MESSAGES,
     Changes,
     Digests,
@@ -18,9 +18,9 @@ from nacos_core.distro.messages import (
     Versions,
     VersionsWanted,
 )
-from nacos_core.distro.view import consistency
-from nacos_core.peers.frames import FrameReader, encode
-from nacos_core.peers.protocol import PROTOCOL, Notify
+from nacos_core.consensus.distro.view import consistency
+from nacos_core.consensus.peers.frames import FrameReader, encode
+from nacos_core.consensus.peers.protocol import PROTOCOL, Notify
 from support.distro_cluster import Cluster
 
 if TYPE_CHECKING:
@@ -189,7 +189,7 @@ def test_adopted_address_survives_comparison_with_old_owner() -> None:
 
 
 def test_many_differences_are_compared_in_parts(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("nacos_core.distro.repairs.DISTRO_LEAVES_AT_ONCE", 7)
+    monkeypatch.setattr("nacos_core.consensus.distro.repairs.DISTRO_LEAVES_AT_ONCE", 7)
     cluster = full_cluster(50)
     cluster["b"].records.records.clear()
     cluster.run(VERIFY + 1)

@@ -17,10 +17,10 @@ from hypothesis import strategies as st
 
 from nacos_core import limits
 from nacos_core._core import Hub
-from nacos_core.dns.answers import DnsAnswers
-from nacos_core.dns.names import address_label, read_address_label
-from nacos_core.naming.changes import Selector, UpdateService, write_change
-from nacos_core.naming.model import Instance, write_instances
+from nacos_core.features.dns.answers import DnsAnswers
+from nacos_core.features.dns.names import address_label, read_address_label
+from nacos_core.features.naming.changes import Selector, UpdateService, write_change
+from nacos_core.features.naming.model import Instance, write_instances
 
 if TYPE_CHECKING:
     from collections.abc import Callable

@@ -13,9 +13,9 @@ import pytest
 import trio
 
 from nacos_core import limits
-from nacos_core.drivers.dns import DnsPort
 from nacos_core.errors import StartError
-from nacos_core.naming.changes import Selector, UpdateService, write_change
+from nacos_core.features.dns.tasks import DnsPort
+from nacos_core.features.naming.changes import Selector, UpdateService, write_change
 from nacos_core.node import run_node
 from nacos_core.settings import Settings
 from nacos_core.system.supervision import Supervisor

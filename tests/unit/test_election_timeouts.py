@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from nacos_core.raft.election_timeouts import TIMEOUT_SECONDS_MAX, WINDOW_SECONDS, ElectionTimeouts
-from nacos_core.raft.state import Timing
+from nacos_core.consensus.raft.election_timeouts import TIMEOUT_SECONDS_MAX, WINDOW_SECONDS, ElectionTimeouts
+from nacos_core.consensus.raft.state import Timing
 
 TIMING = Timing(0.5, 1.0, 0.05)
 

@@ -7,7 +7,7 @@ import trio
 import trio.testing
 
 from nacos_core import _core, limits
-from nacos_core.drivers.heartbeat import run_heartbeats
+from nacos_core.features.naming.tasks.heartbeat import run_heartbeats
 
 KEY = ("public", "DEFAULT_GROUP", "orders")
 

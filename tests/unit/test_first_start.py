@@ -12,7 +12,7 @@ import trio
 from nacos_core._core import Log, LogFailed, SimulatedDisk
 from nacos_core.errors import StartError
 from nacos_core.node import Node, run_node
-from nacos_core.runtime import Runtime
+from nacos_core.node.runtime import Runtime
 from nacos_core.settings import Settings
 from nacos_core.system.identity import IDENTITY_FILE, Identity
 

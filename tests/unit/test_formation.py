@@ -9,14 +9,14 @@ from typing import TYPE_CHECKING, Any
 import pytest
 import trio
 
-from nacos_core.cluster.formation import Adopt, AskToJoin, Decision, Follow, Wait, decide
-from nacos_core.cluster.requests import Introduce, Introduction, Join, Members
-from nacos_core.drivers.cluster import ClusterDriver
+from nacos_core.consensus.membership.driver import ClusterDriver
+from nacos_core.consensus.membership.formation import Adopt, AskToJoin, Decision, Follow, Wait, decide
+from nacos_core.consensus.membership.requests import Introduce, Introduction, Join, Members
+from nacos_core.consensus.peers.addresses import PeerAddress, parse_member
+from nacos_core.consensus.peers.wire import Callbacks
+from nacos_core.consensus.raft.configuration import AddMember, Change, Configuration, Member, MoveMember
+from nacos_core.consensus.raft.state import State
 from nacos_core.errors import CallRefused, PeerUnreachable
-from nacos_core.peers.addresses import PeerAddress, parse_member
-from nacos_core.peers.wire import Callbacks
-from nacos_core.raft.configuration import AddMember, Change, Configuration, Member, MoveMember
-from nacos_core.raft.state import State
 from nacos_core.system.identity import load_identity, remember_cluster, remember_joining
 from nacos_core.system.storage import Folder
 from nacos_core.system.supervision import Supervisor

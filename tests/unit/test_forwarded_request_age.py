@@ -7,10 +7,10 @@ from typing import NamedTuple
 import pytest
 
 from nacos_core import limits
-from nacos_core.distro.effects import Send
-from nacos_core.distro.events import MembersListed, Received
-from nacos_core.distro.machine import Machine
-from nacos_core.distro.messages import Heartbeat
+from nacos_core.consensus.distro.effects import Send
+from nacos_core.consensus.distro.events import MembersListed, Received
+from nacos_core.consensus.distro.machine import Machine
+from nacos_core.consensus.distro.messages import Heartbeat
 from support.distro_records import FakeRecords
 
 NAMES = ("a", "b")

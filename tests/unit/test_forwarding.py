@@ -9,8 +9,10 @@ import trio
 import trio.testing
 
 from nacos_core import _core, limits
-from nacos_core.distro.forwarding import Forward, Forwarded
-from nacos_core.drivers.forwarding import Forwarding
+from nacos_core.consensus.distro.forwarding import Forward, Forwarded
+from nacos_core.consensus.distro.forwarding_driver import Forwarding
+from nacos_core.consensus.peers.handshake import Identity
+from nacos_core.consensus.peers.protocol import PROTOCOL
 from nacos_core.errors import (
     CallRefused,
     InvalidParameter,
@@ -20,8 +22,6 @@ from nacos_core.errors import (
     Overloaded,
     PeerUnreachable,
 )
-from nacos_core.peers.handshake import Identity
-from nacos_core.peers.protocol import PROTOCOL
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable

@@ -12,7 +12,7 @@ import trio.testing
 
 from nacos_core.errors import DiskFull, NacosCoreError
 from nacos_core.node import Node, run_node
-from nacos_core.runtime import Runtime
+from nacos_core.node.runtime import Runtime
 from nacos_core.settings import Settings
 from nacos_core.simulation.cluster import Cluster
 from nacos_core.simulation.disks import Disk, DiskProfile
@@ -26,7 +26,7 @@ from nacos_core.simulation.timeline import Timeline
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Callable
 
-    from nacos_core.raft.replica import Replica
+    from nacos_core.consensus.raft.replica import Replica
     from nacos_core.simulation.state import Applied
 
 

@@ -8,9 +8,9 @@ from typing import Any
 import msgspec
 import pytest
 
-from nacos_core.drivers.fuzzy import FuzzyPushes
-from nacos_core.push.fuzzy import CONFIGS, SERVICES, WatchMessages
-from nacos_core.push.tracker import PushTracker
+from nacos_core.server.push.fuzzy import CONFIGS, SERVICES, WatchMessages
+from nacos_core.server.push.fuzzy_driver import FuzzyPushes
+from nacos_core.server.push.tracker import PushTracker
 
 PATTERN = "public>>G>>*"
 Key = tuple[str, str, str]

@@ -8,7 +8,8 @@ import msgspec
 import pytest
 
 from nacos_core import _core, limits
-from nacos_core.config.gray import (
+from nacos_core.errors import CasMismatch, CommandRefused, GrayAbsent, TooManyGrays
+from nacos_core.features.config.gray import (
     GrayNameRefused,
     GrayRefused,
     Terms,
@@ -18,7 +19,6 @@ from nacos_core.config.gray import (
     rule_text,
     tag_name,
 )
-from nacos_core.errors import CasMismatch, CommandRefused, GrayAbsent, TooManyGrays
 from nacos_core.replication import commands
 from nacos_core.replication.commands import PromoteGray, PublishConfig, PublishGray, RemoveGray, RollbackConfig
 from nacos_core.replication.state_machine import Outcome, StateMachine, read_outcome

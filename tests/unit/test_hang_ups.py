@@ -13,7 +13,7 @@ import trio.testing
 
 import nacos_core
 from nacos_core.node import run_node
-from nacos_core.runtime import Runtime
+from nacos_core.node.runtime import Runtime
 from nacos_core.settings import Settings
 from nacos_core.testing.clock import MovableClock
 from support.patience import PATIENCE_S

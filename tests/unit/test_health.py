@@ -7,8 +7,8 @@ from math import inf
 import msgspec
 import pytest
 
-from nacos_core.naming.changes import HealthChecker
-from nacos_core.naming.health import (
+from nacos_core.features.naming.changes import HealthChecker
+from nacos_core.features.naming.health import (
     HealthSchedule,
     Target,
     Verdict,
@@ -17,7 +17,7 @@ from nacos_core.naming.health import (
     http_verdict,
     interval_settings,
 )
-from nacos_core.naming.switches import Switches
+from nacos_core.features.naming.switches import Switches
 
 TCP = HealthChecker("TCP")
 PASSED, FAILED, SURELY = Verdict.PASSED, Verdict.FAILED, Verdict.FAILED_DEFINITELY

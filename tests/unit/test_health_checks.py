@@ -13,12 +13,12 @@ import trio
 import trio.testing
 
 from nacos_core import _core, limits
-from nacos_core.drivers import health
-from nacos_core.drivers.health import HealthChecks
 from nacos_core.errors import NotReady
-from nacos_core.naming.health import Verdict
-from nacos_core.naming.health_targets import NotAllowed, parse_networks
-from nacos_core.naming.switches import Switches
+from nacos_core.features.naming.health import Verdict
+from nacos_core.features.naming.health_targets import NotAllowed, parse_networks
+from nacos_core.features.naming.switches import Switches
+from nacos_core.features.naming.tasks import health
+from nacos_core.features.naming.tasks.health import HealthChecks
 from nacos_core.replication import commands
 from nacos_core.replication.state_machine import StateMachine, read_outcome
 from nacos_core.system.supervision import Supervisor
@@ -26,7 +26,7 @@ from nacos_core.system.supervision import Supervisor
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Callable
 
-    from nacos_core.naming.health_targets import Address
+    from nacos_core.features.naming.health_targets import Address
     from nacos_core.replication.commands import Command
 
 SERVICE = ("public", "DEFAULT_GROUP", "orders")

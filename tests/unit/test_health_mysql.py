@@ -11,11 +11,11 @@ from typing import TYPE_CHECKING
 import pytest
 
 from nacos_core import limits
-from nacos_core.drivers import health_mysql
-from nacos_core.drivers.health_mysql import check_mysql
-from nacos_core.naming.changes import HealthChecker
-from nacos_core.naming.health import Verdict
-from nacos_core.naming.health_targets import NotAllowed
+from nacos_core.features.naming.changes import HealthChecker
+from nacos_core.features.naming.health import Verdict
+from nacos_core.features.naming.health_targets import NotAllowed
+from nacos_core.features.naming.tasks import health_mysql
+from nacos_core.features.naming.tasks.health_mysql import check_mysql
 from support.patience import PATIENCE_S
 
 if TYPE_CHECKING:

@@ -10,14 +10,14 @@ import pytest
 import trio
 
 from nacos_core import _core, limits
-from nacos_core.config.history import Retention
-from nacos_core.drivers.history import run_retention
 from nacos_core.errors import NotReady
+from nacos_core.features.config.history import Retention
+from nacos_core.features.config.tasks.history import run_retention
 from nacos_core.node import run_node
+from nacos_core.node.runtime import Runtime
 from nacos_core.replication import commands
 from nacos_core.replication.commands import PublishConfig, RemoveConfig, TrimHistory
 from nacos_core.replication.state_machine import Outcome, StateMachine, read_outcome
-from nacos_core.runtime import Runtime
 from nacos_core.server.routes import OPERATIONS
 from nacos_core.settings import Settings, load
 from nacos_core.system.clock import system_wall_clock

@@ -9,8 +9,8 @@ import pytest
 import trio
 
 from nacos_core import limits
-from nacos_core.auth.identity import Password
-from nacos_core.drivers.ldap import Directory, Unavailable
+from nacos_core.features.accounts.identity import Password
+from nacos_core.features.accounts.tasks.ldap import Directory, Unavailable
 from nacos_core.settings import Settings
 
 if TYPE_CHECKING:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from hypothesis import given
 from hypothesis import strategies as st
 
-from nacos_core.cluster.loads import plan_rebalance
+from nacos_core.consensus.membership.loads import plan_rebalance
 
 COUNTS = st.dictionaries(st.sampled_from("abcdefg"), st.integers(0, 10_000), min_size=1)
 

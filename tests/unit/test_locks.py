@@ -10,10 +10,10 @@ import trio
 import trio.testing
 
 from nacos_core import _core, limits
-from nacos_core.drivers.locks import run_lock_expiry
 from nacos_core.errors import CommandRefused, NotReady
-from nacos_core.locks import rules
-from nacos_core.locks.rules import MUTEX, LockRefused
+from nacos_core.features.locks import rules
+from nacos_core.features.locks.rules import MUTEX, LockRefused
+from nacos_core.features.locks.tasks import run_lock_expiry
 from nacos_core.replication import commands
 from nacos_core.replication.commands import AcquireLock, Command, ExpireLocks, ReleaseLock
 from nacos_core.replication.state_machine import Outcome, StateMachine, read_outcome

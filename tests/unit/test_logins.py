@@ -11,10 +11,10 @@ import pytest
 import trio
 
 from nacos_core import _core, limits
-from nacos_core.auth.accounts import Accounts, Administrator
-from nacos_core.auth.identity import Password
-from nacos_core.drivers import logins
-from nacos_core.drivers.logins import Logins
+from nacos_core.features.accounts.identity import Password
+from nacos_core.features.accounts.state import Accounts, Administrator
+from nacos_core.features.accounts.tasks import logins
+from nacos_core.features.accounts.tasks.logins import Logins
 from support.node_thread import NodeThread
 from support.patience import PATIENCE_S
 from wire.client import HttpAnswer, call_http

@@ -9,10 +9,10 @@ from typing import TYPE_CHECKING
 
 import trio
 
-from nacos_core.drivers.stalls import NO_LEADER, Stalls
 from nacos_core.node import run_node
 from nacos_core.settings import Settings, changed_options, load
 from nacos_core.system.logs import JsonLine
+from nacos_core.system.stalls import NO_LEADER, Stalls
 from support.patience import PATIENCE_S
 from wire.client import call_http
 
@@ -99,7 +99,7 @@ def test_slow_request_is_logged_with_its_cause(tmp_path: Path, caplog: pytest.Lo
                 await trio.to_thread.run_sync(lambda: call_http(port, "POST", "/nacos/v1/cs/configs", form=form))
                 await found.wait()
 
-    logger = logging.getLogger("nacos_core.drivers.slow_requests")
+    logger = logging.getLogger("nacos_core.features.telemetry.tasks.slow_requests")
     handler = Found()
     logger.addHandler(handler)
     try:

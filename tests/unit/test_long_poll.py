@@ -6,12 +6,12 @@ from math import inf
 from typing import TYPE_CHECKING
 
 from nacos_core import limits
-from nacos_core.config.long_poll import LongPolls
+from nacos_core.server.push.long_poll import LongPolls
 
 if TYPE_CHECKING:
     import pytest
 
-    from nacos_core.config.long_poll import WaitingRequest
+    from nacos_core.server.push.long_poll import WaitingRequest
 
 A = ("a.yaml", "G", None, "md5 of a")
 B = ("b.yaml", "G", "", "")

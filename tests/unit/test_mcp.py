@@ -11,10 +11,10 @@ import trio
 import nacos_core
 from nacos_core import _core
 from nacos_core.errors import CasMismatch, OverQuota
-from nacos_core.mcp.changes import Author
-from nacos_core.mcp.release import Release, address_of, read_release, select_tools
-from nacos_core.mcp.rules import McpRefused, Reason, derive_id
-from nacos_core.mcp.servers import McpServers
+from nacos_core.features.ai.changes import Author
+from nacos_core.features.ai.release import Release, address_of, read_release, select_tools
+from nacos_core.features.ai.rules import McpRefused, Reason, derive_id
+from nacos_core.features.ai.servers import McpServers
 from nacos_core.replication import commands
 from nacos_core.replication.commands import PublishConfig, RemoveConfig, SetQuotaDefaults, Transaction
 from nacos_core.replication.state_machine import Outcome, StateMachine, read_outcome

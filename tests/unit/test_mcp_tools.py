@@ -10,13 +10,13 @@ import trio
 import trio.testing
 
 from nacos_core import limits
-from nacos_core.drivers.mcp_tools import SSE, STREAMABLE, ServerNotAllowed, ToolServer, list_tools
-from nacos_core.mcp.conversation import ConversationFailed, Event, EventStream, read_result
-from nacos_core.naming.health_targets import parse_networks
+from nacos_core.features.ai.conversation import ConversationFailed, Event, EventStream, read_result
+from nacos_core.features.ai.tasks import SSE, STREAMABLE, ServerNotAllowed, ToolServer, list_tools
+from nacos_core.features.naming.health_targets import parse_networks
 from support.mcp_server import McpServer
 
 if TYPE_CHECKING:
-    from nacos_core.drivers.background import Background
+    from nacos_core.server.background import Background
 
 
 class Threads:

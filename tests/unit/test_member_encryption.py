@@ -8,8 +8,8 @@ from typing import TYPE_CHECKING
 import pytest
 import trio
 
+from nacos_core.consensus.peers.encryption import EncryptedNetwork
 from nacos_core.errors import HandshakeRefused
-from nacos_core.peers.encryption import EncryptedNetwork
 from support.peers import SECRET, MemoryNetwork, Note, PeerNode, Question, start, until
 
 if TYPE_CHECKING:

@@ -11,9 +11,8 @@ import pytest
 import trio
 
 from nacos_core import _core, limits
-from nacos_core.drivers.metadata import run_metadata_expiry
 from nacos_core.errors import CommandRefused
-from nacos_core.naming.changes import (
+from nacos_core.features.naming.changes import (
     Change,
     Cluster,
     CreateService,
@@ -30,6 +29,7 @@ from nacos_core.naming.changes import (
     UpdateService,
     write_change,
 )
+from nacos_core.features.naming.tasks.metadata import run_metadata_expiry
 from nacos_core.replication import commands
 from nacos_core.replication.commands import ChangeMetadata, DeregisterPersistent, RegisterPersistent
 from nacos_core.replication.state_machine import Outcome, StateMachine, read_outcome

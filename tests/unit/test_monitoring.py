@@ -15,8 +15,8 @@ import pytest
 import trio
 import yaml
 
-from nacos_core.embedded_cluster import cluster_settings, run_cluster
-from nacos_core.server.cluster.metrics import count_failures
+from nacos_core.features.telemetry.api.metrics import count_failures
+from nacos_core.node.embedded_cluster import cluster_settings, run_cluster
 from support.patience import PATIENCE_S
 from support.tools import need
 from wire.client import GrpcConnection, call_http

@@ -9,9 +9,9 @@ import pytest
 
 from nacos_core import _core
 from nacos_core.errors import InvalidParameter
-from nacos_core.namespaces.rules import NamespaceAbsent, NamespaceExists, NamespaceRefused
-from nacos_core.namespaces.service import NamespaceService
-from nacos_core.namespaces.state import Namespace
+from nacos_core.features.namespaces.rules import NamespaceAbsent, NamespaceExists, NamespaceRefused
+from nacos_core.features.namespaces.service import NamespaceService
+from nacos_core.features.namespaces.state import Namespace
 from nacos_core.replication import commands
 from nacos_core.replication.commands import Command, CreateNamespace, RemoveNamespace, UpdateNamespace
 from nacos_core.replication.state_machine import Outcome, StateMachine, read_outcome

@@ -14,8 +14,15 @@ pytest.importorskip("authlib", reason="needs nacos-core[oidc]")
 from joserfc import jwt
 from joserfc.jwk import ECKey, KeySet, OctKey
 
-from nacos_core.drivers.oidc import NoRole, Provider, SignInFailed, check_address, check_id_token, identify
-from nacos_core.server.accounts.oidc import locate
+from nacos_core.features.accounts.api.oidc import locate
+from nacos_core.features.accounts.tasks.oidc import (
+    NoRole,
+    Provider,
+    SignInFailed,
+    check_address,
+    check_id_token,
+    identify,
+)
 from nacos_core.settings import Settings
 
 NOW = 1_800_000_000

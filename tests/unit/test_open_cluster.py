@@ -12,10 +12,10 @@ import trio
 
 import nacos_core
 from nacos_core import limits
-from nacos_core.config.rules import ConfigRefused
-from nacos_core.config.validation import Strictness
-from nacos_core.embedded_cluster import EmbeddedCluster, _free_ports
 from nacos_core.errors import OverQuota
+from nacos_core.features.config.rules import ConfigRefused
+from nacos_core.features.config.validation import Strictness
+from nacos_core.node.embedded_cluster import EmbeddedCluster, _free_ports
 from nacos_core.settings import Settings
 from support.patience import PATIENCE_S
 from wire.client import HttpAnswer, call_http
@@ -201,7 +201,7 @@ async def test_namespaces_and_history_are_on_all_nodes(
 ) -> None:
     monkeypatch.setattr(limits, "SNAPSHOT_LOG_BYTES", 20_000)
     monkeypatch.setattr(limits, "TRAILING_ENTRIES_COUNT", 0)
-    caplog.set_level(logging.INFO, "nacos_core.drivers.raft")
+    caplog.set_level(logging.INFO, "nacos_core.consensus.raft.driver")
     key = {"dataId": "a", "groupName": "DEFAULT_GROUP", "namespaceId": "dev"}
 
     async def load_lists(node: nacos_core.Node) -> Any:

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from nacos_core.config.long_poll import LongPolls
-from nacos_core.config.outdated_polls import COUNT_MAX, OutdatedPolls
+from nacos_core.server.push.long_poll import LongPolls
+from nacos_core.server.push.outdated_polls import COUNT_MAX, OutdatedPolls
 
 KEY = ("public", "G", "a.yaml")
 OLD = ("a.yaml", "G", None, "old")

@@ -7,8 +7,7 @@ from itertools import permutations
 
 import pytest
 
-from nacos_core.errors import SettingsError, WrongAddress
-from nacos_core.peers.addresses import (
+from nacos_core.consensus.peers.addresses import (
     Member,
     PeerAddress,
     check_overlaps,
@@ -17,6 +16,7 @@ from nacos_core.peers.addresses import (
     parse_member,
     parse_members,
 )
+from nacos_core.errors import SettingsError, WrongAddress
 
 
 @pytest.mark.parametrize(

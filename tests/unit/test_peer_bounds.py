@@ -9,14 +9,14 @@ import trio
 import trio.testing
 
 from nacos_core import limits
+from nacos_core.consensus.peers.addresses import PeerAddress
+from nacos_core.consensus.peers.frames import encode
+from nacos_core.consensus.peers.network import Connection
+from nacos_core.consensus.peers.protocol import Notify, Request
 from nacos_core.errors import (
     OutcomeUnknown,
     PeerUnreachable,
 )
-from nacos_core.peers.addresses import PeerAddress
-from nacos_core.peers.frames import encode
-from nacos_core.peers.network import Connection
-from nacos_core.peers.protocol import Notify, Request
 from support.peers import MemoryNetwork, Note, PeerNode, Question, Reply, connected, until, warnings_of
 
 if TYPE_CHECKING:

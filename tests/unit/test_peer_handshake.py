@@ -9,8 +9,8 @@ import msgspec
 import pytest
 
 from nacos_core import limits
-from nacos_core.peers.frames import FrameReader, encode
-from nacos_core.peers.handshake import (
+from nacos_core.consensus.peers.frames import FrameReader, encode
+from nacos_core.consensus.peers.handshake import (
     NONCE_BYTES,
     SECRET_DIFFERS,
     VERSION,

@@ -9,9 +9,9 @@ import pytest
 import trio
 
 from nacos_core import limits
+from nacos_core.consensus.peers.addresses import PeerAddress
+from nacos_core.consensus.peers.network import TcpNetwork, _connection
 from nacos_core.errors import OutcomeUnknown, PeerUnreachable, StartError
-from nacos_core.peers.addresses import PeerAddress
-from nacos_core.peers.network import TcpNetwork, _connection
 from support.patience import PATIENCE_S
 from support.peers import Event, Note, PeerNode, Question, Reply, until
 

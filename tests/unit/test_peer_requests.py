@@ -20,7 +20,7 @@ from support.peers import MemoryNetwork, PeerNode, Question, Reply, connected
 if TYPE_CHECKING:
     from trio.testing import MockClock
 
-    from nacos_core.peers.handshake import Identity
+    from nacos_core.consensus.peers.handshake import Identity
 
 
 async def test_request_gets_a_response(network: MemoryNetwork) -> None:

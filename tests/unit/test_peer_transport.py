@@ -11,21 +11,21 @@ import trio
 import trio.testing
 
 from nacos_core import limits
+from nacos_core.consensus.peers.addresses import PeerAddress
+from nacos_core.consensus.peers.handshake import SECRET_DIFFERS
 from nacos_core.errors import (
     FrameError,
     HandshakeRefused,
     Overloaded,
     PeerUnreachable,
 )
-from nacos_core.peers.addresses import PeerAddress
-from nacos_core.peers.handshake import SECRET_DIFFERS
 from support.peers import Event, MemoryNetwork, Note, PeerNode, Question, Reply, connected, start, until, warnings_of
 
 if TYPE_CHECKING:
     import msgspec
     from trio.testing import MockClock
 
-    from nacos_core.peers.network import Connection
+    from nacos_core.consensus.peers.network import Connection
 
 
 async def test_messages_arrive_in_order_and_are_processed_together(network: MemoryNetwork) -> None:

@@ -8,14 +8,14 @@ import msgspec
 import pytest
 
 from nacos_core import _core
-from nacos_core.config.service import ConfigCommands
 from nacos_core.errors import CommandRefused, NacosCoreError, NotReady, OutcomeUnknown
-from nacos_core.mcp.servers import McpServers
-from nacos_core.namespaces.service import NamespaceService
+from nacos_core.features.ai.servers import McpServers
+from nacos_core.features.config.service import ConfigCommands
+from nacos_core.features.namespaces.service import NamespaceService
+from nacos_core.features.naming.api import persistent
 from nacos_core.replication import commands
 from nacos_core.replication.state_machine import StateMachine, read_outcome
 from nacos_core.server.context import Context
-from nacos_core.server.naming import persistent
 from nacos_core.settings import Settings
 
 if TYPE_CHECKING:

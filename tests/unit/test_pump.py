@@ -8,7 +8,7 @@ import httpx
 import pytest
 
 import nacos_core
-from nacos_core.drivers.pump import run_pump
+from nacos_core.server.connections.pump import run_pump
 from support.patience import PATIENCE_S
 
 if TYPE_CHECKING:

@@ -6,7 +6,7 @@ from math import inf
 
 import pytest
 
-from nacos_core.push.schedule import PushSchedule
+from nacos_core.server.push.schedule import PushSchedule
 
 KEY = ("public", "DEFAULT_GROUP", "orders")
 OTHER = ("public", "DEFAULT_GROUP", "stock")

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from math import inf
 
-from nacos_core.push.tracker import PushTracker
+from nacos_core.server.push.tracker import PushTracker
 
 
 def a_tracker(tries_max: int | None = None) -> PushTracker[str]:

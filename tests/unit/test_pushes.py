@@ -11,8 +11,8 @@ import trio
 import trio.testing
 
 from nacos_core import limits
-from nacos_core.drivers.push import Pushes
-from nacos_core.naming.switches import Switches
+from nacos_core.features.naming.switches import Switches
+from nacos_core.server.push.driver import Pushes
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator

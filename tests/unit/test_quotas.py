@@ -12,11 +12,11 @@ import trio
 import trio.testing
 
 from nacos_core import _core, limits
-from nacos_core.config import copies
-from nacos_core.config.copies import Policy
-from nacos_core.config.quotas import Quota, QuotaDefaults
-from nacos_core.drivers.quotas import QuotaSettings
 from nacos_core.errors import CommandRefused, NotReady, OverQuota, QuotaLevel
+from nacos_core.features.config import copies
+from nacos_core.features.config.copies import Policy
+from nacos_core.features.config.quotas import Quota, QuotaDefaults
+from nacos_core.features.config.tasks.quotas import QuotaSettings
 from nacos_core.replication import commands
 from nacos_core.replication.commands import (
     DescribeConfig,

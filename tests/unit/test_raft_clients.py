@@ -8,16 +8,16 @@ import msgspec
 import pytest
 
 from nacos_core import limits
+from nacos_core.consensus.raft import snapshots
+from nacos_core.consensus.raft.effects import SendSnapshot
+from nacos_core.consensus.raft.entries import Request
+from nacos_core.consensus.raft.jobs import RestoreSnapshot
+from nacos_core.consensus.raft.messages import Forward, ForwardRefused
+from nacos_core.consensus.raft.pending_reads import PendingReads
+from nacos_core.consensus.raft.sessions import Sessions, Verdict
+from nacos_core.consensus.raft.snapshots import Outgoing
+from nacos_core.consensus.raft.writes import Writes
 from nacos_core.errors import NotReady, OutcomeUnknown, Overloaded
-from nacos_core.raft import snapshots
-from nacos_core.raft.effects import SendSnapshot
-from nacos_core.raft.entries import Request
-from nacos_core.raft.jobs import RestoreSnapshot
-from nacos_core.raft.messages import Forward, ForwardRefused
-from nacos_core.raft.pending_reads import PendingReads
-from nacos_core.raft.sessions import Sessions, Verdict
-from nacos_core.raft.snapshots import Outgoing
-from nacos_core.raft.writes import Writes
 from support.raft_cluster import Cluster
 
 COMMAND = msgspec.msgpack.encode("word")

@@ -5,9 +5,9 @@ from __future__ import annotations
 import pytest
 
 from nacos_core import limits
-from nacos_core.raft.effects import Send
-from nacos_core.raft.events import Bootstrapped, LogSynced, PeerLost, Received, Tick
-from nacos_core.raft.messages import (
+from nacos_core.consensus.raft.effects import Send
+from nacos_core.consensus.raft.events import Bootstrapped, LogSynced, PeerLost, Received, Tick
+from nacos_core.consensus.raft.messages import (
     AppendEntries,
     Heartbeat,
     HeartbeatResponse,
@@ -16,7 +16,7 @@ from nacos_core.raft.messages import (
     TimeoutNow,
     VoteResponse,
 )
-from nacos_core.raft.state import Role
+from nacos_core.consensus.raft.state import Role
 from support.raft_cluster import members
 from support.raft_machine import Server, a_follower, a_leader, a_server
 

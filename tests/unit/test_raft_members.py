@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 import pytest
 
 from nacos_core._core import Log
-from nacos_core.raft.configuration import (
+from nacos_core.consensus.raft.configuration import (
     AddMember,
     Change,
     Configuration,
@@ -17,10 +17,17 @@ from nacos_core.raft.configuration import (
     PromoteMember,
     RemoveMember,
 )
-from nacos_core.raft.effects import ChangeResult, ConfigurationChanged, ProposalRefused, ReadIndexResult, Removed, Send
-from nacos_core.raft.events import ChangeRequested, Proposed, ReadRequested, Received, Tick, TransferRequested
-from nacos_core.raft.machine import bootstrap
-from nacos_core.raft.messages import (
+from nacos_core.consensus.raft.effects import (
+    ChangeResult,
+    ConfigurationChanged,
+    ProposalRefused,
+    ReadIndexResult,
+    Removed,
+    Send,
+)
+from nacos_core.consensus.raft.events import ChangeRequested, Proposed, ReadRequested, Received, Tick, TransferRequested
+from nacos_core.consensus.raft.machine import bootstrap
+from nacos_core.consensus.raft.messages import (
     AppendEntries,
     Heartbeat,
     HeartbeatResponse,
@@ -31,12 +38,12 @@ from nacos_core.raft.messages import (
     TimeoutNow,
     VoteResponse,
 )
-from nacos_core.raft.state import Role
+from nacos_core.consensus.raft.state import Role
 from support.raft_cluster import log_of, members
 from support.raft_machine import Server, a_follower, a_leader, a_server, an_established_leader, matches
 
 if TYPE_CHECKING:
-    from nacos_core.raft.messages import Message
+    from nacos_core.consensus.raft.messages import Message
 
 ABC = ("a", "b", "c")
 D = Member("d", "d:8848", 9849, "joining")

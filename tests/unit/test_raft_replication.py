@@ -6,10 +6,10 @@ import pytest
 
 from nacos_core import limits
 from nacos_core._core import Log, LogError
-from nacos_core.raft.configuration import CONFIGURATION_BYTE
-from nacos_core.raft.effects import Committed, InstallKeptSnapshot, KeepSnapshotPiece, Send, SendSnapshot
-from nacos_core.raft.events import PeerLost, Proposed, Received, SnapshotInstalled
-from nacos_core.raft.messages import (
+from nacos_core.consensus.raft.configuration import CONFIGURATION_BYTE
+from nacos_core.consensus.raft.effects import Committed, InstallKeptSnapshot, KeepSnapshotPiece, Send, SendSnapshot
+from nacos_core.consensus.raft.events import PeerLost, Proposed, Received, SnapshotInstalled
+from nacos_core.consensus.raft.messages import (
     AppendEntries,
     AppendResponse,
     Heartbeat,

@@ -9,8 +9,8 @@ import trio
 import trio.testing
 
 from nacos_core import limits
-from nacos_core.drivers.samples import AddressLoad, Samples
-from nacos_core.push.metrics import PushCounts, PushMetrics
+from nacos_core.server.push.metrics import PushCounts, PushMetrics
+from nacos_core.server.samples import AddressLoad, Samples
 
 
 async def test_sample_has_the_rates_of_its_interval(autojump_clock: trio.testing.MockClock) -> None:

@@ -12,9 +12,9 @@ import trio.testing
 
 import nacos_core
 from nacos_core import limits
-from nacos_core.drivers.saved_instances import INSTANCES_FILE, SavedInstances
+from nacos_core.consensus.distro.saved_instances import INSTANCES_FILE, SavedInstances
 from nacos_core.node import run_node
-from nacos_core.runtime import Runtime
+from nacos_core.node.runtime import Runtime
 from nacos_core.settings import Settings
 from nacos_core.system.storage import Folder
 

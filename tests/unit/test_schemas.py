@@ -15,22 +15,22 @@ import pytest
 import trio
 
 from nacos_core import _core, limits
-from nacos_core.config.attributes import ATTRIBUTES
-from nacos_core.config.rules import ConfigRefused
-from nacos_core.config.schema import Subject, Verdict
-from nacos_core.config.validation import Strictness
-from nacos_core.drivers.schemas import ContentValidator, SchemaProcess
 from nacos_core.errors import NacosCoreError, NotReady, Overloaded
+from nacos_core.features.config.attributes import ATTRIBUTES
+from nacos_core.features.config.rules import ConfigRefused
+from nacos_core.features.config.schema import Subject, Verdict
+from nacos_core.features.config.tasks.schemas import ContentValidator, SchemaProcess
+from nacos_core.features.config.validation import Strictness
 from nacos_core.node import Node, run_node
+from nacos_core.node.runtime import Runtime
 from nacos_core.replication.commands import PublishConfig, RemoveConfig
-from nacos_core.runtime import Runtime
 from nacos_core.settings import Settings
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator
 
     from nacos_core.replication.commands import Command
-    from nacos_core.runtime import OpenProcess
+    from nacos_core.system.services import OpenProcess
 
 PORT = json.dumps(
     {"type": "object", "properties": {"port": {"type": "integer", "maximum": 65535}}, "required": ["port"]}
@@ -285,7 +285,7 @@ async def test_with_warnings_only_a_bad_schema_is_refused(caplog: pytest.LogCapt
         await node.config.publish("a", '{"port": "x"}', type="json", schema=PORT)
         assert caplog.record_tuples == [
             (
-                "nacos_core.drivers.schemas",
+                "nacos_core.features.config.tasks.schemas",
                 logging.WARNING,
                 "validation failed: the content of DEFAULT_GROUP/a does not conform to its schema: "
                 'at /port: value is not of type "integer" config=public/DEFAULT_GROUP/a',

@@ -14,9 +14,9 @@ from typing import TYPE_CHECKING, Any
 import pytest
 
 import nacos_core
-from nacos_core.config import archive
 from nacos_core.errors import SettingsError
-from nacos_core.naming.model import Instance
+from nacos_core.features.config import archive
+from nacos_core.features.naming.model import Instance
 from nacos_core.testing.seed_folder import SeedFolder
 from nacos_core.testing.seeds import Seeds, plan_changes, plant
 from nacos_core.testing.sources import read_seeds

@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from nacos_core.cluster.settings import cluster_settings
+from nacos_core.consensus.membership.settings import cluster_settings
 from nacos_core.errors import SettingsError
 from nacos_core.settings import LOOPBACK, Settings, check, is_loopback, load
 from nacos_core.system.processors import usable_processors

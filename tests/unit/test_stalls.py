@@ -9,7 +9,7 @@ import sys
 
 import pytest
 
-from nacos_core.drivers.stalls import Stalls
+from nacos_core.system.stalls import Stalls
 
 
 @pytest.fixture

@@ -9,10 +9,10 @@ import msgspec
 import pytest
 
 from nacos_core import _core
+from nacos_core.consensus.raft import entries
+from nacos_core.consensus.raft.entries import Entry
 from nacos_core.errors import AlreadyExists, CasMismatch, CommandRefused
-from nacos_core.mcp.rules import VERSIONS_GROUP
-from nacos_core.raft import entries
-from nacos_core.raft.entries import Entry
+from nacos_core.features.ai.rules import VERSIONS_GROUP
 from nacos_core.replication import commands
 from nacos_core.replication.commands import (
     DeregisterPersistent,

@@ -6,7 +6,7 @@ import msgspec
 import pytest
 
 from nacos_core import _core
-from nacos_core.naming.switches import Switches, with_switch
+from nacos_core.features.naming.switches import Switches, with_switch
 from nacos_core.replication import commands
 from nacos_core.replication.commands import SetSwitch
 from nacos_core.replication.state_machine import StateMachine, read_outcome

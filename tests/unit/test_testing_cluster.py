@@ -11,7 +11,7 @@ import pytest
 
 import nacos_core
 import nacos_core.testing
-from nacos_core.embedded_cluster import cluster_settings
+from nacos_core.node.embedded_cluster import cluster_settings
 from support.patience import PATIENCE_S
 
 if TYPE_CHECKING:

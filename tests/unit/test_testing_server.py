@@ -21,7 +21,7 @@ import trio
 
 import nacos_core
 import nacos_core.testing
-from nacos_core.embedded import ConfigService
+from nacos_core.node.embedded import ConfigService
 from support.node_process import log_lines
 from support.patience import PATIENCE_S
 from support.ports import free_ports

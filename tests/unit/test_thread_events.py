@@ -6,9 +6,9 @@ import select
 import socket
 
 from nacos_core import _core
-from nacos_core.drivers.push import Pushes
 from nacos_core.replication import commands
 from nacos_core.replication.state_machine import StateMachine
+from nacos_core.server.push.driver import Pushes
 from support.patience import PATIENCE_S
 
 LISTEN = b"POST /nacos/v1/cs/configs/listener?Listening-Configs=a%02G%02%01 HTTP/1.1\r\nHost: h\r\n\r\n"

@@ -17,8 +17,8 @@ pytest.importorskip("opentelemetry.sdk")
 
 from opentelemetry.proto.collector.trace.v1.trace_service_pb2 import ExportTraceServiceRequest
 
-from nacos_core.embedded_cluster import cluster_settings, run_cluster
 from nacos_core.node import run_node
+from nacos_core.node.embedded_cluster import cluster_settings, run_cluster
 from nacos_core.settings import Settings
 from support.patience import PATIENCE_S
 from wire import phrases

@@ -16,9 +16,9 @@ import nacos_core
 from nacos_core import _core, limits, testing
 from nacos_core.client import ServerRefused
 from nacos_core.errors import OutcomeUnknown
-from nacos_core.naming.model import Instance
+from nacos_core.features.naming.model import Instance
 from nacos_core.node import run_node
-from nacos_core.runtime import Runtime
+from nacos_core.node.runtime import Runtime
 from nacos_core.settings import Settings
 from nacos_core.testing.memory import MemoryStorage
 from nacos_core.testing.requests import KINDS

@@ -10,7 +10,7 @@ import pytest
 import trio
 
 from nacos_core import limits
-from nacos_core.drivers.udp import UdpPort
+from nacos_core.server.push.udp_port import UdpPort
 from nacos_core.system.supervision import Supervisor
 from support.patience import PATIENCE_S
 

@@ -6,7 +6,7 @@ from math import inf
 from typing import TYPE_CHECKING
 
 from nacos_core import limits
-from nacos_core.naming.udp_subscribers import Subscriber, UdpSubscribers
+from nacos_core.server.push.udp_subscribers import Subscriber, UdpSubscribers
 
 if TYPE_CHECKING:
     import pytest

@@ -13,13 +13,13 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from nacos_core import limits
-from nacos_core.config.rules import ConfigRefused
-from nacos_core.config.schema import TYPES
-from nacos_core.config.validation import Strictness
-from nacos_core.drivers import schema_process
 from nacos_core.errors import Overloaded, SettingsError
+from nacos_core.features.config.rules import ConfigRefused
+from nacos_core.features.config.schema import TYPES
+from nacos_core.features.config.tasks import schema_process
+from nacos_core.features.config.validation import Strictness
 from nacos_core.node import Node, run_node
-from nacos_core.runtime import Runtime
+from nacos_core.node.runtime import Runtime
 from nacos_core.settings import Settings, load
 
 if TYPE_CHECKING:
@@ -96,7 +96,7 @@ async def test_warning_node_publishes_invalid_content_and_logs_it(caplog: pytest
         await node.config.publish("a", "{", type="json")
         assert caplog.record_tuples == [
             (
-                "nacos_core.drivers.schemas",
+                "nacos_core.features.config.tasks.schemas",
                 logging.WARNING,
                 "validation failed: content is not json: Input data was truncated (in DEFAULT_GROUP/a) "
                 "config=public/DEFAULT_GROUP/a",
@@ -105,7 +105,7 @@ async def test_warning_node_publishes_invalid_content_and_logs_it(caplog: pytest
 
 
 async def test_content_too_long_for_a_check_is_published_and_logged(caplog: pytest.LogCaptureFixture) -> None:
-    caplog.set_level(logging.INFO, "nacos_core.config.schema")
+    caplog.set_level(logging.INFO, "nacos_core.features.config.schema")
     async with a_node(Strictness.ERROR) as node:
         await node.config.publish("a", "a: b: c" + " " * TYPES["yaml"], type="yaml")
         assert caplog.messages == [

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import pytest
 
-from nacos_core.raft.messages import Heartbeat, HeartbeatResponse
-from nacos_core.raft.visibility import LATE_SECONDS, Visibility
+from nacos_core.consensus.raft.messages import Heartbeat, HeartbeatResponse
+from nacos_core.consensus.raft.visibility import LATE_SECONDS, Visibility
 
 WAIT = 1.0
 

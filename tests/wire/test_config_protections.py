@@ -11,8 +11,8 @@ import pytest
 
 import nacos_core
 import nacos_core.testing
-from nacos_core.config.rules import CONTENT_JSON_BYTES_MAX
 from nacos_core.errors import InvalidParameter
+from nacos_core.features.config.rules import CONTENT_JSON_BYTES_MAX
 from wire.client import GrpcConnection, HttpAnswer, call_http
 from wire.test_config_attributes import SDK_DEFAULTS
 from wire.test_config_copies_over_http import ADMIN, CONSOLE, PATHS, V1, ConfigNamespace, clone_entry, copy_result

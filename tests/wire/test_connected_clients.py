@@ -8,7 +8,7 @@ import trio
 
 import nacos_core
 from nacos_core import limits
-from nacos_core.cluster.observations import ClientQuery
+from nacos_core.consensus.membership.observations import ClientQuery
 from nacos_core.limits import GRPC_PORT_OFFSET
 from support.cluster_process import wait_until
 from support.patience import PATIENCE_S
@@ -103,7 +103,7 @@ async def test_any_member_lists_the_load_of_all(monkeypatch: pytest.MonkeyPatch)
 
         # Members of 0.1.0 return no rows for a subject that they do not know.
         unknown = ClientQuery("clients", ("unknown",))
-        monkeypatch.setattr("nacos_core.server.naming.connected.HEAVIEST_CLIENTS", unknown)
+        monkeypatch.setattr("nacos_core.features.naming.api.connected.HEAVIEST_CLIENTS", unknown)
         assert [(each["isReporting"], each["clients"]) for each in get(here, "client/load")] == [(False, [])] * 3
 
     with trio.fail_after(PATIENCE_S):

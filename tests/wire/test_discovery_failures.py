@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Any
 import pytest
 
 import nacos_core.testing
-from nacos_core.embedded_cluster import cluster_settings
+from nacos_core.node.embedded_cluster import cluster_settings
 from support.cluster_process import wait_until
 from support.discovery_clients import INSTANCE, SERVICE, Consumer, Reader, listed, register
 from support.patience import PATIENCE_S

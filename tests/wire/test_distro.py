@@ -9,7 +9,7 @@ import pytest
 import trio
 
 import nacos_core
-from nacos_core.distro.timing import Timing
+from nacos_core.consensus.distro.timing import Timing
 from support.patience import PATIENCE_S
 from wire.client import GrpcConnection, HttpAnswer, call_http
 
@@ -72,7 +72,7 @@ def registration(ip: str) -> dict[str, Any]:
 @pytest.fixture
 def _no_comparisons(monkeypatch: pytest.MonkeyPatch) -> None:
     """Postpone the periodic comparison of the nodes, which would repair a missing message."""
-    monkeypatch.setattr("nacos_core.drivers.distro.Timing", partial(Timing, verify_seconds=100 * PATIENCE_S))
+    monkeypatch.setattr("nacos_core.consensus.distro.driver.Timing", partial(Timing, verify_seconds=100 * PATIENCE_S))
 
 
 @pytest.mark.usefixtures("_no_comparisons")
@@ -203,7 +203,7 @@ async def test_restarted_node_is_complete_when_ready(cluster: nacos_core.Embedde
 async def test_loading_node_is_not_ready_and_does_not_push(
     cluster: nacos_core.EmbeddedCluster, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    from nacos_core.distro.messages import Load
+    from nacos_core.consensus.distro.messages import Load
 
     await cluster[0].naming.register("orders", "10.0.0.1", 80)
     asked, go_on = trio.Event(), trio.Event()
@@ -338,8 +338,8 @@ async def test_consistency_endpoint_works_on_a_single_node() -> None:
 
 
 async def test_instances_survive_a_graceful_node_shutdown(tmp_path: Any) -> None:
-    from nacos_core.embedded_cluster import _free_ports
     from nacos_core.node import run_node
+    from nacos_core.node.embedded_cluster import _free_ports
     from nacos_core.settings import Settings
 
     ports = _free_ports(3)

@@ -9,14 +9,14 @@ import pytest
 import trio
 
 import nacos_core
-from nacos_core.distro.forwarding import Forward, Forwarded
+from nacos_core.consensus.distro.forwarding import Forward, Forwarded
 from support.patience import PATIENCE_S
 from wire.client import HttpAnswer, call_http
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Iterator
 
-    from nacos_core.peers.handshake import Identity
+    from nacos_core.consensus.peers.handshake import Identity
 
 
 REGISTER = ("POST", "/nacos/v1/ns/instance")

@@ -47,11 +47,11 @@ def take_snapshot(node: NodeProcess, path: str = RAFT) -> HttpAnswer:
 
 
 def count_logged_snapshots(node: NodeProcess) -> int:
-    return node.errors.count("DEBUG nacos_core.drivers.raft: snapshot saved: ")
+    return node.errors.count("DEBUG nacos_core.consensus.raft.driver: snapshot saved: ")
 
 
 @pytest.mark.parametrize("path", LOGS)
-@pytest.mark.parametrize("name", ["nacos_core.drivers.raft", "nacos_core.drivers", "nacos_core", "core-raft"])
+@pytest.mark.parametrize("name", ["nacos_core.consensus.raft.driver", "nacos_core.drivers", "nacos_core", "core-raft"])
 def test_log_level_applies_to_the_named_logger(own: NodeProcess, path: str, name: str) -> None:
     def logs_a_snapshot() -> bool:
         before = count_logged_snapshots(own)
@@ -81,7 +81,7 @@ def test_invalid_log_levels_and_names_are_refused(own: NodeProcess) -> None:
     for name in ("root", "nacos_core.absent", "nacos_corex", ""):
         answer = set_level(own, LOGS[0], name, "info")
         assert answer.status == 400, name
-    assert "nacos_core.drivers.raft" in set_level(own, LOGS[0], "trio", "info").json["data"], (
+    assert "nacos_core.consensus.raft.driver" in set_level(own, LOGS[0], "trio", "info").json["data"], (
         "the error lists the available loggers"
     )
     for body in (b"{", b"[]", b'{"logName": 1, "logLevel": "info"}', b'{"logName": "nacos_core"}'):

@@ -14,7 +14,7 @@ from nacos_core.client.opening import Client, open_client
 from nacos_core.client.services import ServiceName
 from nacos_core.client.states import States
 from nacos_core.errors import AlreadyExists, CasMismatch, OutcomeUnknown, SettingsError
-from nacos_core.naming.model import Instance, Service
+from nacos_core.features.naming.model import Instance, Service
 
 __all__ = [
     "AccessDenied",

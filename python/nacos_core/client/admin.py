@@ -25,10 +25,10 @@ from nacos_core.client.login import Login, explain_denial
 from nacos_core.client.remedies import PATH_REMEDY, USES_TLS, demands_tls, explain
 from nacos_core.client.servers import ServerAddress
 from nacos_core.client.tls import Tls, http_context
-from nacos_core.config.difference import content_name, unified
-from nacos_core.config.rules import DEFAULT_NAMESPACE
 from nacos_core.errors import OutcomeUnknown
-from nacos_core.naming.model import DEFAULT_GROUP
+from nacos_core.features.config.difference import content_name, unified
+from nacos_core.features.config.rules import DEFAULT_NAMESPACE
+from nacos_core.features.naming.model import DEFAULT_GROUP
 
 Progress = Callable[[int, int | None], None]
 """Callback with the number of transferred bytes and the total. None: the total is unknown."""

@@ -13,11 +13,11 @@ from nacos_core import limits
 from nacos_core.client.cache import Cache
 from nacos_core.client.errors import ClientError, Unreachable
 from nacos_core.client.session import GrpcResponse, Session
-from nacos_core.config.contents import read_content
-from nacos_core.config.rules import DEFAULT_NAMESPACE, NO_CONTENT_MD5
 from nacos_core.errors import AlreadyExists, CasMismatch, InvalidParameter, NacosCoreError, SettingsError
+from nacos_core.features.config.contents import read_content
+from nacos_core.features.config.rules import DEFAULT_NAMESPACE, NO_CONTENT_MD5
+from nacos_core.features.naming.model import DEFAULT_GROUP, short_repr
 from nacos_core.latest_value import LatestValue
-from nacos_core.naming.model import DEFAULT_GROUP, short_repr
 
 _logger = logging.getLogger(__name__)
 

@@ -18,8 +18,8 @@ from typing import TYPE_CHECKING, Final
 import msgspec
 import trio
 
+from nacos_core.consensus.raft.configuration import EnrolMember, RemoveMember
 from nacos_core.errors import DECODING_ERRORS, NacosCoreError, SettingsError
-from nacos_core.raft.configuration import EnrolMember, RemoveMember
 from nacos_core.system.authorities import trusting
 from nacos_core.system.identity import IDENTITY_FILE, Identity
 from nacos_core.system.storage import LOG_FOLDER

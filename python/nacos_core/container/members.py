@@ -5,11 +5,11 @@ import re
 from collections.abc import Callable, Iterator, Mapping
 from typing import Final
 
+from nacos_core.consensus.peers.addresses import Member, parse_member
 from nacos_core.container.authentication import IDENTITY, TOKEN
 from nacos_core.container.documents import read_lines
 from nacos_core.container.sources import Rank, Sources, existing
 from nacos_core.errors import SettingsError
-from nacos_core.peers.addresses import Member, parse_member
 
 _PUBLISHED: Final = ("SecretKey0123456789", "VGhpc0lzTXlDdXN0b21TZWNyZXRLZXkwMTIzNDU2Nzg=")
 """Beginnings of tokens in the documentation of Nacos, which are no secrets."""

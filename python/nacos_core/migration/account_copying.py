@@ -5,9 +5,9 @@ from collections.abc import Awaitable, Callable
 from functools import partial
 from typing import Final, TypeAlias
 
-from nacos_core.auth.identity import ADMINISTRATOR
-from nacos_core.auth.rules import ADMINISTRATOR_ROLE, READER_ROLE
 from nacos_core.client.errors import NotFound, ServerRefused
+from nacos_core.features.accounts.identity import ADMINISTRATOR
+from nacos_core.features.accounts.rules import ADMINISTRATOR_ROLE, READER_ROLE
 from nacos_core.migration import accounts
 from nacos_core.migration.model import Accounts
 from nacos_core.migration.report import Report

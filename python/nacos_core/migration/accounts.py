@@ -2,7 +2,7 @@
 
 from typing import Final
 
-from nacos_core.auth.bcrypt_hashes import is_bcrypt
+from nacos_core.features.accounts.bcrypt_hashes import is_bcrypt
 from nacos_core.migration.model import Accounts
 from nacos_core.migration.server import Server
 

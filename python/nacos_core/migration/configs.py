@@ -8,8 +8,8 @@ from contextlib import aclosing, suppress
 from typing import Any, Final
 
 from nacos_core.client.errors import AccessDenied, NotFound, ServerRefused
-from nacos_core.config import archive, metadata_yaml
-from nacos_core.config.rules import DEFAULT_TYPE, type_of_name
+from nacos_core.features.config import archive, metadata_yaml
+from nacos_core.features.config.rules import DEFAULT_TYPE, type_of_name
 from nacos_core.migration.model import Config, DecryptedConfig, Event, Gray, Key, Listed, Quota
 from nacos_core.migration.server import PAGE_COUNT, Server, run_all
 

@@ -12,7 +12,7 @@ from typing import Any, Final, Self
 
 import anyio.to_thread
 
-from nacos_core.config.rules import DEFAULT_NAMESPACE, DEFAULT_TYPE
+from nacos_core.features.config.rules import DEFAULT_NAMESPACE, DEFAULT_TYPE
 from nacos_core.migration.accounts import normalize_resource
 from nacos_core.migration.configs import read_gray
 from nacos_core.migration.default_namespace import join_tenants

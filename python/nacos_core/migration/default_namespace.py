@@ -9,7 +9,7 @@ import sqlite3
 from collections.abc import Iterator
 from typing import Final
 
-from nacos_core.config.rules import DEFAULT_NAMESPACE
+from nacos_core.features.config.rules import DEFAULT_NAMESPACE
 from nacos_core.migration.model import Remark
 
 COPY_USER: Final = "nacos_namespace_migrate"

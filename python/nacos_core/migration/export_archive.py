@@ -5,10 +5,10 @@ from pathlib import Path, PurePosixPath
 from typing import Final
 
 from nacos_core import limits
-from nacos_core.config import archive
-from nacos_core.config.metadata_yaml import MetadataIllegal
-from nacos_core.config.rules import type_of_name
 from nacos_core.errors import SettingsError
+from nacos_core.features.config import archive
+from nacos_core.features.config.metadata_yaml import MetadataIllegal
+from nacos_core.features.config.rules import type_of_name
 from nacos_core.migration.model import Remark, Row
 
 _COLUMNS: Final = {

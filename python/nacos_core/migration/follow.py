@@ -7,8 +7,8 @@ from typing import Any, Final, NamedTuple
 import anyio
 
 from nacos_core.client.errors import AccessDenied, ServerRefused
-from nacos_core.config.rules import DEFAULT_NAMESPACE
 from nacos_core.errors import NacosCoreError
+from nacos_core.features.config.rules import DEFAULT_NAMESPACE
 from nacos_core.migration.copying import ConfigCopier, Options
 from nacos_core.migration.model import Key, Listed, Namespace
 from nacos_core.migration.registry_bridge import BEAT_SECONDS, Change, RegistryBridge

@@ -5,7 +5,7 @@ from functools import partial
 from typing import TYPE_CHECKING, Final
 
 from nacos_core.client.errors import AccessDenied, ServerRefused
-from nacos_core.config.rules import DEFAULT_NAMESPACE
+from nacos_core.features.config.rules import DEFAULT_NAMESPACE
 from nacos_core.migration import configs, services
 from nacos_core.migration.account_copying import AccountCopier
 from nacos_core.migration.copying import ConfigCopier, Options

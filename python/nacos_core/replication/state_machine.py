@@ -13,10 +13,6 @@ from typing import TYPE_CHECKING, TypeAlias
 import msgspec
 
 from nacos_core._core import EntryRun
-from nacos_core.auth.access_tokens import AccessToken
-from nacos_core.auth.accounts import Accounts, AccountsRecord, Administrator, Permission
-from nacos_core.config import gray
-from nacos_core.config.quotas import Quota, QuotaDefaults, Quotas
 from nacos_core.errors import (
     DECODING_ERRORS,
     AlreadyExists,
@@ -27,11 +23,15 @@ from nacos_core.errors import (
     QuotaLevel,
     TooManyGrays,
 )
-from nacos_core.locks.state import Lock, Locks
-from nacos_core.mcp.index import McpIndex
-from nacos_core.mcp.rules import VERSIONS_GROUP
-from nacos_core.namespaces.state import Namespace, Namespaces
-from nacos_core.naming.switches import Switches, with_switch
+from nacos_core.features.accounts.access_tokens import AccessToken
+from nacos_core.features.accounts.state import Accounts, AccountsRecord, Administrator, Permission
+from nacos_core.features.ai.index import McpIndex
+from nacos_core.features.ai.rules import VERSIONS_GROUP
+from nacos_core.features.config import gray
+from nacos_core.features.config.quotas import Quota, QuotaDefaults, Quotas
+from nacos_core.features.locks.state import Lock, Locks
+from nacos_core.features.namespaces.state import Namespace, Namespaces
+from nacos_core.features.naming.switches import Switches, with_switch
 from nacos_core.replication import chunked_msgpack, commands
 from nacos_core.replication.commands import (
     AcquireLock,

@@ -12,10 +12,10 @@ from typing import TYPE_CHECKING, Final, TypeAlias, TypeVar
 
 import msgspec
 
-from nacos_core.auth.audit import AuditEntry, Publication, describe, time_of
-from nacos_core.config.rules import namespace_of
 from nacos_core.errors import NacosCoreError, OutcomeUnknown
-from nacos_core.naming.model import DEFAULT_GROUP
+from nacos_core.features.audit.entries import AuditEntry, Publication, describe, time_of
+from nacos_core.features.config.rules import namespace_of
+from nacos_core.features.naming.model import DEFAULT_GROUP
 from nacos_core.replication import commands as c
 
 if TYPE_CHECKING:

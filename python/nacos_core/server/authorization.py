@@ -7,9 +7,9 @@ where the name of the resource is read, so that the checked name is the one that
 from typing import TYPE_CHECKING, Final, Literal, TypeAlias
 
 from nacos_core import limits
-from nacos_core.auth.rules import READER_ROLE
-from nacos_core.config.rules import namespace_of
 from nacos_core.errors import Denied
+from nacos_core.features.accounts.rules import READER_ROLE
+from nacos_core.features.config.rules import namespace_of
 from nacos_core.server.applications import needs_no_login
 
 if TYPE_CHECKING:

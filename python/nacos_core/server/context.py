@@ -11,27 +11,27 @@ if TYPE_CHECKING:
     from pathlib import Path
 
     from nacos_core._core import Hub
-    from nacos_core.auth.service import AccountService
-    from nacos_core.config.quotas import Quotas
-    from nacos_core.config.service import ConfigCommands
-    from nacos_core.drivers.audit import AuditLog
-    from nacos_core.drivers.background import Background
-    from nacos_core.drivers.backups import Backups
-    from nacos_core.drivers.certificates import Certificates
-    from nacos_core.drivers.cluster_query import ClusterQuery
-    from nacos_core.drivers.distro import DistroDriver
-    from nacos_core.drivers.health import HealthChecks
-    from nacos_core.drivers.loads import Loads
-    from nacos_core.drivers.push import Pushes
-    from nacos_core.drivers.samples import Sample
-    from nacos_core.drivers.schemas import ContentValidator
-    from nacos_core.locks.state import Locks
-    from nacos_core.mcp.servers import McpServers
-    from nacos_core.namespaces.service import NamespaceService
-    from nacos_core.naming.switches import Switches
+    from nacos_core.consensus.distro.driver import DistroDriver
+    from nacos_core.consensus.membership.view import ClusterView
+    from nacos_core.features.accounts.service import AccountService
+    from nacos_core.features.accounts.tasks.authentication import Authenticator
+    from nacos_core.features.ai.servers import McpServers
+    from nacos_core.features.audit.tasks import AuditLog
+    from nacos_core.features.backup.tasks import Backups
+    from nacos_core.features.config.quotas import Quotas
+    from nacos_core.features.config.service import ConfigCommands
+    from nacos_core.features.config.tasks.schemas import ContentValidator
+    from nacos_core.features.locks.state import Locks
+    from nacos_core.features.members.tasks.loads import Loads
+    from nacos_core.features.namespaces.service import NamespaceService
+    from nacos_core.features.naming.switches import Switches
+    from nacos_core.features.naming.tasks.health import HealthChecks
     from nacos_core.replication.proposals import Confirm, Propose
-    from nacos_core.server.authentication import Authenticator
-    from nacos_core.server.cluster.view import ClusterView
+    from nacos_core.server.background import Background
+    from nacos_core.server.clients.queries import ClusterQuery
+    from nacos_core.server.connections.certificates import Certificates
+    from nacos_core.server.push.driver import Pushes
+    from nacos_core.server.samples import Sample
     from nacos_core.settings import Settings
     from nacos_core.system.clock import WallClock
 

@@ -7,12 +7,12 @@ from typing import TYPE_CHECKING, Any
 import trio
 
 from nacos_core import _core, limits
+from nacos_core.features.naming.api import persistent
 from nacos_core.server import grpc_dispatcher
 from nacos_core.server.audit import note_instance
 from nacos_core.server.compatibility import Compatibility
 from nacos_core.server.context import Context
 from nacos_core.server.http_dispatcher import HttpDispatcher
-from nacos_core.server.naming import persistent
 from nacos_core.server.routes import measured_routes
 from nacos_core.system.clock import elapsed_seconds
 
@@ -20,8 +20,8 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
     from nacos_core._core import ConnectionReady, Event, PushAcknowledged
-    from nacos_core.drivers.forwarding import Forwarding
-    from nacos_core.drivers.stalls import Stalls
+    from nacos_core.consensus.distro.forwarding_driver import Forwarding
+    from nacos_core.system.stalls import Stalls
 
 _logger = logging.getLogger(__name__)
 

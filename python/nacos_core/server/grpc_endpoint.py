@@ -13,7 +13,6 @@ from typing import TYPE_CHECKING, Any, Final
 
 import msgspec
 
-from nacos_core.config.rules import ConfigRefused, ParameterRefused
 from nacos_core.errors import (
     AlreadyExists,
     CommandRefused,
@@ -23,7 +22,8 @@ from nacos_core.errors import (
     OutcomeUnknown,
     OverQuota,
 )
-from nacos_core.mcp.rules import McpRefused, Unreadable
+from nacos_core.features.ai.rules import McpRefused, Unreadable
+from nacos_core.features.config.rules import ConfigRefused, ParameterRefused
 from nacos_core.server import audit
 from nacos_core.server.endpoint import Access
 from nacos_core.server.grpc_responses import (

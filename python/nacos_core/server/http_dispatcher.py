@@ -13,8 +13,8 @@ from typing import TYPE_CHECKING, Final
 from urllib.parse import unquote
 
 from nacos_core.errors import Denied
+from nacos_core.features.accounts.api.login import refuse_busy
 from nacos_core.server import responses
-from nacos_core.server.accounts.login import refuse_busy
 from nacos_core.server.applications import is_for_applications
 from nacos_core.server.authorization import check_administrator, check_reader
 from nacos_core.server.call import INTERNAL_ERROR

@@ -9,28 +9,20 @@ from functools import cache
 from types import ModuleType
 from typing import Final
 
-from nacos_core.server import responses
-from nacos_core.server.accounts import access_tokens, audit_log, login, oidc, roles, users
-from nacos_core.server.ai import grpc as ai_grpc
-from nacos_core.server.ai import servers, tools
-from nacos_core.server.call import Call
-from nacos_core.server.cluster import (
-    backup,
-    distro,
-    front_page,
-    health,
-    loader,
-    locks,
-    members,
-    metrics,
-    namespaces,
-    operations,
-    state,
-)
-from nacos_core.server.config import (
+from nacos_core.features.accounts.api import access_tokens, login, oidc, roles, users
+from nacos_core.features.accounts.api import console as console_accounts
+from nacos_core.features.ai.api import grpc as ai_grpc
+from nacos_core.features.ai.api import servers, tools
+from nacos_core.features.audit import api as audit_log
+from nacos_core.features.backup import api as backup
+from nacos_core.features.config.api import (
     archives,
     changes,
     clones,
+    console_history,
+    console_quotas,
+    contents,
+    delivery,
     gray,
     history,
     listeners,
@@ -39,19 +31,18 @@ from nacos_core.server.config import (
     schemas,
     search,
 )
-from nacos_core.server.config import grpc as config_grpc
-from nacos_core.server.console import accounts as console_accounts
-from nacos_core.server.console import cluster as console_cluster
-from nacos_core.server.console import configs as console_configs
-from nacos_core.server.console import contents, delivery, gray_releases, imports, pages, session
-from nacos_core.server.console import history as console_history
-from nacos_core.server.console import locks as console_locks
-from nacos_core.server.console import namespaces as console_namespaces
-from nacos_core.server.console import quotas as console_quotas
-from nacos_core.server.console import services as console_services
-from nacos_core.server.endpoint import GET, Endpoint, Operation, PathOperations, Route, Variant, endpoint
-from nacos_core.server.grpc_endpoint import GrpcEndpoint
-from nacos_core.server.naming import (
+from nacos_core.features.config.api import console_gray as gray_releases
+from nacos_core.features.config.api import console_search as console_configs
+from nacos_core.features.config.api import grpc as config_grpc
+from nacos_core.features.config.api import import_preview as imports
+from nacos_core.features.console.api import front_page, pages, session
+from nacos_core.features.locks.api import console as console_locks
+from nacos_core.features.locks.api import grpc as locks
+from nacos_core.features.members.api import console as console_cluster
+from nacos_core.features.members.api import distro, health, loader, members, operations, state
+from nacos_core.features.namespaces.api import console as console_namespaces
+from nacos_core.features.namespaces.api import namespaces
+from nacos_core.features.naming.api import (
     batches,
     catalog,
     clients,
@@ -64,7 +55,13 @@ from nacos_core.server.naming import (
     subscribers,
     targets,
 )
-from nacos_core.server.naming import operations as naming_operations
+from nacos_core.features.naming.api import console as console_services
+from nacos_core.features.naming.api import operations as naming_operations
+from nacos_core.features.telemetry.api import metrics
+from nacos_core.server import responses
+from nacos_core.server.call import Call
+from nacos_core.server.endpoint import GET, Endpoint, Operation, PathOperations, Route, Variant, endpoint
+from nacos_core.server.grpc_endpoint import GrpcEndpoint
 from nacos_core.server.responses import Reply
 
 _MODULES: Final = (

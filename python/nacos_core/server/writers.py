@@ -6,8 +6,6 @@ raise errors; the writer of their route turns both into bytes. Only the type of 
 
 from typing import Final
 
-from nacos_core.config.gray import GrayNameRefused, GrayRefused
-from nacos_core.config.rules import ParameterRefused
 from nacos_core.errors import (
     AlreadyExists,
     CallRefused,
@@ -23,8 +21,10 @@ from nacos_core.errors import (
     OverQuota,
     TooManyGrays,
 )
-from nacos_core.mcp.rules import McpRefused, Reason, Unreadable
-from nacos_core.namespaces.rules import NamespaceAbsent, NamespaceExists, NamespaceRefused
+from nacos_core.features.ai.rules import McpRefused, Reason, Unreadable
+from nacos_core.features.config.gray import GrayNameRefused, GrayRefused
+from nacos_core.features.config.rules import ParameterRefused
+from nacos_core.features.namespaces.rules import NamespaceAbsent, NamespaceExists, NamespaceRefused
 from nacos_core.server import responses
 from nacos_core.server.responses import Code, Headers, Reply, RestResult, to_json
 

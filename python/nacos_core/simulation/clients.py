@@ -19,7 +19,7 @@ from nacos_core.simulation.state import Operation
 from nacos_core.simulation.timeline import Timeline
 
 if TYPE_CHECKING:
-    from nacos_core.raft.sessions import Outcome
+    from nacos_core.consensus.raft.sessions import Outcome
 
 PATIENCE_SECONDS: Final = 4.0
 """Longer than the timeout of a node: without a response after this time, the node has failed."""

@@ -4,7 +4,7 @@ from functools import partial
 from typing import TYPE_CHECKING, Final
 
 from nacos_core._core import LogError
-from nacos_core.raft.configuration import (
+from nacos_core.consensus.raft.configuration import (
     AddMember,
     Change,
     Configuration,
@@ -21,7 +21,7 @@ from nacos_core.simulation.node import Host, NodeProfile, Process
 from nacos_core.simulation.timeline import Timeline
 
 if TYPE_CHECKING:
-    from nacos_core.raft.messages import ReplicaMessage
+    from nacos_core.consensus.raft.messages import ReplicaMessage
 
 OPERATOR_SECONDS: Final = 0.25
 """Interval at which the operator continues pending membership changes."""

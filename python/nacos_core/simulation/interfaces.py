@@ -4,8 +4,8 @@ from collections.abc import Mapping, Sequence
 from typing import Any, Protocol
 
 from nacos_core._core import Log
-from nacos_core.raft.configuration import Configuration
-from nacos_core.raft.replica import Replica
+from nacos_core.consensus.raft.configuration import Configuration
+from nacos_core.consensus.raft.replica import Replica
 from nacos_core.simulation.disks import Disk
 from nacos_core.simulation.timeline import Timeline
 

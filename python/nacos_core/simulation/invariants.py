@@ -7,8 +7,8 @@ Names follow figure 3 of the Raft paper. Names that end in ``Inv`` are from etcd
 from dataclasses import dataclass, field
 from typing import Final
 
-from nacos_core.raft.configuration import CONFIGURATION_BYTE, Configuration
-from nacos_core.raft.messages import (
+from nacos_core.consensus.raft.configuration import CONFIGURATION_BYTE, Configuration
+from nacos_core.consensus.raft.messages import (
     AppendResponse,
     Heartbeat,
     HeartbeatResponse,

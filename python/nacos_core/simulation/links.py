@@ -6,7 +6,7 @@ from typing import Any, Final, Generic, TypeVar
 
 import msgspec
 
-from nacos_core.raft.messages import Forward, ForwardRefused, ReplicaMessage
+from nacos_core.consensus.raft.messages import Forward, ForwardRefused, ReplicaMessage
 from nacos_core.simulation.timeline import Timeline
 
 Deliver = Callable[[str, str, bytes], None]

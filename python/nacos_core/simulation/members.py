@@ -3,11 +3,11 @@
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Generic, Protocol, TypeVar
 
-from nacos_core.raft.configuration import Configuration
+from nacos_core.consensus.raft.configuration import Configuration
 from nacos_core.simulation import interfaces
 
 if TYPE_CHECKING:
-    from nacos_core.raft.replica import Replica
+    from nacos_core.consensus.raft.replica import Replica
 
 P = TypeVar("P", bound=interfaces.Process)
 P_co = TypeVar("P_co", covariant=True)

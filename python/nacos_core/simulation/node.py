@@ -7,12 +7,12 @@ from typing import Any, Final, Protocol
 
 from nacos_core import limits
 from nacos_core._core import Log, LogError, LogFailed, LogFull
-from nacos_core.raft.configuration import Configuration
-from nacos_core.raft.jobs import Job, LoadSnapshot, RestoreSnapshot, SaveSnapshot
-from nacos_core.raft.machine import bootstrap
-from nacos_core.raft.messages import ReplicaMessage
-from nacos_core.raft.replica import Replica
-from nacos_core.raft.state import Timing
+from nacos_core.consensus.raft.configuration import Configuration
+from nacos_core.consensus.raft.jobs import Job, LoadSnapshot, RestoreSnapshot, SaveSnapshot
+from nacos_core.consensus.raft.machine import bootstrap
+from nacos_core.consensus.raft.messages import ReplicaMessage
+from nacos_core.consensus.raft.replica import Replica
+from nacos_core.consensus.raft.state import Timing
 from nacos_core.simulation.disks import Disk, DiskProfile
 from nacos_core.simulation.links import Links, decode
 from nacos_core.simulation.state import Registers

@@ -38,6 +38,6 @@ def load_digest_key(
     """Return the key for the core's digests: the node's own, or the same on all members of a cluster."""
     if is_alone:
         return load_or_create(storage, _DIGEST_KEY_FILE, _DIGEST_KEY_BYTES, random_bytes)
-    from nacos_core.peers.secret import digest_key
+    from nacos_core.consensus.peers.secret import digest_key
 
     return digest_key(cluster_secret, _DIGEST_KEY_BYTES)

@@ -12,12 +12,12 @@ from weakref import WeakKeyDictionary
 import trio
 
 from nacos_core import limits
-from nacos_core.embedded_cluster import EmbeddedCluster, cluster_settings, run_cluster
+from nacos_core.consensus.peers.addresses import PeerAddress
+from nacos_core.consensus.peers.network import Connection, TcpNetwork
+from nacos_core.consensus.raft.configuration import Configuration, Member
 from nacos_core.errors import StartError
-from nacos_core.peers.addresses import PeerAddress
-from nacos_core.peers.network import Connection, TcpNetwork
-from nacos_core.raft.configuration import Configuration, Member
-from nacos_core.runtime import Runtime
+from nacos_core.node.embedded_cluster import EmbeddedCluster, cluster_settings, run_cluster
+from nacos_core.node.runtime import Runtime
 from nacos_core.settings import Settings
 from nacos_core.system.identity import NODE_ID_BYTES
 from nacos_core.testing.background import Background

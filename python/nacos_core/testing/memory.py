@@ -6,8 +6,8 @@ from typing import Final
 import msgspec
 
 from nacos_core._core import Log
-from nacos_core.raft.configuration import Configuration
-from nacos_core.raft.machine import bootstrap
+from nacos_core.consensus.raft.configuration import Configuration
+from nacos_core.consensus.raft.machine import bootstrap
 from nacos_core.system.identity import IDENTITY_FILE, Identity
 from nacos_core.system.storage import DescriptorSync, LogSync, MemoryFiles
 

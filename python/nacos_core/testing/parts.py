@@ -8,8 +8,8 @@ from typing import Any, Concatenate, Generic, ParamSpec, Self, TypeVar
 
 import trio
 
-from nacos_core.embedded import ConfigService, LockService, Naming
 from nacos_core.latest_value import LatestValue
+from nacos_core.node.embedded import ConfigService, LockService, Naming
 from nacos_core.testing.background import Background
 
 Parameters = ParamSpec("Parameters")

@@ -7,11 +7,11 @@ from typing import TYPE_CHECKING, Any, Final, TypeAlias
 import msgspec
 
 from nacos_core import _core
-from nacos_core.config.rules import namespace_of
-from nacos_core.naming.model import DEFAULT_GROUP, Instance
-from nacos_core.server.accounts import login
-from nacos_core.server.config import changes, listeners, queries, search
-from nacos_core.server.naming import catalog, instances, registration
+from nacos_core.features.accounts.api import login
+from nacos_core.features.config.api import changes, listeners, queries, search
+from nacos_core.features.config.rules import namespace_of
+from nacos_core.features.naming.api import catalog, instances, registration
+from nacos_core.features.naming.model import DEFAULT_GROUP, Instance
 from nacos_core.server.routes import OPERATIONS
 
 if TYPE_CHECKING:

@@ -15,11 +15,11 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple
 import msgspec
 
 from nacos_core import limits
-from nacos_core.config import archive
-from nacos_core.config.archive import ArchivedConfig
-from nacos_core.config.metadata_yaml import MetadataIllegal
 from nacos_core.errors import SettingsError
-from nacos_core.naming.model import DEFAULT_GROUP, DEFAULT_NAMESPACE, Instance
+from nacos_core.features.config import archive
+from nacos_core.features.config.archive import ArchivedConfig
+from nacos_core.features.config.metadata_yaml import MetadataIllegal
+from nacos_core.features.naming.model import DEFAULT_GROUP, DEFAULT_NAMESPACE, Instance
 from nacos_core.testing.seeds import Key, Seeds, check_config, check_namespace, describe, located, read_services
 from nacos_core.text_files import NotText, decode
 

@@ -23,14 +23,14 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple, TypeAlias
 import msgspec
 
 from nacos_core import _core
-from nacos_core.config import rules
-from nacos_core.config.archive import ArchivedConfig
-from nacos_core.config.contents import read_content
-from nacos_core.config.service import ConfigCommands
-from nacos_core.embedded import check_address
 from nacos_core.errors import InvalidParameter, NacosCoreError, SettingsError
-from nacos_core.namespaces.rules import check_id
-from nacos_core.naming.model import DEFAULT_GROUP, DEFAULT_NAMESPACE, Instance, write_instances
+from nacos_core.features.config import rules
+from nacos_core.features.config.archive import ArchivedConfig
+from nacos_core.features.config.contents import read_content
+from nacos_core.features.config.service import ConfigCommands
+from nacos_core.features.namespaces.rules import check_id
+from nacos_core.features.naming.model import DEFAULT_GROUP, DEFAULT_NAMESPACE, Instance, write_instances
+from nacos_core.node.embedded import check_address
 from nacos_core.replication.commands import CreateNamespace, RemoveNamespace
 
 if TYPE_CHECKING:

@@ -6,9 +6,9 @@ from typing import TYPE_CHECKING, Final
 
 import msgspec
 
-from nacos_core.backup import file_format
-from nacos_core.backup.file_format import BackupRefused
 from nacos_core.errors import SettingsError
+from nacos_core.features.backup import file_format
+from nacos_core.features.backup.file_format import BackupRefused
 from nacos_core.system.atomic_file import replace_atomically
 from nacos_core.tools import accounts, remote
 from nacos_core.tools.parser import Parser

@@ -8,8 +8,8 @@ from functools import partial
 from typing import TYPE_CHECKING, Any, Final
 
 from nacos_core.client.errors import NotFound, ServerRefused
-from nacos_core.config.rules import known_type
 from nacos_core.errors import InvalidParameter, NacosCoreError, SettingsError
+from nacos_core.features.config.rules import known_type
 from nacos_core.tools import config_content, remote
 from nacos_core.tools.parser import Parser
 from nacos_core.tools.remote import DONE, administer, print_json, print_line, print_table
@@ -139,7 +139,7 @@ async def _list(args: argparse.Namespace) -> int:
 
 
 async def _start(args: argparse.Namespace) -> int:
-    from nacos_core.config import gray
+    from nacos_core.features.config import gray
 
     given = {"betaIps": args.ips, "tag": args.tag, "grayLabels": args.labels, "grayPercent": args.percent}
     given |= {"grayName": args.name, "grayPriority": args.priority}

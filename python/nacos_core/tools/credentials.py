@@ -6,8 +6,8 @@ import sys
 from getpass import getpass
 from typing import Final
 
-from nacos_core.auth.identity import ADMINISTRATOR
 from nacos_core.errors import SettingsError
+from nacos_core.features.accounts.identity import ADMINISTRATOR
 
 ADMIN_VARIABLE: Final = "NACOS_CORE_ADMIN_PASSWORD"
 

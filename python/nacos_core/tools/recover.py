@@ -9,7 +9,7 @@ from nacos_core.errors import NacosCoreError
 from nacos_core.tools.remote import DONE, REFUSED, print_json, print_line, print_message
 
 if TYPE_CHECKING:
-    from nacos_core.backup.survivor import Survivor
+    from nacos_core.node.survivor import Survivor
 
 DESCRIPTION = (
     "Make a new cluster from the data folder of one member, after a majority of the members was lost for good. Stop "
@@ -29,8 +29,8 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 def recover(args: argparse.Namespace) -> int:
     """Run the command. Return 0, or 1 with a message if a folder cannot be used."""
-    from nacos_core.backup.restoration import check_folder, restore
-    from nacos_core.backup.survivor import read_survivor
+    from nacos_core.features.backup.restoration import check_folder, restore
+    from nacos_core.node.survivor import read_survivor
 
     try:
         if args.data is not None:

@@ -21,9 +21,9 @@ import anyio
 from nacos_core import limits
 from nacos_core.cli import INTERRUPTED
 from nacos_core.client.errors import AccessDenied, ServerRefused, Unreachable
-from nacos_core.config import rules
 from nacos_core.errors import NacosCoreError, OutcomeUnknown, SettingsError
-from nacos_core.naming.model import DEFAULT_GROUP
+from nacos_core.features.config import rules
+from nacos_core.features.naming.model import DEFAULT_GROUP
 from nacos_core.printable import escape_json, to_line
 from nacos_core.text_files import NotText, decode
 from nacos_core.tools import credentials

@@ -8,10 +8,10 @@ from pathlib import Path
 
 import msgspec
 
-from nacos_core.backup.content import KINDS, BackupContent
-from nacos_core.backup.file_format import BackupRefused
-from nacos_core.backup.restoration import check_folder, restore
 from nacos_core.errors import NacosCoreError
+from nacos_core.features.backup.file_format import BackupRefused
+from nacos_core.features.backup.restoration import check_folder, restore
+from nacos_core.node.backup_content import KINDS, BackupContent
 from nacos_core.tools.parser import Parser
 from nacos_core.tools.remote import DONE, REFUSED, print_json, print_line, print_message, print_table
 

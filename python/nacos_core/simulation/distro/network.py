@@ -5,9 +5,9 @@ from typing import Any, Final, Protocol, TypeAlias
 
 import msgspec
 
-from nacos_core.distro.events import Event, Linked, Unlinked
-from nacos_core.distro.forwarding import Forward, Forwarded
-from nacos_core.distro.messages import DistroMessage, Load, Page
+from nacos_core.consensus.distro.events import Event, Linked, Unlinked
+from nacos_core.consensus.distro.forwarding import Forward, Forwarded
+from nacos_core.consensus.distro.messages import DistroMessage, Load, Page
 from nacos_core.simulation.links import LinkProfile, Links
 from nacos_core.simulation.timeline import Timeline
 

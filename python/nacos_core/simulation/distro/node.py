@@ -8,17 +8,26 @@ import msgspec
 
 from nacos_core import limits
 from nacos_core._core import ForwardRequired, Hub
-from nacos_core.distro.effects import MemberChanged, OwnerDeparted, RequestPage, Send, Serve
-from nacos_core.distro.events import Event, MembersListed, OwnChanges, PageCame, PageRefused, Received, Stopping, Tick
-from nacos_core.distro.forwarding import Forward, Forwarded, is_given_up
-from nacos_core.distro.machine import Machine
-from nacos_core.distro.messages import Changes, DistroMessage, Load, Page, RecordsSent
-from nacos_core.distro.timing import Timing
+from nacos_core.consensus.distro.effects import MemberChanged, OwnerDeparted, RequestPage, Send, Serve
+from nacos_core.consensus.distro.events import (
+    Event,
+    MembersListed,
+    OwnChanges,
+    PageCame,
+    PageRefused,
+    Received,
+    Stopping,
+    Tick,
+)
+from nacos_core.consensus.distro.forwarding import Forward, Forwarded, is_given_up
+from nacos_core.consensus.distro.machine import Machine
+from nacos_core.consensus.distro.messages import Changes, DistroMessage, Load, Page, RecordsSent
+from nacos_core.consensus.distro.timing import Timing
 from nacos_core.simulation.distro.network import Network, NodeMessage, Request, Response
 from nacos_core.simulation.timeline import Timeline
 
 if TYPE_CHECKING:
-    from nacos_core.distro.records import Records
+    from nacos_core.consensus.distro.records import Records
 
 EPOCH_MS: Final = 1_700_000_000_000
 """Wall-clock time at the start of the simulation."""

@@ -8,9 +8,9 @@ from typing import Final
 import trio
 
 from nacos_core._core import LogFailed
+from nacos_core.consensus.peers.addresses import parse_member
+from nacos_core.consensus.raft.configuration import AddMember, Configuration, Member, RemoveMember
 from nacos_core.errors import NacosCoreError
-from nacos_core.peers.addresses import parse_member
-from nacos_core.raft.configuration import AddMember, Configuration, Member, RemoveMember
 from nacos_core.simulation.invariants import Invariants, Violation
 from nacos_core.simulation.members import Members
 from nacos_core.simulation.node import NodeProfile

@@ -9,8 +9,8 @@ from collections.abc import Sequence
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, NoReturn
 
-from nacos_core.raft import entries
-from nacos_core.raft.configuration import CONFIGURATION_BYTE, Configuration
+from nacos_core.consensus.raft import entries
+from nacos_core.consensus.raft.configuration import CONFIGURATION_BYTE, Configuration
 from nacos_core.replication.commands import AcquireLock, Command, ExpireLocks, PublishConfig, PublishGray, ReleaseLock
 from nacos_core.replication.commands import decode as decode_command
 from nacos_core.replication.state_machine import RawOutcome

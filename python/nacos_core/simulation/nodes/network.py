@@ -6,9 +6,9 @@ from typing import Final
 
 import trio
 
+from nacos_core.consensus.peers.addresses import PeerAddress
+from nacos_core.consensus.peers.network import Connection, Handler
 from nacos_core.errors import StartError
-from nacos_core.peers.addresses import PeerAddress
-from nacos_core.peers.network import Connection, Handler
 from nacos_core.simulation.links import LinkProfile
 from nacos_core.simulation.nodes.scheduling import TrioTimeline
 

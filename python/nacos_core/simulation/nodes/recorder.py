@@ -10,7 +10,7 @@ if TYPE_CHECKING:
 
     import msgspec
 
-    from nacos_core.raft.replica import Frozen, StateMachine
+    from nacos_core.consensus.raft.replica import Frozen, StateMachine
 
 RESTORED: Final = None
 

@@ -4,8 +4,8 @@
 ``raft.sessions`` forgets too early or counts wrongly.
 """
 
-from nacos_core.raft.configuration import Configuration
-from nacos_core.raft.entries import Entry
+from nacos_core.consensus.raft.configuration import Configuration
+from nacos_core.consensus.raft.entries import Entry
 
 
 class Requests:

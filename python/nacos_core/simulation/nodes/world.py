@@ -10,7 +10,7 @@ from struct import unpack_from
 import msgspec
 import trio
 
-from nacos_core.peers.protocol import PROTOCOL, Notify
+from nacos_core.consensus.peers.protocol import PROTOCOL, Notify
 from nacos_core.simulation.clients import ClientProfile
 from nacos_core.simulation.invariants import Invariants, Violation
 from nacos_core.simulation.links import describe

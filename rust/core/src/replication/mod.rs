@@ -1,4 +1,4 @@
-//! Reads the writes in the log, as Python encodes them (`raft/entries.py`, `replication/commands.py`).
+//! Reads the writes in the log, as Python encodes them (`consensus/raft/entries.py`, `replication/commands.py`).
 //!
 //! Python decides which writes are applied. This module lets it decide for many writes at once, and lets the core apply
 //! publications without a Python object for each. It reads only the usual form; Python handles everything else.

@@ -5,7 +5,7 @@ use crate::log::Slice;
 use std::ops::Range;
 use std::sync::Arc;
 
-/// Number of fields of `Entry` in `raft/entries.py`. The last one is the command.
+/// Number of fields of `Entry` in `consensus/raft/entries.py`. The last one is the command.
 const ENTRY_FIELDS_COUNT: u32 = 6;
 
 /// Consecutive entries of the log. They are either writes of one origin, or other entries, which have no origin.

@@ -1,0 +1,61 @@
+"""Input events of the machine."""
+
+from typing import TypeAlias
+
+import msgspec
+
+from nacos_core.consensus.distro.messages import DistroMessage, Page
+
+
+class MembersListed(msgspec.Struct, frozen=True):
+    """The current members, including this node unless it was removed. Majorities are counted among ``voters``."""
+
+    node_ids: tuple[str, ...]
+    voters: tuple[str, ...]
+
+
+class Linked(msgspec.Struct, frozen=True):
+    """A connection to a member was established."""
+
+    node_id: str
+
+
+class Unlinked(msgspec.Struct, frozen=True):
+    """The connection to a member was lost, possibly with messages that were already sent."""
+
+    node_id: str
+
+
+class Received(msgspec.Struct, frozen=True):
+    """A message from another node."""
+
+    sender_id: str
+    message: DistroMessage
+
+
+class OwnChanges(msgspec.Struct, frozen=True):
+    """Records of this node may have changed."""
+
+
+class PageCame(msgspec.Struct, frozen=True):
+    """The response to ``RequestPage``."""
+
+    number: int
+    page: Page
+
+
+class PageRefused(msgspec.Struct, frozen=True):
+    """``RequestPage`` has failed."""
+
+    number: int
+
+
+class Tick(msgspec.Struct, frozen=True):
+    """``Machine.deadline`` has been reached."""
+
+
+class Stopping(msgspec.Struct, frozen=True):
+    """This node is about to shut down gracefully."""
+
+
+Event: TypeAlias = MembersListed | Linked | Unlinked | Received | OwnChanges | PageCame | PageRefused | Tick | Stopping

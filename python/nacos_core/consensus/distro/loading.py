@@ -1,0 +1,158 @@
+"""Initial loading: a node that starts serves no clients until it has the records of the other members.
+
+It loads all records from one member, then compares its copies with each owner. The second step is needed because the
+first member may have been partitioned from an owner and have dropped its records.
+"""
+
+from math import inf
+
+import msgspec
+
+from nacos_core.consensus.distro.effects import Effect, ListsChanged, RequestPage, Serve
+from nacos_core.consensus.distro.members import Liveness, Member, Members
+from nacos_core.consensus.distro.messages import Page
+from nacos_core.consensus.distro.records import Records
+from nacos_core.consensus.distro.repairs import Repairs
+from nacos_core.consensus.distro.timing import Timing
+
+
+class _PageRequest(msgspec.Struct):
+    node_id: str
+    number: int
+
+
+class Loading:
+    """The initial load: page by page from one serving member, or from another one if that fails."""
+
+    def __init__(self, records: Records, members: Members, repairs: Repairs, timing: Timing) -> None:
+        self.is_serving = False
+        """Whether clients may be served and subscribers notified."""
+        self.reason = "it is not known yet who the members are"
+        """Why this node serves clients, or does not yet."""
+        self._records = records
+        self._members = members
+        self._repairs = repairs
+        self._timing = timing
+        self._serve_at = inf
+        self._retry_at = 0.0
+        self._wake_at = inf
+        self._page_request: _PageRequest | None = None
+        self._last_number = 0
+        self._attempts: dict[str, int] = {}
+        self._loaded_from = ""
+        self._compared: set[tuple[str, int]] = set()
+        """Members, with their incarnations, with which a comparison was started."""
+        self._unfinished: set[str] = set()
+        """Members that disconnected during their comparison."""
+
+    @property
+    def deadline(self) -> float:
+        """When ``look`` is due if no event happens before; seconds."""
+        return inf if self.is_serving else min(self._serve_at, self._wake_at)
+
+    def look(self, now: float) -> list[Effect]:
+        """Return the next actions."""
+        if self.is_serving or not self._members.is_listed:
+            return []
+        self._wake_at = inf
+        others = self._members.others
+        if not others:
+            return self._serve("there are no other members")
+        if self._serve_at == inf:
+            self._serve_at = now + self._timing.load_seconds
+        if now >= self._serve_at:
+            return self._serve(f"nobody gave all records within {self._timing.load_seconds:g} s")
+        if self._page_request is not None:
+            return []
+        if all(member.status == "starting" and member.liveness is not Liveness.DOWN for member in others):
+            return self._serve("all other members are starting, too")
+        able = [member for member in others if member.is_serving and member.is_linked]
+        if self._loaded_from:
+            return self._compare(able, now)
+        self.reason = "loading from another member" if able else "no other member was found that has loaded"
+        if able and now >= self._retry_at:
+            return [self._ask(min(able, key=self._rank), b"")]
+        if able:
+            self._wake_at = self._retry_at
+        return []
+
+    def handle_page(self, number: int, page: Page, now_ms: int) -> list[Effect]:
+        """Apply a page of records. Ignore it if it was requested earlier and is no longer expected.
+
+        Raises:
+            ValueError: the page is invalid. The next member is then asked.
+        """
+        request = self._page_request
+        if request is None or request.number != number:
+            return []
+        applied = self._records.apply(page.batch, now_ms) if page.batch else None
+        self._page_request = None
+        effects: list[Effect] = [ListsChanged()] if applied is not None and applied.applied else []
+        if page.next:
+            self._last_number += 1
+            self._page_request = _PageRequest(request.node_id, self._last_number)
+            effects.append(RequestPage(request.node_id, self._last_number, page.next))
+        else:
+            self._loaded_from = request.node_id
+        return effects
+
+    def handle_page_refusal(self, number: int, now: float) -> None:
+        """Try the next member after a delay."""
+        if self._page_request is not None and self._page_request.number == number:
+            self._page_request = None
+            self.reason = "a member that was asked for its records has not given them"
+            self._retry_at = now + self._timing.load_retry_seconds
+
+    def handle_disconnect(self, node_id: str) -> None:
+        """Restart the comparison with a member once it has reconnected. Call this before ``repairs.forget``."""
+        if self._repairs.progressed_at(node_id) is not None:
+            self._unfinished.add(node_id)
+        self._compared = {key for key in self._compared if key[0] != node_id}
+
+    def _compare(self, able: list[Member], now: float) -> list[Effect]:
+        effects: list[Effect] = []
+        is_equal = not self._is_member_expected_back(now)
+        for member in able:
+            key = (member.node_id, member.incarnation)
+            progressed_at = self._repairs.progressed_at(member.node_id)
+            if progressed_at is None and key in self._compared:
+                self._unfinished.discard(member.node_id)
+                continue
+            is_equal = False
+            if progressed_at is None or now >= progressed_at + self._timing.compare_retry_seconds:
+                self._compared.add(key)
+                effects += self._repairs.begin(member.node_id, member.incarnation, now)
+                progressed_at = now
+            self._wake_at = min(self._wake_at, progressed_at + self._timing.compare_retry_seconds)
+        if is_equal and self._unfinished and able:
+            # The newest records of the unfinished owners may be at other members, so load once more.
+            self._unfinished.clear()
+            self._loaded_from = ""
+            return self.look(now)
+        if is_equal:
+            return self._serve(f"loaded from node {self._loaded_from}")
+        self.reason = "comparing what was loaded with what other members hold"
+        return effects
+
+    def _is_member_expected_back(self, now: float) -> bool:
+        """Return whether to wait for a member that was alive a moment ago but has no connection."""
+        heard = [member.heard_at for member in self._members.others if member.is_serving and not member.is_linked]
+        until = max(heard, default=-inf) + self._timing.suspicious_seconds
+        if now >= until:
+            return False
+        self._wake_at = min(self._wake_at, until)
+        return True
+
+    def _rank(self, member: Member) -> tuple[int, str]:
+        return self._attempts.get(member.node_id, 0), member.node_id
+
+    def _ask(self, member: Member, after: bytes) -> RequestPage:
+        self._attempts[member.node_id] = self._attempts.get(member.node_id, 0) + 1
+        self._last_number += 1
+        self._page_request = _PageRequest(member.node_id, self._last_number)
+        return RequestPage(member.node_id, self._last_number, after)
+
+    def _serve(self, reason: str) -> list[Effect]:
+        self.is_serving = True
+        self.reason = reason
+        return [Serve(reason)]

@@ -1,0 +1,169 @@
+"""Stores the ephemeral instances of a single node in a file, so that they are available again after a restart.
+
+The file contains batches of records, in the same format that members of a cluster exchange. A newer record replaces the
+older one of the same publication. New batches are therefore only appended, and the file is rewritten when it has grown.
+Clients never wait for the disk. After a power failure or with a damaged file, some instances are missing until their
+clients register again.
+"""
+
+import logging
+import struct
+import threading
+import zlib
+from collections.abc import Iterator
+from typing import TYPE_CHECKING, Final
+
+import trio
+
+from nacos_core import limits
+
+if TYPE_CHECKING:
+    from nacos_core._core import Hub
+    from nacos_core.system.services import ThreadRunner
+    from nacos_core.system.storage import Storage
+
+INSTANCES_FILE: Final = "instances.log"
+REWRITTEN_FILE: Final = "instances.log.new"
+
+_logger = logging.getLogger(__name__)
+_header = struct.Struct("<II")
+"""Length and checksum of a batch."""
+
+
+class SavedInstances:
+    """Instances file of one node.
+
+    Args:
+        run_in_thread: runs calls that may wait for the disk.
+    """
+
+    def __init__(self, *, storage: "Storage", hub: "Hub", run_in_thread: "ThreadRunner") -> None:
+        self._storage = storage
+        self._hub = hub
+        self._run_in_thread = run_in_thread
+        self._pending: list[bytes] = []
+        self._has_work = trio.Event()
+        self._must_rewrite = True
+        """Initially True, because the file contains the records of the previous run under their old names."""
+        self._writing = threading.Lock()
+        """Held while a thread appends to a file. After ``close`` a late thread must not write."""
+        self._is_closed = False
+        self._in_flight: list[bytes] = []
+        """Batches that a thread is about to append to the instances file."""
+        self._size_bytes = 0
+        self._rewrite_bytes = 0
+        """Size at which the file is rewritten."""
+
+    def load(self, now_ms: int) -> int:
+        """Load the saved records into the hub and return their number. Log and ignore unreadable data."""
+        path = self._storage.place / INSTANCES_FILE
+        count = 0
+        try:
+            for batch in _batches(self._storage.read(INSTANCES_FILE)):
+                count += self._hub.distro.apply(batch, now_ms).applied
+        except FileNotFoundError:
+            return 0
+        except OSError as error:
+            _logger.warning("cannot read the saved instances in %s: %s", path, error.strerror)
+        except ValueError as error:
+            _logger.warning("ignoring the rest of the saved instances in %s: %s", path, error)
+        return count
+
+    def save(self, batch: bytes) -> None:
+        """Queue a batch for writing."""
+        self._pending.append(_framed(batch))
+        self._has_work.set()
+
+    def rewrite(self) -> None:
+        """Request a rewrite of the file, because records in it are obsolete."""
+        self._must_rewrite = True
+        self._has_work.set()
+
+    async def run(self) -> None:
+        """Write until cancelled."""
+        while True:
+            try:
+                if self._must_rewrite or self._size_bytes > self._rewrite_bytes:
+                    await self._rewrite()
+                await self._append()
+            except OSError as error:
+                _logger.warning(
+                    "cannot save instances in %s: %s; after a restart those are missing that have not come back yet",
+                    self._storage.place / INSTANCES_FILE,
+                    error.strerror,
+                )
+                self._pending.clear()
+                self._must_rewrite = True  # the last batch may be incomplete, and later ones could not be read
+                await trio.sleep(limits.SAVED_INSTANCES_RETRY_SECONDS)
+                continue
+            self._has_work = trio.Event()
+            if not self._pending and not self._must_rewrite:
+                await self._has_work.wait()
+
+    def close(self) -> None:
+        """Write the last changes at a clean stop. The caller then cancels ``run``. Nothing is written afterwards."""
+        with self._writing:
+            self._is_closed = True
+            try:
+                self._storage.append(INSTANCES_FILE, b"".join(self._in_flight + self._pending))
+            except OSError as error:
+                _logger.warning("cannot save instances: %s", error.strerror)
+        self._pending.clear()
+
+    def abandon(self) -> None:
+        """Write nothing from now on, as if the process had been killed."""
+        with self._writing:
+            self._is_closed = True
+
+    async def _append(self) -> None:
+        pending, self._pending = self._pending, []
+        if pending:
+            self._in_flight = pending
+            self._size_bytes += sum(map(len, pending))
+            await self._append_to(INSTANCES_FILE, pending)
+
+    async def _append_to(self, name: str, batches: list[bytes]) -> None:
+        # Allow cancellation: in a fork of this process the thread does not exist, and nothing may wait for it.
+        await self._run_in_thread(self._write, name, batches, abandon_on_cancel=True)
+
+    def _write(self, name: str, batches: list[bytes]) -> None:
+        """Append to a file, in a thread. After ``close`` the folder may belong to another node, so do nothing."""
+        with self._writing:
+            if not self._is_closed:
+                self._in_flight = []
+                for batch in batches:
+                    self._storage.append(name, batch)
+
+    async def _rewrite(self) -> None:
+        """Write all current records to a new file. Changes in the meantime are queued and appended afterwards."""
+        self._must_rewrite = False
+        self._storage.remove(REWRITTEN_FILE)
+        self._size_bytes = 0
+        cursor, is_done = b"", False
+        while not is_done:
+            batch, cursor = self._hub.distro.load(cursor, limits.SAVED_INSTANCES_PAGE_BYTES)
+            is_done = not cursor
+            framed = _framed(batch)
+            self._size_bytes += len(framed)
+            await self._append_to(REWRITTEN_FILE, [framed])
+        if self._is_closed:
+            return  # ``close`` has written the last changes to the current file
+        self._storage.rename(REWRITTEN_FILE, INSTANCES_FILE)
+        self._rewrite_bytes = max(limits.SAVED_INSTANCES_BYTES_MIN, 2 * self._size_bytes)
+
+
+def _framed(batch: bytes) -> bytes:
+    return _header.pack(len(batch), zlib.crc32(batch)) + batch
+
+
+def _batches(content: bytes) -> Iterator[bytes]:
+    """Yield the batches. Raise ValueError at the first damaged one."""
+    at = 0
+    while at < len(content):
+        begin = at + _header.size
+        length, checksum = _header.unpack_from(content, at) if begin <= len(content) else (len(content), 0)
+        batch = content[begin : begin + length]
+        if len(batch) != length or zlib.crc32(batch) != checksum:
+            raise ValueError(f"damaged at byte {at} of {len(content)}")
+        yield batch
+        at = begin + length

@@ -1,0 +1,106 @@
+"""Cluster formation: how an empty node becomes a member.
+
+The first configuration is created once, by the first node of the list. It does this when every listed node reports that
+it is empty and has the same list. The others copy that configuration from any node that has it. A node that finds a
+cluster which does not know it is not an initial member, or has lost its data. It joins like any other new node, without
+a vote.
+
+Membership is certain only once a committed configuration contains the node. Before that, the leader that added it may
+lose its leadership and this log entry. Then no member knows the node, although it may already have a part of the log,
+and it must ask to join again. The same applies to an initial member whose address changed before it learned of its
+cluster: the others cannot reach it.
+"""
+
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import dataclass
+from typing import TypeAlias
+
+from nacos_core.consensus.membership.requests import Introduction
+from nacos_core.consensus.raft.configuration import Configuration, Member
+from nacos_core.consensus.raft.machine import BOOTSTRAP_INDEX
+
+
+@dataclass(frozen=True, slots=True)
+class Wait:
+    """Wait; nothing can be done yet."""
+
+    reason: str
+
+
+@dataclass(frozen=True, slots=True)
+class Adopt:
+    """Start with this first configuration, which contains this node as a voter."""
+
+    configuration: Configuration
+
+
+@dataclass(frozen=True, slots=True)
+class Follow:
+    """Start as a member: the cluster knows this node and its address, and will send it the log."""
+
+    configuration: Configuration
+
+
+@dataclass(frozen=True, slots=True)
+class AskToJoin:
+    """Ask to join: the cluster does not know this node or its current address.
+
+    The nodes in ``names`` are in order of preference. Nodes that were partitioned or removed have an older
+    configuration and no leader, so they come last.
+    """
+
+    names: tuple[str, ...]
+    configuration: Configuration
+    """The newest known configuration. Its members can be asked too if the nodes named at the start no longer exist."""
+
+
+Decision: TypeAlias = Wait | Adopt | Follow | AskToJoin
+
+
+def decide(
+    own: Introduction,
+    names: tuple[str, ...],
+    introductions: Mapping[str, Introduction],
+    new_cluster_id: Callable[[], str],
+) -> Decision:
+    """Decide the next step of a node that is not certain to be a member.
+
+    Args:
+        names: the listed nodes, including this one, in the same order on every node.
+        introductions: introductions of these and other nodes, by name. Unreachable nodes are missing.
+    """
+    found = _of_cluster([*names, *(name for name in introductions if name not in names)], introductions)
+    if found:
+        index, _, newest = found[0]
+        if index == BOOTSTRAP_INDEX and own.configuration is None and newest.find(own.node_id) is not None:
+            return Adopt(newest)
+        if newest.has_at(own.node_id, own.address, own.peer_port):
+            return Follow(newest)
+        unaware = (name for _, name, known in found if not known.has_at(own.node_id, own.address, own.peer_port))
+        return AskToJoin(tuple(unaware), newest)
+    if own.configuration is not None:
+        return Wait(f"waiting for the other members of cluster {own.configuration.cluster_id}")
+    for name, introduction in introductions.items():
+        if name in names and introduction.listed != own.listed:
+            return Wait(f"{name} was started with another list of members: {introduction.listed or 'none'}")
+    missing = [name for name in names if name != own.address and name not in introductions]
+    if missing:
+        return Wait(f"waiting for {', '.join(missing)}")
+    if own.address != names[0]:
+        return Wait(f"waiting for {names[0]} to begin")
+    nodes = (own, *(introductions[name] for name in names if name != own.address))
+    members = [Member(node.node_id, node.address, node.peer_port) for node in nodes]
+    return Adopt(Configuration.make(new_cluster_id(), members))
+
+
+def _of_cluster(
+    names: Sequence[str], introductions: Mapping[str, Introduction]
+) -> list[tuple[int, str, Configuration]]:
+    """Return index, sender and configuration from each member of the first cluster found, newest first."""
+    found = [
+        (introduction.configuration_index, name, introduction.configuration)
+        for name in names
+        if (introduction := introductions.get(name)) is not None and introduction.configuration is not None
+    ]
+    of_cluster = [each for each in found if each[2].cluster_id == found[0][2].cluster_id]
+    return sorted(of_cluster, key=lambda each: each[0], reverse=True)

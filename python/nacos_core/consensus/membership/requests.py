@@ -1,0 +1,67 @@
+"""Requests and responses between nodes, besides the messages of Raft."""
+
+from typing import Annotated
+
+import msgspec
+
+from nacos_core.consensus.raft.configuration import Change, Configuration, Member
+
+_Text = Annotated[str, msgspec.Meta(max_length=4096)]
+
+
+class _Request(msgspec.Struct, frozen=True, array_like=True, tag_field="question", gc=False):
+    """Base of all requests."""
+
+
+class _Response(msgspec.Struct, frozen=True, array_like=True, tag_field="answer", gc=False):
+    """Base of all responses."""
+
+
+class Introduce(_Request, frozen=True, tag="introduce"):
+    """A request for the node's identity and cluster."""
+
+
+class Introduction(_Response, frozen=True, tag="introduction"):
+    """The identity of a node.
+
+    ``configuration`` is None while the node is empty; ``listed`` is its configured member list.
+    """
+
+    node_id: str
+    address: str
+    peer_port: int
+    listed: _Text
+    configuration_index: int
+    configuration: Configuration | None
+
+
+class Join(_Request, frozen=True, tag="join"):
+    """A request to add the sender as a member, or to update its address. The receiver forwards it to the leader."""
+
+    member: Member
+
+
+class ChangeMembers(_Request, frozen=True, tag="change"):
+    """A request to change the membership. The receiver forwards it to the leader."""
+
+    change: Change
+
+
+class TransferLeadership(_Request, frozen=True, tag="hand-over"):
+    """A request to transfer the leadership to another voter; "" selects the best one."""
+
+    node_id: str
+
+
+class Members(_Response, frozen=True, tag="members"):
+    """The new configuration."""
+
+    configuration: Configuration
+
+
+class Done(_Response, frozen=True, tag="done"):
+    """A confirmation that the requested action has started."""
+
+
+REQUESTS = (Introduce, Join, ChangeMembers, TransferLeadership)
+RESPONSES = (Introduction, Members, Done)

@@ -1,0 +1,106 @@
+"""Cluster settings, derived from the user's settings and validated."""
+
+from typing import TYPE_CHECKING
+
+import msgspec
+
+from nacos_core.consensus.peers.addresses import Member, find_self, join, parse_member, parse_members
+from nacos_core.consensus.peers.secret import check_secret
+from nacos_core.consensus.raft.state import Timing
+from nacos_core.errors import SettingsError, StartError
+
+if TYPE_CHECKING:
+    from nacos_core.consensus.raft.configuration import Configuration
+    from nacos_core.settings import Settings
+
+
+class ClusterSettings(msgspec.Struct, frozen=True):
+    """The settings of a node that has peers or may get some."""
+
+    own: Member
+    listed: tuple[Member, ...]
+    join: Member | None
+
+
+def cluster_settings(settings: "Settings") -> ClusterSettings | None:
+    """Return the cluster settings, or None for a single node without a port for peers.
+
+    Raises:
+        SettingsError: a setting is invalid or missing.
+    """
+    wants_peers = (settings.cluster, settings.join, settings.advertise, settings.peer_port)
+    if all(setting is None for setting in wants_peers):
+        return None
+    if settings.port is None and settings.advertise is None:
+        raise SettingsError("a node without sockets needs ``advertise`` to have peers")
+    if settings.cluster is not None and settings.join is not None:
+        raise SettingsError("--cluster creates a cluster and --join enters an existing one: give one of them")
+    if settings.cluster is not None:
+        listed = parse_members(settings.cluster)
+        names = {member.host for member in listed}
+        own = find_self(
+            listed,
+            host=next((host for host in settings.hosts if host in names), settings.hosts[0]),
+            port=settings.port,
+            advertise=settings.advertise,
+            peer_port=settings.peer_port,
+        )
+    else:
+        listed, own = (), _own(settings)
+    contact = None if settings.join is None else parse_member(settings.join)
+    if contact is not None and contact.name == own.name:
+        raise SettingsError(
+            f"--join {settings.join} is this node itself: give the address of a member of the existing cluster"
+        )
+    if settings.cluster_tls == "required" and settings.cluster_secret is None:
+        raise SettingsError("--cluster-tls required needs a cluster secret: members derive their keys from it")
+    check_secret([*listed, own, *([] if contact is None else [contact])], settings.cluster_secret)
+    return ClusterSettings(own, listed, contact)
+
+
+def raft_timing(settings: "Settings") -> Timing:
+    """Return the timing of elections. Each timeout is up to twice as long as the shortest one."""
+    return Timing(
+        election_timeout_min_seconds=settings.election_timeout_ms / 1000,
+        election_timeout_max_seconds=2 * settings.election_timeout_ms / 1000,
+        heartbeat_seconds=settings.heartbeat_ms / 1000,
+    )
+
+
+def check_common_password(settings: "Settings") -> None:
+    """Refuse to create a cluster whose members would each generate a password of the administrator.
+
+    Raises:
+        SettingsError: authentication is on, and the password is not set.
+    """
+    if settings.auth and settings.admin_password is None:
+        text = "a new cluster with authentication needs the password of nacos"
+        raise SettingsError(f"{text}: set the same NACOS_CORE_ADMIN_PASSWORD for all members")
+
+
+def check_single_node_log(configuration: "Configuration | None", data: object) -> None:
+    """Refuse to start a cluster member without a port for peers.
+
+    It would wait for a leader for ever without any message.
+
+    Raises:
+        StartError: the log in this folder belongs to a cluster with several members.
+    """
+    if configuration is not None and len(configuration.members) > 1:
+        others = ", ".join(member.address for member in configuration.members)
+        raise StartError(
+            f"{data} belongs to a member of cluster {configuration.cluster_id} ({others}): give --cluster, or "
+            "--advertise with the address under which the others find this node (in a container: list the members and "
+            "remove MODE=standalone). If the others are gone for good, `nacos-core cluster recover` makes a single "
+            "node from this folder"
+        )
+
+
+def _own(settings: "Settings") -> Member:
+    if settings.port == 0:
+        raise SettingsError("--port 0 selects a random port that the other members cannot know: give --port a number")
+    named = settings.advertise or join(settings.hosts[0], settings.port or 0)
+    member = parse_member(named)
+    if settings.peer_port is None or "@" in named:
+        return member
+    return Member(member.host, member.port, settings.peer_port)

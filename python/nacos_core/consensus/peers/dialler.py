@@ -1,0 +1,175 @@
+"""Outgoing connections to peers: one for a single request, or a permanent one to a member."""
+
+import logging
+from typing import TYPE_CHECKING
+
+import trio
+
+from nacos_core import limits
+from nacos_core.consensus.peers.back_off import BackOff
+from nacos_core.consensus.peers.wire import Wire
+from nacos_core.errors import HandshakeRefused, PeerUnreachable
+
+if TYPE_CHECKING:
+    import random
+    from collections.abc import Callable
+
+    import msgspec
+
+    from nacos_core.consensus.peers.addresses import PeerAddress
+    from nacos_core.consensus.peers.handshake import Handshake
+    from nacos_core.consensus.peers.network import Connection, Network
+    from nacos_core.consensus.peers.wire import Callbacks
+
+_logger = logging.getLogger(__name__)
+
+
+async def run_handshake(connection: "Connection", handshake: "Handshake") -> None:
+    """Run a handshake to its end. There is no time limit. The stream stays open even after a failure.
+
+    Raises:
+        HandshakeRefused: one side refused; the other has received the reason.
+        trio.BrokenResourceError: the connection was closed.
+    """
+    output = handshake.start()
+    while True:
+        if output:
+            await connection.stream.send_all(output)
+        if handshake.refusal:
+            raise HandshakeRefused(handshake.refusal)
+        if handshake.peer is not None:
+            return
+        # Read at most the allowed number of bytes: an unauthenticated peer must not occupy more memory.
+        data = await connection.stream.receive_some(handshake.bytes_left)
+        if not data:
+            raise trio.BrokenResourceError("closed by the other side during the handshake")
+        output = handshake.feed(data)
+
+
+class Dialler:
+    """Factory of outgoing connections.
+
+    Args:
+        new_handshake: creates the dialling side of a handshake. Its argument tells whether both ends are loopback
+            addresses.
+    """
+
+    def __init__(
+        self,
+        network: "Network",
+        new_handshake: "Callable[[bool], Handshake]",
+        frame_type: object,
+        callbacks: "Callbacks",
+    ) -> None:
+        self._network = network
+        self._new_handshake = new_handshake
+        self._frame_type = frame_type
+        self._callbacks = callbacks
+
+    async def open(self, address: "PeerAddress") -> Wire:
+        """Connect and authenticate within the time limits. The caller must run the returned wire.
+
+        Raises:
+            HandshakeRefused: one side refused.
+            PeerUnreachable: the peer does not accept the connection, or does not respond in time.
+        """
+        try:
+            with trio.fail_after(limits.PEER_DIAL_SECONDS):
+                connection = await self._network.dial(address)
+        except trio.TooSlowError:
+            raise PeerUnreachable(f"{address} does not accept connections") from None
+        except OSError as error:
+            raise PeerUnreachable(f"{address} cannot be reached: {error.strerror or error}") from None
+        handshake = self._new_handshake(connection.is_local)
+        try:
+            with trio.fail_after(limits.PEER_HANDSHAKE_SECONDS):
+                await run_handshake(connection, handshake)
+            assert handshake.peer is not None, "a successful handshake identifies the peer"
+            return Wire(connection.stream, handshake.peer, self._frame_type, self._callbacks)
+        except BaseException as error:
+            await trio.aclose_forcefully(connection.stream)
+            match error:
+                case HandshakeRefused():
+                    raise HandshakeRefused(f"{address}: refused: {error}") from None
+                case trio.TooSlowError():
+                    raise PeerUnreachable(f"{address} does not answer as a peer") from None
+                case trio.BrokenResourceError() | trio.ClosedResourceError():
+                    raise PeerUnreachable(f"{address}: {error or 'broken'}") from None
+            raise
+
+
+class Link:
+    """A permanent connection to one member, kept while ``run`` runs."""
+
+    def __init__(
+        self, node_id: str, address: "PeerAddress", dialler: Dialler, callbacks: "Callbacks", rng: "random.Random"
+    ) -> None:
+        self.node_id = node_id
+        self.address = address
+        self.wire: Wire | None = None
+        """The current connection, if any."""
+        self.dropped_count = 0
+        """Number of messages to the member that were dropped."""
+        self._scope = trio.CancelScope()
+        self._dialler = dialler
+        self._callbacks = callbacks
+        self._back_off = BackOff(rng)
+        self._woken = trio.Event()
+        self._last_warning = ""
+
+    def send(self, message: "msgspec.Struct") -> int:
+        """Queue a message and return its size in bytes; 0 if there is no connection or the queue is full."""
+        return 0 if self.wire is None else self.wire.notify(message)
+
+    def wake(self) -> None:
+        """Connect now, without waiting for the back-off: the member has shown that it is alive."""
+        self._woken.set()
+
+    def stop(self) -> None:
+        """End ``run`` permanently. The connection counts as lost at once."""
+        self._scope.cancel()
+        self._mark_lost()
+
+    async def run(self) -> None:
+        """Connect, and reconnect after each failure, until ``stop`` is called or this is cancelled."""
+        with self._scope:
+            while True:
+                self._woken = trio.Event()
+                try:
+                    wire = await self._dialler.open(self.address)
+                except PeerUnreachable as error:
+                    self._warn(str(error))
+                else:
+                    await self._use(wire)
+                with trio.move_on_after(self._back_off.next_seconds()):
+                    await self._woken.wait()
+
+    async def _use(self, wire: Wire) -> None:
+        if wire.peer.node_id != self.node_id:
+            wire.end()
+            await wire.run()
+            self._warn(f"{self.address} is node {wire.peer.node_id} and not node {self.node_id}")
+            self._callbacks.on_mismatch(self.node_id, wire.peer)
+            return
+        self._back_off.reset()
+        self._last_warning = ""
+        self.wire = wire
+        reason = "closed by this node"
+        try:
+            self._callbacks.on_connected(self.node_id)
+            _logger.debug("connected: node=%s address=%s", self.node_id, self.address)
+            reason = await wire.run()
+        finally:
+            self._mark_lost()
+            _logger.debug("connection closed: %s: node=%s address=%s", reason, self.node_id, self.address)
+
+    def _mark_lost(self) -> None:
+        if self.wire is not None:
+            self.wire = None
+            self._callbacks.on_lost(self.node_id)
+
+    def _warn(self, reason: str) -> None:
+        # A member that is down is dialled every second. Log each problem only once, until another one occurs.
+        if reason != self._last_warning:
+            self._last_warning = reason
+            _logger.warning("no connection to a member: %s: node=%s address=%s", reason, self.node_id, self.address)

@@ -1,0 +1,196 @@
+"""Encryption of the connections between members.
+
+Both sides prove with their TLS handshake that they know the cluster secret (``_core.MemberTls``). Members of versions
+without encryption are recognized by their first byte: both sides then go on unencrypted, unless ``is_required``.
+"""
+
+import hmac
+from collections.abc import Callable
+from functools import partial
+from typing import TYPE_CHECKING, Final
+
+import trio
+
+from nacos_core._core import MemberTls, TlsSession
+from nacos_core.errors import HandshakeRefused
+from nacos_core.limits import PEER_RECEIVE_BYTES
+
+if TYPE_CHECKING:
+    from nacos_core.consensus.peers.addresses import PeerAddress
+    from nacos_core.consensus.peers.network import Connection, Handler, Listener, Network
+
+_RECORD_TYPES: Final = range(0x14, 0x18)
+"""First byte of a TLS record. Frames without encryption begin with 0 or 1, the highest byte of their length."""
+_ENCRYPTION_REQUIRED: Final = "this member accepts only encrypted connections"
+
+
+class EncryptedNetwork:
+    """A network that encrypts connections, except those within one machine.
+
+    Args:
+        secret: the cluster secret.
+        is_required: refuse members that do not encrypt, and encrypt even within one machine.
+    """
+
+    def __init__(self, network: "Network", secret: bytes, *, is_required: bool) -> None:
+        self._network = network
+        self._tls = MemberTls(hmac.digest(secret, b"member tls", "sha256"))
+        self._is_required = is_required
+        self._encrypted: set[PeerAddress] = set()
+        """Members that have used encryption. They must go on: an attacker could pretend that they are too old."""
+
+    async def dial(self, address: "PeerAddress") -> "Connection":
+        """See ``Network.dial``.
+
+        Raises:
+            HandshakeRefused: the other side has another secret, or does not encrypt although it must.
+        """
+        connection = await self._network.dial(address)
+        if connection.is_local and not self._is_required:
+            return connection
+        stream = TlsStream(connection.stream, self._tls.open(dialling=True), refuse_plain_text=_NotEncrypted)
+        try:
+            await stream.prove()
+        except _NotEncrypted:
+            await trio.aclose_forcefully(stream)
+            if self._is_required or address in self._encrypted:
+                raise HandshakeRefused(f"{address} does not encrypt its connections") from None
+            return await self._network.dial(address)
+        except HandshakeRefused as error:
+            await trio.aclose_forcefully(stream)
+            raise HandshakeRefused(f"{address}: refused: {error}") from None
+        except trio.BrokenResourceError as error:
+            await trio.aclose_forcefully(stream)
+            raise OSError(0, str(error)) from None
+        except BaseException:
+            await trio.aclose_forcefully(stream)
+            raise
+        self._encrypted.add(address)
+        return connection._replace(stream=stream)
+
+    def listen(self, address: "PeerAddress") -> "EncryptedListener":
+        """See ``Network.listen``."""
+        return EncryptedListener(self._network.listen(address), self._tls, is_required=self._is_required)
+
+
+class EncryptedListener:
+    """Accepts encrypted connections, and others unless ``is_required``."""
+
+    def __init__(self, listener: "Listener", tls: MemberTls, *, is_required: bool) -> None:
+        self._listener = listener
+        self._tls = tls
+        self._is_required = is_required
+
+    @property
+    def address(self) -> "PeerAddress":
+        """See ``Listener.address``."""
+        return self._listener.address
+
+    async def serve(self, handler: "Handler") -> None:
+        """See ``Listener.serve``."""
+
+        async def serve_one(connection: "Connection") -> None:
+            refuse = partial(HandshakeRefused, _ENCRYPTION_REQUIRED) if self._is_required else None
+            stream = TlsStream(connection.stream, self._tls.open(dialling=False), refuse_plain_text=refuse)
+            await handler(connection._replace(stream=stream))
+
+        await self._listener.serve(serve_one)
+
+    def close(self) -> None:
+        """See ``Listener.close``."""
+        self._listener.close()
+
+
+class _NotEncrypted(Exception):
+    """The other side does not speak TLS."""
+
+
+class TlsStream(trio.abc.Stream):
+    """Encrypts another stream.
+
+    Args:
+        refuse_plain_text: creates the exception to raise if the other side does not speak TLS. None: pass on everything
+            unchanged then.
+    """
+
+    def __init__(
+        self, stream: trio.abc.Stream, session: TlsSession, *, refuse_plain_text: Callable[[], Exception] | None
+    ) -> None:
+        self._stream = stream
+        self._session: TlsSession | None = session
+        """None: the other side does not encrypt."""
+        self._refuse_plain_text = refuse_plain_text
+        self._is_new = True
+        self._received = b""
+        self._writing = trio.Lock()
+
+    async def prove(self) -> None:
+        """Run the handshake of the dialling side.
+
+        Raises:
+            HandshakeRefused: the other side has another secret.
+            trio.BrokenResourceError: the connection was closed.
+        """
+        await self._write(b"")
+        while self._session is not None and self._session.is_handshaking:
+            if not await self._read():
+                raise trio.BrokenResourceError("closed by the other side during the handshake")
+
+    async def send_all(self, data: "bytes | bytearray | memoryview") -> None:
+        """See ``trio.abc.SendStream``."""
+        await self._write(bytes(data))
+
+    async def wait_send_all_might_not_block(self) -> None:
+        """See ``trio.abc.SendStream``."""
+        await self._stream.wait_send_all_might_not_block()
+
+    async def receive_some(self, max_bytes: int | None = None) -> bytes:
+        """See ``trio.abc.ReceiveStream``."""
+        while not self._received:
+            if not await self._read():
+                return b""
+        size = len(self._received) if max_bytes is None else max_bytes
+        taken, self._received = self._received[:size], self._received[size:]
+        return taken
+
+    async def aclose(self) -> None:
+        """See ``trio.abc.AsyncResource``."""
+        await self._stream.aclose()
+
+    async def _read(self) -> bool:
+        """Read once. Return False at the end of the input."""
+        data = bytes(await self._stream.receive_some(PEER_RECEIVE_BYTES))
+        if not data:
+            return False
+        if self._is_new:
+            self._is_new = False
+            if data[0] not in _RECORD_TYPES:
+                if self._refuse_plain_text is not None:
+                    raise self._refuse_plain_text()
+                self._session = None
+        if self._session is None:
+            self._received += data
+            return True
+        was_handshaking = self._session.is_handshaking
+        try:
+            self._received += self._session.receive(data)
+        except ValueError as error:
+            await self._write(b"")  # tells the other side
+            raise (HandshakeRefused if was_handshaking else trio.BrokenResourceError)(str(error)) from None
+        await self._write(b"")
+        return True
+
+    async def _write(self, data: bytes) -> None:
+        if self._session is None:
+            await self._stream.send_all(data)
+            return
+        try:
+            self._writing.acquire_nowait()
+        except trio.WouldBlock:
+            await self._writing.acquire()
+        try:
+            # Records must leave in the order in which they were encrypted.
+            if output := self._session.send(data):
+                await self._stream.send_all(output)
+        finally:
+            self._writing.release()

@@ -1,0 +1,130 @@
+"""The cluster secret, which all nodes of a cluster share."""
+
+import hmac
+import re
+import stat
+import unicodedata
+from collections.abc import Callable, Iterable, Mapping
+from pathlib import Path
+from typing import Final
+
+from nacos_core.consensus.peers.addresses import Member, is_loopback_host
+from nacos_core.errors import SettingsError
+from nacos_core.limits import CLUSTER_SECRET_BYTES_MAX, CLUSTER_SECRET_CHARACTERS_MIN
+from nacos_core.text_files import NotText, decode
+
+SECRET_VARIABLE: Final = "NACOS_CORE_CLUSTER_SECRET"
+_READABLE_BY_OTHERS: Final = stat.S_IRGRP | stat.S_IROTH
+_BASE64: Final = re.compile(r"[A-Za-z0-9+/_-]+={0,2}")
+_NAMES: Final = {
+    "\ufeff": "a byte-order mark",
+    " ": "a space",
+    "\t": "a tab",
+    "\n": "a blank line",
+    "\r": "a carriage return",
+    "\0": "a zero byte",
+}
+
+
+def digest_key(secret: bytes | None, bytes_count: int) -> bytes:
+    """Return the key for the core's digests. All members derive the same key, because they compare these digests."""
+    return hmac.digest(secret or b"", b"distro digest", "sha256")[:bytes_count]
+
+
+def load_secret(file: Path | None, environment: Mapping[str, str], warn: Callable[[str], None]) -> bytes | None:
+    """Load the secret from ``--cluster-secret-file``, or else from the environment; None if neither is set.
+
+    Args:
+        warn: called with a warning if other users can read the file, or if the secret has invisible characters.
+
+    Raises:
+        SettingsError: the file cannot be read, or the secret is invalid. The message never contains the secret.
+    """
+    if file is not None:
+        return read_secret_file(file, warn)
+    if SECRET_VARIABLE in environment:
+        return parse_secret(environment[SECRET_VARIABLE].encode(errors="surrogateescape"), SECRET_VARIABLE, warn)
+    return None
+
+
+def read_secret_file(file: Path, warn: Callable[[str], None]) -> bytes:
+    """Read the secret from a file; see ``load_secret``."""
+    try:
+        with file.open("rb") as opened:
+            data = opened.read(CLUSTER_SECRET_BYTES_MAX + 1)
+        mode = file.stat().st_mode
+    except OSError as error:
+        raise SettingsError(f"cannot read the cluster secret from {file}: {error.strerror}") from None
+    secret = parse_secret(data, str(file), warn)
+    if mode & _READABLE_BY_OTHERS:
+        warn(f"others can read the cluster secret in {file} (mode {stat.S_IMODE(mode):03o}); chmod 600 keeps it secret")
+    return secret
+
+
+def parse_secret(data: bytes, source: str, warn: Callable[[str], None] = lambda text: None) -> bytes:
+    """Return the secret in ``data``. ``source`` is named in errors and warnings.
+
+    One line of UTF-8 is the secret byte for byte, without one final line break. Invisible characters in it are only
+    named: members of version 0.1.0 count them, and must still accept an upgraded member with the same file. That
+    version refuses all other texts, so these are cleaned.
+
+    Raises:
+        SettingsError: the secret is too short, too long, not a text, or has several lines that are not wrapped base64.
+    """
+    if len(data) > CLUSTER_SECRET_BYTES_MAX:
+        raise SettingsError(f"{source}: the cluster secret is longer than {CLUSTER_SECRET_BYTES_MAX} bytes")
+    try:
+        text = data.removesuffix(b"\n").removesuffix(b"\r").decode()
+    except UnicodeDecodeError:
+        text = _clean(data, source)
+    if len(text.splitlines()) > 1:
+        text = _clean(data, source)
+    if len(text.strip()) < CLUSTER_SECRET_CHARACTERS_MIN:
+        raise SettingsError(
+            f"{source}: the cluster secret has {len(text.strip())} characters; "
+            f"at least {CLUSTER_SECRET_CHARACTERS_MIN} are needed"
+        )
+    if invisible := _describe_invisible(text):
+        warn(
+            f"{source}: the cluster secret has {invisible}. Invisible characters are part of the secret: if members "
+            "report that it differs, give all of them the same file"
+        )
+    return text.encode()
+
+
+def _clean(data: bytes, source: str) -> str:
+    """Return the secret of a file with blank lines, with wrapped base64, or in UTF-16."""
+    try:
+        lines = [line for each in decode(data).text.splitlines() if (line := each.strip())]
+    except NotText:  # its message would show a byte of the secret
+        raise SettingsError(f"{source}: the cluster secret is not UTF-8 text") from None
+    is_wrapped = all(len(line) == len(lines[0]) for line in lines[:-1]) and _BASE64.fullmatch("".join(lines))
+    if len(lines) > 1 and not is_wrapped:
+        raise SettingsError(f"{source}: the cluster secret is more than one line: keep only the line with the secret")
+    return "".join(lines)
+
+
+def _describe_invisible(text: str) -> str:
+    """Name the characters that an editor does not show, except spaces between words; empty if there are none."""
+    visible = [index for index, each in enumerate(text) if each.isprintable() and each != " "] or [len(text)]
+    found: dict[str, None] = {}
+    for index, each in enumerate(text):
+        place = "at its start" if index < visible[0] else "at its end" if index > visible[-1] else "inside"
+        if not each.isprintable() or place != "inside":
+            name = _NAMES.get(each) or f"the character U+{ord(each):04X} {unicodedata.name(each, '')}".rstrip()
+            found[f"{name} {place}"] = None
+    return " and ".join(found)
+
+
+def check_secret(members: Iterable[Member], secret: bytes | None) -> None:
+    """Require a secret unless all members are on this machine.
+
+    Raises:
+        SettingsError: there is no secret, and a member is not on a loopback address.
+    """
+    exposed = [member for member in members if not is_loopback_host(member.host)]
+    if secret is None and exposed:
+        raise SettingsError(
+            f"the member {exposed[0].name} is not on a loopback address and there is no cluster secret: any host could "
+            f"join. Give every member the same --cluster-secret-file (or {SECRET_VARIABLE})."
+        )

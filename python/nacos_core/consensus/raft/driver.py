@@ -1,0 +1,417 @@
+"""Raft on trio: runs a replica with its log, timer, peers and slow jobs."""
+
+import logging
+from collections import deque
+from collections.abc import Callable
+from typing import TYPE_CHECKING
+
+import trio
+
+from nacos_core import limits
+from nacos_core._core import LogError, LogFull
+from nacos_core.consensus.raft import snapshots
+from nacos_core.consensus.raft.jobs import Job, LoadSnapshot, RestoreSnapshot, SaveSnapshot
+from nacos_core.consensus.raft.messages import Heartbeat, HeartbeatResponse
+from nacos_core.consensus.raft.replica import Replica
+from nacos_core.consensus.raft.visibility import Visibility
+from nacos_core.errors import ApplyFailed, DiskFull, NacosCoreError, NotReady
+from nacos_core.replication import commands
+from nacos_core.replication.state_machine import Outcome, read_outcome
+from nacos_core.system.stalls import NO_LEADER
+
+if TYPE_CHECKING:
+    from nacos_core._core import Log
+    from nacos_core.consensus.raft.configuration import Change, Configuration
+    from nacos_core.consensus.raft.messages import ReplicaMessage
+    from nacos_core.replication.commands import Command
+    from nacos_core.replication.proposals import Complete
+    from nacos_core.system.services import ThreadRunner
+    from nacos_core.system.stalls import Stalls
+    from nacos_core.system.storage import LogSync
+    from nacos_core.system.supervision import Supervisor
+
+_logger = logging.getLogger(__name__)
+
+
+class RaftDriver:
+    """Driver of one replica.
+
+    Args:
+        send: passes a message to the transport; it may be lost.
+        process_events: called after every change of which clients may have to be notified.
+        synced: called after each sync, before the messages that waited for it are sent.
+        run_in_thread: runs slow functions.
+        supervisor: handles unexpected errors.
+        stalls: receives the times of timers, syncs and writes, to explain delays.
+        is_connected: returns whether there is a connection to a member.
+    """
+
+    def __init__(
+        self,
+        *,
+        replica: Replica,
+        log: "Log",
+        sync: "LogSync",
+        send: "Callable[[str, ReplicaMessage], object]",
+        process_events: Callable[[], None],
+        synced: Callable[[], None],
+        run_in_thread: "ThreadRunner",
+        supervisor: "Supervisor",
+        stalls: "Stalls | None" = None,
+        is_connected: Callable[[str], bool] = lambda node_id: False,
+    ) -> None:
+        self.replica = replica
+        self._log = log
+        self._sync = sync
+        self._send = send
+        self._process_events = process_events
+        self._synced = synced
+        self._stalls = stalls
+        self._run_in_thread = run_in_thread
+        self._supervisor = supervisor
+        self._is_stopped = False
+        self._sleeps_until = float("inf")
+        self._timer_changed = trio.Event()
+        self._work = trio.Event()
+        self._applied = trio.Event()
+        self._snapshot_ended = trio.Event()
+        self._snapshot_failure: NotReady | None = None
+        self._nursery: trio.Nursery | None = None
+        self._is_applying = True
+        """Also true before ``run``: entries that are already committed wait until then."""
+        self._visibility = Visibility(limits.VISIBILITY_WAIT_SECONDS, is_connected)
+        self._invisible_outcomes: deque[tuple[int, Complete, Outcome, float]] = deque()
+        """Outcomes of applied writes that are not visible at all members yet: log index, callback, outcome, and when
+        they were applied."""
+        self._applying_since = 0.0
+        self._has_leader = True
+        self.completed_write_applied_at = 0.0
+        """When the write that is being completed was applied here."""
+
+    # --- requests of clients ---------------------------------------------------------------------------------------
+
+    def propose(self, command: "Command", complete: "Complete") -> None:
+        """Queue a command until ``flush``. ``complete`` receives its outcome or an error."""
+        if self._is_stopped:
+            complete(NotReady("the node is stopping"))
+            return
+
+        proposed = trio.current_time()
+
+        def finish(result: object) -> None:
+            if self._applying_since - proposed >= limits.DELAY_SECONDS:
+                self._record_delay("a majority of the members had not confirmed the change", proposed, vague=True)
+            if isinstance(result, NacosCoreError):
+                _call(complete, result)
+            else:
+                outcome = read_outcome(result)  # type: ignore[arg-type]
+                self._invisible_outcomes.append((self.replica.last_applied, complete, outcome, self._applying_since))
+
+        self.replica.propose(commands.encode(command), finish, proposed)
+
+    def read(self, confirmed: Callable[[NacosCoreError | None], None]) -> None:
+        """Queue a linearizable read until ``flush``. Read the stores when ``confirmed`` is called with None."""
+        if self._is_stopped:
+            confirmed(NotReady("the node is stopping"))
+        else:
+            self.replica.read(self._supervisor.guard("reads", confirmed), trio.current_time())
+
+    async def change(self, change: "Change") -> "Configuration":
+        """Change the membership; only at the leader. Cancelling this does not cancel the change.
+
+        Raises:
+            MembershipRefused: the change was refused.
+            NotReady: the node is stopping.
+        """
+        results: list[Configuration | NacosCoreError] = []
+        self.replica.change(change, results.append, trio.current_time())
+        self._after_step()
+        await trio.lowlevel.checkpoint()
+        (result,) = results
+        if isinstance(result, NacosCoreError):
+            raise result
+        return result
+
+    def flush(self) -> None:
+        """Complete writes that are visible, append or forward new ones, and request the index for new reads."""
+        self._complete_writes(self._visibility.index)
+        self.replica.flush(trio.current_time())
+        self._after_step()
+
+    # --- events ----------------------------------------------------------------------------------------------------
+
+    def receive(self, sender_id: str, message: "ReplicaMessage") -> None:
+        """Handle a message of a peer. Call ``process_messages`` after the last available one.
+
+        Raises:
+            ValueError, LogError: the message is invalid.
+        """
+        self.replica.receive(sender_id, message, trio.current_time())
+        if isinstance(message, Heartbeat | HeartbeatResponse) and message.term == self.replica.machine.current_term:
+            self._update_leader()
+            self._visibility.received(sender_id, message)
+
+    @property
+    def applied_index(self) -> int:
+        """The index up to which this node has applied the log."""
+        return self.replica.last_applied
+
+    @property
+    def visible_index(self) -> int:
+        """The index up to which all live members have applied the log.
+
+        Clients may be notified of changes up to here.
+        """
+        return self._visibility.index
+
+    @property
+    def stalls_count(self) -> int:
+        """Number of reported stalls since the start; 0 for a single node."""
+        return 0 if self._stalls is None else self._stalls.count
+
+    def peer_lost(self, node_id: str) -> None:
+        """Handle a lost connection to a peer."""
+        self.replica.peer_lost(node_id, trio.current_time())
+        self._visibility.peer_lost(node_id)
+        self._after_step()
+
+    def process_messages(self) -> None:
+        """Process the effects of all messages received so far."""
+        self._process_events()
+
+    def bootstrap(self, configuration: "Configuration") -> None:
+        """Set the first configuration of the cluster."""
+        self.replica.bootstrap(configuration, trio.current_time())
+        self._wake_waiters()
+        self._after_step()
+
+    def transfer(self, target_id: str) -> None:
+        """Transfer the leadership; only at the leader."""
+        self.replica.transfer(target_id, trio.current_time())
+        self._after_step()
+
+    async def snapshot(self) -> None:
+        """Take a snapshot of the applied state and wait until it is durable.
+
+        Raises:
+            NotReady: a snapshot is already being taken or installed, or it could not be stored.
+        """
+        ended = self._snapshot_ended
+        if self.replica.take_snapshot():
+            self._after_step()
+            await ended.wait()
+            if self._snapshot_failure is not None:
+                raise self._snapshot_failure
+
+    async def run(self) -> None:
+        """Run until cancelled.
+
+        Raises:
+            LogFailed: a sync failed. Entries may be lost, so the node must stop.
+            ApplyFailed: a log entry could not be applied.
+        """
+        async with trio.open_nursery() as nursery:
+            self._nursery = nursery
+            self._is_applying = False
+            self.replica.start(trio.current_time())
+            self._after_step()
+            for task in (self._follow_log, self._keep_time, self._apply_backlog):
+                nursery.start_soon(self._supervisor.keep_running, "raft", task)
+
+    async def wait_applied(self, is_enough: Callable[[], bool]) -> None:
+        """Wait until ``is_enough`` returns True.
+
+        It is called whenever entries were applied or a cluster was created.
+        """
+        while not is_enough():
+            await self._applied.wait()
+
+    def mute(self) -> None:
+        """Stop sending messages to peers."""
+        self._send = lambda to, message: None
+
+    def stop(self) -> None:
+        """Stop applying entries, and complete all pending writes with their outcome or an error."""
+        self._is_stopped = True
+        self._complete_writes(self.replica.last_applied)
+        self.replica.stop("the node stopped before the write was confirmed")
+
+    async def _follow_log(self) -> None:
+        while True:
+            await self._sync.wait()
+            now = trio.current_time()
+            was_full = self.replica.disk_full
+            self.replica.poll_log(now)
+            if bool(was_full) != bool(self.replica.disk_full):
+                self._report_disk()
+            self._synced()
+            if self._stalls is not None:
+                self._stalls.record_sync(self.replica.synced_ticket, self._log.ticket, now)
+            self._after_step()
+
+    async def _keep_time(self) -> None:
+        while True:
+            self._timer_changed = trio.Event()
+            self._sleeps_until = self._deadline
+            if self._stalls is not None:
+                self._stalls.record_sleep(trio.current_time())
+            with trio.move_on_at(self._sleeps_until):
+                await self._timer_changed.wait()
+                continue
+            now = trio.current_time()
+            if self._stalls is not None:
+                self._stalls.record_wakeup(self._sleeps_until, now)
+            self.replica.tick(now)
+            self._visibility.expire(now)
+            self._process_events()
+
+    async def _apply_backlog(self) -> None:
+        """Apply long backlogs in several steps, so that other tasks can run in between."""
+        while True:
+            await self._work.wait()
+            self._work = trio.Event()
+            self._apply()
+            await trio.lowlevel.checkpoint()
+
+    def _apply(self) -> None:
+        # Apply in the current task: waking another task would delay every write.
+        replica = self.replica
+        before = replica.last_applied
+        self._is_applying = True
+        self._applying_since = trio.current_time()
+        try:
+            replica.apply_some(self._applying_since)
+        except LogError:
+            raise
+        except Exception as error:
+            raise ApplyFailed(f"cannot apply the log entries after index {before}: {error!r}") from error
+        for job in replica.take_jobs():
+            assert self._nursery is not None, "entries are applied only while run is active"
+            self._nursery.start_soon(self._supervisor.run, "snapshots", self._run_job, job)
+        if replica.last_applied != before:
+            self._update_leader()
+            self._visibility.applied(replica.last_applied, trio.current_time())
+            self._wake_waiters()
+        self._process_events()
+        self._is_applying = False
+        if replica.has_work:
+            self._work.set()
+
+    def _wake_waiters(self) -> None:
+        self._applied.set()
+        self._applied = trio.Event()
+
+    async def _run_job(self, job: Job) -> None:
+        match job:
+            case SaveSnapshot():
+                await self._save(job)
+            case LoadSnapshot():
+                self.replica.snapshot_loaded(await self._run_in_thread(self._log.load_snapshot))
+            case RestoreSnapshot():
+                await self._restore(job)
+        self._after_step()
+
+    async def _save(self, job: SaveSnapshot) -> None:
+        replica, log, run_in_thread = self.replica, self._log, self._run_in_thread
+        self._snapshot_failure = NotReady("the snapshot could not be stored, see the log of this server")
+        try:
+            data = await run_in_thread(job.encode)
+            await run_in_thread(log.save_snapshot, job.index, job.term, data)
+            await run_in_thread(log.compact, job.compact_index)
+        except LogFull as error:
+            self._snapshot_failure = DiskFull(f"the disk is too full for the snapshot: {error}")
+            _logger.warning("%s", self._snapshot_failure)
+        else:
+            self._snapshot_failure = None
+            replica.snapshot_saved(len(data))
+            _logger.debug("snapshot saved: bytes=%d index=%d", len(data), job.index)
+        finally:
+            if self._snapshot_failure is not None:
+                replica.snapshot_not_saved(trio.current_time())
+            self._snapshot_ended.set()
+            self._snapshot_ended = trio.Event()
+
+    async def _restore(self, job: RestoreSnapshot) -> None:
+        try:
+            # Check the snapshot before it replaces a readable log: the leader may run a newer version.
+            await self._run_in_thread(snapshots.decode, job.data)
+        except ValueError as error:
+            _logger.error(
+                "cannot read the snapshot of the leader: %s. This node still serves its existing data, but no longer "
+                "follows the cluster: upgrade it",
+                error,
+            )
+            return
+        while True:
+            try:
+                await self._run_in_thread(self._log.save_snapshot, job.index, job.term, job.data)
+                break
+            except LogFull:
+                await trio.sleep(limits.DISK_FULL_RETRY_SECONDS)
+        try:
+            self.replica.snapshot_installed(job, trio.current_time())
+        except ValueError as error:
+            raise ApplyFailed(f"cannot apply the snapshot of the leader: {error}") from error
+        _logger.info("installed a snapshot of the leader: bytes=%d index=%d", len(job.data), job.index)
+
+    def _report_disk(self) -> None:
+        if self.replica.disk_full:
+            _logger.error(
+                "the disk is full, so this server refuses to change configurations and all other stored data; "
+                "ephemeral instances are not affected. Free some space: %s",
+                self.replica.disk_full,
+            )
+        else:
+            _logger.warning("the disk has free space again: this server accepts changes again")
+
+    def _after_step(self) -> None:
+        """Send queued messages, update the timer, and apply committed entries.
+
+        Call this after every step of the replica.
+        """
+        replica, visibility = self.replica, self._visibility
+        self._update_leader()
+        for to, message in replica.take_outbox():
+            self._send(to, visibility.stamp(message))
+        if replica.machine.state.hard_state_ticket <= replica.synced_ticket:  # otherwise a crash could lose the term
+            for to, message in visibility.take_messages(replica.machine.current_term):
+                self._send(to, message)
+        if self._stalls is not None and self._log.ticket > replica.synced_ticket:
+            self._stalls.record_write(self._log.ticket, trio.current_time())
+        if self._deadline < self._sleeps_until:
+            self._timer_changed.set()
+        if replica.has_work and not self._is_applying:
+            self._apply()
+
+    @property
+    def _deadline(self) -> float:
+        return min(self.replica.deadline, self._visibility.deadline)
+
+    def _update_leader(self) -> None:
+        state = self.replica.machine.state
+        if self.replica.is_leader:
+            self._visibility.lead(self.replica.machine.peers)
+        else:
+            self._visibility.follow(state.leader_id)
+        if self._stalls is not None and self._has_leader != bool(state.leader_id):
+            self._has_leader = not self._has_leader
+            change = self._stalls.end_delay if self._has_leader else self._stalls.begin_delay
+            change(NO_LEADER, trio.current_time())
+
+    def _complete_writes(self, visible_index: int) -> None:
+        if self._invisible_outcomes and self._invisible_outcomes[0][0] <= visible_index:
+            self._record_delay("not all members had applied the change", self._invisible_outcomes[0][3])
+        while self._invisible_outcomes and self._invisible_outcomes[0][0] <= visible_index:
+            _, complete, outcome, self.completed_write_applied_at = self._invisible_outcomes.popleft()
+            _call(complete, outcome)
+
+    def _record_delay(self, cause: str, started: float, *, vague: bool = False) -> None:
+        if self._stalls is not None:
+            self._stalls.record_delay(cause, started, trio.current_time(), is_specific=not vague)
+
+
+def _call(complete: "Complete", result: Outcome | NacosCoreError) -> None:
+    try:
+        complete(result)
+    except Exception:
+        _logger.exception("the callback of a write failed")

@@ -1,0 +1,103 @@
+"""Output actions of a Raft server.
+
+The caller executes them in order; ``Send`` names the log ticket that it must wait for.
+
+The machine writes to its log directly, which only changes memory. ``LogSynced`` reports later what is durable.
+"""
+
+from typing import TypeAlias
+
+import msgspec
+
+from nacos_core.consensus.raft.configuration import Configuration
+from nacos_core.consensus.raft.messages import Message
+from nacos_core.consensus.raft.state import Role
+
+
+class Send(msgspec.Struct, frozen=True):
+    """Send a message once the log's operations up to ``after_ticket`` are durable. The message may be lost."""
+
+    to: str
+    message: Message
+    after_ticket: int = 0
+
+
+class Committed(msgspec.Struct, frozen=True):
+    """Entries up to ``index`` are committed: apply those not applied yet."""
+
+    index: int
+
+
+class RoleChanged(msgspec.Struct, frozen=True):
+    """This server changed its role, or follows another leader."""
+
+    role: Role
+    term: int
+    leader_id: str
+
+
+class ProposalRefused(msgspec.Struct, frozen=True):
+    """The last proposal was not appended: this server does not lead, or transfers its leadership."""
+
+
+class ReadIndexResult(msgspec.Struct, frozen=True):
+    """The read may be served once ``index`` is applied; None: it could not be confirmed, retry it."""
+
+    read_id: int
+    index: int | None
+
+
+class ChangeResult(msgspec.Struct, frozen=True):
+    """A membership change was appended at ``index``, or refused with the reason ``refusal``."""
+
+    change_id: int
+    index: int
+    refusal: str = ""
+
+
+class ConfigurationChanged(msgspec.Struct, frozen=True):
+    """This configuration is in force from now on, committed or not."""
+
+    index: int
+    configuration: Configuration
+
+
+class SendSnapshot(msgspec.Struct, frozen=True):
+    """Send the piece at ``offset`` of the log's snapshot. Offset 0 starts with the newest snapshot."""
+
+    to: str
+    term: int
+    offset: int
+
+
+class KeepSnapshotPiece(msgspec.Struct, frozen=True):
+    """Store a piece of the snapshot that a leader sends; ``offset`` 0 discards the earlier pieces."""
+
+    offset: int
+    data: bytes
+
+
+class InstallKeptSnapshot(msgspec.Struct, frozen=True):
+    """The snapshot is complete: make it durable, restore it, then report ``SnapshotInstalled``."""
+
+    index: int
+    term: int
+
+
+class Removed(msgspec.Struct, frozen=True):
+    """This server was removed from the cluster."""
+
+
+Effect: TypeAlias = (
+    Send
+    | Committed
+    | RoleChanged
+    | ProposalRefused
+    | ReadIndexResult
+    | ChangeResult
+    | ConfigurationChanged
+    | SendSnapshot
+    | KeepSnapshotPiece
+    | InstallKeptSnapshot
+    | Removed
+)

@@ -1,0 +1,134 @@
+"""Leader election: timeouts, pre-votes and votes (section 5.2 of the paper; the thesis, sections 4.2.3 and 9.6)."""
+
+from nacos_core import limits
+from nacos_core.consensus.raft.effects import RoleChanged
+from nacos_core.consensus.raft.messages import NotMember, RequestVote, VoteResponse
+from nacos_core.consensus.raft.server import Server
+from nacos_core.consensus.raft.state import Role
+
+
+class Elections:
+    """The election rules of followers and candidates. Methods that return a bool return whether this server has won."""
+
+    def __init__(self, server: Server) -> None:
+        self._server = server
+
+    def handle_election_timeout(self, now: float) -> bool:
+        """Start a pre-vote after an election timeout without a message from a leader."""
+        server = self._server
+        state = server.state
+        if not server.can_campaign():
+            state.deadline = float("inf")
+            return False
+        if server.extends_late_timer(now):
+            return False
+        return self._request_votes(now, is_pre_vote=True)
+
+    def handle_leader_lost(self, now: float) -> None:
+        """Start an election soon, because the connection to the leader has closed.
+
+        The leader has probably died, so there is no need to wait for the timeout. If it is alive, the other voters
+        still receive its heartbeats and refuse the pre-vote.
+        """
+        server = self._server
+        server.state.last_leader = (0, "")
+        if server.can_campaign():
+            # All followers notice the closed connection at once. A random pause avoids split votes.
+            pause_seconds = limits.LEADER_LOST_HEARTBEATS * server.timing.heartbeat_seconds * server.rng()
+            server.state.deadline = min(server.state.deadline, now + pause_seconds)
+
+    def campaign(self, now: float, *, is_transfer: bool) -> bool:
+        """Increment the term and request votes."""
+        return self._request_votes(now, is_pre_vote=False, is_transfer=is_transfer)
+
+    def handle_vote_request(self, sender_id: str, request: RequestVote, now: float) -> None:
+        """Grant at most one vote per term, only to an up-to-date log, and never against a live leader."""
+        server = self._server
+        state = server.state
+        is_held = server.hears_leader(now) and not request.is_transfer
+        if request.term > server.current_term and not request.is_pre_vote and not is_held and state.configurations:
+            server.become_follower(request.term, "", now)
+        if is_held or not self._may_grant(sender_id, request):
+            server.send(sender_id, VoteResponse(server.current_term, False, request.is_pre_vote))
+            self._notify_if_removed(sender_id, request)
+            return
+        if request.is_pre_vote:
+            server.send(sender_id, VoteResponse(request.term, True, True))
+            return
+        # Persist the vote before sending it: otherwise a server that crashes could vote twice in one term.
+        server.save_hard_state(request.term, sender_id)
+        server.reset_election_timer(now)
+        server.send(sender_id, VoteResponse(request.term, True))
+
+    def handle_vote_response(self, sender_id: str, response: VoteResponse, now: float) -> bool:
+        """Count a vote."""
+        server = self._server
+        state = server.state
+        expected_role = Role.PRE_CANDIDATE if response.is_pre_vote else Role.CANDIDATE
+        if state.role is not expected_role or (response.is_granted and response.term != self._election_term()):
+            return False
+        (state.votes_granted if response.is_granted else state.votes_refused).add(sender_id)
+        if server.is_majority(state.votes_refused):
+            server.become_follower(server.current_term, "", now)
+            return False
+        return self._count(now)
+
+    def handle_own_vote_synced(self, now: float) -> bool:
+        """Count this server's own vote, which is valid once the log has synced it."""
+        server = self._server
+        if server.state.role is not Role.CANDIDATE or server.state.node_id in server.state.votes_granted:
+            return False
+        server.state.votes_granted.add(server.state.node_id)
+        return self._count(now)
+
+    def _request_votes(self, now: float, *, is_pre_vote: bool, is_transfer: bool = False) -> bool:
+        server = self._server
+        state = server.state
+        state.role = Role.PRE_CANDIDATE if is_pre_vote else Role.CANDIDATE
+        state.leader_id = ""
+        state.votes_granted, state.votes_refused = set(), set()
+        if is_pre_vote:
+            state.votes_granted.add(state.node_id)
+        else:
+            server.save_hard_state(server.current_term + 1, state.node_id)
+        server.reset_election_timer(now)
+        server.effects.append(RoleChanged(state.role, server.current_term, ""))
+        request = RequestVote(
+            self._election_term(), server.log.last_index, server.log.last_term, is_pre_vote, is_transfer
+        )
+        for voter in server.voters:
+            if voter != state.node_id:
+                server.send(voter, request)
+        return self._count(now)
+
+    def _election_term(self) -> int:
+        return self._server.current_term + (1 if self._server.state.role is Role.PRE_CANDIDATE else 0)
+
+    def _count(self, now: float) -> bool:
+        server = self._server
+        if not server.is_majority(server.state.votes_granted):
+            return False
+        if server.state.role is Role.PRE_CANDIDATE:
+            return self.campaign(now, is_transfer=False)
+        return True
+
+    def _may_grant(self, sender_id: str, request: RequestVote) -> bool:
+        server = self._server
+        if not server.state.configurations:
+            return False  # an empty data folder never votes: it may have been a voter that lost its vote
+        if not server.is_up_to_date(request.last_log_index, request.last_log_term):
+            return False
+        if request.is_pre_vote:
+            return request.term > server.current_term
+        return request.term == server.current_term and self._is_vote_free(sender_id)
+
+    def _is_vote_free(self, sender_id: str) -> bool:
+        voted_for = self._server.log.vote
+        return voted_for in ("", sender_id) and self._server.state.leader_id == ""
+
+    def _notify_if_removed(self, sender_id: str, request: RequestVote) -> None:
+        server = self._server
+        index, configuration = server.state.configurations[0] if server.state.configurations else (0, None)
+        is_behind = not server.is_up_to_date(request.last_log_index, request.last_log_term)
+        if configuration is not None and configuration.find(sender_id) is None and is_behind:
+            server.send(sender_id, NotMember(server.current_term, index))

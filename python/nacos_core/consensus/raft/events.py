@@ -1,0 +1,91 @@
+"""Input events of a Raft server."""
+
+from collections.abc import Sequence
+from typing import TypeAlias
+
+import msgspec
+
+from nacos_core.consensus.raft.configuration import Change, Configuration
+from nacos_core.consensus.raft.messages import Message
+
+
+class Started(msgspec.Struct, frozen=True):
+    """The log has been read; the server may take part in the cluster."""
+
+
+class Bootstrapped(msgspec.Struct, frozen=True):
+    """Create the cluster with this first configuration. Each of its members appends it on its own."""
+
+    configuration: Configuration
+
+
+class Tick(msgspec.Struct, frozen=True):
+    """``Machine.deadline`` has been reached."""
+
+
+class Received(msgspec.Struct, frozen=True):
+    """A message from another server."""
+
+    sender_id: str
+    message: Message
+
+
+class LogSynced(msgspec.Struct, frozen=True):
+    """The log's entries up to ``index`` and its operations up to ``ticket`` are durable on this server."""
+
+    index: int
+    ticket: int
+
+
+class Proposed(msgspec.Struct, frozen=True):
+    """Clients propose these entries, in this order."""
+
+    payloads: Sequence[bytes]
+
+
+class ReadRequested(msgspec.Struct, frozen=True):
+    """A client needs a linearizable read: of everything that is committed now."""
+
+    read_ids: Sequence[int]
+
+
+class ChangeRequested(msgspec.Struct, frozen=True):
+    """An operator requests a membership change. ``ChangeResult`` reports the result with the same ``change_id``."""
+
+    change_id: int
+    change: Change
+
+
+class TransferRequested(msgspec.Struct, frozen=True):
+    """Transfer the leadership to another voter; "" lets the machine choose one."""
+
+    target_id: str
+
+
+class SnapshotInstalled(msgspec.Struct, frozen=True):
+    """The snapshot of ``InstallKeptSnapshot`` is durable, and the state machine has been restored from it."""
+
+    index: int
+    term: int
+    configuration_payload: bytes
+
+
+class PeerLost(msgspec.Struct, frozen=True):
+    """The connection to a server was lost, possibly with messages that were already sent."""
+
+    node_id: str
+
+
+Event: TypeAlias = (
+    Started
+    | Bootstrapped
+    | Tick
+    | Received
+    | LogSynced
+    | Proposed
+    | ReadRequested
+    | ChangeRequested
+    | TransferRequested
+    | SnapshotInstalled
+    | PeerLost
+)

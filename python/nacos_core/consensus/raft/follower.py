@@ -1,0 +1,143 @@
+"""How a follower handles entries, heartbeats and snapshots of its leader (figures 2 and 13 of the paper)."""
+
+from nacos_core._core import Appended, LogFull, unpack
+from nacos_core.consensus.raft.configuration import CONFIGURATION_BYTE, Configuration
+from nacos_core.consensus.raft.effects import InstallKeptSnapshot, KeepSnapshotPiece, Removed
+from nacos_core.consensus.raft.messages import (
+    AppendEntries,
+    AppendResponse,
+    Heartbeat,
+    HeartbeatResponse,
+    InstallSnapshot,
+    NotMember,
+    SnapshotResponse,
+)
+from nacos_core.consensus.raft.server import Server
+
+
+class Follower:
+    """The follower's part of a server. The caller has already checked the term of each message."""
+
+    def __init__(self, server: Server) -> None:
+        self._server = server
+        self._incoming = (0, 0, 0)
+        """Term of the leader, then index and term of the snapshot that is being received. Snapshots of two leaders may
+        differ in their bytes even if they end with the same entry.
+        """
+        self._received_bytes = 0
+
+    def entries_sent(self, leader_id: str, message: AppendEntries) -> None:
+        """Append new entries, truncate conflicting ones, and respond once the log is durable (section 5.3)."""
+        server = self._server
+        if server.state.is_installing:
+            return
+        if message.prev_log_index < server.state.commit_index and message.last_index <= server.state.commit_index:
+            # Committed entries are known to match. Looking them up could fail, because they may be compacted.
+            self._answer(leader_id, message, server.state.commit_index)
+            return
+        _check_configurations(message.entries)
+        prev_log_index, prev_log_term = message.prev_log_index, message.prev_log_term
+        try:
+            if message.entries:
+                result = server.log.try_append_packed(prev_log_index, prev_log_term, message.entries)
+            else:  # a probe: the leader checks whether the logs match at this entry
+                result = server.log.try_append(prev_log_index, prev_log_term, ())
+        except LogFull:
+            # Without a response the leader retries from time to time until there is space.
+            server.state.is_refusing = True
+            return
+        server.state.is_refusing = False
+        if not isinstance(result, Appended):
+            server.send(
+                leader_id,
+                AppendResponse(
+                    server.current_term,
+                    False,
+                    message.prev_log_index,
+                    result.last_index,
+                    result.term or 0,
+                    result.first_index or 0,
+                ),
+            )
+            return
+        if message.entries:
+            # Skip committed entries: they cannot change, and compacted ones cannot be read again.
+            server.take_configurations(max(message.prev_log_index, server.state.commit_index) + 1)
+        self._answer(leader_id, message, result.last_index)
+        server.commit(min(message.leader_commit, result.last_index))
+
+    def handle_heartbeat(self, leader_id: str, message: Heartbeat) -> None:
+        """Advance the commit index.
+
+        The leader sends an index only up to which it knows that this log matches its own.
+        """
+        server = self._server
+        if not server.state.is_installing:
+            server.commit(message.commit_index)
+        if message.round:
+            server.send(leader_id, HeartbeatResponse(server.current_term, message.round))
+
+    def handle_install_snapshot(self, leader_id: str, message: InstallSnapshot) -> None:
+        """Collect the pieces of a snapshot and install it after the last one."""
+        server = self._server
+        identity = (message.term, message.snapshot_index, message.snapshot_term)
+        if message.snapshot_index <= server.state.commit_index:
+            # Some of the committed entries may not be durable here yet, so the response waits for the log's ticket.
+            response = SnapshotResponse(server.current_term, message.snapshot_index, 0, True)
+            server.send(leader_id, response, server.log.ticket)
+            return
+        if server.state.is_installing:
+            return
+        if identity != self._incoming:
+            self._incoming, self._received_bytes = identity, 0
+        if message.offset == self._received_bytes:
+            self._received_bytes += len(message.data)
+            server.effects.append(KeepSnapshotPiece(message.offset, message.data))
+            if message.is_last:
+                server.state.is_installing = True
+                server.effects.append(InstallKeptSnapshot(message.snapshot_index, message.snapshot_term))
+                return
+        # Response to a duplicate or reordered piece: the offset at which the next piece must begin.
+        response = SnapshotResponse(server.current_term, message.snapshot_index, self._received_bytes, False)
+        server.send(leader_id, response)
+
+    def snapshot_installed(self, index: int, configuration: Configuration, now: float) -> None:
+        """Continue after a snapshot: the log now begins after it, or matches it."""
+        server = self._server
+        state = server.state
+        state.is_installing = False
+        self._incoming, self._received_bytes = (0, 0, 0), 0
+        state.commit_index = max(state.commit_index, index)
+        server.log.commit(state.commit_index)
+        state.configurations = [(index, configuration)]
+        server.configuration_changed()
+        server.take_configurations(index + 1)
+        server.reset_election_timer(now)
+        if state.leader_id:
+            server.send(state.leader_id, SnapshotResponse(server.current_term, index, 0, True), server.log.ticket)
+
+    def handle_not_member(self, message: NotMember, now: float) -> None:
+        """Accept the removal only if it comes from a newer configuration than this server's.
+
+        A removed server never campaigns.
+        """
+        server = self._server
+        if message.configuration_index > server.state.configuration_index and not server.state.is_removed:
+            server.become_follower(server.current_term, "", now)
+            server.state.is_removed = True
+            server.state.deadline = float("inf")
+            server.effects.append(Removed())
+
+    def _answer(self, leader_id: str, message: AppendEntries, last_index: int) -> None:
+        server = self._server
+        response = AppendResponse(server.current_term, True, message.prev_log_index, last_index)
+        server.send(leader_id, response, server.log.ticket)
+
+
+def _check_configurations(packed: bytes) -> None:
+    """Raise ValueError for an invalid configuration before it is appended to the log."""
+    if CONFIGURATION_BYTE not in packed:  # the common case: skip decoding the entries
+        return
+    for _, payload in unpack(packed):
+        if payload[:1] == bytes((CONFIGURATION_BYTE,)):
+            Configuration.decode(payload)

@@ -1,0 +1,311 @@
+"""A Raft server as a state machine: checks the term of each event and dispatches it to the responsible part."""
+
+from typing import TYPE_CHECKING, TypeAlias
+
+from nacos_core.consensus.raft.configuration import Configuration
+from nacos_core.consensus.raft.effects import ChangeResult, Effect, ProposalRefused, ReadIndexResult
+from nacos_core.consensus.raft.elections import Elections
+from nacos_core.consensus.raft.events import (
+    Bootstrapped,
+    ChangeRequested,
+    Event,
+    LogSynced,
+    PeerLost,
+    Proposed,
+    ReadRequested,
+    Received,
+    SnapshotInstalled,
+    Started,
+    Tick,
+    TransferRequested,
+)
+from nacos_core.consensus.raft.follower import Follower
+from nacos_core.consensus.raft.leader import Leader
+from nacos_core.consensus.raft.messages import (
+    AppendEntries,
+    AppendResponse,
+    Heartbeat,
+    HeartbeatResponse,
+    InstallSnapshot,
+    Message,
+    NotMember,
+    ReadIndexRequest,
+    ReadIndexResponse,
+    RequestVote,
+    SnapshotResponse,
+    TimeoutNow,
+    VoteResponse,
+)
+from nacos_core.consensus.raft.server import Server
+from nacos_core.consensus.raft.state import RandomFloat, Role, State, Timing
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from nacos_core._core import Log
+
+Response: TypeAlias = VoteResponse | AppendResponse | HeartbeatResponse | SnapshotResponse | TimeoutNow
+
+BOOTSTRAP_INDEX = 1
+BOOTSTRAP_TERM = 1
+"""The term of the first configuration, which all first members append by themselves."""
+
+
+class Machine:
+    """The Raft state machine.
+
+    ``step`` is the only method that changes it. It writes to its log directly and returns all other actions as effects.
+
+    Args:
+        log: the persisted term, vote and entries. Only this machine may append to it.
+        snapshot: index and configuration of the log's snapshot, if it has one.
+        rng: source of randomness for election timeouts.
+    """
+
+    def __init__(
+        self,
+        *,
+        node_id: str,
+        log: "Log",
+        rng: RandomFloat,
+        timing: Timing | None = None,
+        snapshot: tuple[int, Configuration] | None = None,
+    ) -> None:
+        state = State(node_id, commit_index=log.committed_index)
+        if snapshot is not None:
+            state.configurations = [snapshot]
+        self._server = Server(state=state, log=log, timing=timing or Timing(), rng=rng)
+        self._server.take_configurations(max(log.first_index, (snapshot[0] + 1) if snapshot else 1))
+        self._server.effects.clear()
+        self._elections = Elections(self._server)
+        self._follower = Follower(self._server)
+        self._leader: Leader | None = None
+
+    @property
+    def state(self) -> State:
+        """The current state, read-only."""
+        return self._server.state
+
+    @property
+    def current_term(self) -> int:
+        """The latest term this server has seen."""
+        return self._server.current_term
+
+    @property
+    def deadline(self) -> float:
+        """When the next ``Tick`` is due; seconds on the clock of ``now``."""
+        return self._server.state.deadline
+
+    @property
+    def leading(self) -> Leader | None:
+        """The leader's state, including the progress of all followers; None if this server does not lead."""
+        return self._leader
+
+    @property
+    def peers(self) -> tuple[str, ...]:
+        """All other members."""
+        return self._server.peers
+
+    @property
+    def is_alone(self) -> bool:
+        """Whether this server is the only voter."""
+        return self._server.voters == (self._server.state.node_id,)
+
+    def step(self, event: Event, now: float) -> list[Effect]:
+        """Handle one event and return the resulting effects. ``now`` is in seconds and must never decrease.
+
+        Raises:
+            ValueError, LogError: a message contradicts the known state, or the log has failed. Log, commit index and
+            members are unchanged, but the term and leader of the message may have been recorded.
+        """
+        server = self._server
+        try:
+            self._handle_event(event, now)
+        finally:
+            # Also after an invalid message of a newer leader: its term has been recorded, so this server no longer
+            # leads.
+            self._step_down()
+        if server.state.deadline == float("inf") and self._leader is None and server.can_campaign():
+            server.reset_election_timer(now)  # this server has just become a voter
+        effects, server.effects = server.effects, []
+        return effects
+
+    def _handle_event(self, event: Event, now: float) -> None:
+        server = self._server
+        match event:
+            case Received(sender_id, message):
+                self._handle_message(sender_id, message, now)
+            case LogSynced(index, ticket):
+                self._log_synced(index, ticket, now)
+            case Proposed(payloads):
+                if self._leader is not None:
+                    self._leader.propose(payloads, now)
+                else:
+                    server.effects.append(ProposalRefused())
+            case Tick():
+                self._tick(now)
+            case ReadRequested(read_ids):
+                self._read_requested(read_ids)
+            case PeerLost(node_id):
+                if self._leader is not None:
+                    self._leader.peer_lost(node_id)
+                elif node_id == server.state.leader_id:
+                    self._elections.handle_leader_lost(now)
+            case SnapshotInstalled(index, _, payload):
+                self._follower.snapshot_installed(index, Configuration.decode(payload), now)
+            case ChangeRequested(change_id, change):
+                if self._leader is not None:
+                    self._leader.change(change_id, change, now)
+                else:
+                    server.effects.append(ChangeResult(change_id, 0, "this node does not lead"))
+            case TransferRequested(target_id):
+                if self._leader is not None:
+                    self._leader.transfer(target_id, now)
+            case Started():
+                self._start(now)
+            case Bootstrapped(configuration):
+                bootstrap(server.log, configuration)
+                server.state.hard_state_ticket = server.log.ticket
+                server.take_configurations(1)
+                self._start(now)
+
+    def _start(self, now: float) -> None:
+        server = self._server
+        if self.is_alone:
+            # A single voter elects itself at once, without waiting for an election timeout.
+            self._lead_if(self._elections.campaign(now, is_transfer=False), now)
+        else:
+            server.reset_election_timer(now)
+
+    def _tick(self, now: float) -> None:
+        if now < self.deadline:
+            return
+        if self._leader is not None:
+            self._leader.tick(now)
+        else:
+            self._lead_if(self._elections.handle_election_timeout(now), now)
+
+    def _log_synced(self, index: int, ticket: int, now: float) -> None:
+        if self._leader is not None:
+            self._leader.synced(index, now)
+        elif ticket >= self._server.state.hard_state_ticket:
+            self._lead_if(self._elections.handle_own_vote_synced(now), now)
+
+    def _lead_if(self, has_won: bool, now: float) -> None:
+        if has_won:
+            self._leader = Leader(self._server, now)
+
+    def _step_down(self) -> None:
+        if self._leader is not None and self._server.state.role is not Role.LEADER:
+            leading, self._leader = self._leader, None
+            leading.reads.fail_all()
+
+    def _read_requested(self, read_ids: "Sequence[int]") -> None:
+        server = self._server
+        if self._leader is not None:
+            self._leader.reads.request("", read_ids)
+            return
+        if server.state.leader_id:
+            server.send(server.state.leader_id, ReadIndexRequest(tuple(read_ids)))
+        else:
+            server.effects += [ReadIndexResult(read_id, None) for read_id in read_ids]
+
+    # --- messages --------------------------------------------------------------------------------------------------
+
+    def _handle_message(self, sender_id: str, message: Message, now: float) -> None:
+        server = self._server
+        match message:
+            case RequestVote():
+                # Whether the term of a vote request counts depends on the kind of the vote and on whether a leader is
+                # alive.
+                if message.term < server.current_term:
+                    refusal = VoteResponse(server.current_term, False, message.is_pre_vote)
+                    server.send(sender_id, refusal)
+                else:
+                    self._elections.handle_vote_request(sender_id, message, now)
+            case AppendEntries() | Heartbeat() | InstallSnapshot():
+                if message.term < server.current_term:
+                    self._reject_stale_leader(sender_id, message)
+                else:
+                    self._handle_leader_message(sender_id, message, now)
+            case NotMember():
+                self._follower.handle_not_member(message, now)
+            case ReadIndexRequest(read_ids) if self._leader is not None:
+                self._leader.reads.request(sender_id, read_ids)
+            case ReadIndexRequest(read_ids):
+                server.send(sender_id, ReadIndexResponse(read_ids, None))
+            case ReadIndexResponse(read_ids, index):
+                server.effects += [ReadIndexResult(read_id, index) for read_id in read_ids]
+            case _:
+                is_promise = isinstance(message, VoteResponse) and message.is_pre_vote and message.is_granted
+                if message.term > server.current_term and not is_promise:
+                    server.become_follower(message.term, "", now)
+                else:
+                    self._handle_response(sender_id, message, now)
+
+    def _handle_leader_message(
+        self, sender_id: str, message: AppendEntries | Heartbeat | InstallSnapshot, now: float
+    ) -> None:
+        server = self._server
+        state = server.state
+        if state.role is Role.LEADER and message.term == server.current_term:
+            raise ValueError(f"{sender_id} sends as the leader of term {message.term}, which this server leads")
+        if message.term > server.current_term or state.role is not Role.FOLLOWER or state.leader_id != sender_id:
+            server.become_follower(message.term, sender_id, now)
+        if state.last_leader == (message.term, sender_id):
+            server.election_timeouts.record_pause(now - state.leader_heard_at, now)
+        state.last_leader, state.leader_heard_at = (message.term, sender_id), now
+        server.reset_election_timer(now)
+        match message:
+            case AppendEntries():
+                self._follower.entries_sent(sender_id, message)
+            case Heartbeat():
+                self._follower.handle_heartbeat(sender_id, message)
+            case InstallSnapshot():
+                self._follower.handle_install_snapshot(sender_id, message)
+
+    def _reject_stale_leader(self, sender_id: str, message: AppendEntries | Heartbeat | InstallSnapshot) -> None:
+        """Respond to a leader of an older term with the current term, so that it steps down."""
+        server = self._server
+        match message:
+            case AppendEntries():
+                term, index = server.current_term, message.prev_log_index
+                server.send(sender_id, AppendResponse(term, False, index, server.log.last_index))
+            case Heartbeat():
+                server.send(sender_id, HeartbeatResponse(server.current_term, 0))
+            case InstallSnapshot():
+                server.send(sender_id, SnapshotResponse(server.current_term, message.snapshot_index, 0, False))
+
+    def _handle_response(self, sender_id: str, message: Response, now: float) -> None:
+        server = self._server
+        match message:
+            case _ if message.term < server.current_term:
+                pass
+            case VoteResponse():
+                self._lead_if(self._elections.handle_vote_response(sender_id, message, now), now)
+            case TimeoutNow():
+                if server.can_campaign() and server.state.role is Role.FOLLOWER:
+                    self._lead_if(self._elections.campaign(now, is_transfer=True), now)
+            case AppendResponse() if self._leader is not None:
+                self._leader.handle_append_response(sender_id, message, now)
+            case HeartbeatResponse() if self._leader is not None:
+                self._leader.handle_heartbeat_response(sender_id, message, now)
+            case SnapshotResponse() if self._leader is not None:
+                self._leader.handle_snapshot_response(sender_id, message, now)
+            case _:
+                pass
+
+
+def bootstrap(log: "Log", configuration: Configuration) -> None:
+    """Append the first configuration to an empty log. All initial members append the same entry, so it needs no vote.
+
+    A member that starts late may already know a newer term, which is kept.
+
+    Raises:
+        ValueError: the log is not empty.
+    """
+    if log.last_index:
+        raise ValueError("cannot bootstrap a log that is not empty")
+    if log.term < BOOTSTRAP_TERM:
+        log.set_hard_state(BOOTSTRAP_TERM, "")
+    log.append(BOOTSTRAP_TERM, [configuration.encode()])

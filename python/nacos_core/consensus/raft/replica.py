@@ -1,0 +1,596 @@
+"""A complete Raft server: machine, log, state machine, and pending writes and reads.
+
+Like the machine it does no input or output. Its driver passes in time and messages, runs its jobs, and sends the
+messages in its outbox. The trio driver and the simulation run the same rules this way.
+"""
+
+from collections.abc import Callable, Sequence
+from functools import partial
+from typing import TYPE_CHECKING, Protocol
+
+import msgspec
+
+from nacos_core import limits
+from nacos_core.consensus.raft import entries, snapshots
+from nacos_core.consensus.raft.configuration import CONFIGURATION_BYTE, Change, Configuration
+from nacos_core.consensus.raft.effects import (
+    ChangeResult,
+    Committed,
+    ConfigurationChanged,
+    Effect,
+    InstallKeptSnapshot,
+    KeepSnapshotPiece,
+    ProposalRefused,
+    ReadIndexResult,
+    Removed,
+    RoleChanged,
+    Send,
+    SendSnapshot,
+)
+from nacos_core.consensus.raft.entries import Entry
+from nacos_core.consensus.raft.events import (
+    Bootstrapped,
+    ChangeRequested,
+    Event,
+    LogSynced,
+    PeerLost,
+    Proposed,
+    ReadRequested,
+    Received,
+    SnapshotInstalled,
+    Started,
+    Tick,
+    TransferRequested,
+)
+from nacos_core.consensus.raft.jobs import Job, LoadSnapshot, RestoreSnapshot, SaveSnapshot
+from nacos_core.consensus.raft.machine import BOOTSTRAP_INDEX, Machine
+from nacos_core.consensus.raft.messages import Forward, ForwardRefused, ReplicaMessage
+from nacos_core.consensus.raft.pending_reads import PendingReads, ReadCallback
+from nacos_core.consensus.raft.progress import ProgressState
+from nacos_core.consensus.raft.sessions import Outcome, Sessions, Verdict
+from nacos_core.consensus.raft.state import RandomFloat, Timing
+from nacos_core.consensus.raft.writes import Complete, Writes
+from nacos_core.errors import DiskFull, MembershipRefused, NacosCoreError, NotReady
+
+if TYPE_CHECKING:
+    from nacos_core._core import EntryRun, Log
+
+ChangeComplete = Callable[[Configuration | NacosCoreError], None]
+
+
+class Frozen(Protocol):
+    """The state at the moment of ``StateMachine.freeze``; ``encode`` may run in another thread."""
+
+    def encode(self) -> bytes:
+        """Return the state for ``StateMachine.restore``."""
+
+
+class FrozenReplica(msgspec.Struct, frozen=True):
+    """The complete state after one log entry."""
+
+    index: int
+    term: int
+    encode: Callable[[], bytes]
+    """Returns a snapshot (``snapshots.decode``). Slow; may run in another thread."""
+
+
+class StateMachine(Protocol):
+    """The replicated state machine.
+
+    It must be deterministic: no clock, no randomness, and no exception for an invalid command.
+    """
+
+    def apply(self, batch: Sequence[tuple[int, int, bytes | msgspec.Raw]]) -> list[Outcome]:
+        """Apply commands and return their outcomes, which msgpack must be able to encode.
+
+        Each command comes with its log index and its timestamp in wall-clock milliseconds, which never decreases.
+        """
+
+    def freeze(self) -> Frozen:
+        """Return the current state, unaffected by later changes."""
+
+    def restore(self, data: bytes | memoryview) -> None:
+        """Replace the state by the result of ``Frozen.encode``. Raise ValueError if it is invalid."""
+
+
+class Listener:
+    """Callbacks of a replica. This base class ignores them."""
+
+    def role_changed(self, effect: RoleChanged) -> None:
+        """Handle a new role of this node, or another leader."""
+
+    def configuration_changed(self, index: int, configuration: Configuration) -> None:
+        """Handle a new configuration, committed or not."""
+
+    def removed(self) -> None:
+        """Handle the removal of this node from the cluster."""
+
+
+class Replica:
+    """One Raft server. ``incarnation`` must increase with each start. Times are in seconds of one monotonic clock.
+
+    A snapshot is taken after ``snapshot_log_bytes`` have been applied since the last one. The log keeps
+    ``trailing_entries_count`` entries before it. The defaults are in ``limits``.
+
+    Raises:
+        LogError: the log or its snapshot is damaged.
+        ValueError: the version of the snapshot is not supported.
+    """
+
+    def __init__(
+        self,
+        *,
+        node_id: str,
+        incarnation: int,
+        log: "Log",
+        state_machine: StateMachine,
+        wall_clock: Callable[[], int],
+        rng: RandomFloat,
+        timing: Timing | None = None,
+        listener: Listener | None = None,
+        snapshot_log_bytes: int | None = None,
+        trailing_entries_count: int | None = None,
+    ) -> None:
+        self.node_id = node_id
+        self.sessions = Sessions()
+        self.last_applied = 0
+        self.applied_configuration: tuple[int, Configuration] | None = None
+        self._origin_ids: frozenset[str] = frozenset()
+        self._incarnation = incarnation
+        self._log = log
+        self._state_machine = state_machine
+        self._wall_clock = wall_clock
+        self._listener = listener or Listener()
+        self._last_stamp_ms = 0
+        self._snapshot_log_bytes = limits.SNAPSHOT_LOG_BYTES if snapshot_log_bytes is None else snapshot_log_bytes
+        self._trailing_entries_count = (
+            limits.TRAILING_ENTRIES_COUNT if trailing_entries_count is None else trailing_entries_count
+        )
+        self._log_bytes = 0
+        self._unsaved_log_bytes = 0
+        """Log bytes that the snapshot being saved covers."""
+        self._snapshot_bytes = 0
+        self._is_saving_snapshot = False
+        self._snapshot_retry_at = float("-inf")
+        self.disk_full = ""
+        """The error of the log while the disk is full, else ""."""
+        self._full_since = 0.0
+        saved = log.load_snapshot()
+        if saved is not None:
+            self._restore(saved[2])
+        self.machine = Machine(node_id=node_id, log=log, rng=rng, timing=timing, snapshot=self.applied_configuration)
+        self._committed_before = log.committed_index
+        self._writes = Writes()
+        self._reads = PendingReads(incarnation)
+        self._changes: dict[int, ChangeComplete] = {}
+        self._next_change_id = 0
+        self._forwarded: list[Entry] = []
+        self.synced_ticket = 0
+        """The log's operations up to here are known to be durable."""
+        self._held: list[Send] = []
+        self._outbox: list[tuple[str, ReplicaMessage]] = []
+        self._jobs: list[Job] = []
+        self._incoming = snapshots.Incoming()
+        self._to_restore: RestoreSnapshot | None = None
+        self._outgoing = snapshots.Outgoing()
+
+    # --- state -----------------------------------------------------------------------------------------------------
+
+    @property
+    def is_leader(self) -> bool:
+        """Whether this node is the leader, as far as it knows."""
+        return self.machine.leading is not None
+
+    @property
+    def leader_id(self) -> str:
+        """The current leader; "" if unknown."""
+        return self.machine.state.leader_id
+
+    @property
+    def commit_index(self) -> int:
+        """The highest index known to be committed."""
+        return self.machine.state.commit_index
+
+    @property
+    def has_to_apply(self) -> bool:
+        """Whether there are committed entries that are not applied yet."""
+        return self.last_applied < self.commit_index and not self.machine.state.is_installing
+
+    def is_caught_up(self) -> bool:
+        """Return whether this node may serve clients. This never waits for a leader.
+
+        The node must have applied everything that was known to be committed before its start, and a node that joined
+        must have applied its own addition. A single voter is caught up once it leads.
+        """
+        if self.machine.is_alone:
+            leading = self.machine.leading
+            return leading is not None and self.last_applied >= leading.term_start_index
+        state = self.machine.state
+        if state.configuration is None or state.configuration.find(self.node_id) is None:
+            return False
+        is_first = state.configuration_index <= BOOTSTRAP_INDEX
+        return self.last_applied >= self._committed_before and (is_first or self.node_id in self._origin_ids)
+
+    @property
+    def has_work(self) -> bool:
+        """Whether ``apply_some`` or ``take_jobs`` has something to do."""
+        return self.has_to_apply or bool(self._jobs) or self._reads.has_ready_reads(self.last_applied)
+
+    @property
+    def deadline(self) -> float:
+        """When ``tick`` is due; seconds."""
+        return min(self.machine.deadline, self._writes.deadline, self._reads.deadline)
+
+    # --- requests of clients ---------------------------------------------------------------------------------------
+
+    def propose(self, command: bytes, complete: Complete, now: float) -> None:
+        """Queue a command until ``flush``. ``complete`` receives its outcome once it is applied here, or an error."""
+        self._writes.add(command, complete, now)
+
+    def read(self, confirmed: ReadCallback, now: float) -> None:
+        """Call ``confirmed`` once this node has applied everything that was committed at the time of this call."""
+        self._reads.add(confirmed, now)
+
+    def change(self, change: Change, complete: ChangeComplete, now: float) -> None:
+        """Change the membership; only at the leader.
+
+        ``complete`` is called at once, when the new configuration is in force.
+        """
+        self._next_change_id += 1
+        self._changes[self._next_change_id] = complete
+        self._step(ChangeRequested(self._next_change_id, change), now)
+
+    def transfer(self, target_id: str, now: float) -> None:
+        """Transfer the leadership to ``target_id`` ("": the best voter); only at the leader."""
+        self._step(TransferRequested(target_id), now)
+
+    def flush(self, now: float) -> None:
+        """Append or forward all writes, and request all reads, that were queued since the last call."""
+        if self.disk_full:
+            self._refuse_while_full(now)
+        if self._writes.has_unsent or self._forwarded:
+            if self.machine.leading is not None:
+                # During a leadership transfer the queue is kept: it is appended if the transfer fails, else sent to the
+                # next leader.
+                if not self.machine.leading.is_handing_over and not self.disk_full:
+                    self._append(now)
+            elif self.leader_id:
+                self._forward(now)
+        read_ids = self._reads.take_unsent(now)
+        if read_ids:
+            self._step(ReadRequested(read_ids), now)
+
+    # --- events ----------------------------------------------------------------------------------------------------
+
+    def start(self, now: float) -> None:
+        """Start to take part in the cluster."""
+        self._step(Started(), now)
+
+    def bootstrap(self, configuration: Configuration, now: float) -> None:
+        """Append the first configuration.
+
+        Do nothing if the log already has entries or is about to receive a snapshot.
+        """
+        if self._log.last_index == 0 and not self.machine.state.is_installing:
+            self._step(Bootstrapped(configuration), now)
+
+    def tick(self, now: float) -> None:
+        """Run the timers; call this when ``deadline`` has been reached."""
+        self._writes.expire(now)
+        self._reads.expire(now)
+        if now >= self.machine.deadline:
+            self._step(Tick(), now)
+            self._drop_outgoing_snapshot_if_unused()
+        self.flush(now)
+
+    def receive(self, sender_id: str, message: ReplicaMessage, now: float) -> None:
+        """Handle a message. Raise ValueError or LogError if it is invalid; see ``Machine.step``."""
+        match message:
+            case Forward():
+                self._take_forwarded(sender_id, message)
+            case ForwardRefused(incarnation, sequence, is_overloaded, is_full):
+                if incarnation == self._incarnation:
+                    self._writes.handle_refusal(sequence, is_overloaded=is_overloaded, is_full=is_full)
+            case _:
+                self._step(Received(sender_id, message), now)
+
+    def peer_lost(self, node_id: str, now: float) -> None:
+        """Handle a lost connection to a peer."""
+        self._step(PeerLost(node_id), now)
+
+    def poll_log(self, now: float) -> None:
+        """Check which entries the log has synced. Raise LogFailed if the log has failed and the node must stop."""
+        synced = self._log.poll()
+        was_full, self.disk_full = self.disk_full, self._log.full or ""
+        if self.disk_full and not was_full:
+            self._full_since = now
+        self.synced_ticket = synced.ticket
+        self._step(LogSynced(synced.index, synced.ticket), now)
+        held, self._held = self._held, []
+        for send in held:
+            self._send(send)
+
+    def apply_some(self, now: float) -> None:
+        """Apply a limited number of committed entries, and complete the writes and reads that waited for them."""
+        if self.has_to_apply:
+            last_index = min(self.commit_index, self.last_applied + limits.APPLY_ENTRIES_COUNT)
+            for run in self._log.runs(self.last_applied + 1, last_index, limits.APPLY_BYTES):
+                self._apply(run)
+        self._reads.applied(self.last_applied)
+        self._take_snapshot_if_due(now)
+
+    def take_snapshot(self) -> bool:
+        """Take a snapshot of the applied state now. Return False if the latest snapshot already contains it.
+
+        Raises:
+            NotReady: a snapshot is already being taken or installed.
+        """
+        if not self._may_take_snapshot():
+            raise NotReady("a snapshot is being taken or installed already, try again later")
+        if self.last_applied <= self._log.snapshot_index:
+            return False
+        self._take_snapshot()
+        return True
+
+    def freeze(self) -> FrozenReplica:
+        """Return the applied state, unaffected by later changes."""
+        index = self.last_applied
+        term = self._log.term_at(index)
+        assert term is not None, "the last applied entry must be in the log"
+        return FrozenReplica(index, term, partial(_encode, self._describe(), self._state_machine.freeze()))
+
+    def take_outbox(self) -> list[tuple[str, ReplicaMessage]]:
+        """Return and clear the messages to send, with their receivers."""
+        outbox, self._outbox = self._outbox, []
+        return outbox
+
+    def take_jobs(self) -> list[Job]:
+        """Return and clear the jobs to run in the background."""
+        jobs, self._jobs = self._jobs, []
+        return jobs
+
+    def stop(self, reason: str) -> None:
+        """Fail all pending writes, reads and membership changes because the node stops."""
+        self._writes.fail_all(reason)
+        self._reads.fail_all(reason)
+        changes, self._changes = self._changes, {}
+        for complete in changes.values():
+            complete(NotReady(reason))
+
+    # --- finished jobs ---------------------------------------------------------------------------------------------
+
+    def snapshot_loaded(self, snapshot: tuple[int, int, bytes] | None) -> None:
+        """Finish ``LoadSnapshot`` with index, term and data of the snapshot."""
+        self._outgoing.loaded(snapshot)
+        self._outbox += self._outgoing.take_pieces()
+
+    def snapshot_saved(self, size_bytes: int) -> None:
+        """Finish ``SaveSnapshot``."""
+        self._is_saving_snapshot = False
+        self._snapshot_bytes = size_bytes
+        self._restore_unless_saving()
+
+    def snapshot_not_saved(self, now: float) -> None:
+        """Finish a failed ``SaveSnapshot``. The previous snapshot remains valid; a new one is taken after a delay."""
+        self._is_saving_snapshot = False
+        self._log_bytes += self._unsaved_log_bytes
+        self._snapshot_retry_at = now + limits.SNAPSHOT_RETRY_SECONDS
+        self._restore_unless_saving()
+
+    def snapshot_installed(self, job: RestoreSnapshot, now: float) -> None:
+        """Finish ``RestoreSnapshot``. Raise ValueError if the snapshot cannot be read and the node must stop."""
+        self._restore(job.data)
+        assert self.last_applied == job.index, "the snapshot must end with the entry that the job names"
+        assert self.applied_configuration is not None, "a snapshot from a leader must contain a configuration"
+        payload = self.applied_configuration[1].encode()
+        self._step(SnapshotInstalled(job.index, job.term, payload), now)
+        results = self.sessions.results(self.node_id, self._incarnation)
+        for sequence in self._writes.open_sequences():
+            if sequence in results:
+                self._writes.applied(sequence, results[sequence])
+
+    # --- writes ----------------------------------------------------------------------------------------------------
+
+    def _append(self, now: float) -> None:
+        stamped_ms = max(self._wall_clock(), self._last_stamp_ms)
+        oldest_open = self._writes.oldest_open
+        own = [
+            Entry(self.node_id, self._incarnation, sequence, oldest_open, stamped_ms, command)
+            for sequence, command in self._writes.take_unsent(now)
+        ]
+        forwarded, self._forwarded = self._forwarded, []
+        stamped = [msgspec.structs.replace(entry, stamped_ms=stamped_ms) for entry in forwarded]
+        self._step(Proposed([entries.encode(entry) for entry in (*own, *stamped)]), now)
+
+    def _forward(self, now: float) -> None:
+        for entry in self._forwarded:
+            self._outbox.append((entry.origin_id, ForwardRefused(entry.incarnation, entry.sequence, False)))
+        self._forwarded = []
+        oldest_open = self._writes.oldest_open
+        for sequence, command in self._writes.take_unsent(now):
+            self._outbox.append((self.leader_id, Forward(self._incarnation, sequence, oldest_open, command)))
+
+    def _take_forwarded(self, sender_id: str, message: Forward) -> None:
+        incarnation, sequence = message.incarnation, message.sequence
+        backlog = self._log.last_index - self.commit_index + len(self._forwarded)
+        if not self.is_leader or backlog > limits.UNCOMMITTED_ENTRIES_MAX:
+            self._outbox.append((sender_id, ForwardRefused(incarnation, sequence, self.is_leader)))
+        else:
+            self._forwarded.append(Entry(sender_id, incarnation, sequence, message.oldest_open, 0, message.command))
+
+    def _refuse_while_full(self, now: float) -> None:
+        """Refuse writes that cannot be stored anywhere.
+
+        A leader first waits a moment, because another node may take over.
+        """
+        leading = self.machine.leading
+        if leading is None:
+            # A follower with a full disk still confirms writes that the others store. That ends when its log refuses
+            # entries or a snapshot, or cannot persist a new term: then it cannot respond to a leader any more.
+            state = self.machine.state
+            is_refused = state.is_refusing or state.is_installing or state.hard_state_ticket > self.synced_ticket
+        else:
+            is_refused = self.machine.is_alone or now - self._full_since >= limits.DISK_FULL_PATIENCE_SECONDS
+        if not is_refused:
+            return
+        reason = self.disk_full.rpartition(": ")[2]
+        self._writes.refuse_unsent(
+            DiskFull(f"the disk of this server is full ({reason}): nothing was written; free some space")
+        )
+        for entry in self._forwarded:
+            self._outbox.append((entry.origin_id, ForwardRefused(entry.incarnation, entry.sequence, True, True)))
+        self._forwarded = []
+
+    # --- effects ---------------------------------------------------------------------------------------------------
+
+    def _step(self, event: Event, now: float) -> None:
+        for effect in self.machine.step(event, now):
+            self._carry_out(effect, now)
+
+    def _carry_out(self, effect: Effect, now: float) -> None:
+        match effect:
+            case Send():
+                self._send(effect)
+            case Committed():
+                pass  # see ``has_to_apply``
+            case ReadIndexResult(read_id, index):
+                self._reads.set_index(read_id, index)
+            case RoleChanged():
+                if effect.leader_id:
+                    self._writes.send_all_again()
+                self._listener.role_changed(effect)
+            case ProposalRefused():
+                self._writes.send_all_again()
+            case ConfigurationChanged(index, configuration):
+                self._listener.configuration_changed(index, configuration)
+            case ChangeResult(change_id, _, refusal):
+                self._complete_change(change_id, refusal)
+            case SendSnapshot():
+                if self._outgoing.request_piece(effect, self._log.snapshot_index):
+                    self._jobs.append(LoadSnapshot())
+                self._outbox += self._outgoing.take_pieces()
+            case KeepSnapshotPiece(offset, data):
+                self._incoming.keep(offset, data)
+            case InstallKeptSnapshot(index, term):
+                self._to_restore = RestoreSnapshot(index, term, self._incoming.take())
+                self._restore_unless_saving()
+            case Removed():
+                self._listener.removed()
+
+    def _send(self, send: Send) -> None:
+        if send.after_ticket <= self.synced_ticket:
+            self._outbox.append((send.to, send.message))
+        elif not self.disk_full or len(self._held) < limits.HELD_MESSAGES_COUNT_MAX:  # Raft tolerates lost messages
+            self._held.append(send)
+
+    def _complete_change(self, change_id: int, refusal: str) -> None:
+        complete = self._changes.pop(change_id)
+        configuration = self.machine.state.configuration
+        complete(MembershipRefused(refusal) if refusal or configuration is None else configuration)
+
+    # --- applying --------------------------------------------------------------------------------------------------
+
+    def _apply(self, run: "EntryRun") -> None:
+        """Apply writes that are certainly new at once, and all other entries one by one."""
+        self._log_bytes += run.payload_bytes
+        if not self._apply_writes(run):
+            for index, _, payload in run.entries():
+                assert index == self.last_applied + 1, "entries must be applied in order"
+                self.last_applied = index
+                self._apply_entry(index, payload)
+
+    def _apply_writes(self, run: "EntryRun") -> bool:
+        """Apply the writes of one origin. Return False and apply nothing if some of them may not be new."""
+        if run.origin is None or run.stamps[0] < self._last_stamp_ms:
+            return False
+        node_id, incarnation, oldest_open = run.origin
+        sequences = run.sequences
+        if node_id not in self._origin_ids or not self.sessions.begin_all(node_id, incarnation, sequences, oldest_open):
+            return False
+        assert run.last_index == self.last_applied + len(run), "entries must be applied in order"
+        self.last_applied, self._last_stamp_ms = run.last_index, run.stamps[1]
+        outcomes = self._state_machine.apply(run)
+        self.sessions.remember_all(node_id, incarnation, sequences, outcomes)
+        if node_id == self.node_id and incarnation == self._incarnation:
+            for sequence, outcome in zip(sequences, outcomes, strict=True):
+                self._writes.applied(sequence, outcome)
+        return True
+
+    def _apply_entry(self, index: int, payload: bytes) -> None:
+        if not payload:  # a leader's no-op
+            return
+        if payload[0] == CONFIGURATION_BYTE:
+            self._know_configuration(index, Configuration.decode(payload))
+            return
+        entry = entries.decode(payload)
+        if entry.origin_id not in self._origin_ids or self.sessions.begin(entry) is Verdict.DUPLICATE:
+            return
+        self._last_stamp_ms = max(self._last_stamp_ms, entry.stamped_ms)
+        (outcome,) = self._state_machine.apply([(index, self._last_stamp_ms, entry.command)])
+        self.sessions.remember(entry, outcome)
+        if entry.origin_id == self.node_id and entry.incarnation == self._incarnation:
+            self._writes.applied(entry.sequence, outcome)
+
+    def _know_configuration(self, index: int, configuration: Configuration) -> None:
+        self.applied_configuration = (index, configuration)
+        self._origin_ids = frozenset(configuration.node_ids)
+        self.sessions.members_are(configuration.node_ids)
+
+    # --- snapshots -------------------------------------------------------------------------------------------------
+
+    def _take_snapshot_if_due(self, now: float) -> None:
+        is_due = self._log_bytes > max(self._snapshot_log_bytes, 2 * self._snapshot_bytes)
+        if is_due and now >= self._snapshot_retry_at and self._may_take_snapshot():
+            self._take_snapshot()
+
+    def _may_take_snapshot(self) -> bool:
+        return not (self._is_saving_snapshot or self.machine.state.is_installing)
+
+    def _take_snapshot(self) -> None:
+        frozen = self.freeze()
+        self._is_saving_snapshot = True
+        self._unsaved_log_bytes, self._log_bytes = self._log_bytes, 0
+        # Followers that are only slightly behind should receive entries, not a snapshot.
+        compact_index = max(0, frozen.index - self._trailing_entries_count)
+        self._jobs.append(SaveSnapshot(frozen.index, frozen.term, compact_index, frozen.encode))
+
+    def _describe(self) -> snapshots.Snapshot:
+        index, configuration = self.applied_configuration or (0, None)
+        return snapshots.Snapshot(
+            version=snapshots.SNAPSHOT_VERSION,
+            index=self.last_applied,
+            configuration_index=index,
+            configuration=configuration,
+            last_stamp_ms=self._last_stamp_ms,
+            sessions=self.sessions.to_data(),
+            state=memoryview(b""),
+        )
+
+    def _restore(self, data: bytes) -> None:
+        snapshot = snapshots.decode(data)
+        self._state_machine.restore(snapshot.state)
+        self.sessions = Sessions.from_data(snapshot.sessions)
+        self.last_applied = snapshot.index
+        self._last_stamp_ms = snapshot.last_stamp_ms
+        self._snapshot_bytes = len(data)
+        self._log_bytes = 0
+        if snapshot.configuration is not None:
+            self._know_configuration(snapshot.configuration_index, snapshot.configuration)
+
+    def _restore_unless_saving(self) -> None:
+        # The log rejects a snapshot older than its latest one, so the snapshot being saved must be finished first.
+        if self._to_restore is not None and not self._is_saving_snapshot:
+            self._jobs.append(self._to_restore)
+            self._to_restore = None
+
+    def _drop_outgoing_snapshot_if_unused(self) -> None:
+        """Free the memory of the outgoing snapshot once no follower needs it."""
+        leading = self.machine.leading
+        if leading is None or all(
+            progress.pace is not ProgressState.SNAPSHOT for progress in leading.progress.values()
+        ):
+            self._outgoing.drop()
+
+
+def _encode(description: snapshots.Snapshot, state: Frozen) -> bytes:
+    return snapshots.encode(msgspec.structs.replace(description, state=memoryview(state.encode())))

@@ -1,0 +1,113 @@
+"""Snapshot format, and transfer of snapshots in pieces."""
+
+import msgspec
+
+from nacos_core import limits
+from nacos_core.consensus.raft.configuration import Configuration
+from nacos_core.consensus.raft.effects import SendSnapshot
+from nacos_core.consensus.raft.messages import InstallSnapshot
+from nacos_core.consensus.raft.sessions import Outcome
+from nacos_core.errors import DECODING_ERRORS
+from nacos_core.replication import chunked_msgpack
+
+SNAPSHOT_VERSION = 1
+
+
+class Snapshot(msgspec.Struct, frozen=True, array_like=True):
+    """The complete state that results from the entries up to ``index``."""
+
+    version: int
+    index: int
+    configuration_index: int
+    configuration: Configuration | None
+    last_stamp_ms: int
+    sessions: dict[str, tuple[int, int, dict[int, Outcome]]]
+    state: memoryview
+    """A part of the decoded bytes: a copy of hundreds of megabytes would delay the start."""
+
+
+_DECODER = msgspec.msgpack.Decoder(Snapshot)
+
+
+def encode(snapshot: Snapshot) -> bytes:
+    """Encode a snapshot for the log's snapshot file."""
+    return chunked_msgpack.encode(snapshot, "state")
+
+
+def decode(data: bytes) -> Snapshot:
+    """Decode a snapshot. Raise ValueError if it is invalid or its version is not supported."""
+    try:
+        snapshot = _DECODER.decode(data)
+    except DECODING_ERRORS as error:
+        raise ValueError(f"invalid snapshot: {error}") from None
+    if snapshot.version != SNAPSHOT_VERSION:
+        raise ValueError(f"the snapshot has version {snapshot.version}, this program reads {SNAPSHOT_VERSION}")
+    return snapshot
+
+
+class Incoming:
+    """The received pieces of a leader's snapshot."""
+
+    def __init__(self) -> None:
+        self._pieces: list[bytes] = []
+
+    def keep(self, offset: int, data: bytes) -> None:
+        """Add a piece. Offset 0 discards the earlier pieces."""
+        if offset == 0:
+            self._pieces = []
+        self._pieces.append(data)
+
+    def take(self) -> bytes:
+        """Return and clear the complete snapshot."""
+        pieces, self._pieces = self._pieces, []
+        return b"".join(pieces)
+
+
+class Outgoing:
+    """The snapshot being sent to followers. It is loaded for the first piece and freed when no follower needs it."""
+
+    def __init__(self) -> None:
+        self._loaded: tuple[int, int, bytes] | None = None
+        self._is_loading = False
+        self._waiting: dict[str, SendSnapshot] = {}
+        """The latest request of each follower. A retry while the snapshot is loading does not send a piece twice."""
+
+    def request_piece(self, effect: SendSnapshot, newest_index: int) -> bool:
+        """Register a requested piece. Return whether the snapshot must be loaded first.
+
+        A follower that starts from offset 0 always gets the newest snapshot: after an older one its next entries could
+        already be compacted, and it would start again and again.
+        """
+        self._waiting[effect.to] = effect
+        if effect.offset == 0 and self._loaded is not None and self._loaded[0] != newest_index:
+            self._loaded = None
+        if self._loaded is not None or self._is_loading:
+            return False
+        self._is_loading = True
+        return True
+
+    def loaded(self, snapshot: tuple[int, int, bytes] | None) -> None:
+        """Set the loaded snapshot: index, term and data."""
+        self._loaded = snapshot
+        self._is_loading = False
+        if snapshot is None:
+            self._waiting = {}
+
+    def take_pieces(self) -> list[tuple[str, InstallSnapshot]]:
+        """Return and clear the requested pieces, with their receivers."""
+        if self._loaded is None:
+            return []
+        index, term, data = self._loaded
+        waiting, self._waiting = self._waiting, {}
+        pieces: list[tuple[str, InstallSnapshot]] = []
+        for effect in waiting.values():
+            end = min(effect.offset + limits.SNAPSHOT_PIECE_BYTES, len(data))
+            piece = data[effect.offset : end]
+            message = InstallSnapshot(effect.term, index, term, effect.offset, end == len(data), piece)
+            pieces.append((effect.to, message))
+        return pieces
+
+    def drop(self) -> None:
+        """Free the snapshot."""
+        self._loaded = None
+        self._waiting = {}

@@ -1,0 +1,73 @@
+"""The state of a Raft server (figure 2 of the paper). Only the parts of the machine change it."""
+
+from collections.abc import Callable
+from enum import Enum
+
+import msgspec
+
+from nacos_core.consensus.raft.configuration import Configuration
+
+RandomFloat = Callable[[], float]
+"""Returns a new random number in [0, 1) at each call."""
+
+
+class Role(Enum):
+    """The roles of figure 4 of the paper, plus the pre-candidate (the thesis, section 9.6)."""
+
+    FOLLOWER = "follower"
+    PRE_CANDIDATE = "pre-candidate"
+    CANDIDATE = "candidate"
+    LEADER = "leader"
+
+
+class Timing(msgspec.Struct, frozen=True):
+    """Intervals in seconds, as configured. ``election_timeouts`` extends the timeouts on slow machines."""
+
+    election_timeout_min_seconds: float = 0.150
+    election_timeout_max_seconds: float = 0.300
+    heartbeat_seconds: float = 0.050
+
+
+class State(msgspec.Struct):
+    """The state of one server. The log stores term, vote and entries."""
+
+    node_id: str
+
+    # Volatile on all servers.
+    role: Role = Role.FOLLOWER
+    leader_id: str = ""
+    commit_index: int = 0
+    deadline: float = float("inf")
+    """When the next ``Tick`` is due; seconds."""
+    graces_count: int = 0
+    """Number of consecutive timers that fired late and were extended."""
+    leader_heard_at: float = float("-inf")
+    """When the last message of the leader arrived; seconds."""
+    last_leader: tuple[int, str] = (0, "")
+    """Term and id of the leader that sent that message. The id is "" if its connection was lost since."""
+    hard_state_ticket: int = 0
+    """The log's ticket for the current term and vote."""
+    configurations: list[tuple[int, Configuration]] = msgspec.field(default_factory=list)
+    """Index and configuration of the last committed configuration and all later ones. The last element is in force."""
+    is_removed: bool = False
+    is_refusing: bool = False
+    """The leader's last entries were refused: the disk is full and too many entries already wait for it."""
+    is_installing: bool = False
+    """A snapshot is being restored; the log must not change meanwhile."""
+
+    # Volatile on candidates.
+    votes_granted: set[str] = msgspec.field(default_factory=set)
+    votes_refused: set[str] = msgspec.field(default_factory=set)
+
+    @property
+    def configuration(self) -> Configuration | None:
+        """The configuration in force: the newest in the log, committed or not (the thesis, section 4.1).
+
+        None: the log contains none yet.
+        """
+        return self.configurations[-1][1] if self.configurations else None
+
+    @property
+    def configuration_index(self) -> int:
+        """The log index of the configuration in force; 0 if there is none."""
+        return self.configurations[-1][0] if self.configurations else 0

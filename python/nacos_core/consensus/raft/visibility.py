@@ -1,0 +1,173 @@
+"""Visibility of changes: clients are notified only of changes that all live members have applied.
+
+Otherwise a client notified by one member could read the old content from another one. Followers report their applied
+index in their heartbeat responses, and the leader announces the index that all of them have applied. Members of older
+versions send neither field: a leader does not wait for such a follower, and followers of such a leader do not wait at
+all.
+"""
+
+from collections import deque
+from collections.abc import Callable
+from typing import Final, TypeAlias
+
+import msgspec
+
+from nacos_core.consensus.raft.messages import Heartbeat, HeartbeatResponse, ReplicaMessage
+
+LATE_SECONDS: Final = 0.05
+"""A deadline that is noticed later than this is extended once: the sockets may contain unread reports."""
+
+IsConnected: TypeAlias = Callable[[str], bool]
+
+
+class _Member(msgspec.Struct):
+    """The leader's view of another member."""
+
+    is_awaited: bool
+    """Whether entries wait for this member. False: it is down, slow or of an older version, until it has caught up."""
+    applied_index: int = 0
+    reports: bool = True
+
+
+class Visibility:
+    """The visible index. Clients may be notified of changes up to ``index``, which never decreases.
+
+    Args:
+        wait_seconds: an entry becomes visible after this time even if a member has not applied it. Entries then no
+            longer wait for that member until it has caught up.
+        is_connected: returns whether there is a connection to a member.
+    """
+
+    def __init__(self, wait_seconds: float, is_connected: IsConnected) -> None:
+        self.index = 0
+        self._wait_seconds = wait_seconds
+        self._is_connected = is_connected
+        self._applied_index = 0
+        self._waiting: deque[tuple[int, float]] = deque()
+        """Applied entries that are not visible yet: index, and the time at which it becomes visible in any case."""
+        self._extended_index = 0
+        """Deadlines up to this index were already extended."""
+        self._leader_id = ""
+        self._is_leading = False
+        self._leader_index: int | None = 0
+        """The visible index announced by the leader; None: it runs an older version and announces nothing."""
+        self._reported_index = 0
+        self._members: dict[str, _Member] = {}
+        """All other members; only set at the leader."""
+        self._others: tuple[str, ...] = ()
+        self._announced_index = 0
+        self._recent_index = 0
+        """The visible index one or two heartbeat rounds ago."""
+        self._round, self._round_index = 0, 0
+        """The newest heartbeat round, and the visible index when it began."""
+
+    @property
+    def deadline(self) -> float:
+        """When ``expire`` is due; seconds."""
+        return self._waiting[0][1] if self._waiting else float("inf")
+
+    # --- events ----------------------------------------------------------------------------------------------------
+
+    def follow(self, leader_id: str) -> None:
+        """Follow another leader, or none ("")."""
+        if self._is_leading or leader_id != self._leader_id:
+            self._leader_id, self._is_leading = leader_id, False
+            self._leader_index, self._reported_index = 0, 0
+            self._members = {}
+
+    def lead(self, others: tuple[str, ...]) -> None:
+        """Act as the leader of these other members."""
+        if not self._is_leading:
+            self._leader_id, self._is_leading = "", True
+            self._members, self._announced_index, self._round = {}, 0, 0
+        elif others == self._others:
+            return
+        self._others = others
+        known = self._members
+        self._members = {node_id: known.get(node_id) or _Member(self._is_connected(node_id)) for node_id in others}
+        self._advance()
+
+    def applied(self, index: int, now: float) -> None:
+        """Record that this node has applied the log up to ``index``."""
+        if index > self._applied_index:
+            self._applied_index = index
+            self._waiting.append((index, now + self._wait_seconds))
+            self._advance()
+
+    def received(self, sender_id: str, message: ReplicaMessage) -> None:
+        """Handle a message of the current term that the replica has accepted."""
+        match message:
+            case Heartbeat() if sender_id == self._leader_id:
+                self._leader_index = message.visible_index
+            case HeartbeatResponse() if sender_id in self._members:
+                self._take_report(self._members[sender_id], message.applied_index)
+            case _:
+                return
+        self._advance()
+
+    def peer_lost(self, node_id: str) -> None:
+        """Stop waiting for a member whose connection was lost."""
+        if node_id in self._members:
+            self._members[node_id].is_awaited = False
+            self._advance()
+
+    def expire(self, now: float) -> None:
+        """Make overdue entries visible, and stop waiting for the members that have not applied them."""
+        if now < self.deadline:
+            return
+        index, deadline = self._waiting[0]
+        if now - deadline > LATE_SECONDS and index > self._extended_index:
+            self._extended_index = self._waiting[-1][0]
+            self._waiting = deque((each, max(limit, now + LATE_SECONDS)) for each, limit in self._waiting)
+            return
+        for member in self._members.values():
+            if member.applied_index < index:
+                member.is_awaited = False
+        self._advance(index)
+
+    # --- messages --------------------------------------------------------------------------------------------------
+
+    def stamp(self, message: ReplicaMessage) -> ReplicaMessage:
+        """Return the message with the visible or applied index added."""
+        match message:
+            case Heartbeat():
+                if message.round > self._round:
+                    self._round, self._recent_index, self._round_index = message.round, self._round_index, self.index
+                return msgspec.structs.replace(message, visible_index=self.index)
+            case HeartbeatResponse():
+                return msgspec.structs.replace(message, applied_index=self._applied_index)
+            case _:
+                return message
+
+    def take_messages(self, term: int) -> list[tuple[str, ReplicaMessage]]:
+        """Return extra messages, with receivers, for an index that no heartbeat has carried yet."""
+        if self._is_leading:
+            if self.index == self._announced_index:
+                return []
+            self._announced_index = self.index
+            news = Heartbeat(term, 0, 0, self.index)
+            return [(node_id, news) for node_id, member in self._members.items() if member.reports]
+        if not self._leader_id or self._leader_index is None or self._reported_index == self._applied_index:
+            return []
+        self._reported_index = self._applied_index
+        return [(self._leader_id, HeartbeatResponse(term, 0, self._applied_index))]
+
+    # --- calculation -----------------------------------------------------------------------------------------------
+
+    def _take_report(self, member: _Member, applied_index: int | None) -> None:
+        if applied_index is None:
+            member.reports = member.is_awaited = False
+            return
+        member.reports, member.applied_index = True, applied_index
+        if applied_index >= self._recent_index:
+            member.is_awaited = True
+
+    def _advance(self, at_least: int = 0) -> None:
+        index = self._applied_index
+        if self._is_leading:
+            index = min([index, *(each.applied_index for each in self._members.values() if each.is_awaited)])
+        elif self._leader_index is not None:
+            index = min(index, self._leader_index)
+        self.index = max(self.index, index, at_least)
+        while self._waiting and self._waiting[0][0] <= self.index:
+            self._waiting.popleft()

@@ -1,0 +1,134 @@
+"""Pending writes of this node: kept until they are applied here, and sent again when the leader changes.
+
+A write is reported as failed only if it certainly was not and will not be applied.
+"""
+
+from collections.abc import Callable, Iterator
+from typing import TypeAlias
+
+import msgspec
+
+from nacos_core import limits
+from nacos_core.consensus.raft.sessions import Outcome
+from nacos_core.errors import DiskFull, NacosCoreError, NotReady, OutcomeUnknown, Overloaded
+
+Complete: TypeAlias = Callable[[Outcome | NacosCoreError], None]
+"""Called with the outcome of a write, or with an error."""
+
+
+class _Write(msgspec.Struct):
+    command: msgspec.Raw
+    complete: Complete
+    expires_at: float
+    sent_count: int = 0
+    retry_at: float = 0.0
+
+
+class Writes:
+    """The pending writes of this node, in order of their sequence numbers."""
+
+    def __init__(self) -> None:
+        self._open: dict[int, _Write] = {}
+        self._unsent: dict[int, None] = {}
+        self._next_sequence = 1
+        self._waiting_bytes = 0
+
+    def add(self, command: bytes, complete: Complete, now: float) -> None:
+        """Queue a write until it is sent."""
+        if self._waiting_bytes + len(command) > limits.PROPOSALS_BYTES_MAX:
+            complete(Overloaded("too much is waiting to be written, try again later"))
+            return
+        self._waiting_bytes += len(command)
+        sequence = self._next_sequence
+        self._next_sequence += 1
+        self._open[sequence] = _Write(msgspec.Raw(command), complete, now + limits.WRITE_WAIT_SECONDS)
+        self._unsent[sequence] = None
+
+    @property
+    def oldest_open(self) -> int:
+        """The lowest sequence number of a pending write."""
+        return next(iter(self._open), self._next_sequence)
+
+    @property
+    def has_unsent(self) -> bool:
+        """Whether there are writes to send."""
+        return bool(self._unsent)
+
+    def take_unsent(self, now: float) -> Iterator[tuple[int, msgspec.Raw]]:
+        """Return the writes to send and mark them as sent."""
+        unsent, self._unsent = self._unsent, {}
+        for sequence in unsent:
+            write = self._open.get(sequence)
+            if write is not None:
+                write.sent_count += 1
+                write.retry_at = now + limits.WRITE_RETRY_SECONDS
+                yield sequence, write.command
+
+    def send_all_again(self) -> None:
+        """Queue all pending writes again, because it is unknown which have arrived.
+
+        A write that arrives twice is applied once.
+        """
+        self._unsent = dict.fromkeys(self._open)
+
+    def refuse_unsent(self, error: NacosCoreError) -> None:
+        """Refuse the writes that were never sent to a leader."""
+        for sequence in list(self._unsent):
+            write = self._open.get(sequence)
+            if write is not None and write.sent_count == 0:
+                del self._unsent[sequence]
+                self.applied(sequence, error)
+
+    def handle_refusal(self, sequence: int, *, is_overloaded: bool, is_full: bool = False) -> None:
+        """Handle a refusal: the receiver did not append the write."""
+        write = self._open.get(sequence)
+        if write is None:
+            return
+        if is_full and write.sent_count == 1:
+            self.applied(sequence, DiskFull("the disk of the leader is full: nothing was written; free some space"))
+        elif is_overloaded and write.sent_count == 1:
+            self.applied(sequence, Overloaded("too much is waiting to be written, try again later"))
+        elif not is_overloaded:
+            write.sent_count -= 1
+
+    def applied(self, sequence: int, outcome: Outcome | NacosCoreError) -> None:
+        """Complete a write; do nothing if it is no longer pending."""
+        write = self._open.pop(sequence, None)
+        if write is not None:
+            self._waiting_bytes -= len(write.command)
+            write.complete(outcome)
+
+    def open_sequences(self) -> list[int]:
+        """Return the sequence numbers of all pending writes."""
+        return list(self._open)
+
+    def expire(self, now: float) -> None:
+        """Fail expired writes and retry those that may have been lost."""
+        for sequence, write in list(self._open.items()):
+            if now >= write.expires_at:
+                self._unsent.pop(sequence, None)
+                self.applied(sequence, _gave_up(write, "the write was not confirmed in time"))
+            elif now >= write.retry_at:
+                self._unsent[sequence] = None
+
+    def fail_all(self, reason: str) -> None:
+        """Fail all pending writes because the node stops."""
+        for sequence, write in list(self._open.items()):
+            self.applied(sequence, _gave_up(write, reason))
+        self._unsent = {}
+
+    @property
+    def deadline(self) -> float:
+        """When ``expire`` is due; seconds."""
+        if not self._open:
+            return float("inf")
+        sequence, oldest = next(iter(self._open.items()))
+        if sequence in self._unsent:
+            return oldest.expires_at
+        return min(oldest.expires_at, oldest.retry_at)
+
+
+def _gave_up(write: _Write, reason: str) -> NacosCoreError:
+    if write.sent_count == 0:
+        return NotReady("no leader accepts writes at the moment, try again later")
+    return OutcomeUnknown(f"outcome unknown: {reason}")

@@ -1,1 +1,0 @@
-"""Trio tasks for the IO of the pure parts: timers, sockets, threads and processes."""

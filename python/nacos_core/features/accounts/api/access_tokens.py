@@ -1,0 +1,95 @@
+"""Endpoints of access tokens for programs, such as scrapers and pipelines. Nacos has none."""
+
+from typing import TYPE_CHECKING, Final
+
+import msgspec
+
+from nacos_core.features.accounts.access_tokens import AccessToken
+from nacos_core.features.accounts.api.parameters import List, apply
+from nacos_core.features.accounts.rules import AccountRefused
+from nacos_core.features.config.api.parameters import integer
+from nacos_core.server.call import Call
+from nacos_core.server.endpoint import DELETE, GET, POST, endpoint
+from nacos_core.server.parameters import ALWAYS, Parameters, text
+from nacos_core.server.responses import Page, RestResult
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping
+
+    from nacos_core.consensus.membership.loads import ClientCount
+
+_PATH: Final = "/nacos/v3/auth/token"
+
+
+class ListedToken(msgspec.Struct):
+    """An access token without its secret."""
+
+    name: str
+    role: str
+    """Empty: it has no permissions, but may read metrics."""
+    created: int
+    """Milliseconds since 1970."""
+    expires: int
+
+
+class CreatedToken(msgspec.Struct, rename="camel"):
+    """A new access token."""
+
+    name: str
+    role: str
+    expires: int
+    """Milliseconds since 1970."""
+    access_token: str
+    """The secret. It cannot be read again."""
+
+
+class NewToken(Parameters):
+    name: str = text("name", "Name of the token.", required=ALWAYS)
+    role: str = text("role", "Role of the token (default: none, so that it can only read metrics).")
+    expires: int = integer("expires", "End of the token, in milliseconds since 1970.", required=ALWAYS)
+
+
+@endpoint(POST(_PATH), access="administrator", response=CreatedToken)
+async def create_token(call: Call, asked: NewToken) -> CreatedToken:
+    """Create an access token and return its secret, which is not stored."""
+    context = call.context
+    command, secret = context.accounts.build_add_token(asked.name, asked.role, asked.expires, context.wall_clock())
+    check_members(await context.loads.everywhere())
+    await apply(call, command, "")
+    return CreatedToken(asked.name, asked.role, asked.expires, secret)
+
+
+def check_members(counts: "Mapping[str, ClientCount]") -> None:
+    """Raise ``AccountRefused`` if a member runs the first release.
+
+    It would ignore the token, and after its upgrade still lack it, while all others accept it.
+    """
+    older = [node_id for node_id, count in counts.items() if count.report is None]
+    if older:
+        text = f"access tokens need a newer version on these members, upgrade them first: {', '.join(older)}"
+        raise AccountRefused(text)
+
+
+class OneToken(Parameters):
+    name: str = text("name", "Name of the token.", required=ALWAYS)
+
+
+@endpoint(DELETE(_PATH), access="administrator", response=str)
+async def remove_token(call: Call, asked: OneToken) -> RestResult[str]:
+    """Remove an access token and close its connections. This also succeeds if the token does not exist."""
+    return await apply(call, call.context.accounts.build_remove_token(asked.name), "delete token ok!")
+
+
+class ListedTokens(List):
+    name: str = text("name", "Name of the token.")
+
+
+@endpoint(GET(f"{_PATH}/list"), access="reader", response=Page)
+def list_tokens(call: Call, asked: ListedTokens) -> Page:
+    """Return a page of the access tokens, without their secrets."""
+    tokens = call.context.accounts.known.tokens
+    return asked.cut([_describe(each) for each in tokens if asked.includes(each.name, asked.name)])
+
+
+def _describe(token: AccessToken) -> ListedToken:
+    return ListedToken(token.name, token.role, token.created_ms, token.expires_ms)

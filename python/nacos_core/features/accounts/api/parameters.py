@@ -1,0 +1,45 @@
+"""Parameters and steps that the endpoints of users, roles and permissions share."""
+
+from collections.abc import Sequence
+from typing import TYPE_CHECKING, Final
+
+from nacos_core import limits
+from nacos_core.errors import NacosCoreError
+from nacos_core.features.accounts.listing import matches_pattern
+from nacos_core.features.config.api.parameters import PAGE_NO, PAGE_SIZE
+from nacos_core.server.audit import Writes
+from nacos_core.server.call import Call
+from nacos_core.server.parameters import ALWAYS, Parameters, text
+from nacos_core.server.responses import Page, RestResult, cut_page, rest_result
+
+if TYPE_CHECKING:
+    from nacos_core.replication.commands import Command
+
+USER: Final = text("username", "Name of the user.", required=ALWAYS)
+ROLE: Final = text("role", "Name of the role.", required=ALWAYS)
+OPTIONAL_USER: Final = text("username", "Name of the user.")
+OPTIONAL_ROLE: Final = text("role", "Name of the role.")
+
+
+class List(Parameters):
+    """The parameters of all lists of accounts."""
+
+    mode: str = text("search", "accurate (default): whole names; blur: patterns with `*`.")
+    page_no: int = PAGE_NO
+    page_size: int = PAGE_SIZE
+
+    def includes(self, name: str, wanted: str) -> bool:
+        """Return whether a name matches the one in the request; all match an empty one."""
+        return not wanted or (matches_pattern(name, wanted) if self.mode.lower() == "blur" else name == wanted)
+
+    def cut(self, found: Sequence[object]) -> Page:
+        """Return the page that the request is about."""
+        return cut_page(found, self.page_no, min(self.page_size, limits.ACCOUNTS_PAGE_SIZE_MAX))
+
+
+async def apply(call: Call, command: "Command", message: str) -> RestResult[str]:
+    """Append a command to the log and return ``message`` once it is applied; raise the error if it is refused."""
+    (result,) = await Writes(call.context, call.request).apply_all([command], 1)
+    if isinstance(result, NacosCoreError):
+        raise result
+    return rest_result(message)

@@ -1,0 +1,104 @@
+"""Limits for guessing passwords, and a cache of passwords that were checked."""
+
+import hashlib
+import hmac
+
+from nacos_core import limits
+from nacos_core.features.accounts.identity import Password
+
+
+class FailedLogins:
+    """Counts wrong passwords by address in windows of fixed length. The caller reports each wrong password once.
+
+    A correct password clears only the failures of the same user. Otherwise an attacker with one password could guess
+    those of other users without limit.
+    """
+
+    def __init__(self) -> None:
+        self._windows: dict[str, tuple[float, list[str]]] = {}
+        """End of the window, and the user of each wrong password."""
+
+    def wait_seconds(self, address: str, user: str, now: float) -> float:
+        """Return the time until this address may try another password for a user; 0 if it may try now."""
+        ends_at, users = self._windows.get(address, (0.0, []))
+        is_over = users.count(user) >= limits.LOGIN_FAILURES_MAX or len(users) >= limits.LOGIN_FAILURES_OF_ADDRESS_MAX
+        return ends_at - now if now < ends_at and is_over else 0.0
+
+    def failed(self, address: str, user: str, now: float) -> None:
+        """Count a wrong password."""
+        ends_at, users = self._windows.pop(address, (0.0, []))
+        if ends_at <= now:
+            ends_at, users = now + limits.LOGIN_FAILURE_WINDOW_SECONDS, []
+        if len(self._windows) >= limits.LOGIN_ADDRESSES_COUNT_MAX:
+            del self._windows[next(iter(self._windows))]
+        # No account has a longer name.
+        self._windows[address] = (ends_at, [*users, user[: limits.ACCOUNT_NAME_CHARACTERS_MAX]])
+
+    def succeeded(self, address: str, user: str) -> None:
+        """Clear the failures of this user from this address."""
+        if address in self._windows:
+            ends_at, users = self._windows[address]
+            self._windows[address] = (ends_at, [each for each in users if each != user])
+
+
+class LoginQueue:
+    """Rate limit for addresses with too many failures: one more password every few seconds.
+
+    Each new password gets a place in the queue. A correct one is therefore accepted after a bounded time, even if
+    others behind the same address go on guessing.
+    """
+
+    def __init__(self) -> None:
+        self._addresses: dict[str, tuple[float, dict[bytes, float]]] = {}
+        """By address: time of the next free turn, and the assigned turns by digest of the login."""
+
+    def wait_seconds(self, address: str, login: bytes, now: float) -> float:
+        """Return the time until the turn of a login. 0 means that the caller must check the login now."""
+        next_at, turns = self._addresses.pop(address, (now, {}))
+        turns = {each: at for each, at in turns.items() if now < at + limits.LOGIN_TURN_KEPT_SECONDS}
+        if login not in turns and len(turns) < limits.LOGIN_TURNS_COUNT_MAX:
+            turns[login] = max(now, next_at)
+            next_at = turns[login] + limits.LOGIN_TURN_SECONDS
+        wait_seconds = turns[login] - now if login in turns else limits.LOGIN_TURN_SECONDS
+        if wait_seconds <= 0:
+            del turns[login]
+        if len(self._addresses) >= limits.LOGIN_ADDRESSES_COUNT_MAX:
+            del self._addresses[next(iter(self._addresses))]
+        self._addresses[address] = (next_at, turns)
+        return max(0.0, wait_seconds)
+
+
+class CheckedPasswords:
+    """Remembers which logins were correct or wrong. It stores keyed digests, never passwords.
+
+    The digest covers the password hash that the login was compared with. A new password of the user therefore
+    invalidates all entries. Wrong logins have a table of their own, so that guessing does not evict correct ones.
+    """
+
+    def __init__(self, key: bytes) -> None:
+        self._key = key
+        self._right: dict[bytes, None] = {}
+        self._wrong: dict[bytes, None] = {}
+        """Both in the order of their last use."""
+
+    def remember(self, login: Password, password_hash: str, *, is_right: bool) -> None:
+        """Store the result of a check. A full table evicts the login that was not used for the longest time."""
+        known = self._right if is_right else self._wrong
+        if len(known) >= limits.PASSWORD_CACHE_COUNT_MAX:
+            del known[next(iter(known))]
+        known[self.digest(login, password_hash)] = None
+
+    def recall(self, login: Password, password_hash: str) -> bool | None:
+        """Return whether the password is correct, or None if it was not checked yet."""
+        digest = self.digest(login, password_hash)
+        for known, is_right in ((self._right, True), (self._wrong, False)):
+            if digest in known:
+                del known[digest]
+                known[digest] = None
+                return is_right
+        return None
+
+    def digest(self, login: Password, password_hash: str) -> bytes:
+        """Return the keyed digest of a login."""
+        text = f"{password_hash}:{len(login.user)}:{login.user}{login.password}".encode("utf-8", "surrogatepass")
+        return hmac.digest(self._key, text, hashlib.sha256)

@@ -1,0 +1,84 @@
+"""Rules for accounts: names, passwords, permissions and access tokens (protocol/semantics.md section 6)."""
+
+import re
+from typing import Final
+
+from nacos_core import _core, limits
+from nacos_core.errors import InvalidParameter
+from nacos_core.features.accounts.identity import ADMINISTRATOR
+
+ADMINISTRATOR_ROLE: Final = "ROLE_ADMIN"
+"""Role of administrators. The first one, ``nacos``, always has it."""
+READER_ROLE: Final = "ROLE_READ_ALL"
+"""Role of users who may read everything, also what only administrators can read otherwise, and change nothing."""
+BUILT_IN_PERMISSIONS: Final = {READER_ROLE: ("r", "*:*")}
+"""Action and resource by role. They cannot be changed."""
+
+_DAY_MS: Final = 86_400_000
+_is_name = re.compile(r"[^\s\x00-\x1f\x7f]+").fullmatch
+
+
+class AccountRefused(InvalidParameter):
+    """A user, role or permission is invalid or protected."""
+
+
+def check_new_user(name: str) -> None:
+    """Raise ``AccountRefused`` for an invalid name, or the name of the administrator."""
+    _check_name("username", name)
+    if name == ADMINISTRATOR:
+        text = f"User `{ADMINISTRATOR}` is the administrator: create it with POST /nacos/v3/auth/user/admin"
+        raise AccountRefused(text)
+
+
+def check_password(password: str) -> None:
+    """Raise ``AccountRefused`` for a blank password, or one that is too long to log in with."""
+    if not password.strip():
+        raise AccountRefused("the password is blank")
+    if len(password) > limits.CREDENTIAL_CHARACTERS_MAX:
+        raise AccountRefused(f"the password is too long, over {limits.CREDENTIAL_CHARACTERS_MAX} characters")
+
+
+def check_new_role(role: str) -> None:
+    """Raise ``AccountRefused`` for an invalid name."""
+    _check_name("role", role)
+
+
+def check_role_removable(role: str, user: str) -> None:
+    """Raise ``AccountRefused`` if ``nacos`` would lose the role of administrators. Empty ``user``: all users."""
+    if role == ADMINISTRATOR_ROLE and user in ("", ADMINISTRATOR):
+        raise AccountRefused(f"role '{ADMINISTRATOR_ROLE}' is not permitted to delete!")
+
+
+def check_role_changeable(role: str) -> None:
+    """Raise ``AccountRefused`` for a role whose permissions are built in."""
+    if role in (ADMINISTRATOR_ROLE, READER_ROLE):
+        raise AccountRefused(f"the permissions of the role '{role}' cannot be changed: use another role")
+
+
+def check_new_token(name: str, role: str, expires_ms: int, now_ms: int) -> None:
+    """Raise ``AccountRefused`` for an invalid name, role or end of an access token. The role may be empty."""
+    _check_name("name", name)
+    if role:
+        check_new_role(role)
+    days = (expires_ms - now_ms) / _DAY_MS
+    if not 0 < days <= limits.ACCESS_TOKEN_DAYS_MAX:
+        text = (
+            f"the end of the token is {days:.1f} days from now, it must be within {limits.ACCESS_TOKEN_DAYS_MAX} days"
+        )
+        raise AccountRefused(text)
+
+
+def check_permission(resource: str, action: str) -> None:
+    """Raise ``AccountRefused`` for a permission that the core cannot parse."""
+    if len(resource) > limits.PERMISSION_CHARACTERS_MAX:
+        raise AccountRefused(f"the resource is too long, over {limits.PERMISSION_CHARACTERS_MAX} characters")
+    try:
+        _core.check_grant(action, resource)
+    except ValueError as error:
+        raise AccountRefused(str(error)) from None
+
+
+def _check_name(parameter: str, name: str) -> None:
+    if len(name) > limits.ACCOUNT_NAME_CHARACTERS_MAX or not _is_name(name):
+        text = f"{parameter} '{name[: limits.ACCOUNT_NAME_CHARACTERS_MAX]}' is not 1 to "
+        raise AccountRefused(f"{text}{limits.ACCOUNT_NAME_CHARACTERS_MAX} characters without spaces")

@@ -1,0 +1,348 @@
+"""Users, roles and permissions, as the commands of the log define them."""
+
+from collections.abc import Iterable, Set
+from typing import TYPE_CHECKING, Final
+
+import msgspec
+
+from nacos_core import limits
+from nacos_core.errors import CommandRefused
+from nacos_core.features.accounts.access_tokens import AccessToken, AccessTokens
+from nacos_core.features.accounts.external import ExternalUsers
+from nacos_core.features.accounts.rules import ADMINISTRATOR_ROLE, BUILT_IN_PERMISSIONS, READER_ROLE
+
+if TYPE_CHECKING:
+    from nacos_core._core import Hub
+
+
+ADMINISTRATOR_EXISTS: Final = "have admin user cannot use it."
+_ORDINARY_READER_ROLE: Final = f"ordinary {READER_ROLE}"
+"""Internal name of a role ROLE_READ_ALL from the first release, which had no built-in role of this name.
+
+Its users keep its stored permissions, so that an upgrade changes nobody's rights. Other names have no spaces.
+"""
+
+
+class Administrator(msgspec.Struct, frozen=True):
+    """The administrator. It has all permissions."""
+
+    user: str
+    password_hash: str
+    token_key: bytes
+    """Signs the tokens of all users."""
+
+
+class Permission(msgspec.Struct, frozen=True, array_like=True, order=True):
+    """A permission: ``action`` (r, w or rw) on resources that match ``resource`` (``namespace:group:type/name``)."""
+
+    role: str
+    resource: str
+    action: str
+
+
+class AccountsRecord(msgspec.Struct, frozen=True, array_like=True):
+    """Snapshot of all users, roles, permissions and access tokens except the administrator."""
+
+    password_hashes: dict[str, str] = {}
+    """Hash by user name."""
+    bindings: list[tuple[str, str]] = []
+    """Pairs of role and user."""
+    permissions: list[Permission] = []
+    tokens: list[AccessToken] = []
+    """Members of the first release ignore them, and write snapshots without them."""
+    readers: list[str] = []
+    """Users whose ROLE_READ_ALL is the built-in role."""
+
+
+class _User(msgspec.Struct):
+    password_hash: str
+    roles: set[str] = msgspec.field(default_factory=set)
+    is_reader: bool = False
+    """ROLE_READ_ALL in ``roles`` is the built-in role."""
+
+    def effective_roles(self) -> Set[str]:
+        """Return the names under which the core knows the roles."""
+        if self.is_reader or READER_ROLE not in self.roles:
+            return self.roles
+        return self.roles - {READER_ROLE} | {_ORDINARY_READER_ROLE}
+
+
+class _Role(msgspec.Struct):
+    """A role. It exists as long as it has users, permissions or access tokens."""
+
+    users: set[str] = msgspec.field(default_factory=set)
+    permissions: set[Permission] = msgspec.field(default_factory=set)
+
+
+class Accounts:
+    """The administrator, all users with their roles, and access tokens.
+
+    Each change is passed to the core and takes effect at once.
+    """
+
+    def __init__(self, hub: "Hub") -> None:
+        self._hub = hub
+        self.administrator: Administrator | None = None
+        self._users: dict[str, _User] = {}
+        self._roles: dict[str, _Role] = {}
+        self.tokens: Final = AccessTokens(hub)
+        """Access tokens. ``add_token`` and ``remove_token`` change them together with their roles."""
+        self.external: Final = ExternalUsers(hub)
+        """Users that are not stored. Only this node knows them."""
+        for role, permission in BUILT_IN_PERMISSIONS.items():
+            hub.access.set_role(role, [permission])
+
+    # --- queries, sorted by name
+
+    def users(self) -> list[str]:
+        """Return the names of all users, including the administrator."""
+        own = [] if self.administrator is None else [self.administrator.user]
+        return sorted([*own, *self._users])
+
+    def bindings(self) -> list[tuple[str, str]]:
+        """Return all pairs of role and user."""
+        own = [] if self.administrator is None else [(ADMINISTRATOR_ROLE, self.administrator.user)]
+        return sorted([*own, *self._bindings()])
+
+    def permissions(self) -> list[Permission]:
+        """Return the permissions of all roles. The role of the administrator needs none."""
+        return sorted(each for role in self._roles.values() for each in role.permissions)
+
+    def has_permission(self, permission: Permission) -> bool:
+        """Return whether the role has exactly this permission."""
+        role = self._roles.get(permission.role)
+        return role is not None and permission in role.permissions
+
+    def password_hash(self, user: str) -> str | None:
+        """Return the password hash of a user, or None if there is no such user."""
+        if self.administrator is not None and user == self.administrator.user:
+            return self.administrator.password_hash
+        found = self._users.get(user)
+        return None if found is None else found.password_hash
+
+    def is_first_administrator(self, user: str) -> bool:
+        """Return whether this is the administrator that always exists, and whose password comes with a new key."""
+        return self.administrator is not None and user == self.administrator.user
+
+    def is_administrator(self, user: str) -> bool:
+        """Return whether this user or access token has all permissions."""
+        return self.is_first_administrator(user) or ADMINISTRATOR_ROLE in self._roles_of(user)
+
+    def may_read_all(self, user: str) -> bool:
+        """Return whether this user or access token may read everything, including administrative data."""
+        return READER_ROLE in self._roles_of(user) or self.is_administrator(user)
+
+    def is_read_only(self, user: str) -> bool:
+        """Return whether this user or access token must not change anything, not even what every user may change."""
+        return self._roles_of(user) == {READER_ROLE} or self.tokens.role_of(user) == ""
+
+    # --- changes
+
+    def set_administrator(self, administrator: Administrator, *, only_if_none: bool = False) -> None:
+        """Set the administrator. A new key invalidates the tokens of all users.
+
+        Raises:
+            CommandRefused: there is an administrator already, and ``only_if_none`` is set.
+        """
+        before = self.administrator
+        if only_if_none and before is not None:
+            raise CommandRefused(ADMINISTRATOR_EXISTS)
+        self.administrator = administrator
+        if before is not None and before.password_hash != administrator.password_hash:
+            self._hub.access.end_tokens(before.user)
+        self._hub.access.end_tokens(None)
+        self._hub.access.set_user(administrator.user, None)
+
+    def create_user(self, user: str, password_hash: str) -> None:
+        """Create a user.
+
+        Raises:
+            CommandRefused: the user exists, or the limit of users is reached.
+        """
+        if self.password_hash(user) is not None:
+            raise CommandRefused(f"user '{user}' already exist!")
+        _check_limit("users", len(self._users), limits.USERS_COUNT_MAX)
+        self._users[user] = _User(password_hash)
+        self._sync_user(user)
+
+    def set_password(self, user: str, password_hash: str, old_password_hash: str = "") -> None:
+        """Set a password and invalidate the tokens that were issued for the old one.
+
+        Raises:
+            CommandRefused: there is no such user, or ``old_password_hash`` is given and no longer current.
+        """
+        if user not in self._users:
+            raise CommandRefused(f"user {user} not exist!")
+        if old_password_hash and old_password_hash != self._users[user].password_hash:
+            raise CommandRefused(f"the password of '{user}' was changed by another request: log in again")
+        self._users[user].password_hash = password_hash
+        self._hub.access.end_tokens(user)
+
+    def remove_user(self, user: str) -> None:
+        """Remove a user. Do nothing if there is no such user."""
+        if (removed := self._users.pop(user, None)) is not None:
+            for role in removed.roles:
+                self._roles[role].users.remove(user)
+                self._drop_if_unused(role)
+            self._hub.access.remove_user(user)
+
+    def bind(self, role: str, user: str, *, is_built_in: bool = False) -> None:
+        """Give a user a role. ``is_built_in``: see ``BindRole``.
+
+        Raises:
+            CommandRefused: there is no such user, the user has the role already, or a limit is reached.
+        """
+        if user not in self._users:
+            raise CommandRefused(f"user '{user}' not found!")
+        roles = self._users[user].roles
+        if role in roles:
+            raise CommandRefused(f"user '{user}' already bound to the role '{role}'!")
+        _check_limit(f"roles of {user}", len(roles), limits.ROLES_PER_USER_MAX)
+        if role not in self._roles:
+            _check_limit("roles", len(self._roles), limits.ROLES_COUNT_MAX)
+        roles.add(role)
+        if role == READER_ROLE:
+            self._users[user].is_reader = is_built_in
+        self._roles.setdefault(role, _Role()).users.add(user)
+        self._sync_user(user)
+
+    def unbind(self, role: str, user: str) -> None:
+        """Take a role from a user.
+
+        An empty ``user`` removes the role from all users, together with its permissions and access tokens.
+        """
+        found = self._roles.get(role, _Role())
+        users = {user} & found.users if user else set(found.users)
+        found.users -= users
+        for each in users:
+            self._users[each].roles.remove(role)
+            self._sync_user(each)
+        if not user:
+            found.permissions.clear()
+            self.tokens.remove_role(role)
+            self._set_permissions(role, ())
+        self._drop_if_unused(role)
+
+    def permit(self, permission: Permission, *, creates_role: bool = False) -> None:
+        """Grant a permission. Do nothing if the role has it already.
+
+        Raises:
+            CommandRefused: there is no such role and ``creates_role`` is not set, or a limit is reached.
+        """
+        role = self._roles.get(permission.role)
+        if role is None:
+            if not creates_role:
+                raise CommandRefused(f"role {permission.role} not found!")
+            _check_limit("roles", len(self._roles), limits.ROLES_COUNT_MAX)
+            role = _Role()
+        if permission not in role.permissions:
+            _check_limit(f"permissions of {permission.role}", len(role.permissions), limits.PERMISSIONS_PER_ROLE_MAX)
+            _check_limit(
+                "permissions", sum(len(each.permissions) for each in self._roles.values()), limits.PERMISSIONS_COUNT_MAX
+            )
+            role.permissions.add(permission)
+            self._roles[permission.role] = role
+            self._sync_role(permission.role)
+
+    def forbid(self, permission: Permission) -> None:
+        """Revoke a permission. Do nothing if the role does not have it."""
+        role = self._roles.get(permission.role)
+        if role is not None and permission in role.permissions:
+            role.permissions.remove(permission)
+            self._sync_role(permission.role)
+            self._drop_if_unused(permission.role)
+
+    def add_token(self, token: AccessToken) -> None:
+        """Add an access token, and its role if necessary.
+
+        Raises:
+            CommandRefused: there is a valid token of this name, or a limit is reached.
+        """
+        if token.role and token.role not in self._roles:
+            _check_limit("roles", len(self._roles), limits.ROLES_COUNT_MAX)
+        before = self.tokens.add(token)
+        if token.role:
+            self._roles.setdefault(token.role, _Role())
+        if before is not None:
+            self._drop_if_unused(before.role)
+
+    def remove_token(self, name: str) -> bool:
+        """Remove an access token and close its connections. Return False if there is no such token."""
+        removed = self.tokens.remove(name)
+        if removed is not None:
+            self._drop_if_unused(removed.role)
+        return removed is not None
+
+    # --- snapshots
+
+    def record(self) -> AccountsRecord:
+        """Return the snapshot."""
+        password_hashes = {name: user.password_hash for name, user in self._users.items()}
+        readers = [name for name, user in self._users.items() if READER_ROLE in user.effective_roles()]
+        return AccountsRecord(password_hashes, self._bindings(), self.permissions(), list(self.tokens), readers)
+
+    def replace(self, administrator: Administrator | None, record: AccountsRecord) -> None:
+        """Replace all accounts by those of a snapshot."""
+        for name, before in self._users.items():
+            password_hash = record.password_hashes.get(name)
+            if password_hash is None:
+                self._hub.access.remove_user(name)
+            elif password_hash != before.password_hash:
+                self._hub.access.end_tokens(name)
+        if administrator is None and self.administrator is not None:
+            self._hub.access.remove_user(self.administrator.user)
+            self.administrator = None
+        for name in self._roles:
+            self._set_permissions(name, ())
+        self._users = {name: _User(password_hash) for name, password_hash in record.password_hashes.items()}
+        self._roles = {}
+        for role, user in record.bindings:
+            self._users[user].roles.add(role)
+            self._roles.setdefault(role, _Role()).users.add(user)
+        for user in record.readers:
+            self._users[user].is_reader = True
+        for permission in record.permissions:
+            self._roles.setdefault(permission.role, _Role()).permissions.add(permission)
+        for token in record.tokens:
+            if token.role:
+                self._roles.setdefault(token.role, _Role())
+        for role in self._roles:
+            self._sync_role(role)
+        self.tokens.replace(record.tokens)
+        for user in self._users:
+            self._sync_user(user)
+        if administrator is not None:
+            self.set_administrator(administrator)
+
+    # --- helpers
+
+    def _bindings(self) -> list[tuple[str, str]]:
+        return [(name, user) for name, role in self._roles.items() for user in role.users]
+
+    def _drop_if_unused(self, name: str) -> None:
+        role = self._roles.get(name)
+        if role is not None and not role.users and not role.permissions and not self.tokens.has_role(name):
+            del self._roles[name]
+
+    def _sync_user(self, user: str) -> None:
+        roles = self._users[user].effective_roles()
+        self._hub.access.set_user(user, None if ADMINISTRATOR_ROLE in roles else list(roles))
+
+    def _sync_role(self, role: str) -> None:
+        self._set_permissions(role, self._roles[role].permissions)
+
+    def _set_permissions(self, role: str, permissions: Iterable[Permission]) -> None:
+        own = [(each.action, each.resource) for each in permissions]
+        self._hub.access.set_role(_ORDINARY_READER_ROLE if role == READER_ROLE else role, own)
+
+    def _roles_of(self, user: str) -> Set[str]:
+        found = self._users.get(user)
+        if found is not None:
+            return found.effective_roles()
+        role = self.tokens.role_of(user)
+        return {role} if role else self.external.roles_of(user)
+
+
+def _check_limit(subject: str, count: int, count_max: int) -> None:
+    if count >= count_max:
+        raise CommandRefused(f"too many {subject}: {count}, at most {count_max} are allowed; remove some first")

@@ -1,0 +1,80 @@
+"""Sets the administrator's password: the configured one, or a random one at the first start."""
+
+import base64
+from collections.abc import Callable
+from contextlib import suppress
+from typing import TYPE_CHECKING
+
+import trio
+
+from nacos_core import limits
+from nacos_core.errors import NotReady, OutcomeUnknown
+from nacos_core.features.accounts.identity import ADMINISTRATOR
+from nacos_core.features.accounts.passwords import SALT_BYTES, hash_password, verify_password
+from nacos_core.replication.commands import SetAdministrator
+
+if TYPE_CHECKING:
+    from nacos_core.consensus.raft.replica import Replica
+    from nacos_core.features.accounts.state import Accounts
+    from nacos_core.node.embedded import Proposer
+    from nacos_core.system.supervision import Starter
+
+
+class AdministratorPassword:
+    """Sets the password of the administrator if needed.
+
+    Args:
+        given: the configured password. None: keep the current one.
+        random_bytes: returns the given number of random bytes.
+    """
+
+    def __init__(
+        self,
+        given: str | None,
+        *,
+        accounts: "Accounts",
+        proposer: "Proposer",
+        replica: "Replica",
+        random_bytes: Callable[[int], bytes],
+    ) -> None:
+        self._given = given
+        self._accounts = accounts
+        self._proposer = proposer
+        self._replica = replica
+        self._random_bytes = random_bytes
+
+    async def start(self, nursery: "Starter") -> str | None:
+        """Set the password. A single node must have it before it serves clients. A member of a cluster does not wait.
+
+        Returns:
+            The password, if this node generated it.
+        """
+        if self._replica.machine.is_alone:
+            return await self._ensure()
+        if self._given is not None:
+            nursery.start_soon(self._run)
+        return None
+
+    async def _run(self) -> None:
+        """Set the password on the leader, once per term."""
+        done_in_term = 0
+        while True:
+            term = self._replica.machine.current_term
+            if self._replica.is_leader and term != done_in_term:
+                with suppress(NotReady, OutcomeUnknown):
+                    await self._ensure()
+                    done_in_term = term
+            await trio.sleep(limits.ADMINISTRATOR_INTERVAL_SECONDS)
+
+    async def _ensure(self) -> str | None:
+        administrator = self._accounts.administrator
+        given = self._given
+        if administrator is not None and (
+            given is None or await trio.to_thread.run_sync(verify_password, given, administrator.password_hash)
+        ):
+            return None
+        password = base64.urlsafe_b64encode(self._random_bytes(18)).decode() if given is None else given
+        password_hash = await trio.to_thread.run_sync(hash_password, password, self._random_bytes(SALT_BYTES))
+        token_key = self._random_bytes(limits.KEY_BYTES_MIN)
+        await self._proposer.apply(SetAdministrator(ADMINISTRATOR, password_hash, token_key))
+        return password if given is None else None

@@ -1,0 +1,331 @@
+"""Authentication of requests: tokens at once, passwords after a slow hash that runs in a thread."""
+
+import base64
+from collections.abc import Callable, Mapping
+from dataclasses import dataclass
+from functools import partial
+from math import ceil
+from typing import TYPE_CHECKING, Protocol
+
+import trio
+
+from nacos_core import _core, limits
+from nacos_core.errors import NotReady
+from nacos_core.features.accounts.attempts import CheckedPasswords, FailedLogins, LoginQueue
+from nacos_core.features.accounts.identity import Identity, Password, Token, read_identity
+from nacos_core.features.accounts.tasks.hash_renewal import HashRenewal
+from nacos_core.features.accounts.tasks.logins import Logins
+from nacos_core.features.accounts.tasks.token_expiry import run_token_expiry
+from nacos_core.features.accounts.tokens import TOKEN_EXPIRED, TokenRefused, Tokens
+from nacos_core.limits import EXTERNAL_TOKEN_TTL_SECONDS, KEY_BYTES_MIN, LOGIN_RETRY_SECONDS
+
+if TYPE_CHECKING:
+    from nacos_core._core import GrpcRequest, HttpRequest, Hub
+    from nacos_core.features.accounts.access_tokens import AccessToken
+    from nacos_core.features.accounts.state import Accounts
+    from nacos_core.features.accounts.tasks.ldap import Directory, Unavailable
+    from nacos_core.features.accounts.tasks.ldap import Identity as ExternalIdentity
+    from nacos_core.features.accounts.tasks.oidc import Provider
+    from nacos_core.node.embedded import Proposer
+    from nacos_core.settings import Settings
+    from nacos_core.system.clock import WallClock
+    from nacos_core.system.services import RandomBytes
+    from nacos_core.system.supervision import Starter
+
+    class CheckPassword(Protocol):
+        """Checks a password in a thread. Returns False, and never calls ``complete``, if too many are waiting."""
+
+        def __call__(self, login: Password, complete: Callable[[bool], None]) -> bool: ...
+
+
+@dataclass(frozen=True, slots=True)
+class _Waiter:
+    """A request that waits for the result of a password check."""
+
+    right: Callable[[str], None]
+    """Called with the user name."""
+    wrong: Callable[[], None]
+    busy: Callable[[int], None]
+
+
+UNKNOWN_USER = "user not found!"
+"""Reason for missing and for wrong credentials alike."""
+
+
+class Authenticator:
+    """Authenticates the requests whose credentials the core has not seen before.
+
+    Args:
+        tokens: returns the current issuer of tokens; None until this node knows the administrator.
+        random_bytes: returns the given number of random bytes.
+        provider: OpenID Connect provider of browsers.
+        directory: checks passwords of users that the cluster does not store.
+    """
+
+    def __init__(
+        self,
+        *,
+        hub: "Hub",
+        tokens: Callable[[], Tokens | None],
+        checked_passwords: CheckedPasswords,
+        check_password: "CheckPassword",
+        accounts: "Accounts",
+        wall_clock: "WallClock",
+        now: Callable[[], float],
+        random_bytes: "RandomBytes",
+        provider: "Provider | None" = None,
+        directory: "Directory | None" = None,
+    ) -> None:
+        self._hub = hub
+        self._tokens = tokens
+        self._checked_passwords = checked_passwords
+        self._check_password = check_password
+        self._accounts = accounts
+        self._wall_clock = wall_clock
+        self._now = now
+        self._random_bytes = random_bytes
+        self.provider = provider
+        """None: browsers cannot sign in with OpenID Connect."""
+        self._directory = directory
+        self._failed = FailedLogins()
+        self._slow_lane = LoginQueue()
+        self._being_checked: dict[Password, list[_Waiter]] = {}
+        """Requests that wait for the same hash: some clients send a password with each of many requests."""
+
+    def admit(
+        self,
+        request: "HttpRequest | GrpcRequest",
+        *,
+        parameters: Mapping[str, str],
+        refuse: Callable[[str], None],
+        busy: Callable[[int], None],
+    ) -> None:
+        """Hand the request back to the core with its user, now or once the password is checked, or refuse it."""
+        identity = _identity(request, parameters)
+        access_token = self._find_access_token(identity)
+        if access_token is not None:
+            if access_token.is_expired(self._wall_clock()):
+                refuse(TOKEN_EXPIRED)
+                return
+            if isinstance(identity, Token):  # the core knows no passwords
+                self._hub.access.allow_token(identity.text, access_token.user, access_token.expires_ms)
+            self._proceed(request, access_token.user)
+            return
+        match identity:
+            case Token(text):
+                tokens = self._tokens()
+                if tokens is None:
+                    busy(LOGIN_RETRY_SECONDS)
+                    return
+                try:
+                    claims = tokens.check(text, self._wall_clock())
+                except TokenRefused as refusal:
+                    refuse(str(refusal))
+                    return
+                if claims.roles is not None:
+                    if not self._accounts.external.admit(claims.sub, claims.roles, claims.exp * 1000):
+                        refuse(TOKEN_EXPIRED)
+                        return
+                else:
+                    sealed_by = self._sealed_by(claims.sub)
+                    if sealed_by is None or not tokens.is_of(claims, sealed_by):
+                        refuse(UNKNOWN_USER)
+                        return
+                self._hub.access.allow_token(text, claims.sub, claims.exp * 1000)
+                self._proceed(request, claims.sub)
+            case Password():
+                self._check(
+                    identity,
+                    request.remote_ip,
+                    right=partial(self._proceed, request),
+                    wrong=partial(refuse, UNKNOWN_USER),
+                    busy=busy,
+                )
+            case None:
+                refuse(UNKNOWN_USER)
+
+    def login(
+        self,
+        login: Password,
+        address: str,
+        *,
+        welcome: Callable[[str, str], None],
+        refuse: Callable[[], None],
+        busy: Callable[[int], None],
+    ) -> None:
+        """Call ``welcome`` with the user name and a token if the password is right."""
+
+        def issue(user: str) -> None:
+            tokens = self._tokens()
+            assert tokens is not None, "passwords are only checked once the administrator is known"
+            if user == login.user:
+                welcome(user, tokens.issue(user, self._wall_clock(), self._sealed_by(user) or ""))
+            else:
+                welcome(user, self.issue_external(user, sorted(self._accounts.external.roles_of(user))))
+
+        self._check(login, address, right=issue, wrong=refuse, busy=busy)
+
+    def issue_external(self, user: str, roles: list[str]) -> str:
+        """Return a token for a user of the provider or the directory."""
+        tokens, now_ms = self._tokens(), self._wall_clock()
+        assert tokens is not None, "nobody can sign in before the administrator is known"
+        self._accounts.external.admit(user, roles, now_ms + EXTERNAL_TOKEN_TTL_SECONDS * 1000)
+        return tokens.issue_external(user, now_ms, roles)
+
+    def random_text(self) -> str:
+        """Return a text that nobody can guess."""
+        return base64.urlsafe_b64encode(self._random_bytes(KEY_BYTES_MIN)).rstrip(b"=").decode()
+
+    def sign(self, purpose: str, content: bytes) -> str:
+        """Return a signed text for ``read``, which any member accepts."""
+        tokens = self._tokens()
+        if tokens is None:
+            raise NotReady("the administrator is not known yet, try again later")
+        return tokens.sign_note(purpose, content)
+
+    def read(self, purpose: str, text: str) -> bytes | None:
+        """Return the content of a text that was signed for this purpose; None if it is not valid."""
+        tokens = self._tokens()
+        return None if tokens is None else tokens.read_note(purpose, text)
+
+    def _check(
+        self,
+        login: Password,
+        address: str,
+        *,
+        right: Callable[[str], None],
+        wrong: Callable[[], None],
+        busy: Callable[[int], None],
+    ) -> None:
+        """Check a password. One that was checked before costs no hash and is not limited."""
+        waiter = _Waiter(right, wrong, busy)
+        password_hash = self._accounts.password_hash(login.user) or ""
+        directory = None if password_hash else self._directory
+        if directory is not None:
+            remembered = directory.recall(login)
+            if remembered is not None:
+                self._answer_external([waiter], remembered[0])
+                return
+        else:
+            is_right = self._checked_passwords.recall(login, password_hash)
+            if is_right is not None:
+                self._answer([waiter], login.user if is_right else None)
+                return
+        if login in self._being_checked:
+            self._being_checked[login].append(waiter)
+            return
+        wait_seconds = self._wait_seconds(login, password_hash, address)
+        if wait_seconds > 0:
+            busy(ceil(wait_seconds))
+        elif self._start_check(login, address, directory):
+            self._being_checked[login] = [waiter]
+        else:
+            busy(LOGIN_RETRY_SECONDS)
+
+    def _start_check(self, login: Password, address: str, directory: "Directory | None") -> bool:
+        if directory is None:
+            return self._check_password(login, partial(self._checked, login, address))
+        return directory.check(login, partial(self._checked_external, login, address))
+
+    def _wait_seconds(self, login: Password, password_hash: str, address: str) -> float:
+        now = self._now()
+        if self._failed.wait_seconds(address, login.user, now) == 0:
+            return 0.0
+        return self._slow_lane.wait_seconds(address, self._checked_passwords.digest(login, password_hash), now)
+
+    def _count(self, login: Password, address: str, is_right: bool) -> None:
+        if is_right:
+            self._failed.succeeded(address, login.user)
+        else:
+            self._failed.failed(address, login.user, self._now())
+
+    def _checked(self, login: Password, address: str, is_right: bool) -> None:
+        self._count(login, address, is_right)
+        password_hash = self._accounts.password_hash(login.user) or ""
+        self._checked_passwords.remember(login, password_hash, is_right=is_right)
+        self._answer(self._being_checked.pop(login), login.user if is_right else None)
+
+    def _checked_external(self, login: Password, address: str, result: "ExternalIdentity | Unavailable | None") -> None:
+        waiters = self._being_checked.pop(login)
+        if isinstance(result, Exception):
+            for waiter in waiters:
+                waiter.busy(LOGIN_RETRY_SECONDS)
+            return
+        self._count(login, address, result is not None)
+        self._answer_external(waiters, result)
+
+    def _answer_external(self, waiters: list[_Waiter], result: "ExternalIdentity | None") -> None:
+        if result is None:
+            self._answer(waiters, None)
+            return
+        user, roles = result
+        self._accounts.external.admit(user, roles, self._wall_clock() + EXTERNAL_TOKEN_TTL_SECONDS * 1000)
+        self._answer(waiters, user)
+
+    def _answer(self, waiters: list[_Waiter], user: str | None) -> None:
+        for waiter in waiters:
+            if user is None:
+                waiter.wrong()
+            else:
+                waiter.right(user)
+
+    def _find_access_token(self, identity: Identity) -> "AccessToken | None":
+        """Return the access token that a request carries, as a token or as the password of any user."""
+        match identity:
+            case Token(secret) | Password(_, secret):
+                return self._accounts.tokens.find(secret)
+            case None:
+                return None
+
+    def _sealed_by(self, user: str) -> str | None:
+        """Return the seal of a user's tokens, which become invalid when it changes; None if the user does not exist.
+
+        The first administrator needs none: a new password comes with a new key, which ends all tokens.
+        """
+        return "" if self._accounts.is_first_administrator(user) else self._accounts.password_hash(user)
+
+    def _proceed(self, request: "HttpRequest | GrpcRequest", user: str) -> None:
+        self._hub.connections.proceed(request.connection, request.call, user, self._wall_clock())
+
+
+def _identity(request: "HttpRequest | GrpcRequest", parameters: Mapping[str, str]) -> Identity:
+    headers = {name.lower(): value for name, value in request.headers.items()}
+    return read_identity(headers, parameters, request.path if isinstance(request, _core.HttpRequest) else "")
+
+
+def build_authenticator(
+    *,
+    settings: "Settings",
+    hub: "Hub",
+    nursery: "Starter",
+    accounts: "Accounts",
+    random_bytes: "RandomBytes",
+    wall_clock: "WallClock",
+    process_events: Callable[[], None],
+    proposer: "Proposer",
+) -> Authenticator:
+    """Return the authenticator of a node."""
+    renew = HashRenewal(proposer, random_bytes).renew
+    logins = Logins(nursery=nursery, accounts=accounts, process_events=process_events, renew=renew)
+    nursery.start_soon(partial(run_token_expiry, accounts=accounts, wall_clock=wall_clock))
+    provider = directory = None
+    if settings.oidc_issuer:
+        from nacos_core.features.accounts.tasks.oidc import Provider
+
+        provider = Provider(settings)
+    if settings.ldap_url:
+        from nacos_core.features.accounts.tasks.ldap import Directory
+
+        directory = Directory(settings, nursery=nursery, random_bytes=random_bytes, process_events=process_events)
+    return Authenticator(
+        hub=hub,
+        tokens=logins.tokens,
+        checked_passwords=CheckedPasswords(random_bytes(limits.KEY_BYTES_MIN)),
+        check_password=logins.check,
+        accounts=accounts,
+        wall_clock=wall_clock,
+        now=trio.current_time,
+        random_bytes=random_bytes,
+        provider=provider,
+        directory=directory,
+    )

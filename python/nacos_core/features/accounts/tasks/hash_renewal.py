@@ -1,0 +1,36 @@
+"""Replaces password hashes of Nacos by our own when their users log in for the first time."""
+
+import logging
+from typing import TYPE_CHECKING, Final
+
+import trio
+
+from nacos_core import limits
+from nacos_core.errors import NacosCoreError
+from nacos_core.features.accounts.passwords import SALT_BYTES, hash_password
+from nacos_core.replication.commands import SetPassword
+
+if TYPE_CHECKING:
+    from nacos_core.features.accounts.identity import Password
+    from nacos_core.node.embedded import Proposer
+    from nacos_core.system.services import RandomBytes
+
+_logger = logging.getLogger("nacos_core")
+_WAIT_SECONDS: Final = limits.CLIENT_REQUEST_SECONDS
+
+
+class HashRenewal:
+    """Writes new hashes to the log."""
+
+    def __init__(self, proposer: "Proposer", random_bytes: "RandomBytes") -> None:
+        self._proposer = proposer
+        self._random_bytes = random_bytes
+
+    async def renew(self, login: "Password", stored: str) -> None:
+        """Replace the stored hash of a correct password. If this fails, the old one stays until the next login."""
+        password_hash = await trio.to_thread.run_sync(hash_password, login.password, self._random_bytes(SALT_BYTES))
+        with trio.move_on_after(_WAIT_SECONDS):
+            try:
+                await self._proposer.apply(SetPassword(login.user, password_hash, stored))
+            except NacosCoreError as error:
+                _logger.info("the password hash of %s stays that of Nacos until the next login: %s", login.user, error)

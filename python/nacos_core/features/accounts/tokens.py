@@ -1,0 +1,124 @@
+"""Tokens of logins: JWT (RFC 7519), signed with HMAC-SHA256 and a key of the cluster.
+
+This module does not use a JWT library, because the safe subset is small. It accepts only its own tokens: the header
+must equal ``_HEADER`` byte for byte, so there is no algorithm to negotiate and no header to interpret.
+"""
+
+import base64
+import hashlib
+import hmac
+from typing import Final
+
+import msgspec
+
+from nacos_core.limits import EXTERNAL_TOKEN_TTL_SECONDS, KEY_BYTES_MIN, TOKEN_TTL_SECONDS
+
+_HEADER: Final = base64.urlsafe_b64encode(b'{"alg":"HS256"}').rstrip(b"=").decode()
+
+KNOWN_KEYS: Final = (
+    b"SecretKey012345678901234567890123456789012345678901234567890123456789",
+    b"SecretKey01234567890123456789012345345678999987654901234567890123456789",
+    base64.b64decode("VGhpc0lzTXlDdXN0b21TZWNyZXRLZXkwMTIzNDU2Nzg="),
+)
+"""Keys that were published as defaults. They are no secret."""
+
+
+SEAL_BYTES: Final = 12
+
+
+TOKEN_EXPIRED: Final = "token expired!"
+
+
+class TokenRefused(Exception):
+    """A token is invalid or expired. Clients know the texts ``token invalid!`` and ``token expired!``."""
+
+
+class Claims(msgspec.Struct, frozen=True, omit_defaults=True):
+    """Content of a token."""
+
+    sub: str
+    exp: int
+    """Expiry in seconds since 1970."""
+    seal: str = ""
+    """Digest of the password for which the token was issued. A new password invalidates the token."""
+    roles: list[str] | None = None
+    """Roles of an external user (features/accounts/external.py); None for stored users."""
+
+
+class Tokens:
+    """Issues and verifies tokens.
+
+    Raises:
+        ValueError: the key is too short, or a published default.
+    """
+
+    def __init__(self, key: bytes) -> None:
+        if len(key) < KEY_BYTES_MIN:
+            raise ValueError(f"the token key has {len(key)} bytes, at least {KEY_BYTES_MIN} are needed")
+        if any(key in (known, base64.b64encode(known)) for known in KNOWN_KEYS):
+            raise ValueError("the token key is a published default and therefore no secret")
+        self._key = key
+
+    def issue(self, user: str, now_ms: int, password_hash: str = "") -> str:
+        """Return a token for ``user``. It expires after ``TOKEN_TTL_SECONDS``, or when the password hash changes."""
+        return self._issue(Claims(user, now_ms // 1000 + TOKEN_TTL_SECONDS, self._seal(password_hash)))
+
+    def issue_external(self, user: str, now_ms: int, roles: list[str]) -> str:
+        """Return a token for an external user with these roles. Its life is shorter, because it cannot be revoked."""
+        return self._issue(Claims(user, now_ms // 1000 + EXTERNAL_TOKEN_TTL_SECONDS, roles=roles))
+
+    def sign_note(self, purpose: str, content: bytes) -> str:
+        """Return a signed text that ``read_note`` accepts for the same purpose. It is no token, and not encrypted."""
+        note = _encode(content)
+        return f"{note}.{self._sign(f'{purpose} {note}')}"
+
+    def read_note(self, purpose: str, text: str) -> bytes | None:
+        """Return the content of a signed text; None if it is not valid."""
+        note, _, signature = text.partition(".")
+        expected = self._sign(f"{purpose} {note}")
+        return _decode(note) if hmac.compare_digest(signature.encode("utf-8", "replace"), expected.encode()) else None
+
+    def _issue(self, claims: Claims) -> str:
+        signed = f"{_HEADER}.{_encode(msgspec.json.encode(claims))}"
+        return f"{signed}.{self._sign(signed)}"
+
+    def check(self, token: str, now_ms: int) -> Claims:
+        """Return the content of a valid token. The caller compares its password with ``is_of``.
+
+        Raises:
+            TokenRefused: the token is invalid or expired.
+        """
+        signed, _, signature = token.rpartition(".")
+        header, _, payload = signed.partition(".")
+        is_ours = header == _HEADER and hmac.compare_digest(
+            signature.encode("utf-8", "replace"), self._sign(signed).encode()
+        )
+        if not is_ours:
+            raise TokenRefused("token invalid!")
+        try:
+            claims = msgspec.json.decode(_decode(payload), type=Claims)
+        except ValueError:  # a correct signature, but no token: the key was also used for other data
+            raise TokenRefused("token invalid!") from None
+        if claims.exp * 1000 <= now_ms:
+            raise TokenRefused(TOKEN_EXPIRED)
+        return claims
+
+    def is_of(self, claims: Claims, password_hash: str) -> bool:
+        """Return whether the token was issued for the password with this hash."""
+        return hmac.compare_digest(claims.seal.encode(), self._seal(password_hash).encode())
+
+    def _seal(self, password_hash: str) -> str:
+        if not password_hash:
+            return ""
+        return _encode(hmac.digest(self._key, password_hash.encode(), hashlib.sha256)[:SEAL_BYTES])
+
+    def _sign(self, signed: str) -> str:
+        return _encode(hmac.digest(self._key, signed.encode("utf-8", "replace"), hashlib.sha256))
+
+
+def _encode(data: bytes) -> str:
+    return base64.urlsafe_b64encode(data).rstrip(b"=").decode()
+
+
+def _decode(text: str) -> bytes:
+    return base64.urlsafe_b64decode(text + "=" * (-len(text) % 4))

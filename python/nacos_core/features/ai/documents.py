@@ -1,0 +1,190 @@
+"""JSON documents of MCP servers. Unknown fields are kept as they are.
+
+Newer clients write additional fields, and the schemas of tools may contain anything.
+"""
+
+from collections.abc import Mapping
+from typing import TYPE_CHECKING, Final, TypeAlias
+
+import msgspec
+
+from nacos_core.errors import DECODING_ERRORS
+from nacos_core.features.ai.rules import (
+    SPECIFICATIONS_GROUP,
+    TOOLS_GROUP,
+    VERSIONS_GROUP,
+    Unreadable,
+    specification_data_id,
+    versions_data_id,
+)
+
+if TYPE_CHECKING:
+    from nacos_core._core import Hub
+
+Fields: TypeAlias = dict[str, msgspec.Raw]
+Document: TypeAlias = Mapping[str, object]
+
+to_json = msgspec.json.Encoder().encode
+read_fields = msgspec.json.Decoder(Fields).decode
+
+_NULL: Final = msgspec.Raw(b"null")
+_LISTED: Final = ("name", "protocol", "frontProtocol", "description", "repository", "enabled", "status", "capabilities")
+"""Fields of the latest version that lists show."""
+
+
+class Version(msgspec.Struct, frozen=True, omit_defaults=True):
+    """A version of a server, in the format for clients and gateways."""
+
+    version: str
+    release_date: str | None = None
+    is_latest: bool | None = None
+
+
+class ServiceRef(msgspec.Struct, frozen=True, omit_defaults=True, rename="camel"):
+    """Reference to a service whose instances are the endpoints."""
+
+    namespace_id: str | None = None
+    group_name: str | None = None
+    service_name: str | None = None
+    transport_protocol: str | None = None
+
+
+class Frontend(msgspec.Struct, frozen=True, rename="camel"):
+    """Public endpoint of a server: a service (REF), an address (DIRECT), or the endpoints of the server itself."""
+
+    protocol: str | None = None
+    endpoint_type: str | None = None
+    endpoint_data: ServiceRef | str | None = None
+    path: str | None = None
+    headers: list[dict[str, object]] | None = None
+
+
+class RemoteConfig(msgspec.Struct, frozen=True, rename="camel"):
+    """Connection data of a remote server."""
+
+    service_ref: ServiceRef | None = None
+    export_path: str | None = None
+    front_endpoint_config_list: list[Frontend] | None = None
+
+
+class _Versions(msgspec.Struct, rename="camel"):
+    name: str
+    latest_published_version: str | None = None
+    version_details: list[Version] = []
+
+
+class _Specification(msgspec.Struct, rename="camel"):
+    name: str = ""
+    protocol: str | None = None
+    remote_server_config: RemoteConfig | None = None
+    tools_description_ref: str | None = None
+
+
+_read_versions = msgspec.json.Decoder(_Versions).decode
+_read_specification = msgspec.json.Decoder(_Specification).decode
+
+
+class ServerRecord(msgspec.Struct, frozen=True):
+    """Stored data of a server, for all its versions."""
+
+    namespace: str
+    id: str
+    name: str
+    latest: str
+    """Version for clients that request none."""
+    versions: tuple[Version, ...]
+    """In order of release."""
+    list_fields: Document
+    """Other fields that lists show."""
+    md5: str
+    """md5 of the stored configuration. Empty if the server is new."""
+
+    def find(self, version: str) -> Version | None:
+        """Return a version, or None."""
+        return next((each for each in self.versions if each.version == version), None)
+
+    def with_latest(self, version: str) -> "ServerRecord":
+        """Return a copy with another latest version."""
+        versions = tuple(msgspec.structs.replace(each, is_latest=each.version == version) for each in self.versions)
+        return msgspec.structs.replace(self, latest=version, versions=versions)
+
+    def document(self) -> Document:
+        """Return the document to store."""
+        own = {"id": self.id, "name": self.name, "latestPublishedVersion": self.latest, "versionDetails": self.versions}
+        return {**self.list_fields, **own}
+
+
+class Specification(msgspec.Struct, frozen=True):
+    """Stored data of one version."""
+
+    fields: Fields
+    name: str
+    """Name of the server when this version was stored."""
+    protocol: str | None
+    remote: RemoteConfig
+    tools_data_id: str | None
+    """Data id of the configuration with its tools."""
+
+
+def without_nulls(fields: Fields) -> Fields:
+    """Omit null values, as some clients require (protocol/grpc.md section 1.2)."""
+    return {name: value for name, value in fields.items() if value != _NULL}
+
+
+def fields_in(fields: Fields, name: str) -> Fields:
+    """Return the fields of the object under ``name``; none if it is absent or null."""
+    found = fields.get(name, _NULL)
+    return {} if found == _NULL else read_fields(found)
+
+
+def select_list_fields(specification: Document) -> Document:
+    """Return the fields of the latest version that lists show."""
+    return {name: specification[name] for name in _LISTED if name in specification}
+
+
+def find_server(hub: "Hub", namespace: str, server_id: str) -> ServerRecord | None:
+    """Read the stored data of a server. Raise ``Unreadable`` if it is invalid."""
+    config = hub.configs.get(namespace, VERSIONS_GROUP, versions_data_id(server_id))
+    if config is None:
+        return None
+    try:
+        fields, stored = without_nulls(read_fields(config.content)), _read_versions(config.content)
+    except DECODING_ERRORS as error:
+        raise _unreadable(VERSIONS_GROUP, versions_data_id(server_id), error) from None
+    names = [each.version for each in stored.version_details]
+    latest = stored.latest_published_version
+    if latest not in names:
+        latest = names[-1] if names else ""
+    list_fields = {name: value for name, value in fields.items() if name not in ("versionDetail", "version")}
+    versions = tuple(stored.version_details)
+    return ServerRecord(namespace, server_id, stored.name, "", versions, list_fields, config.md5).with_latest(latest)
+
+
+def find_specification(hub: "Hub", namespace: str, server_id: str, version: str) -> Specification | None:
+    """Read the stored data of a version. Raise ``Unreadable`` if it is invalid."""
+    data_id = specification_data_id(server_id, version)
+    config = hub.configs.get(namespace, SPECIFICATIONS_GROUP, data_id)
+    if config is None:
+        return None
+    try:
+        fields, stored = without_nulls(read_fields(config.content)), _read_specification(config.content)
+    except DECODING_ERRORS as error:
+        raise _unreadable(SPECIFICATIONS_GROUP, data_id, error) from None
+    remote = stored.remote_server_config or RemoteConfig()
+    return Specification(fields, stored.name, stored.protocol, remote, stored.tools_description_ref)
+
+
+def find_tools(hub: "Hub", namespace: str, data_id: str) -> msgspec.Raw | None:
+    """Return the stored document with tools. Raise ``Unreadable`` if it is invalid."""
+    config = hub.configs.get(namespace, TOOLS_GROUP, data_id)
+    if config is None:
+        return None
+    try:
+        read_fields(config.content)
+    except DECODING_ERRORS as error:
+        raise _unreadable(TOOLS_GROUP, data_id, error) from None
+    return msgspec.Raw(config.content)
+
+
+def _unreadable(group: str, data_id: str, error: Exception) -> Unreadable:
+    return Unreadable(f"the configuration {data_id} of group {group} tells nothing of an MCP server: {error}")

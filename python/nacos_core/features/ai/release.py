@@ -1,0 +1,217 @@
+"""Parses and validates a release. These checks need no knowledge of existing servers."""
+
+from typing import Final
+
+import msgspec
+
+from nacos_core import limits
+from nacos_core.errors import DECODING_ERRORS
+from nacos_core.features.ai.documents import (
+    Fields,
+    RemoteConfig,
+    ServiceRef,
+    Specification,
+    fields_in,
+    read_fields,
+    without_nulls,
+)
+from nacos_core.features.ai.rules import (
+    ENDPOINTS_GROUP,
+    McpRefused,
+    Reason,
+    check_name,
+    check_version,
+    endpoints_service_name,
+)
+
+STDIO: Final = "stdio"
+"""Protocol of servers that run as local programs."""
+HTTP: Final = "http"
+"""Protocol of HTTP services that a gateway converts to an MCP server."""
+
+_REMOTE: Final = "remoteServerConfig"
+_OF_ANSWERS: Final = frozenset({"namespaceId", "toolSpec", "allVersions", "backendEndpoints", "frontendEndpoints"})
+"""Fields that queries add to a specification. Some clients send them back."""
+_OF_ONE_KIND: Final = frozenset({"protocol", "frontProtocol", "localServerConfig", _REMOTE})
+"""Fields that lose their meaning when a local program becomes a remote server, or the other way round."""
+_TOOL_LISTS: Final = frozenset({"tools", "encryptData"})
+"""The plain and the encrypted form of the list of tools."""
+
+
+class _VersionDetail(msgspec.Struct):
+    version: str | None = None
+    is_latest: bool | None = None
+
+
+class _Specification(msgspec.Struct, rename="camel"):
+    namespace_id: str | None = None
+    id: str | None = None
+    name: str | None = None
+    protocol: str | None = None
+    version: str | None = None
+    version_detail: _VersionDetail | None = None
+    remote_server_config: RemoteConfig | None = None
+    tool_spec: Fields | None = None
+
+
+class _Endpoint(msgspec.Struct):
+    type: str | None = None
+    data: dict[str, str | int | None] | None = None
+
+
+_read_specification = msgspec.json.Decoder(_Specification).decode
+_read_endpoint = msgspec.json.Decoder(_Endpoint | None).decode
+_read_optional_fields = msgspec.json.Decoder(Fields | None).decode
+
+
+class Endpoint(msgspec.Struct, frozen=True):
+    """Service with the instances of a server."""
+
+    group: str
+    service: str
+    transport_protocol: str | None = None
+    address: tuple[str, int] | None = None
+    """Address of the only instance. None if other clients register the instances."""
+
+
+class Release(msgspec.Struct, frozen=True):
+    """A version of a server, as a client requests it. Its documents contain the fields that were sent as null."""
+
+    namespace: str
+    """The namespace that the specification names, usually none. The namespace of the request counts."""
+    id: str
+    """Empty: use the server with this name, or create one."""
+    name: str
+    version: str
+    is_latest: bool
+    """Whether the document declares this version as the latest."""
+    fields: Fields
+    remote: Fields | None
+    """Connection data. None for a local program."""
+    tools: Fields
+    endpoint: Endpoint | None
+    """None for a local program, or if none is given."""
+
+
+def read_release(namespace: str, specification: bytes, tools: bytes, endpoint: bytes, *, name: str = "") -> Release:
+    """Parse the three documents. ``tools`` and ``endpoint`` may be empty or null.
+
+    Args:
+        name: default for a specification without a name.
+
+    Raises:
+        McpRefused, ParameterRefused: a document or a value is invalid.
+    """
+    for parameter, document in (("serverSpecification", specification), ("toolSpecification", tools)):
+        if len(document) > limits.MCP_DOCUMENT_BYTES_MAX:
+            text = f"has {len(document)} bytes, at most {limits.MCP_DOCUMENT_BYTES_MAX} are allowed"
+            raise McpRefused(Reason.INVALID, f"parameter `{parameter}` {text}")
+    try:
+        asked, fields = _read_specification(specification), read_fields(specification)
+        tool_fields = _read_optional_fields(tools) if tools.strip() else None
+        spec = _read_endpoint(endpoint) if endpoint.strip() else None
+    except DECODING_ERRORS as error:
+        text = f"serverSpecification or toolSpecification is invalid. Can't be parsed. {error}"
+        raise McpRefused(Reason.INVALID, text) from None
+    detail = asked.version_detail or _VersionDetail()
+    name, version = (asked.name or name).strip(), (detail.version or asked.version or "").strip()
+    if not name:
+        text = "Required parameter 'serverSpecification.name' type String is not present"
+        raise McpRefused(Reason.MISSING, text)
+    check_name(name)
+    if not version:
+        raise McpRefused(Reason.INVALID, "Version must be specified in parameter `serverSpecification`")
+    check_version(version)
+    is_local = (asked.protocol or "").lower() == STDIO
+    if asked.remote_server_config is not None:
+        _check_frontends(namespace, asked.remote_server_config)
+    return Release(
+        namespace=(asked.namespace_id or "").strip(),
+        id=(asked.id or "").strip(),
+        name=name,
+        version=version,
+        is_latest=bool(detail.is_latest),
+        fields=_without(fields, _OF_ANSWERS),
+        remote=None if is_local else fields_in(fields, _REMOTE),
+        tools=(asked.tool_spec or {}) if tool_fields is None else tool_fields,
+        endpoint=None if spec is None or is_local else _endpoint(namespace, name, version, spec),
+    )
+
+
+def default_endpoint(name: str, version: str) -> Endpoint:
+    """Return the default service at which clients register the endpoints of a version."""
+    return Endpoint(ENDPOINTS_GROUP, endpoints_service_name(name, version))
+
+
+def fill_omitted(release: Release, stored: Specification, stored_tools: Fields) -> Release:
+    """Return an update of a stored version, with the stored value of each field that the update omits."""
+    is_same_kind = ((stored.protocol or "").lower() == STDIO) == (release.remote is None)
+    kept = _without(stored.fields, _OF_ANSWERS if is_same_kind else _OF_ANSWERS | _OF_ONE_KIND)
+    if not _TOOL_LISTS.isdisjoint(release.tools):
+        stored_tools = _without(stored_tools, _TOOL_LISTS | {"specificationType"})
+    fields, remote, endpoint = kept | release.fields, release.remote, release.endpoint
+    if remote is not None and _REMOTE in without_nulls(fields):
+        remote = fields_in(kept, _REMOTE) | remote
+    ref = stored.remote.service_ref
+    if endpoint is not None and endpoint.transport_protocol is None and ref is not None:
+        endpoint = msgspec.structs.replace(endpoint, transport_protocol=ref.transport_protocol)
+    tools = stored_tools | release.tools
+    return msgspec.structs.replace(release, fields=fields, remote=remote, tools=tools, endpoint=endpoint)
+
+
+def select_tools(release: Release) -> Fields | None:
+    """Return the document to store, or None if it has neither tools nor security schemes."""
+    fields = without_nulls(release.tools)
+    return fields if fields.keys() & {*_TOOL_LISTS, "securitySchemes"} else None
+
+
+def _without(fields: Fields, names: frozenset[str]) -> Fields:
+    return {name: value for name, value in fields.items() if name not in names}
+
+
+def _endpoint(namespace: str, name: str, version: str, spec: _Endpoint) -> Endpoint:
+    data = {key: "" if value is None else str(value).strip() for key, value in (spec.data or {}).items()}
+    transport = data.get("transportProtocol") or None
+    if (spec.type or "").upper() == "REF":
+        missing = [key for key in ("groupName", "serviceName") if not data.get(key)]
+        if missing:
+            text = "`namespaceId`, `groupName`, `serviceName` should be in remoteServerConfig data if type is `REF`"
+            raise McpRefused(Reason.MISSING, text)
+        _check_namespace(namespace, data.get("namespaceId"))
+        return Endpoint(data["groupName"], data["serviceName"], transport)
+    port = data.get("port", "")
+    if not data.get("address") or not (port.isascii() and port.isdigit() and len(port) < 6):
+        text = "`address` and `port` should be in endpointSpecification data if type is `DIRECT`"
+        raise McpRefused(Reason.MISSING, text)
+    own = default_endpoint(name, version)
+    return Endpoint(own.group, own.service, transport, (data["address"], int(port)))
+
+
+def _check_frontends(namespace: str, remote: RemoteConfig) -> None:
+    for each in remote.front_endpoint_config_list or ():
+        if isinstance(each.endpoint_data, ServiceRef):
+            _check_namespace(namespace, each.endpoint_data.namespace_id)
+        elif each.endpoint_type == "DIRECT":
+            address_of(each.endpoint_data or "", each.protocol)
+
+
+def _check_namespace(namespace: str, named: str | None) -> None:
+    """Refuse services of other namespaces: endpoints are shown to every client that may read the server."""
+    if named and named != namespace:
+        text = f"a service of namespace '{named}' cannot be an endpoint of a server in namespace '{namespace}'"
+        raise McpRefused(Reason.INVALID, text)
+
+
+def address_of(text: str, protocol: str | None) -> tuple[str, int]:
+    """Return host and port of a frontend. The default port depends on the protocol.
+
+    Raises:
+        McpRefused: the text is not an address.
+    """
+    host, colon, port = text.strip().rpartition(":")
+    # The last colon may belong to an IPv6 address.
+    if not colon or "]" in port or (":" in host and not host.startswith("[")):
+        host, port = text.strip(), "80" if protocol == HTTP else "443"
+    if not host or not (port.isascii() and port.isdigit() and len(port) < 6 and int(port) < 65536):
+        raise McpRefused(Reason.INVALID, f"the endpointData of a frontend is no address: {text!r}")
+    return host.strip("[]"), int(port)

@@ -1,0 +1,130 @@
+"""Rules for the names of MCP servers, and names of the configurations and services that store them.
+
+Nacos uses the same names, and gateways read these configurations over the ordinary API (docs/mcp.md).
+"""
+
+import hashlib
+import re
+from enum import Enum
+from typing import Final
+
+from nacos_core import limits
+from nacos_core.errors import InvalidParameter
+from nacos_core.features.config.rules import ParameterRefused
+
+VERSIONS_GROUP: Final = "mcp-server-versions"
+"""One configuration per server: the fields that lists show, and all versions."""
+SPECIFICATIONS_GROUP: Final = "mcp-server"
+"""One configuration per version."""
+TOOLS_GROUP: Final = "mcp-tools"
+"""One configuration per version with tools."""
+ENDPOINTS_GROUP: Final = "mcp-endpoints"
+"""Group of the services for endpoints, unless a server refers to another service."""
+
+_VERSIONS_SUFFIX: Final = "-mcp-versions.json"
+
+_is_name = re.compile(r"[a-zA-Z0-9_./-]+").fullmatch
+_is_version = re.compile(r"[a-zA-Z0-9_.:-]+").fullmatch  # versions are part of data ids
+_is_id = re.compile(r"[0-9a-fA-F]{8}(-[0-9a-fA-F]{4}){3}-[0-9a-fA-F]{12}").fullmatch
+
+
+class Reason(Enum):
+    """Reason of a refusal. Each has its own error code in the protocol."""
+
+    MISSING = "missing"
+    """A parameter is missing."""
+    INVALID = "invalid"
+    """A parameter is invalid."""
+    EXISTS = "exists"
+    """The name or id of a new server is taken."""
+    ABSENT = "absent"
+    """There is no such server."""
+    VERSION_ABSENT = "version absent"
+    VERSION_EXISTS = "version exists"
+    SERVICE_ABSENT = "service absent"
+    """The server has no service for registering endpoints."""
+
+
+class McpRefused(InvalidParameter):
+    """A request about an MCP server is invalid. The message says why."""
+
+    def __init__(self, reason: Reason, text: str) -> None:
+        super().__init__(text)
+        self.reason = reason
+
+
+class Unreadable(Exception):
+    """The stored data of a server is invalid. Another client has published it."""
+
+
+def versions_data_id(server_id: str) -> str:
+    """Return the data id in ``VERSIONS_GROUP``."""
+    return f"{server_id}{_VERSIONS_SUFFIX}"
+
+
+def server_id_of(data_id: str) -> str | None:
+    """Return the id of the server that this configuration in ``VERSIONS_GROUP`` belongs to, or None."""
+    server_id = data_id.removesuffix(_VERSIONS_SUFFIX)
+    return server_id if server_id and server_id != data_id else None
+
+
+def specification_data_id(server_id: str, version: str) -> str:
+    """Return the data id in ``SPECIFICATIONS_GROUP``."""
+    return f"{server_id}-{version}-mcp-server.json"
+
+
+def tools_data_id(server_id: str, version: str) -> str:
+    """Return the data id in ``TOOLS_GROUP``."""
+    return f"{server_id}-{version}-mcp-tools.json"
+
+
+def endpoints_service_name(name: str, version: str) -> str:
+    """Return the service name in ``ENDPOINTS_GROUP``."""
+    return f"{name}::{version}"
+
+
+def derive_id(namespace: str, name: str, attempt: int) -> str:
+    """Derive the id of a new server from its name: a UUID of version 8 (RFC 9562).
+
+    If two nodes create a server with the same name at the same time, both use the same id, and the log accepts only
+    one.
+
+    Args:
+        attempt: 0 at first. Increase it if the id is taken by a server that was renamed.
+    """
+    digest = bytearray(hashlib.blake2b(f"{namespace}/{name}/{attempt}".encode(), digest_size=16).digest())
+    digest[6] = digest[6] & 0x0F | 0x80
+    digest[8] = digest[8] & 0x3F | 0x80
+    digits = digest.hex()
+    return "-".join((digits[:8], digits[8:12], digits[12:16], digits[16:20], digits[20:]))
+
+
+def check_name(name: str) -> None:
+    """Check the name of a server. An empty one is accepted.
+
+    Raises:
+        ParameterRefused: the name is too long or has illegal characters.
+    """
+    if len(name) > limits.MCP_NAME_CHARACTERS_MAX:
+        text = f"the param length should not exceed {limits.MCP_NAME_CHARACTERS_MAX}."
+        raise ParameterRefused(f"Param 'mcpName' is illegal, {text}")
+    if name and not _is_name(name):
+        raise ParameterRefused("Param 'mcpName' is illegal, illegal characters should not appear in the param.")
+
+
+def check_id(server_id: str) -> None:
+    """Raise ``McpRefused`` for an id that is not a UUID."""
+    if not _is_id(server_id):
+        text = "parameter `serverSpecification.id` is not match uuid pattern,  must obey uuid pattern"
+        raise McpRefused(Reason.INVALID, text)
+
+
+def check_version(version: str) -> None:
+    """Raise ``McpRefused`` for a version that cannot be part of a data id."""
+    if len(version) > limits.MCP_VERSION_CHARACTERS_MAX:
+        text = f"has {len(version)} characters, at most {limits.MCP_VERSION_CHARACTERS_MAX} are allowed"
+    elif not _is_version(version):
+        text = f"may only contain letters, digits, '-', '_', '.' and ':', got {version!r}"
+    else:
+        return
+    raise McpRefused(Reason.INVALID, f"the version in parameter `serverSpecification` {text}")

@@ -1,0 +1,125 @@
+"""Documents that describe an MCP server to clients: its specification, and its current endpoints."""
+
+from contextlib import suppress
+from typing import TYPE_CHECKING, Final
+
+import msgspec
+
+from nacos_core.errors import DECODING_ERRORS
+from nacos_core.features.ai.documents import (
+    Document,
+    Fields,
+    Frontend,
+    ServerRecord,
+    ServiceRef,
+    Specification,
+    find_tools,
+    read_fields,
+)
+from nacos_core.features.ai.release import STDIO, address_of
+from nacos_core.features.ai.rules import McpRefused
+from nacos_core.features.naming.model import DEFAULT_GROUP, read_service
+
+if TYPE_CHECKING:
+    from nacos_core._core import Hub
+
+_INTERNAL_FIELDS = ("toolsDescriptionRef", "promptDescriptionRef", "resourceDescriptionRef")
+
+_NULLS_OF_ENTRY: Final = dict.fromkeys(
+    ("protocol", "frontProtocol", "description", "repository", "packages", "remoteServerConfig", "localServerConfig")
+)
+_NULLS_OF_DETAIL: Final = dict.fromkeys(("backendEndpoints", "frontendEndpoints", "toolSpec"))
+_NULLS_OF_REMOTE: Final = dict.fromkeys(("serviceRef", "exportPath"))
+_NULLS_OF_TOOL: Final = dict.fromkeys(("description", "inputSchema"))
+
+_read_tools = msgspec.json.Decoder(list[Fields]).decode
+
+
+def build_list_entry(server: ServerRecord) -> Document:
+    """Return the entry of a server for lists."""
+    own = {"version": server.latest, "versionDetail": server.find(server.latest)}
+    return {**_NULLS_OF_ENTRY, **server.document(), **own}
+
+
+def build_detail(hub: "Hub", server: ServerRecord, version: str, specification: Specification, now_ms: int) -> Document:
+    """Return a version with its tools and endpoints."""
+    own = {name: value for name, value in specification.fields.items() if name not in _INTERNAL_FIELDS}
+    shown: dict[str, object] = {
+        **own,
+        "id": server.id,
+        "namespaceId": server.namespace,
+        "version": version,
+        "versionDetail": server.find(version),
+        "allVersions": server.versions,
+    }
+    data_id = specification.tools_data_id
+    tools = find_tools(hub, server.namespace, data_id) if data_id else None
+    if tools is not None:
+        shown["toolSpec"] = tools
+    if (specification.protocol or "").lower() != STDIO:
+        remote = specification.remote
+        found = _Endpoints(hub, server.namespace, now_ms)
+        ref = remote.service_ref or ServiceRef()
+        backends = found.of_service(ref, ref.transport_protocol, remote.export_path)
+        frontends = [found.of_frontend(each, backends) for each in remote.front_endpoint_config_list or ()]
+        shown["backendEndpoints"] = backends
+        shown["frontendEndpoints"] = [endpoint for each in frontends for endpoint in each]
+    return shown
+
+
+def add_nulls(detail: Document) -> dict[str, object]:
+    """Return a version with null for absent fields. Nacos writes them over HTTP, and nacos-mcp-router needs them."""
+    shown: dict[str, object] = {**_NULLS_OF_ENTRY, **_NULLS_OF_DETAIL, **detail}
+    remote, tools = shown["remoteServerConfig"], shown["toolSpec"]
+    if isinstance(remote, msgspec.Raw):
+        shown["remoteServerConfig"] = {**_NULLS_OF_REMOTE, **read_fields(remote)}
+    if isinstance(tools, msgspec.Raw):
+        with suppress(KeyError, *DECODING_ERRORS):  # anything but a list of objects is shown as it was stored
+            fields = read_fields(tools)
+            shown["toolSpec"] = fields | {
+                "tools": [{**_NULLS_OF_TOOL, **each} for each in _read_tools(fields["tools"])]
+            }
+    return shown
+
+
+class _Endpoints:
+    """Finds endpoints in the server's namespace only. Clients of a server may lack permission for other namespaces."""
+
+    def __init__(self, hub: "Hub", namespace: str, now_ms: int) -> None:
+        self._hub = hub
+        self._namespace = namespace
+        self._now_ms = now_ms
+
+    def of_service(
+        self, ref: ServiceRef, protocol: str | None, path: str | None, headers: object = None
+    ) -> list[Document]:
+        if not ref.service_name:
+            return []
+        key = (self._namespace, ref.group_name or DEFAULT_GROUP, ref.service_name)
+        try:
+            hosts = read_service(self._hub.naming.service_info(*key, "", True, self._now_ms)).hosts
+        except ValueError:  # the name is not valid for a service
+            return []
+        # Keep a stable order: clients compare the document with the previous one.
+        addresses = sorted((host.ip, host.port) for host in hosts)
+        return [_endpoint(ip, port, protocol, path, headers) for ip, port in addresses]
+
+    def of_frontend(self, frontend: Frontend, backends: list[Document]) -> list[Document]:
+        data, protocol = frontend.endpoint_data, frontend.protocol
+        match frontend.endpoint_type:
+            case "REF":
+                ref = data if isinstance(data, ServiceRef) else ServiceRef()
+                return self.of_service(ref, protocol, frontend.path, frontend.headers)
+            case "DIRECT":
+                try:
+                    host, port = address_of(data if isinstance(data, str) else "", protocol)
+                except McpRefused:
+                    return []
+                return [_endpoint(host, port, protocol, frontend.path, frontend.headers)]
+            case _:
+                return backends
+
+
+def _endpoint(address: str, port: int, protocol: str | None, path: str | None, headers: object) -> Document:
+    fields = {"protocol": protocol, "address": address, "port": port, "path": path, "headers": headers}
+    return {name: value for name, value in fields.items() if value is not None}

@@ -1,0 +1,1 @@
+"""The audit log: which user changed which object."""

@@ -1,0 +1,43 @@
+"""Endpoint that searches the audit log of all members. Nacos has none."""
+
+from typing import Final
+
+import msgspec
+
+from nacos_core import limits
+from nacos_core.consensus.membership.observations import ClientQuery
+from nacos_core.features.audit.entries import AuditEntry, AuditQuery
+from nacos_core.features.config.api.parameters import PAGE_SIZE, integer
+from nacos_core.server.call import Call
+from nacos_core.server.clients.queries import AUDIT
+from nacos_core.server.endpoint import GET, endpoint
+from nacos_core.server.parameters import Parameters, text
+
+_LAST_ID: Final = 2**63 - 1
+_decode: Final = msgspec.json.Decoder(AuditEntry).decode
+
+
+class AuditPage(msgspec.Struct):
+    """Entries of the audit log, the newest first."""
+
+    entries: list[AuditEntry]
+    next: int | None
+    """``before`` for the next page; None at the end."""
+
+
+class AuditSearch(Parameters):
+    before: int = integer("before", "Only entries with a lower id (default: all).", default=_LAST_ID)
+    page_size: int = PAGE_SIZE
+    user: str = text("username", "Part of the user name.", strip=True)
+    action: str = text("action", "Part of the action, such as `config.publish`.", strip=True)
+    object: str = text("object", "Part of the object, such as `dev:G:config/a`.", strip=True)
+
+
+@endpoint(GET("/nacos/v3/auth/audit/list"), access="reader", response=AuditPage)
+async def search_audit_log(call: Call, asked: AuditSearch) -> AuditPage:
+    """Return changes by authenticated users, the newest first, from all members that respond."""
+    count = min(max(asked.page_size, 1), limits.AUDIT_PAGE_SIZE_MAX)
+    query = AuditQuery(asked.before, count + 1, asked.user, asked.action, asked.object)
+    rows = await call.context.cluster_query.gather(ClientQuery("clients", (AUDIT, msgspec.json.encode(query).decode())))
+    found = sorted((_decode(line) for (line,) in rows), key=lambda each: each.id, reverse=True)
+    return AuditPage(found[:count], found[count - 1].id if len(found) > count else None)

@@ -1,0 +1,166 @@
+"""The audit log of a node: JSON lines in files of limited size and number.
+
+Requests do not wait for the disk. A thread encodes and writes the entries of a short time together.
+"""
+
+import logging
+import threading
+from collections import deque
+from collections.abc import Iterator
+from contextlib import suppress
+from typing import TYPE_CHECKING, Final
+
+import msgspec
+import trio
+
+from nacos_core import limits
+from nacos_core.errors import DECODING_ERRORS
+from nacos_core.features.audit.entries import AuditEntry, AuditQuery, Publication
+from nacos_core.printable import escape_json
+
+if TYPE_CHECKING:
+    from nacos_core.system.clock import WallClock
+    from nacos_core.system.services import ThreadRunner
+    from nacos_core.system.storage import Storage
+
+AUDIT_FILE: Final = "audit.jsonl"
+
+_logger = logging.getLogger(__name__)
+_encode: Final = msgspec.json.Encoder().encode_lines
+_decode: Final = msgspec.json.Decoder(AuditEntry).decode
+
+
+class AuditLog:
+    """Audit log of one node."""
+
+    def __init__(self, *, storage: "Storage", wall_clock: "WallClock", run_in_thread: "ThreadRunner") -> None:
+        self._storage = storage
+        self._wall_clock = wall_clock
+        self._run_in_thread = run_in_thread
+        self._pending: deque[AuditEntry | Publication] = deque()
+        """Appended by the event loop, and emptied by a thread."""
+        self._has_work = trio.Event()
+        self._writing = threading.Lock()
+        self._size_bytes: int | None = None
+        """Size of the current file; None: not known yet."""
+        self._is_closed = False
+        self._last_id = 0
+        self.lost_count = 0
+        """Number of entries that were dropped because the disk did not take them."""
+
+    def next_id(self) -> int:
+        """Return a number for an entry that is made now. It is higher than all earlier ones of this node."""
+        self._last_id = max(self._last_id + 1, self._wall_clock() * 1000)
+        return self._last_id
+
+    def add(self, entry: AuditEntry | Publication) -> None:
+        """Write an entry soon. Drop it if too many are waiting."""
+        if len(self._pending) >= limits.AUDIT_WAITING_COUNT_MAX:
+            self.lost_count += 1
+            return
+        self._pending.append(entry)
+        if not self._has_work.is_set():
+            self._has_work.set()
+
+    async def run(self) -> None:
+        """Write until cancelled."""
+        while True:
+            await self._has_work.wait()
+            await trio.sleep(limits.AUDIT_DELAY_SECONDS)
+            self._has_work = trio.Event()
+            try:
+                await self._run_in_thread(self._write, abandon_on_cancel=True)
+            except OSError as error:
+                text = "cannot write the audit log in %s: %s; %s entries are waiting, %s are lost"
+                _logger.warning(text, self._storage.place, error.strerror, len(self._pending), self.lost_count)
+                await trio.sleep(limits.AUDIT_RETRY_SECONDS)
+                self._has_work.set()
+
+    def close(self) -> None:
+        """Write the last entries at a clean stop. Nothing is written afterwards."""
+        try:
+            self._write()
+        except OSError as error:
+            _logger.warning("cannot write the last %s audit entries: %s", len(self._pending), error.strerror)
+        with self._writing:
+            self._is_closed = True
+
+    def abandon(self) -> None:
+        """Write nothing from now on, as if the process had been killed."""
+        with self._writing:
+            self._is_closed = True
+
+    async def find(self, query: AuditQuery) -> list[AuditEntry]:
+        """Return the entries of this node that a search finds, the newest first."""
+        return await self._run_in_thread(self._find, query)
+
+    def _write(self) -> None:
+        with self._writing:
+            if self._is_closed:
+                return
+            entries = []
+            with suppress(IndexError):
+                while True:
+                    entries.append(self._pending.popleft())
+            if not entries:
+                return
+            try:
+                self._append(_to_lines([each if isinstance(each, AuditEntry) else each.entry() for each in entries]))
+            except OSError:
+                self._pending.extendleft(reversed(entries))
+                self._size_bytes = None  # a part of the lines may be in the file
+                raise
+
+    def _append(self, lines: bytes) -> None:
+        if self._size_bytes is None:
+            content = self._read(0)
+            self._size_bytes = len(content)
+            if content and not content.endswith(b"\n"):
+                lines = b"\n" + lines  # after a crash or a full disk, the last line may be incomplete
+        if self._size_bytes and self._size_bytes + len(lines) > limits.AUDIT_FILE_BYTES:
+            self._rotate()
+        self._storage.append(AUDIT_FILE, lines)
+        self._size_bytes += len(lines)
+
+    def _rotate(self) -> None:
+        """Rename each file to the next number. This replaces the oldest one."""
+        for number in reversed(range(limits.AUDIT_FILES_COUNT - 1)):
+            with suppress(FileNotFoundError):
+                self._storage.rename(_name(number), _name(number + 1))
+        self._size_bytes = 0
+
+    def _find(self, query: AuditQuery) -> list[AuditEntry]:
+        with suppress(OSError):  # those that wait are missing then
+            self._write()
+        found: list[AuditEntry] = []
+        for entry in self._read_all():
+            if query.matches(entry):
+                found.append(entry)
+                if len(found) >= query.count:
+                    break
+        return found
+
+    def _read_all(self) -> Iterator[AuditEntry]:
+        """Yield all entries, the newest first."""
+        for number in range(limits.AUDIT_FILES_COUNT):
+            with self._writing:  # so that no file is renamed before it is read
+                content = self._read(number)
+            for line in reversed(content.splitlines()):
+                with suppress(*DECODING_ERRORS):  # an incomplete line
+                    yield _decode(line)
+
+    def _read(self, number: int) -> bytes:
+        try:
+            return self._storage.read(_name(number))
+        except FileNotFoundError:
+            return b""
+
+
+def _to_lines(entries: list[AuditEntry]) -> bytes:
+    """Return one line for each entry, also for programs that take U+2028 or U+0085 for the end of a line."""
+    lines = _encode(entries)
+    return lines if lines.isascii() else escape_json(lines.decode()).encode()
+
+
+def _name(number: int) -> str:
+    return f"audit.{number}.jsonl" if number else AUDIT_FILE

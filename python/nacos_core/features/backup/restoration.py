@@ -1,0 +1,105 @@
+"""Restoration of a backup into the data folder of a new node, which is the only member of a new cluster."""
+
+import shutil
+from pathlib import Path
+from typing import TYPE_CHECKING, Final
+
+import msgspec
+
+from nacos_core import limits
+from nacos_core._core import LogError
+from nacos_core.consensus.raft import snapshots
+from nacos_core.consensus.raft.configuration import Configuration, Member
+from nacos_core.consensus.raft.machine import BOOTSTRAP_TERM
+from nacos_core.errors import NacosCoreError
+from nacos_core.system.identity import IDENTITY_FILE, NODE_ID_BYTES, Identity
+from nacos_core.system.storage import Folder
+
+if TYPE_CHECKING:
+    from nacos_core.consensus.raft.snapshots import Snapshot
+    from nacos_core.system.services import RandomBytes
+
+_PLACEHOLDER: Final = Member("", "127.0.0.1:8848", 0)
+"""A member replaces this address with its own when it starts."""
+_OF_FILE_SYSTEM: Final = "lost+found"
+"""Folder that file systems create in an empty volume."""
+
+
+class RestorationFailed(NacosCoreError):
+    """A backup could not be restored. The message says why. The data folder is as it was before."""
+
+
+def check_folder(folder: Path) -> None:
+    """Check that a data folder is empty or does not exist.
+
+    Raises:
+        RestorationFailed: it contains files, or it cannot be read.
+    """
+    try:
+        found = sorted(each.name for each in folder.iterdir() if each.name != _OF_FILE_SYSTEM)
+    except FileNotFoundError:
+        return
+    except OSError as error:
+        raise RestorationFailed(f"cannot use {folder} as a data folder: {error.strerror}") from None
+    if found:
+        text = f"{folder} is not empty, it contains {found[0]}: nothing was restored. Give a new folder"
+        raise RestorationFailed(text)
+
+
+def restore(snapshot: "Snapshot", folder: Path, random_bytes: "RandomBytes") -> str:
+    """Write the state into an empty data folder, and return the id of the new cluster.
+
+    Node and cluster get new ids, so members of the old cluster refuse the node, and it refuses them.
+
+    Raises:
+        RestorationFailed: the folder is not empty, or it cannot be written.
+    """
+    check_folder(folder)
+    existed = folder.exists()
+    node_id, cluster_id = random_bytes(NODE_ID_BYTES).hex(), random_bytes(8).hex()
+    try:
+        _write(snapshot, folder, node_id, cluster_id)
+    except BaseException as error:
+        _clear(folder, existed)
+        if isinstance(error, OSError | LogError | NacosCoreError):
+            raise RestorationFailed(f"cannot restore into {folder}, which is empty again: {error}") from None
+        raise
+    return cluster_id
+
+
+def _write(snapshot: "Snapshot", folder: Path, node_id: str, cluster_id: str) -> None:
+    # Tokens of locks are log indexes. They must be higher than those that the old cluster issued after the backup.
+    index = snapshot.index + limits.RESTORED_ENTRIES_SKIPPED_COUNT
+    members = [msgspec.structs.replace(_PLACEHOLDER, node_id=node_id)]
+    restored = msgspec.structs.replace(
+        snapshot,
+        index=index,
+        configuration_index=index,
+        configuration=Configuration.make(cluster_id, members),
+        sessions={},
+    )
+    storage = Folder(folder)
+    # If this process is killed, a node refuses the folder: it has the id of a cluster, but no log.
+    identity = Identity(node_id, 0, cluster_id, has_joined=True)
+    storage.replace(IDENTITY_FILE, msgspec.json.encode(identity))
+    log, _ = storage.open_log()
+    try:
+        log.save_snapshot(index, BOOTSTRAP_TERM, snapshots.encode(restored))
+        log.set_hard_state(BOOTSTRAP_TERM, "")
+        log.sync()
+    finally:
+        log.close()
+
+
+def _clear(folder: Path, existed: bool) -> None:
+    """Remove everything that ``restore`` has written."""
+    if not existed:
+        shutil.rmtree(folder, ignore_errors=True)
+        return
+    for each in folder.iterdir():
+        if each.name == _OF_FILE_SYSTEM:
+            continue
+        if each.is_dir():
+            shutil.rmtree(each, ignore_errors=True)
+        else:
+            each.unlink(missing_ok=True)

@@ -1,0 +1,202 @@
+"""Backups of the replicated state: on request, and on schedule into a folder (docs/backup.md)."""
+
+import logging
+from collections.abc import AsyncIterator, Awaitable, Callable
+from contextlib import asynccontextmanager
+from datetime import UTC, datetime, timedelta
+from pathlib import Path
+from typing import TYPE_CHECKING, TypeVar, TypeVarTuple
+
+import msgspec
+import trio
+
+from nacos_core import limits
+from nacos_core._core import __version__
+from nacos_core.errors import NacosCoreError, NotReady, SettingsError
+from nacos_core.features.backup import folder
+from nacos_core.features.backup.file_format import Description, pack
+
+if TYPE_CHECKING:
+    from nacos_core.consensus.raft.replica import Replica
+    from nacos_core.node.embedded import Proposer
+    from nacos_core.settings import Settings
+    from nacos_core.system.clock import WallClock
+    from nacos_core.system.services import ThreadRunner
+
+Arguments = TypeVarTuple("Arguments")
+T = TypeVar("T")
+
+_logger = logging.getLogger(__name__)
+
+
+class Schedule(msgspec.Struct, frozen=True):
+    """Settings of scheduled backups."""
+
+    every: timedelta
+    keep_count: int
+    folder: Path
+
+
+class Backups:
+    """Creates backups of this node's replicated state, one at a time."""
+
+    def __init__(
+        self,
+        schedule: Schedule | None,
+        *,
+        replica: "Replica",
+        confirm: Callable[[], Awaitable[None]],
+        wall_clock: "WallClock",
+        run_in_thread: "ThreadRunner",
+    ) -> None:
+        self.schedule = schedule
+        """None: there are only backups on request."""
+        self.saved_count = 0
+        """Scheduled backups since the start."""
+        self.failed_count = 0
+        self._replica = replica
+        self._confirm = confirm
+        self._wall_clock = wall_clock
+        self._run_in_thread = run_in_thread
+        self._turn = trio.Lock()
+        self._open_count = 0
+        self._newest: datetime | None = None
+        """The newest scheduled backup, or the time since when this node has waited for the first one."""
+
+    @asynccontextmanager
+    async def open(self) -> AsyncIterator[list[bytes]]:
+        """Create a backup and keep its parts in memory until the end of the block.
+
+        Raises:
+            NotReady: too many backups are open, or this member is receiving a snapshot.
+        """
+        if self._open_count >= limits.BACKUPS_OPEN_COUNT_MAX:
+            raise NotReady(f"{self._open_count} backups are being sent already, try again later")
+        self._open_count += 1
+        try:
+            _, parts = await self._create()
+            yield parts
+        finally:
+            self._open_count -= 1
+
+    @property
+    def age_seconds(self) -> float | None:
+        """Return the age of the newest scheduled backup. None: this node does not make them at the moment.
+
+        If there is none yet, return how long this node has been waiting for it.
+        """
+        if self.schedule is None or self._newest is None or not self._replica.is_leader:
+            return None
+        return max(0.0, (self._now() - self._newest).total_seconds())
+
+    async def run(self) -> None:
+        """Save scheduled backups until cancelled. Only the leader does this; a single node always leads."""
+        schedule = self.schedule
+        if schedule is None:
+            return
+        due_at: float | None = None
+        while True:
+            if not self._replica.is_leader:
+                due_at = self._newest = None
+            elif due_at is None:
+                due_at = trio.current_time() + await self._first_pause_seconds(schedule)
+            elif trio.current_time() >= due_at:
+                is_saved = await self._save(schedule)
+                every_seconds = schedule.every.total_seconds()
+                due_at += every_seconds if is_saved else min(every_seconds, limits.BACKUP_RETRY_SECONDS)
+                due_at = max(due_at, trio.current_time())  # a backup may take longer than the interval
+            pause_seconds = limits.BACKUP_CHECK_SECONDS if due_at is None else due_at - trio.current_time()
+            await trio.sleep(min(max(0, pause_seconds), limits.BACKUP_CHECK_SECONDS))
+
+    async def _first_pause_seconds(self, schedule: Schedule) -> float:
+        """Return the time until the first backup of a new leader: the folder may have one of an earlier leader."""
+        self._newest = self._now()
+        try:
+            newest = await self._run_abandonable(folder.find_newest, schedule.folder, self._cluster_id)
+        except OSError:
+            return 0  # the backup will fail, too, and report this
+        if newest is None:
+            return 0
+        self._newest = newest
+        return min(max(timedelta(), newest + schedule.every - self._now()), schedule.every).total_seconds()
+
+    async def _save(self, schedule: Schedule) -> bool:
+        """Save a backup. Return False after a failure."""
+        began = trio.current_time()
+        try:
+            description, parts = await self._create()
+            arguments = schedule.folder, description.cluster_id, description.created, parts, schedule.keep_count
+            path = await self._run_abandonable(folder.save, *arguments)
+        except (OSError, MemoryError, NacosCoreError) as error:
+            self.failed_count += 1
+            _logger.error("cannot save a backup in %s: %s", schedule.folder, error or type(error).__name__)
+            return False
+        self.saved_count += 1
+        self._newest = description.created
+        size_bytes, seconds = sum(map(len, parts)), trio.current_time() - began
+        _logger.info("backup saved: file=%s bytes=%d seconds=%.1f", path, size_bytes, seconds)
+        return True
+
+    async def _run_abandonable(self, call: Callable[[*Arguments], T], *arguments: *Arguments) -> T:
+        """Run a slow function in a thread. A stopping node does not wait for it, even if a network folder hangs."""
+        return await self._run_in_thread(call, *arguments, abandon_on_cancel=True)
+
+    async def _create(self) -> tuple[Description, list[bytes]]:
+        async with self._turn:
+            try:
+                await self._confirm()
+                is_current = True
+            except NacosCoreError:  # a backup is most important when a majority of the members is lost
+                is_current = False
+            if self._replica.machine.state.is_installing:
+                raise NotReady("this member is receiving all data from the leader, try again later")
+            frozen, created, cluster_id = self._replica.freeze(), self._now(), self._cluster_id
+            state = await self._run_abandonable(frozen.encode)
+            description = Description(
+                version=__version__,
+                created=created,
+                cluster_id=cluster_id,
+                index=frozen.index,
+                term=frozen.term,
+                is_current=is_current,
+                state_bytes=len(state),
+            )
+            parts, packing = [], pack(description, state)
+            del state  # freed with ``packing``, before the parts are sent
+            while (part := await self._run_abandonable(next, packing, None)) is not None:
+                parts.append(part)
+            return description, parts
+
+    @property
+    def _cluster_id(self) -> str:
+        configuration = self._replica.machine.state.configuration
+        return "" if configuration is None else configuration.cluster_id
+
+    def _now(self) -> datetime:
+        return datetime.fromtimestamp(self._wall_clock() // 1000, UTC)
+
+
+def make_backups(
+    settings: "Settings",
+    replica: "Replica",
+    proposer: "Proposer",
+    wall_clock: "WallClock",
+    run_in_thread: "ThreadRunner",
+) -> Backups:
+    """Return the backups of a node.
+
+    Raises:
+        SettingsError: only one of interval and folder is set.
+    """
+    schedule = None
+    if settings.backup_every is not None and settings.backup_folder is not None:
+        schedule = Schedule(settings.backup_every, settings.backup_keep, settings.backup_folder)
+    elif settings.backup_every is not None or settings.backup_folder is not None:
+        raise SettingsError("scheduled backups need both --backup-every and --backup-folder")
+    return Backups(
+        schedule,
+        replica=replica,
+        confirm=proposer.confirm,
+        wall_clock=wall_clock,
+        run_in_thread=run_in_thread,
+    )

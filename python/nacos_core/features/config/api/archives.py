@@ -1,0 +1,251 @@
+"""Endpoints that export and import configurations as archives (docs/protocol/semantics.md section 4.4).
+
+Handlers import the formats of archives when they run, because most nodes never need them and they delay the start.
+"""
+
+import re
+from typing import TYPE_CHECKING, Final, NamedTuple
+
+from nacos_core import _core
+from nacos_core.errors import InvalidParameter
+from nacos_core.features.config import copies
+from nacos_core.features.config.api.copies import CopyTarget, NotCopied, check_target, check_write, refuse, write_copies
+from nacos_core.features.config.api.multipart import parts as parts_of
+from nacos_core.features.config.api.parameters import (
+    NAMESPACE_INPUT,
+    OPTIONAL_GROUP_INPUT,
+    check_same_namespace,
+    read_ids,
+    read_namespace,
+    read_scope,
+)
+from nacos_core.features.config.api.permitted import find_by_ids
+from nacos_core.features.config.copies import BulkResult, Name, Policy
+from nacos_core.features.config.rules import ConfigRefused, ParameterRefused, check_key
+from nacos_core.server import responses
+from nacos_core.server.authorization import ANY, check
+from nacos_core.server.call import Call, Deferred
+from nacos_core.server.endpoint import CONSOLE, GET, POST, Variant, endpoint
+from nacos_core.server.parameters import Body, Input, Parameters, composed
+from nacos_core.server.responses import Reply, RestResult, rest_result
+from nacos_core.server.streaming import Parts, each_found
+from nacos_core.server.writers import RequestError
+from nacos_core.system import clock
+
+if TYPE_CHECKING:
+    from nacos_core.features.config.archive import ArchivedConfig
+    from nacos_core.replication.commands import PublishConfig
+
+_ZIP_SIGNATURE: Final = b"PK"
+
+
+class Selection(NamedTuple):
+    """The configurations of an export: those with ``ids`` if there are any, else those that match the patterns."""
+
+    namespace: str | None
+    """None: all namespaces."""
+    ids: set[int] | None = None
+    """Their permission can only be checked once they are found."""
+    data_id: str = ""
+    group: str = ""
+    application: str = ""
+
+
+def _read_selection(
+    call: Call, ids: str | None, data_id: str | None, group: str | None, namespace: str | None, application: str | None
+) -> Selection:
+    if ids:
+        # Callers of version 1 send all parameters, and leave those empty that they do not use.
+        scope = read_scope(namespace or None if call.version == 1 else namespace)
+        check_same_namespace(call, scope)
+        return Selection(scope, read_ids("ids", ids))
+    namespace, group, data_id = read_namespace(call, namespace), group or "", data_id or ""
+    check_key(namespace, group, "")
+    check(call.context, call.request, "r", "config", (namespace, group or ANY, data_id or ANY))
+    return Selection(namespace, None, data_id, group, application or "")
+
+
+class Export(Parameters):
+    selection: Selection = composed(
+        _read_selection,
+        Input(
+            "ids", "Ids of configurations, separated by commas. With them, only the namespace counts (default: all)."
+        ),
+        Input("dataId", "Data id, or a pattern with `*`."),
+        OPTIONAL_GROUP_INPUT,
+        NAMESPACE_INPUT,
+        Input("appName", "Name of the application."),
+    )
+
+
+@endpoint(
+    GET("/nacos/v1/cs/configs", audience=CONSOLE, variant=Variant.EXPORT),
+    access="permission",
+    content="archive",
+)
+async def export_configs_v1(call: Call, asked: Export) -> Deferred:
+    """Return an archive of configurations in the first layout of Nacos."""
+    return await _export(call, asked.selection, with_v2=False)
+
+
+@endpoint(
+    GET("/nacos/v1/cs/configs", audience=CONSOLE, variant=Variant.EXPORT_V2),
+    GET("/nacos/v3/admin/cs/config/export", "/nacos/v3/console/cs/config/export"),
+    GET("/nacos/v3/console/cs/config/export2"),
+    access="permission",
+    content="archive",
+)
+async def export_configs(call: Call, asked: Export) -> Deferred:
+    """Return an archive of the configurations of a namespace, or of those with the given ids."""
+    return await _export(call, asked.selection, with_v2=True)
+
+
+async def _export(call: Call, selection: Selection, *, with_v2: bool) -> Deferred:
+    from nacos_core.features.config import archive
+
+    context, background = call.context, call.context.background
+    namespace, ids, data_id, group, application = selection
+    if ids is None:
+        search = _core.ConfigSearch(namespace, data_id=data_id, group=group, application=application)
+        await background.run_in_slices(lambda: context.hub.configs.search(search))
+    else:
+        search = await find_by_ids(call, "r", namespace, ids)
+
+    async def parts() -> Parts:
+        packing = archive.pack(lambda: each_found(search), with_v2=with_v2)
+        while (part := await background.run_in_thread(next, packing, None)) is not None:
+            yield part
+        await background.run_in_thread(search.release)
+
+    try:
+        archive.check_size(search.content_bytes)
+    except archive.ArchiveRefused as error:
+        raise RequestError(400, responses.VALIDATION, str(error)) from None
+    stamp = "".join(re.findall(r"\d+", clock.timestamp(context.wall_clock()))[:6])
+    headers = (
+        *responses.BASE,
+        ("Content-Type", "application/octet-stream"),
+        ("Content-Disposition", f"attachment;filename=nacos_config_export_{stamp}.zip"),
+    )
+    return await call.stream(headers, parts())
+
+
+class Import(CopyTarget):
+    body: bytes = composed(lambda call: call.request.body, body=Body())
+
+
+@endpoint(
+    POST("/nacos/v1/cs/configs", audience=CONSOLE, variant=Variant.IMPORT),
+    POST("/nacos/v3/admin/cs/config/import", "/nacos/v3/console/cs/config/import"),
+    access="permission",
+    response=BulkResult,
+    statuses=(200,),
+)
+async def import_configs(call: Call, asked: Import) -> Reply | RestResult[BulkResult]:
+    """Publish the configurations of an archive of either layout."""
+    from nacos_core.features.config.archive import ArchiveRefused
+    from nacos_core.features.config.metadata_yaml import MetadataIllegal
+
+    try:
+        return rest_result(await _import(call, asked), "Import Completed Successfully")
+    except NotCopied as error:
+        return refuse(call, error)
+    except ArchiveRefused as error:
+        return refuse(call, NotCopied(responses.PARSING_FAILED, str(error)))
+    except MetadataIllegal as error:
+        return refuse(call, NotCopied(responses.METADATA_ILLEGAL, str(error)))
+
+
+async def read_upload(call: Call, asked: Import) -> tuple[bytes, Policy]:
+    """Return the uploaded archive and the policy.
+
+    Raises:
+        NotCopied: there is no archive, or the namespace does not exist.
+    """
+    content_type = call.request.headers.get("content-type", "")
+    uploaded = await call.context.background.run_in_thread(parts_of, content_type, asked.body)
+    packed = uploaded.pop("file", None)
+    policy = check_target(call, asked)
+    if packed is None and asked.body.startswith(_ZIP_SIGNATURE):
+        packed = asked.body  # as `curl --data-binary @x.zip` sends it
+    if not packed:
+        text = "send an archive as the part 'file' of a multipart/form-data body (curl -F file=@x.zip), or alone"
+        raise NotCopied(responses.DATA_EMPTY, text)
+    return packed, policy
+
+
+async def _import(call: Call, asked: Import) -> BulkResult:
+    packed, policy = await read_upload(call, asked)
+    async with call.context.background.archive:
+        return await _unpack(call, asked, packed, policy)
+
+
+def build_import(call: Call, asked: Import, each: "ArchivedConfig") -> "PublishConfig":
+    """Return the command that publishes a configuration of an archive.
+
+    Raises:
+        InvalidParameter: the configuration is not valid.
+    """
+    return call.context.config.build_publish(
+        asked.namespace,
+        each.group,
+        each.data_id,
+        each.content,
+        each.type,
+        {
+            "description": each.description,
+            "application": each.application,
+            "tags": each.tags,
+            "schema": each.schema,
+            "use": each.use,
+            "effect": each.effect,
+        },
+        create_only=not asked.replaces,
+        encrypted_data_key=each.encrypted_data_key or "",
+        source_user=asked.author,
+        source_ip=call.request.client_ip,
+    )
+
+
+def describe_refusal(error: InvalidParameter) -> str:
+    """Say why a configuration is not valid, with the wrong value."""
+    detail = f" {error.detail}" if isinstance(error, ParameterRefused) and error.detail else ""
+    return f"{error}{detail}"
+
+
+async def _unpack(call: Call, asked: Import, packed: bytes, policy: Policy) -> BulkResult:
+    """Publish the configurations in the archive. Only one archive is in memory at a time."""
+    from nacos_core.features.config import archive
+
+    background = call.context.background
+    unpacked = await background.run_in_thread(archive.unpack, packed)
+    refused = [Name(each.data_id, each.group, each.why) for each in unpacked.refused]
+    if not unpacked.configs and not refused:
+        others = f", but {unpacked.unrecognized[0]}" if unpacked.unrecognized else ""
+        raise NotCopied(responses.DATA_EMPTY, f"the archive has no file named group/dataId{others}")
+    commands: list[PublishConfig] = []
+
+    def add(each: "ArchivedConfig") -> None:
+        try:
+            command = build_import(call, asked, each)
+        except InvalidParameter as error:
+            refused.append(Name(each.data_id, each.group, describe_refusal(error)))
+            return
+        check_write(call, command)
+        commands.append(command)
+
+    await background.for_each(copies.taken_from(unpacked.configs), add)
+    if refused and (policy is Policy.ABORT or not commands):
+        first = refused[0]
+        name = f"{first.group}/{first.data_id}" if first.group else first.data_id
+        rest = ". Nothing was imported; with policy SKIP or OVERWRITE all others are imported" if commands else ""
+        raise NotCopied(responses.PARSING_FAILED, f"{name}: {first.message}{rest}")
+    try:
+        copied = await write_copies(call, asked, commands, policy)
+    except ConfigRefused as error:
+        raise NotCopied(responses.PARSING_FAILED, str(error)) from None
+    copied.fail_data += refused
+    copied.unrecognized_count = len(unpacked.unrecognized)
+    copied.unrecognized_data = [{"itemName": name} for name in unpacked.unrecognized]
+    copied.converted_data = [Name(data_id, group, why) for (group, data_id), why in unpacked.converted.items()]
+    return copied

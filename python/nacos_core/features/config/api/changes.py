@@ -1,0 +1,219 @@
+"""Endpoints that publish, describe and remove configurations (docs/protocol/http.md sections 3, 5 and 6)."""
+
+from functools import partial
+from typing import TYPE_CHECKING, Final
+
+from nacos_core.errors import NacosCoreError
+from nacos_core.features.config import gray
+from nacos_core.features.config.api.parameters import (
+    AUTHOR,
+    CAS_MD5,
+    IDS,
+    KEY,
+    TAG,
+    ConfigKey,
+    check_same_namespace,
+    read_scope,
+)
+from nacos_core.features.config.api.permitted import find_by_ids, hide_usage
+from nacos_core.features.config.api.requests import build_publish_command, build_remove_command
+from nacos_core.features.config.attributes import ATTRIBUTES
+from nacos_core.replication.commands import RemoveConfig
+from nacos_core.server.audit import Writes
+from nacos_core.server.call import Call, Deferred
+from nacos_core.server.endpoint import ADMIN, CLIENT, CONSOLE, DELETE, POST, PUT, Variant, endpoint
+from nacos_core.server.parameters import ALWAYS, Input, Parameters, composed, flag, optional_text, text
+from nacos_core.server.responses import NOT_FOUND, VALIDATION, RestResult, rest_result
+from nacos_core.server.streaming import each_found
+from nacos_core.server.writers import MissingParameter, RequestError
+
+if TYPE_CHECKING:
+    from nacos_core.replication.proposals import Result
+
+_WRITES_AT_ONCE_COUNT: Final = 64
+_BETA_NAMES: Final = ("beta", "betaIps")
+ABSENT: Final = "Config not exist, please publish Config first."
+
+
+def _read_content(call: Call, text: str | None) -> str:
+    # Version 1 refuses an empty content later and in other words.
+    if text is None or (not text and call.version != 1):
+        raise MissingParameter("content")
+    return text
+
+
+def _read_terms(
+    call: Call,
+    beta_ips: str | None,
+    tag: str | None,
+    labels: str | None,
+    percent: str | None,
+    name: str | None,
+    priority: str | None,
+) -> gray.Terms | None:
+    own = {"grayLabels": labels, "grayPercent": percent, "grayName": name, "grayPriority": priority}
+    return gray.parse_terms(beta_ips, tag, own.get)
+
+
+def _read_attributes(call: Call, *texts: str | None) -> dict[str, str | None]:
+    return dict(zip(ATTRIBUTES, texts, strict=True))
+
+
+GRAY_TERMS: Final[gray.Terms | None] = composed(
+    _read_terms,
+    Input(
+        "betaIps",
+        "IP addresses, separated by commas: publish a beta release for these clients only.",
+        header="betaIps",
+    ),
+    Input("tag", "Publish a gray release for the clients with this tag only."),
+    Input("grayLabels", "Label expression: publish a gray release for the clients that match it.", versions=(3,)),
+    Input("grayPercent", "Percentage of the clients that get a gray release.", versions=(3,)),
+    Input("grayName", "Name of the gray release.", versions=(3,)),
+    Input(
+        "grayPriority",
+        "Priority among gray releases: clients get the matching one with the highest.",
+        versions=(3,),
+    ),
+    default=None,
+)
+"""Name, priority and rule of a gray release; None without its parameters."""
+
+
+class PublishedConfig(Parameters):
+    key: ConfigKey = KEY
+    content: str = composed(_read_content, Input("content", "Content of the configuration.", required=ALWAYS))
+    gray_terms: gray.Terms | None = GRAY_TERMS
+    type: str = text("type", "Type: text, json, xml, yaml, html, properties or toml.")
+    cas_md5: str = CAS_MD5
+    create_only: bool = flag("createOnly", "Fail with code 410 if the configuration exists.")
+    encrypted_data_key: str = text("encryptedDataKey", "Key with which a client has encrypted the content.")
+    attributes: dict[str, str | None] = composed(
+        _read_attributes,
+        *(Input(each.name, each.meaning, v1=each.v1_name) for each in ATTRIBUTES.values()),
+        default={},
+    )
+    author: str | None = AUTHOR
+
+
+@endpoint(
+    POST("/nacos/v1/cs/configs", audience=CLIENT),
+    POST("/nacos/v2/cs/config", audience=ADMIN),
+    POST("/nacos/v3/admin/cs/config", "/nacos/v3/console/cs/config"),
+    access="permission",
+    response=bool,
+    statuses=(409, 500),
+)
+def publish_config(call: Call, asked: PublishedConfig) -> Deferred:
+    """Publish a configuration. The response is sent once it is durable and visible."""
+    if call.version != 3:
+        gray.refuse_own_rules(call.request.parameters.get)
+    gray.refuse_unused(asked.gray_terms, call.request.parameters.get)
+    command = build_publish_command(
+        call.context,
+        call.request,
+        asked.key,
+        asked.content,
+        asked.type,
+        asked.gray_terms,
+        asked.attributes,
+        cas_md5=asked.cas_md5,
+        create_only=asked.create_only,
+        encrypted_data_key=asked.encrypted_data_key,
+        source_user=asked.author,
+        source_ip=call.request.client_ip,
+    )
+    return call.propose(command, explain=partial(hide_usage, call.context, call.request, command.namespace))
+
+
+def _refuse_gray_removal(call: Call) -> None:
+    get = call.request.parameters.get
+    beta = next((name for name in _BETA_NAMES if get(name, "").lower() not in ("", "false")), None)
+    if name := beta or gray.find_parameter(get):
+        text = f"Parameter '{name}' names a gray release, but this request would remove the formal version"
+        raise RequestError(400, VALIDATION, f"{text}: use DELETE /nacos/v3/admin/cs/config/gray with 'grayName'.")
+
+
+class RemovedConfig(Parameters):
+    key: ConfigKey = KEY
+    tag: str = TAG
+    author: str | None = AUTHOR
+
+
+@endpoint(
+    DELETE("/nacos/v1/cs/configs", audience=CLIENT),
+    DELETE("/nacos/v2/cs/config", audience=ADMIN),
+    DELETE("/nacos/v3/admin/cs/config", "/nacos/v3/console/cs/config"),
+    access="permission",
+    response=bool,
+)
+def remove_config(call: Call, asked: RemovedConfig) -> Deferred:
+    """Remove a configuration. This also succeeds if it does not exist."""
+    _refuse_gray_removal(call)
+    return call.propose(build_remove_command(call.context, call.request, asked.key, asked.tag, asked.author))
+
+
+class RemovedConfigs(Parameters):
+    ids: set[int] = IDS
+    namespace: str | None = composed(
+        lambda call, text: read_scope(text),
+        Input("namespaceId", "Remove only configurations of this namespace (default: of all).", v1="tenant"),
+    )
+    author: str | None = AUTHOR
+
+
+@endpoint(
+    DELETE("/nacos/v1/cs/configs", audience=CONSOLE, variant=Variant.BY_IDS),
+    DELETE("/nacos/v3/admin/cs/config/batch", "/nacos/v3/console/cs/config/batchDelete"),
+    access="permission",
+    response=bool,
+)
+async def remove_configs_by_ids(call: Call, asked: RemovedConfigs) -> RestResult[bool]:
+    """Remove configurations by their ids. Ids of other namespaces than the named one are ignored, like unknown ids."""
+    check_same_namespace(call, asked.namespace)
+    _refuse_gray_removal(call)
+    background = call.context.background
+    search = await find_by_ids(call, "w", asked.namespace, asked.ids)
+    commands = (
+        RemoveConfig(namespace, group, data_id, asked.author, call.request.client_ip)
+        for namespace, group, data_id, _ in each_found(search)
+    )
+    for result in await Writes(call.context, call.request).apply_all(commands, _WRITES_AT_ONCE_COUNT):
+        if isinstance(result, NacosCoreError):
+            raise result
+    await background.run_in_thread(search.release)
+    return rest_result(True)
+
+
+class DescribedConfig(Parameters):
+    key: ConfigKey = KEY
+    description: str | None = optional_text(Input("desc", "Description."))
+    tags: str | None = optional_text(Input("configTags", "Tags, separated by commas."))
+    author: str | None = AUTHOR
+
+
+@endpoint(
+    PUT("/nacos/v3/admin/cs/config/metadata", "/nacos/v3/console/cs/config/metadata"),
+    access="permission",
+    response=bool,
+    statuses=(404,),
+)
+def describe_config(call: Call, asked: DescribedConfig) -> Deferred:
+    """Change the description and the tags of a configuration. Omitted ones stay, an empty text removes one.
+
+    Content and MD5 stay the same, so listeners are not notified.
+    """
+    command = call.context.config.build_describe(
+        *asked.key,
+        asked.description,
+        asked.tags,
+        source_user=asked.author,
+        source_ip=call.request.client_ip,
+    )
+
+    def show(is_changed: "Result") -> bool:
+        if not is_changed:
+            raise RequestError(404, NOT_FOUND, ABSENT)
+        return True
+
+    return call.propose(command, show)

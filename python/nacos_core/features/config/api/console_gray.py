@@ -1,0 +1,116 @@
+"""Gray releases with their rules: those of one configuration, and all of a namespace, so that none is forgotten."""
+
+from typing import TYPE_CHECKING
+
+import msgspec
+
+from nacos_core import limits
+from nacos_core.features.config.api.contents import ConfigVersion, describe_version
+from nacos_core.features.config.api.parameters import ConfigKey, OneConfig, check_same_namespace
+from nacos_core.features.config.rules import check_key, namespace_of
+from nacos_core.server.authorization import ANY, may
+from nacos_core.server.call import Call
+from nacos_core.server.endpoint import GET, endpoint
+from nacos_core.server.parameters import Parameters, text
+
+if TYPE_CHECKING:
+    from nacos_core._core import GrayView
+
+
+class GrayRelease(msgspec.Struct, rename="camel"):
+    """A gray release without its content."""
+
+    namespace_id: str
+    group_name: str
+    data_id: str
+    gray_name: str
+    kind: str
+    """beta, tag, label or percent."""
+    rule: str
+    priority: int
+    md5: str
+    time: int
+    user: str | None
+
+
+class FormalChange(msgspec.Struct, rename="camel"):
+    """The last change of the content of the formal version."""
+
+    time: int
+    user: str | None
+
+
+class GrayVersion(msgspec.Struct, rename="camel"):
+    """A gray release with its content."""
+
+    release: GrayRelease
+    version: ConfigVersion
+    formal_change: FormalChange | None
+    """Set if the formal version has another content than at the start of the release. A promotion replaces it."""
+
+
+@endpoint(GET("/nacos/v3/console/cs/config/gray/versions"), access="permission", response=list[GrayVersion])
+def list_gray_versions(call: Call, asked: OneConfig) -> list[GrayVersion]:
+    """Return the gray releases of a configuration with their contents, those with the highest priority first."""
+    releases = call.context.hub.configs.grays(*asked.key)
+    return [
+        GrayVersion(_describe(asked.key, each), describe_version(each.config), _find_change(call, asked.key, each))
+        for each in releases
+    ]
+
+
+def _find_change(call: Call, key: ConfigKey, release: "GrayView") -> FormalChange | None:
+    """Return the last change of the formal content if it differs from that at the start of a release."""
+    configs = call.context.hub.configs
+    formal = configs.get(*key)
+    current_md5 = first_md5 = "" if formal is None else formal.md5
+    if current_md5 == release.config.md5:
+        return None
+    last = None
+    for event in configs.history(*key, 0, limits.HISTORY_PAGE_SIZE_MAX)[1]:
+        if event.gray is None:
+            first_md5 = "" if event.operation == "I" else event.config.md5
+            if last is None and first_md5 != current_md5:
+                last = FormalChange(event.stamped_ms, event.source_user)
+        elif event.gray[0] == release.name and event.operation == "I":
+            return None if first_md5 == current_md5 else last
+    # The history has lost the start of the release, so only the times remain.
+    if formal is None or formal.last_modified_ms <= release.config.created_ms:
+        return last
+    return last or FormalChange(formal.last_modified_ms, formal.source_user)
+
+
+class FindGrayReleases(Parameters):
+    namespace: str = text("namespaceId", "Namespace id (default: public), or `*` for all.")
+
+
+@endpoint(GET("/nacos/v3/console/cs/config/gray/all"), access="identity", response=list[GrayRelease])
+async def list_all_gray_releases(call: Call, asked: FindGrayReleases) -> list[GrayRelease]:
+    """Return all gray releases that the user may read, also those whose formal version was removed."""
+    configs, background = call.context.hub.configs, call.context.background
+    namespace = None if asked.namespace == ANY else namespace_of(asked.namespace)
+    check_same_namespace(call, namespace)
+    if namespace is not None:
+        check_key(namespace, "", "")
+    found: list[GrayRelease] = []
+
+    def add(key: ConfigKey) -> None:
+        if namespace in (None, key[0]) and may(call.context, call.request, "r", "config", key):
+            found.extend(_describe(key, release) for release in configs.grays(*key))
+
+    await background.for_each(sorted(configs.gray_keys()), add)
+    return found
+
+
+def _describe(key: ConfigKey, release: "GrayView") -> GrayRelease:
+    config = release.config
+    return GrayRelease(
+        *key,
+        release.name,
+        release.kind,
+        release.rule,
+        release.priority,
+        config.md5,
+        config.last_modified_ms,
+        config.source_user,
+    )

@@ -1,0 +1,150 @@
+"""Changes of configurations for the web console: the latest of a namespace, and those of one configuration.
+
+The history of the Nacos API shows the old version for some events and the new one for others. Here, each change has
+both.
+"""
+
+from typing import TYPE_CHECKING, Final
+
+import msgspec
+
+from nacos_core import limits
+from nacos_core.features.config.api.contents import ConfigVersion, describe_version
+from nacos_core.features.config.api.history import OneEvent, require_event
+from nacos_core.features.config.api.parameters import OneConfig, check_same_namespace
+from nacos_core.features.config.rules import check_key, namespace_of
+from nacos_core.server.authorization import ANY, may
+from nacos_core.server.call import Call
+from nacos_core.server.endpoint import GET, endpoint
+from nacos_core.server.parameters import Parameters, flag, text
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+    from nacos_core._core import ConfigView, HistoryEvent
+
+_SCAN_COUNT: Final = 100
+
+
+class ConfigChange(msgspec.Struct, rename="camel"):
+    """A publication or a removal."""
+
+    id: int
+    namespace_id: str
+    group_name: str
+    data_id: str
+    operation: str
+    """I (created), U (changed) or D (removed)."""
+    time: int
+    user: str | None
+    ip: str | None
+    gray_name: str | None
+    """The gray release that changed; null for the formal version."""
+    old_md5: str
+    """Empty if there was no version before."""
+    new_md5: str
+    """Empty after a removal."""
+    exists: bool
+    """Whether the configuration exists now."""
+
+
+class FoundChanges(msgspec.Struct, rename="camel"):
+    """The latest changes."""
+
+    changes: list[ConfigChange]
+    has_more: bool
+
+
+class FindChanges(Parameters):
+    namespace: str = text("namespaceId", "Namespace id (default: public), or `*` for all.")
+    name: str = text("dataId", "Part of the data id.", strip=True)
+    group: str = text("groupName", "Part of the group.", strip=True)
+    is_removed: bool = flag("removed", "Only removals of configurations that do not exist now.")
+
+
+@endpoint(GET("/nacos/v3/console/cs/history/changes"), access="identity", response=FoundChanges)
+async def find_changes(call: Call, asked: FindChanges) -> FoundChanges:
+    """Return the latest changes of configurations that the user may read, the newest first."""
+    namespace = None if asked.namespace == ANY else namespace_of(asked.namespace)
+    check_same_namespace(call, namespace)
+    if namespace is not None:
+        check_key(namespace, "", "")
+    found = FoundChanges([], False)
+    removed: set[tuple[str, str, str]] = set()
+
+    def add(event: "HistoryEvent") -> None:
+        key = event.namespace, event.group, event.data_id
+        if (
+            found.has_more
+            or (namespace is not None and key[0] != namespace)
+            or asked.group not in key[1]
+            or asked.name not in key[2]
+            or (asked.is_removed and (event.operation != "D" or event.gray is not None))
+            or not may(call.context, call.request, "r", "config", key)
+        ):
+            return
+        change = _describe(call, event)
+        if asked.is_removed:
+            if change.exists or key in removed:
+                return
+            removed.add(key)
+        if len(found.changes) < limits.HISTORY_SHOWN_COUNT:
+            found.changes.append(change)
+        else:
+            found.has_more = True
+
+    await call.context.background.for_each(_latest_events(call), add)
+    return found
+
+
+@endpoint(GET("/nacos/v3/console/cs/history/versions"), access="permission", response=list[ConfigChange])
+def list_changes(call: Call, asked: OneConfig) -> list[ConfigChange]:
+    """Return the changes of a configuration that the history still has, the newest first."""
+    _, events = call.context.hub.configs.history(*asked.key, 0, limits.HISTORY_PAGE_SIZE_MAX)
+    return [_describe(call, each) for each in events]
+
+
+class ChangedVersions(msgspec.Struct, rename="camel"):
+    """The versions before and after a change."""
+
+    old: ConfigVersion | None
+    new: ConfigVersion | None
+
+
+@endpoint(
+    GET("/nacos/v3/console/cs/history/change"), access="permission", response=ChangedVersions, statuses=(403, 404)
+)
+def get_change(call: Call, asked: OneEvent) -> ChangedVersions:
+    """Return a configuration before and after a change."""
+    event = require_event(call, asked.key, asked.id)
+    old, new = _old(event), event.updated
+    return ChangedVersions(old and describe_version(old), new and describe_version(new))
+
+
+def _latest_events(call: Call) -> "Iterator[HistoryEvent]":
+    before = call.context.hub.configs.last_event_id + 1
+    while events := call.context.hub.configs.events_before(before, _SCAN_COUNT):
+        yield from events
+        before = events[-1].id
+
+
+def _old(event: "HistoryEvent") -> "ConfigView | None":
+    return None if event.operation == "I" else event.config
+
+
+def _describe(call: Call, event: "HistoryEvent") -> ConfigChange:
+    old, new = _old(event), event.updated
+    return ConfigChange(
+        event.id,
+        event.namespace,
+        event.group,
+        event.data_id,
+        event.operation,
+        event.stamped_ms,
+        event.source_user,
+        event.source_ip,
+        None if event.gray is None else event.gray[0],
+        "" if old is None else old.md5,
+        "" if new is None else new.md5,
+        bool(call.context.hub.configs.md5(event.namespace, event.group, event.data_id)),
+    )

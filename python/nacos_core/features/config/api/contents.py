@@ -1,0 +1,110 @@
+"""Configurations with everything that is needed to publish them again: for changes of many, copies and comparisons."""
+
+from typing import TYPE_CHECKING, Final
+
+import msgspec
+
+from nacos_core import _core
+from nacos_core.features.config.api.changes import ABSENT
+from nacos_core.features.config.api.console_search import containing
+from nacos_core.features.config.api.parameters import OneConfig, check_same_namespace, integer
+from nacos_core.features.config.api.permitted import find_readable_ids
+from nacos_core.features.config.attributes import ATTRIBUTES
+from nacos_core.features.config.rules import check_key, namespace_of
+from nacos_core.server.authorization import ANY
+from nacos_core.server.call import Call
+from nacos_core.server.endpoint import GET, endpoint
+from nacos_core.server.parameters import Parameters, text
+from nacos_core.server.responses import NOT_FOUND
+from nacos_core.server.writers import RequestError
+
+if TYPE_CHECKING:
+    from nacos_core._core import ConfigView
+
+_PAGE_COUNT: Final = 200
+_PAGE_BYTES: Final = 4 * 1024 * 1024
+
+
+class ConfigVersion(msgspec.Struct, rename="camel"):
+    """A version of a configuration, with the parameters that publish it again."""
+
+    content: str
+    md5: str
+    type: str
+    encrypted_data_key: str
+    attributes: dict[str, str]
+    """By the names of the parameters; empty texts for those that it lacks."""
+
+
+def describe_version(config: "ConfigView") -> ConfigVersion:
+    """Return the version that a view shows."""
+    values = config.attributes()
+    attributes = {each.name: values[name] or "" for name, each in ATTRIBUTES.items()}
+    return ConfigVersion(config.text, config.md5, config.type, config.encrypted_data_key, attributes)
+
+
+@endpoint(GET("/nacos/v3/console/cs/config/version"), access="permission", response=ConfigVersion, statuses=(404,))
+def get_version(call: Call, asked: OneConfig) -> ConfigVersion:
+    """Return the current version of a configuration."""
+    config = call.context.hub.configs.get(*asked.key)
+    if config is None:
+        raise RequestError(404, NOT_FOUND, ABSENT)
+    return describe_version(config)
+
+
+class ConfigContent(msgspec.Struct, rename="camel"):
+    """A configuration with its current version."""
+
+    namespace_id: str
+    group_name: str
+    data_id: str
+    version: ConfigVersion
+
+
+class FoundContents(msgspec.Struct, rename="camel"):
+    """Some of the matches."""
+
+    total_count: int
+    """Number of the matches on all pages."""
+    configs: list[ConfigContent]
+    next: int | None
+    """Where to continue; null after the last match."""
+
+
+class FindContents(Parameters):
+    namespace: str = text("namespaceId", "Namespace id (default: public), or `*` for all.")
+    name: str = text("dataId", "Part of the data id, or a pattern with `*`.", strip=True)
+    group: str = text("groupName", "Part of the group, or a pattern with `*`.", strip=True)
+    content: str = text("content", "Text that the content contains.")
+    first: int = integer("first", "Number of matches to skip.", default=0)
+
+
+@endpoint(GET("/nacos/v3/console/cs/config/contents"), access="identity", response=FoundContents)
+async def find_contents(call: Call, asked: FindContents) -> FoundContents:
+    """Return the next configurations that match all given filters and that the user may read, with their contents."""
+    namespace = None if asked.namespace == ANY else namespace_of(asked.namespace)
+    check_same_namespace(call, namespace)
+    if namespace is not None:
+        check_key(namespace, "", "")
+    data_id, group = containing(asked.name), containing(asked.group)
+    search = _core.ConfigSearch(
+        namespace,
+        data_id=data_id,
+        group=group,
+        content=asked.content,
+        ids=await find_readable_ids(call, namespace, data_id=data_id, group=group),
+        skip_count=asked.first,
+        count=_PAGE_COUNT,
+    )
+    await call.context.background.run_in_slices(lambda: call.context.hub.configs.search(search))
+    found = FoundContents(search.total_count, [], None)
+    bytes_count = 0
+    for *key, config in search.found():
+        if bytes_count > _PAGE_BYTES:
+            break
+        bytes_count += len(config.content)
+        found.configs.append(ConfigContent(key[0], key[1], key[2], describe_version(config)))
+    next = asked.first + len(found.configs)
+    if next < search.total_count and next > asked.first:
+        found.next = next
+    return found

@@ -1,0 +1,126 @@
+"""What clones and imports have in common: where they write to, and how they fail.
+
+As in Nacos, a copy that cannot be made has status 200, and the code says why.
+"""
+
+from functools import partial
+from typing import TYPE_CHECKING, Final
+
+from nacos_core.features.config import copies
+from nacos_core.features.config.api.permitted import hide_usage
+from nacos_core.features.config.copies import BulkResult, Name, Policy
+from nacos_core.features.config.protections import find_lost_protection
+from nacos_core.features.config.rules import DEFAULT_NAMESPACE, ConfigRefused, check_key, namespace_of
+from nacos_core.server import responses
+from nacos_core.server.audit import Writes
+from nacos_core.server.authorization import author_of, check, check_namespace
+from nacos_core.server.call import Call
+from nacos_core.server.parameters import Input, Parameters, composed
+from nacos_core.server.responses import Code, Reply
+
+if TYPE_CHECKING:
+    from nacos_core.replication.commands import PublishConfig
+
+
+class NotCopied(Exception):
+    """The copy cannot be made, with the code of the reason."""
+
+    def __init__(self, code: Code, text: str = "") -> None:
+        super().__init__(text)
+        self.code = code
+
+
+def _read_target(call: Call, console: str | None, own: str | None, import_v1: str | None) -> str:
+    return namespace_of(console or own or import_v1)
+
+
+def _read_author(call: Call, v1: str | None, own: str | None) -> str | None:
+    return author_of(call.context, call.request, v1 or own)
+
+
+# The body is not a form, so these parameters are in the query.
+_POLICY: Final = composed(
+    lambda call, text: "ABORT" if text is None else text,
+    Input("policy", "Existing configurations: ABORT (default), SKIP or OVERWRITE.", in_query=True),
+)
+TARGET_INPUT: Final = Input("targetNamespaceId", "Id of the namespace to write to.", in_query=True)
+NAMESPACE_INPUT: Final = Input(
+    "namespaceId",
+    "Id of the namespace to write to; for a clone with `targetNamespaceId`, of the one to read from.",
+    v1="tenant",
+    in_query=True,
+)
+_TARGET: Final = composed(
+    _read_target,
+    TARGET_INPUT,
+    NAMESPACE_INPUT,
+    Input("namespace", "Id of the namespace to write to.", versions=(1,), in_query=True),
+)
+_AUTHOR: Final = composed(
+    _read_author,
+    Input("src_user", "User for the history, if authentication is off.", in_query=True),
+    Input("srcUser", "User for the history, if authentication is off.", v1="src_user", in_query=True),
+)
+
+
+class CopyTarget(Parameters):
+    """Where and how copies are written."""
+
+    policy: str = _POLICY
+    namespace: str = _TARGET
+    author: str | None = _AUTHOR
+
+    @property
+    def replaces(self) -> bool:
+        """Return whether existing configurations are overwritten."""
+        return self.policy == Policy.OVERWRITE.value
+
+
+def check_target(call: Call, asked: CopyTarget) -> Policy:
+    """Check that the namespace exists and may be written to, and return the policy."""
+    policy, namespace = Policy.named(asked.policy), asked.namespace
+    check_key(namespace, "", "")
+    # Users without permission must not find out which namespaces exist.
+    check_namespace(call.context, call.request, namespace)
+    if namespace != DEFAULT_NAMESPACE and not call.context.namespaces.is_created(namespace):
+        raise NotCopied(responses.NAMESPACE_ABSENT, namespace)
+    return policy
+
+
+def check_write(call: Call, command: "PublishConfig") -> None:
+    """Raise ``Denied`` unless the user may publish this copy."""
+    check(call.context, call.request, "w", "config", (command.namespace, command.group, command.data_id))
+
+
+async def write_copies(call: Call, asked: CopyTarget, commands: "list[PublishConfig]", policy: Policy) -> BulkResult:
+    """Validate all copies, then publish them. Those that would remove a protection are reported as failed.
+
+    Raises:
+        ConfigRefused: a content is invalid. Nothing was written.
+    """
+    context, request = call.context, call.request
+    accepted: list[PublishConfig] = []
+    refused: list[Name] = []
+
+    def add(command: "PublishConfig") -> None:
+        if lost := find_lost_protection(context.hub, command):
+            refused.append(Name(command.data_id, command.group, str(lost)))
+        else:
+            accepted.append(command)
+
+    await context.background.for_each(copies.taken_from(commands), add)
+    explain = partial(hide_usage, context, request, asked.namespace)
+    try:
+        await context.schemas.check_all(accepted)
+    except ConfigRefused as error:
+        raise explain(error) from None
+    copied = await copies.write(accepted, policy, Writes(context, request), explain)
+    copied.fail_data += refused
+    return copied
+
+
+def refuse(call: Call, error: NotCopied) -> Reply:
+    """Return the response for a copy that was not made."""
+    code, text = error.code
+    message = f"{text}: {error}" if str(error) else text
+    return Reply(200, call.writer.headers, responses.failure((code, message), {"succCount": 0}))

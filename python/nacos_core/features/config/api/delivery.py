@@ -1,0 +1,205 @@
+"""Delivery of configurations: which clients listen, which version each has, and since when some are behind."""
+
+from typing import Final
+
+import msgspec
+import trio
+
+from nacos_core import limits
+from nacos_core.consensus.membership.observations import ClientQuery, Row
+from nacos_core.features.config import gray
+from nacos_core.features.config.api.changes import GRAY_TERMS
+from nacos_core.features.config.api.parameters import KEY, ConfigKey, check_same_namespace
+from nacos_core.features.config.rules import check_key, namespace_of
+from nacos_core.server.authorization import ANY, may
+from nacos_core.server.call import Call
+from nacos_core.server.endpoint import GET, endpoint
+from nacos_core.server.parameters import Parameters, flag, text
+
+
+class ListeningClient(msgspec.Struct, rename="camel"):
+    """A client that listens to a configuration."""
+
+    client_ip: str
+    md5: str
+    """Version that the client has; empty for none."""
+    current_md5: str
+    """Version that it should have."""
+    is_selected: bool
+    """The planned gray release selects the client."""
+    client_id: str | None = None
+    """Null for clients that poll over HTTP, like the port, the application and the version."""
+    client_port: int | None = None
+    app_name: str | None = None
+    version: str | None = None
+    gray_name: str | None = None
+    """The gray release that the client gets."""
+    is_behind: bool = False
+    behind_since: int | None = None
+    """When the version of the client was replaced."""
+
+
+class HeldVersion(msgspec.Struct, rename="camel"):
+    """A version of a configuration that clients have or should have."""
+
+    md5: str
+    gray_name: str | None
+    """The gray release with this version."""
+    is_current: bool
+    """Some clients should have it."""
+    published: int | None
+    """When it was published last; null if the history does not show it any more."""
+    client_count: int
+
+
+class Delivery(msgspec.Struct, rename="camel"):
+    """The listeners of a configuration on all members of the cluster."""
+
+    exists: bool
+    clients: list[ListeningClient]
+    versions: list[HeldVersion]
+    silent_member_count: int
+    """Members that did not respond. Their clients are missing."""
+
+
+_read_clients: Final = msgspec.json.Decoder(list[ListeningClient]).decode
+
+
+class ShowDelivery(Parameters):
+    key: ConfigKey = KEY
+    planned: gray.Terms | None = GRAY_TERMS
+
+
+@endpoint(GET("/nacos/v3/console/cs/config/delivery"), access="permission", response=Delivery)
+async def get_delivery(call: Call, asked: ShowDelivery) -> Delivery:
+    """Return the listeners of a configuration with their versions.
+
+    The parameters of a gray release show which clients it would select.
+    """
+    rule = (asked.planned.kind, asked.planned.rule) if asked.planned else ("", "")
+    rows, silent_count = await _ask_members(call, (*asked.key, *rule))
+    clients = [client for row in rows for client in _read_clients(row[0])]
+    versions = _Versions(call, asked.key)
+    await call.context.background.for_each(clients, versions.add)
+    held = sorted(versions.held.values(), key=lambda each: -(each.published or 0))
+    return Delivery(versions.exists, clients, held, silent_count)
+
+
+async def _ask_members(call: Call, subject: tuple[str, ...]) -> tuple[list[Row], int]:
+    """Return the listeners on all members, and the number of members that did not respond."""
+    cluster, queries = call.context.cluster, call.context.cluster_query
+    query = ClientQuery("config-listeners", subject)
+    own: list[Row] = []
+
+    async def ask_own() -> None:
+        own.extend(await queries.own(query))
+
+    async with trio.open_nursery() as nursery:
+        nursery.start_soon(ask_own)
+        remote = await queries.remote_by_member(query)
+    silent = {each.node_id for each in cluster.members()} - {cluster.node_id, *remote}
+    return [*own, *(row for node_id in sorted(remote) for row in remote[node_id])], len(silent)
+
+
+class _Versions:
+    """The versions of one configuration, from its history."""
+
+    def __init__(self, call: Call, key: ConfigKey) -> None:
+        configs = call.context.hub.configs
+        config = configs.get(*key)
+        self.exists = config is not None
+        self.held: dict[str, HeldVersion] = {}
+        self._published: dict[str, int] = {}
+        self._replaced: dict[str, int] = {}
+        for event in configs.history(*key, 0, limits.HISTORY_PAGE_SIZE_MAX)[1]:
+            if event.updated is not None:
+                self._published.setdefault(event.updated.md5, event.stamped_ms)
+            if event.operation != "I":
+                self._replaced.setdefault(event.config.md5, event.stamped_ms)
+        current = [(each.config, each.name) for each in configs.grays(*key)]
+        self._releases: dict[str, str | None] = {}
+        for version, name in [*current, *([(config, None)] if config is not None else [])]:
+            self._releases[version.md5] = name
+            self._published.setdefault(version.md5, version.last_modified_ms)
+
+    def add(self, client: ListeningClient) -> None:
+        """Count the version of a client, and note since when it is behind."""
+        self._find(client.md5).client_count += 1
+        self._find(client.current_md5).is_current = True
+        client.is_behind = client.md5 != client.current_md5
+        if client.is_behind:
+            # A version that is still published was not replaced: the client changed to another release.
+            replaced = None if client.md5 in self._releases else self._replaced.get(client.md5)
+            client.behind_since = replaced or self._published.get(client.current_md5)
+
+    def _find(self, md5: str) -> HeldVersion:
+        found = self.held.get(md5)
+        if found is None:
+            found = HeldVersion(md5, self._releases.get(md5), False, self._published.get(md5), 0)
+            self.held[md5] = found
+        return found
+
+
+class DeliverySummary(msgspec.Struct, rename="camel"):
+    """Number of listeners of a configuration."""
+
+    namespace_id: str
+    group_name: str
+    data_id: str
+    exists: bool
+    modify_time: int
+    """0 if the configuration does not exist."""
+    client_count: int
+    behind_count: int
+    gray_count: int = 0
+    """Number of gray releases. Their clients are not behind, although they lack the formal version."""
+
+
+class FoundDeliveries(msgspec.Struct, rename="camel"):
+    """Configurations with listeners: those with clients that are behind first."""
+
+    total_count: int
+    items: list[DeliverySummary]
+    silent_member_count: int
+    """Members that did not respond. Their clients are missing."""
+
+
+class FindDeliveries(Parameters):
+    namespace: str = text("namespaceId", "Namespace id (default: public), or `*` for all.")
+    name: str = text("dataId", "Part of the data id.", strip=True)
+    group: str = text("groupName", "Part of the group.", strip=True)
+    is_behind: bool = flag("behind", "Only configurations with clients that are behind.")
+
+
+@endpoint(GET("/nacos/v3/console/cs/config/delivery/list"), access="identity", response=FoundDeliveries)
+async def find_deliveries(call: Call, asked: FindDeliveries) -> FoundDeliveries:
+    """Return the configurations that clients listen to and that the user may read."""
+    namespace = "" if asked.namespace == ANY else namespace_of(asked.namespace)
+    check_same_namespace(call, namespace)
+    if namespace:
+        check_key(namespace, "", "")
+    found: dict[tuple[str, str, str], DeliverySummary] = {}
+
+    def add(row: Row) -> None:
+        key = row[0], row[1], row[2]
+        if asked.group not in key[1] or asked.name not in key[2]:
+            return
+        if key not in found:
+            if not may(call.context, call.request, "r", "config", key):
+                return
+            found[key] = DeliverySummary(*key, False, 0, 0, 0)
+        found[key].client_count += int(row[3])
+        found[key].behind_count += int(row[4])
+
+    rows, silent_count = await _ask_members(call, (namespace,))
+    await call.context.background.for_each(rows, add)
+    matches = [each for each in found.values() if each.behind_count or not asked.is_behind]
+    matches.sort(key=lambda each: (not each.behind_count, each.namespace_id, each.group_name, each.data_id))
+    shown = matches[: limits.DELIVERY_SHOWN_COUNT]
+    for each in shown:
+        key = each.namespace_id, each.group_name, each.data_id
+        each.gray_count = len(call.context.hub.configs.grays(*key))
+        config = call.context.hub.configs.get(*key)
+        if config is not None:
+            each.exists, each.modify_time = True, config.last_modified_ms
+    return FoundDeliveries(len(matches), shown, silent_count)

@@ -1,0 +1,146 @@
+"""Endpoints of gray releases: the beta of Nacos (docs/protocol/http.md sections 3 and 6), and our own for all kinds."""
+
+from typing import TYPE_CHECKING, Final
+
+from nacos_core.features.config import gray
+from nacos_core.features.config.api.parameters import AUTHOR, CAS_MD5, KEY, ConfigChange, ConfigKey, OneConfig
+from nacos_core.features.config.api.permitted import propose_stored
+from nacos_core.features.config.api.search import describe
+from nacos_core.replication.commands import PromoteGray, RemoveGray
+from nacos_core.server.authorization import check
+from nacos_core.server.call import Call, Deferred
+from nacos_core.server.endpoint import CONSOLE, DELETE, GET, POST, Variant, endpoint
+from nacos_core.server.parameters import ALWAYS, Input, Parameters, composed
+from nacos_core.server.responses import NOT_FOUND, RestResult, rest_result
+from nacos_core.server.writers import RequestError
+
+if TYPE_CHECKING:
+    from nacos_core._core import GrayView
+
+_BETA_ABSENT: Final = "There is no beta release of this configuration."
+_NAME: Final[str] = composed(
+    lambda call, name: gray.parse_name({"grayName": name}.get),
+    Input("grayName", "Name of the gray release.", required=ALWAYS),
+)
+
+
+@endpoint(
+    GET("/nacos/v3/admin/cs/config/beta"),
+    access="permission",
+    response=dict[str, object],
+    statuses=(404,),
+)
+def get_beta(call: Call, asked: OneConfig) -> dict[str, object]:
+    """Return the beta release of a configuration."""
+    found = _find(call, asked.key, gray.BETA)
+    if found is None:
+        raise RequestError(404, NOT_FOUND, _BETA_ABSENT)
+    return _describe(call, asked.key, found)
+
+
+@endpoint(
+    GET("/nacos/v1/cs/configs", audience=CONSOLE, variant=Variant.BETA),
+    GET("/nacos/v3/console/cs/config/beta"),
+    access="permission",
+)
+def get_beta_or_null(call: Call, asked: OneConfig) -> RestResult[dict[str, object] | None]:
+    """Return the beta release of a configuration, or null if there is none.
+
+    The editor of the Nacos console asks this first, and stays empty after any other response.
+    """
+    found = _find(call, asked.key, gray.BETA)
+    if found is None:
+        return RestResult(200, "query beta ok", None)
+    described = _describe(call, asked.key, found)
+    if call.version == 1:
+        described["betaIps"] = found.rule
+    return RestResult(200, "query beta ok", described)
+
+
+@endpoint(
+    DELETE("/nacos/v1/cs/configs", audience=CONSOLE, variant=Variant.BETA),
+    DELETE("/nacos/v3/admin/cs/config/beta", "/nacos/v3/console/cs/config/beta"),
+    access="permission",
+    response=bool,
+)
+def remove_beta(call: Call, asked: ConfigChange) -> Deferred:
+    """End the beta release of a configuration. This also succeeds if there is none."""
+    command = RemoveGray(*asked.key, gray.BETA, asked.author, call.request.client_ip)
+    return call.propose(command, lambda _: rest_result(True, "stop beta ok"))
+
+
+@endpoint(
+    GET("/nacos/v3/admin/cs/config/gray/list", "/nacos/v3/console/cs/config/gray/list"),
+    access="permission",
+    response=list[dict[str, object]],
+)
+def list_gray_releases(call: Call, asked: OneConfig) -> list[dict[str, object]]:
+    """Return all gray releases of a configuration without their contents, those with the highest priority first."""
+    listed = [_describe(call, asked.key, each) for each in call.context.hub.configs.grays(*asked.key)]
+    for each in listed:
+        del each["content"], each["encryptedDataKey"]
+    return listed
+
+
+class OneGrayRelease(Parameters):
+    key: ConfigKey = KEY
+    name: str = _NAME
+
+
+@endpoint(
+    GET("/nacos/v3/admin/cs/config/gray", "/nacos/v3/console/cs/config/gray"),
+    access="permission",
+    response=dict[str, object],
+    statuses=(404,),
+)
+def get_gray_release(call: Call, asked: OneGrayRelease) -> dict[str, object]:
+    """Return a gray release with its content."""
+    found = _find(call, asked.key, asked.name)
+    if found is None:
+        raise RequestError(404, NOT_FOUND, f"there is no gray release '{asked.name}' of this configuration")
+    return _describe(call, asked.key, found)
+
+
+class RemovedGrayRelease(Parameters):
+    key: ConfigKey = KEY
+    author: str | None = AUTHOR
+    name: str = _NAME
+
+
+@endpoint(
+    DELETE("/nacos/v3/admin/cs/config/gray", "/nacos/v3/console/cs/config/gray"), access="permission", response=bool
+)
+def remove_gray_release(call: Call, asked: RemovedGrayRelease) -> Deferred:
+    """End a gray release. Its clients get the formal version. This also succeeds if the release does not exist."""
+    return call.propose(RemoveGray(*asked.key, asked.name, asked.author, call.request.client_ip))
+
+
+class PromotedGrayRelease(Parameters):
+    key: ConfigKey = KEY
+    name: str = _NAME
+    cas_md5: str = CAS_MD5
+    author: str | None = AUTHOR
+
+
+@endpoint(
+    POST("/nacos/v3/admin/cs/config/gray/promote", "/nacos/v3/console/cs/config/gray/promote"),
+    access="permission",
+    response=dict[str, str],
+    statuses=(404, 500),
+)
+def promote_gray_release(call: Call, asked: PromotedGrayRelease) -> Deferred:
+    """Publish a gray release to all clients, and return its MD5."""
+    context, request = call.context, call.request
+    if asked.cas_md5:
+        check(context, request, "r", "config", asked.key)  # the result confirms or refutes a guess of the content
+    command = PromoteGray(*asked.key, asked.name, asked.cas_md5, asked.author, request.client_ip)
+    return propose_stored(call, command)
+
+
+def _find(call: Call, key: ConfigKey, name: str) -> "GrayView | None":
+    return next((each for each in call.context.hub.configs.grays(*key) if each.name == name), None)
+
+
+def _describe(call: Call, key: ConfigKey, found: "GrayView") -> dict[str, object]:
+    rule = gray.rule_text((found.name, found.priority, found.kind, found.rule))
+    return describe(call.version, key, found.config) | {"grayName": found.name, "grayRule": rule}

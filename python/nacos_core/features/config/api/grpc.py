@@ -1,0 +1,99 @@
+"""gRPC requests of configurations that the core does not answer itself (docs/protocol/grpc.md section 4)."""
+
+from typing import TYPE_CHECKING, Final
+
+from nacos_core.errors import NacosCoreError
+from nacos_core.features.config.api.permitted import hide_usage
+from nacos_core.features.config.api.requests import build_publish_command, build_remove_command
+from nacos_core.features.config.attributes import ATTRIBUTES
+from nacos_core.features.config.gray import parse_terms, refuse_own_rules, refuse_unused
+from nacos_core.features.config.rules import DEFAULT_TYPE, check_key, namespace_of
+from nacos_core.server import audit
+from nacos_core.server.authorization import author_of, check
+from nacos_core.server.grpc_endpoint import GrpcCall, GrpcError, GrpcParameters, grpc_endpoint
+from nacos_core.server.grpc_responses import CONFIG_ABSENT
+from nacos_core.server.parameters import read_flag
+
+if TYPE_CHECKING:
+    from nacos_core.replication.proposals import Result
+
+_FIELDS: Final = {each.v1_name or each.name: field for field, each in ATTRIBUTES.items()}
+"""Names of attributes in commands, by their names in requests."""
+
+
+class NamedConfig(GrpcParameters):
+    data_id: str | None = None
+    group: str | None = None
+    tenant: str | None = None
+    tag: str | None = None
+
+
+class PublishedConfig(NamedConfig):
+    content: str | None = None
+    cas_md5: str | None = None
+    addition_map: dict[str, str | None] | None = None
+
+
+@grpc_endpoint("ConfigQueryRequest", "ConfigQueryResponse", access="permission")
+def get_config(call: GrpcCall, asked: NamedConfig) -> None:
+    """Answer that a configuration does not exist: the core returns those that do."""
+    key = (namespace_of(asked.tenant), asked.group or "", asked.data_id or "")
+    check_key(*key)
+    check(call.context, call.request, "r", "config", key)
+    raise GrpcError(CONFIG_ABSENT, "config data not exist")
+
+
+@grpc_endpoint("ConfigPublishRequest", "ConfigPublishResponse", access="permission")
+def publish_config(call: GrpcCall, asked: PublishedConfig) -> None:
+    """Publish a configuration."""
+    named = _named_attributes(asked.addition_map or {})
+    get = named.get
+    refuse_own_rules(get)
+    create_only, beta_ips, tag = get("createOnly"), get("betaIps"), get("tag") or asked.tag
+    terms = parse_terms(beta_ips, tag, lambda _: None) if beta_ips or tag else None
+    refuse_unused(terms, get)
+    command = build_publish_command(
+        call.context,
+        call.request,
+        (asked.tenant, asked.group or "", asked.data_id or ""),
+        asked.content or "",
+        get("type"),
+        terms,
+        {_FIELDS[name]: value for name, value in named.items() if name in _FIELDS},
+        cas_md5=asked.cas_md5 or "",
+        create_only=read_flag("createOnly", create_only) if create_only else False,
+        encrypted_data_key=get("encryptedDataKey") or "",
+        source_user=author_of(call.context, call.request, get("src_user")),
+        source_ip=call.request.client_ip,
+    )
+
+    def finish(result: "Result") -> None:
+        if isinstance(result, NacosCoreError):
+            call.fail(hide_usage(call.context, call.request, command.namespace, result))
+        else:
+            call.answer()
+
+    audit.propose(call.context, call.request, command, finish)
+
+
+def _named_attributes(sent: dict[str, str | None]) -> dict[str, str | None]:
+    """Return the attributes that the program named, without the defaults that its SDK adds.
+
+    The SDKs of Java, Go and Python always send ``encryptedDataKey``, and an empty text for each attribute that the
+    program did not name; Java sends the type ``text``. That must not remove attributes that an operator has set.
+    """
+    if "encryptedDataKey" not in sent:
+        return sent
+    named: dict[str, str | None] = {name: value for name, value in sent.items() if value}
+    if named.get("type") == DEFAULT_TYPE:
+        del named["type"]
+    return named
+
+
+# Nacos leaves the code of a failed removal 0.
+@grpc_endpoint("ConfigRemoveRequest", "ConfigRemoveResponse", access="permission", refused_code=0)
+def remove_config(call: GrpcCall, asked: NamedConfig) -> None:
+    """Remove a configuration."""
+    key = (asked.tenant, asked.group or "", asked.data_id or "")
+    user = author_of(call.context, call.request, None)
+    call.propose(build_remove_command(call.context, call.request, key, asked.tag or "", user))

@@ -1,0 +1,291 @@
+"""Endpoints of the history of configurations (docs/protocol/http.md sections 3, 5 and 6), and our own to roll back."""
+
+from typing import TYPE_CHECKING, Final
+
+from nacos_core import _core, limits
+from nacos_core.errors import CommandRefused, NacosCoreError
+from nacos_core.features.config import gray
+from nacos_core.features.config.api.parameters import (
+    AUTHOR,
+    KEY,
+    PAGE_NO,
+    PAGE_SIZE,
+    ConfigKey,
+    check_same_namespace,
+    integer,
+)
+from nacos_core.features.config.api.permitted import propose_stored
+from nacos_core.features.config.attributes import ATTRIBUTES
+from nacos_core.features.config.difference import content_name, unified
+from nacos_core.features.config.history import build_rollback
+from nacos_core.features.config.rules import check_key, namespace_of
+from nacos_core.server import responses
+from nacos_core.server.authorization import ANY, check, may
+from nacos_core.server.call import Call, Deferred
+from nacos_core.server.endpoint import CONSOLE, GET, POST, Variant, endpoint
+from nacos_core.server.parameters import ALWAYS, Input, Parameters, composed
+from nacos_core.server.responses import Page, page
+from nacos_core.server.streaming import Parts
+from nacos_core.server.writers import MissingParameter, RequestError
+from nacos_core.system import clock
+
+if TYPE_CHECKING:
+    from nacos_core._core import ConfigView, HistoryEvent
+
+_OTHER_KEY: Final = "Please check dataId, group or namespaceId."
+_INFO_ORDER: Final = ("type", "config_tags", "effect", "src_user", "c_desc", "c_use", "c_schema", "gray_rule")
+"""Order of the further attributes in Nacos. Those that Nacos lacks follow."""
+_OF_GRAY: Final = "The event happened to a gray release: publish or remove that instead."
+
+
+class ListEvents(Parameters):
+    key: ConfigKey = KEY
+    page_no: int = PAGE_NO
+    page_size: int = PAGE_SIZE
+
+
+@endpoint(
+    GET("/nacos/v1/cs/history", audience=CONSOLE, variant=Variant.SEARCH_ACCURATE),
+    GET("/nacos/v2/cs/history/list", audience=CONSOLE),
+    GET("/nacos/v3/admin/cs/history/list", "/nacos/v3/console/cs/history/list"),
+    access="permission",
+    response=Page,
+)
+def list_events(call: Call, asked: ListEvents) -> Page:
+    """Return a page of the events of a configuration, the latest first."""
+    size = min(asked.page_size, limits.HISTORY_PAGE_SIZE_MAX)
+    count, events = call.context.hub.configs.history(*asked.key, (asked.page_no - 1) * size, size)
+    return page([_describe(call, each) for each in events], count, asked.page_no, size)
+
+
+class OneEvent(Parameters):
+    key: ConfigKey = KEY
+    id: int = integer("nid", "Id of the event.", required=ALWAYS)
+
+
+@endpoint(
+    GET("/nacos/v1/cs/history", "/nacos/v2/cs/history", audience=CONSOLE),
+    GET("/nacos/v3/admin/cs/history", "/nacos/v3/console/cs/history"),
+    access="permission",
+    response=dict[str, object],
+    statuses=(403, 404),
+)
+def get_event(call: Call, asked: OneEvent) -> dict[str, object]:
+    """Return an event of a configuration with the content."""
+    return _describe_whole(call, require_event(call, asked.key, asked.id))
+
+
+class PreviousEvent(Parameters):
+    key: ConfigKey = KEY
+    id: int = integer("id", "Id of an event, or of the configuration for its latest event.", required=ALWAYS)
+
+
+@endpoint(
+    GET("/nacos/v1/cs/history/previous", "/nacos/v2/cs/history/previous", audience=CONSOLE),
+    GET("/nacos/v3/admin/cs/history/previous", "/nacos/v3/console/cs/history/previous"),
+    access="permission",
+    response=dict[str, object],
+    statuses=(404,),
+)
+def get_previous_event(call: Call, asked: PreviousEvent) -> dict[str, object]:
+    """Return the event before another one, or the latest event of a configuration."""
+    found = call.context.hub.configs.history_event_before(*asked.key, asked.id)
+    if found is None:
+        text = f"previous config history for id = {asked.id} not exist"
+        raise RequestError(404, responses.NOT_FOUND, text)
+    return _describe_whole(call, found)
+
+
+@endpoint(
+    GET("/nacos/v2/cs/history/detail", audience=CONSOLE),
+    access="permission",
+    response=dict[str, object],
+    statuses=(403, 404),
+)
+def get_change(call: Call, asked: OneEvent) -> dict[str, object]:
+    """Return an event of a configuration with the content before and after it."""
+    event = require_event(call, asked.key, asked.id)
+    described = _describe(call, event)
+    for name in ("md5", "content", "encryptedDataKey", "extInfo"):
+        del described[name]
+    original = None if event.operation == "I" else event.config
+    return described | {
+        "id": event.id,
+        **_side("original", "original", original),
+        **_side("updated", "update", event.updated),
+    }
+
+
+def _read_namespace(call: Call, text: str | None) -> str:
+    if text is None:
+        raise MissingParameter(_NAMESPACE_INPUT.name_in(call.version))
+    namespace = namespace_of(text)
+    check_key(namespace, "", "")
+    check_same_namespace(call, namespace)
+    check(call.context, call.request, "r", "config", (namespace, ANY, ANY))
+    return namespace
+
+
+_NAMESPACE_INPUT: Final = Input("namespaceId", "Namespace id; may be empty for public.", v1="tenant", required=ALWAYS)
+
+
+class ConfigsOfNamespace(Parameters):
+    namespace: str = composed(_read_namespace, _NAMESPACE_INPUT)
+
+
+@endpoint(
+    GET("/nacos/v1/cs/history/configs", "/nacos/v2/cs/history/configs", audience=CONSOLE),
+    GET("/nacos/v3/admin/cs/history/configs", "/nacos/v3/console/cs/history/configs"),
+    access="permission",
+    response=list[dict[str, object]],
+)
+async def list_configs_of_namespace(call: Call, asked: ConfigsOfNamespace) -> Deferred:
+    """Return all configurations of a namespace without their contents."""
+    context, search = call.context, _core.ConfigSearch(asked.namespace)
+
+    async def parts() -> Parts:
+        shown = "basic" if call.version == 3 else "without content"
+        for first in range(0, search.found_count, limits.CONFIG_LIST_PART_COUNT):
+            yield search.to_json(shown, first, limits.CONFIG_LIST_PART_COUNT)
+        await context.background.run_in_thread(search.release)
+
+    await context.background.run_in_slices(lambda: context.hub.configs.search(search))
+    return await call.stream_list(parts())
+
+
+class RollBack(OneEvent):
+    author: str | None = AUTHOR
+
+
+@endpoint(
+    POST("/nacos/v3/admin/cs/history/rollback", "/nacos/v3/console/cs/history/rollback"),
+    access="permission",
+    response=dict[str, str],
+    statuses=(403, 404),
+)
+def roll_back(call: Call, asked: RollBack) -> Deferred:
+    """Restore the content and the attributes that an event shows, and return the MD5.
+
+    An event shows the version before it; the event that created the configuration shows its first version.
+    """
+    event = require_event(call, asked.key, asked.id)
+    if event.gray is not None:
+        raise RequestError(400, responses.VALIDATION, _OF_GRAY)
+
+    def explain(error: NacosCoreError) -> Exception:
+        if type(error) is CommandRefused:  # the event was removed from the history since it was found above
+            return RequestError(404, responses.NOT_FOUND, str(error))
+        return error
+
+    command = build_rollback(event, asked.author, call.request.client_ip, call.context.hub.configs.get(*asked.key))
+    return propose_stored(call, command, explain)
+
+
+class Difference(Parameters):
+    key: ConfigKey = KEY
+    old_id: int = integer("from", "Id of the event to compare.", required=ALWAYS)
+    new_id: int | None = integer("to", "Id of the event to compare with (default: the current content).", default=None)
+
+
+@endpoint(
+    GET("/nacos/v3/admin/cs/history/diff", "/nacos/v3/console/cs/history/diff"),
+    access="permission",
+    response=str,
+    statuses=(403, 404),
+)
+async def compare_events(call: Call, asked: Difference) -> str:
+    """Return the difference between the contents of two events as a unified diff."""
+    old, old_name = _content(require_event(call, asked.key, asked.old_id))
+    if asked.new_id is None:
+        config = call.context.hub.configs.get(*asked.key)
+        new, new_name = (b"" if config is None else config.content), f"{asked.key[2]} now"
+    else:
+        new, new_name = _content(require_event(call, asked.key, asked.new_id))
+    return await call.context.background.run_in_thread(unified, old.decode(), new.decode(), old_name, new_name)
+
+
+def require_event(call: Call, key: ConfigKey, id: int) -> "HistoryEvent":
+    """Return an event of a configuration. Raise ``RequestError`` if there is none, or if it is one of another.
+
+    An event that the user may not read is reported like one that does not exist.
+    """
+    event = call.context.hub.configs.history_event(id)
+    if event is not None:
+        own_key = event.namespace, event.group, event.data_id
+        if own_key == key:
+            return event
+        if may(call.context, call.request, "r", "config", own_key):
+            raise RequestError(403, responses.ACCESS_DENIED, _OTHER_KEY)
+    raise RequestError(404, responses.NOT_FOUND, f"certain config history for nid = {id} not exist")
+
+
+def _content(event: "HistoryEvent") -> tuple[bytes, str]:
+    return event.config.content, content_name(event.data_id, event.id, event.operation)
+
+
+def _describe(call: Call, event: "HistoryEvent") -> dict[str, object]:
+    config = event.config
+    common = {
+        "id": str(event.id),
+        "dataId": event.data_id,
+        "appName": config.application,
+        "md5": config.md5,
+        "srcIp": event.source_ip,
+        "srcUser": event.source_user,
+        "opType": event.operation,
+        "publishType": "formal" if event.gray is None else "gray",
+    }
+    if call.version == 3:
+        return common | {
+            "namespaceId": event.namespace,
+            "groupName": event.group,
+            "type": config.type,
+            "createTime": event.stamped_ms,
+            "modifyTime": event.stamped_ms,
+        }
+    stamp = clock.timestamp(event.stamped_ms)
+    return common | {
+        "lastId": -1,
+        "group": event.group,
+        "tenant": event.namespace,
+        "content": None,
+        "grayName": _gray_name(event),
+        "extInfo": _further_attributes(config, event),
+        "createdTime": stamp,
+        "lastModifiedTime": stamp,
+        "encryptedDataKey": None,
+    }
+
+
+def _describe_whole(call: Call, event: "HistoryEvent") -> dict[str, object]:
+    return _describe(call, event) | {
+        "content": event.config.content.decode(),
+        "encryptedDataKey": event.config.encrypted_data_key,
+        "grayName": _gray_name(event),
+        "extInfo": _further_attributes(event.config, event),
+    }
+
+
+def _side(name: str, info_name: str, config: "ConfigView | None") -> dict[str, object]:
+    return {
+        f"{name}Md5": config.md5 if config is not None else "",
+        f"{name}Content": config.content.decode() if config is not None else "",
+        f"{name}EncryptedDataKey": config.encrypted_data_key if config is not None else "",
+        f"{info_name}ExtInfo": _further_attributes(config) if config is not None else "",
+    }
+
+
+def _gray_name(event: "HistoryEvent") -> str:
+    return "" if event.gray is None else event.gray[0]
+
+
+def _further_attributes(config: "ConfigView", event: "HistoryEvent | None" = None) -> str:
+    """Return further attributes as a JSON text."""
+    attributes = config.attributes()
+    info = dict.fromkeys(_INFO_ORDER) | {
+        "type": config.type,
+        "src_user": config.source_user,
+        "gray_rule": gray.rule_text(event.gray) if event is not None and event.gray is not None else None,
+        **{each.event_name: attributes[name] for name, each in ATTRIBUTES.items() if each.event_name},
+    }
+    return responses.to_json({name: value for name, value in info.items() if value}).decode()

@@ -1,0 +1,95 @@
+"""Preview of an import: which configurations of an archive are new, changed, equal or refused."""
+
+from typing import Final, Literal
+
+import msgspec
+
+from nacos_core.errors import InvalidParameter
+from nacos_core.features.config import copies
+from nacos_core.features.config.api.archives import Import, build_import, describe_refusal, read_upload
+from nacos_core.features.config.api.copies import NotCopied, check_write
+from nacos_core.features.config.protections import find_lost_protection
+from nacos_core.server import responses
+from nacos_core.server.authorization import check
+from nacos_core.server.call import Call
+from nacos_core.server.endpoint import POST, endpoint
+from nacos_core.server.writers import RequestError
+
+_CONTENT_BYTES_MAX: Final = 4 * 1024 * 1024
+
+State = Literal["new", "changed", "equal", "refused"]
+
+
+class ImportedConfig(msgspec.Struct, rename="camel"):
+    """A configuration of an archive."""
+
+    group_name: str
+    data_id: str
+    state: State
+    reason: str = ""
+    """Why it is refused."""
+    content: str | None = None
+    """The new content of a changed configuration; null for the last ones if they are large."""
+
+
+class ImportPreview(msgspec.Struct, rename="camel"):
+    """Everything in an archive."""
+
+    configs: list[ImportedConfig]
+    unrecognized: list[str]
+    """Files that are not configurations."""
+
+
+@endpoint(
+    POST("/nacos/v3/console/cs/config/import/preview"), access="permission", response=ImportPreview, statuses=(400,)
+)
+async def preview_import(call: Call, asked: Import) -> ImportPreview:
+    """Compare the configurations of an archive with the current ones. Nothing is written."""
+    from nacos_core.features.config.archive import ArchiveRefused
+    from nacos_core.features.config.metadata_yaml import MetadataIllegal
+
+    try:
+        packed, _ = await read_upload(call, asked)
+        async with call.context.background.archive:
+            return await _compare(call, asked, packed)
+    except NotCopied as error:
+        code, text = error.code
+        raise RequestError(400, (code, text), str(error) or text) from None
+    except ArchiveRefused as error:
+        raise RequestError(400, responses.PARSING_FAILED, str(error)) from None
+    except MetadataIllegal as error:
+        raise RequestError(400, responses.METADATA_ILLEGAL, str(error)) from None
+
+
+async def _compare(call: Call, asked: Import, packed: bytes) -> ImportPreview:
+    from nacos_core.features.config import archive
+
+    background, configs = call.context.background, call.context.hub.configs
+    unpacked = await background.run_in_thread(archive.unpack, packed)
+    found = [ImportedConfig(each.group, each.data_id, "refused", each.why) for each in unpacked.refused]
+    rest_bytes = _CONTENT_BYTES_MAX
+
+    def add(each: archive.ArchivedConfig) -> None:
+        nonlocal rest_bytes
+        try:
+            command = build_import(call, asked, each)
+        except InvalidParameter as error:
+            found.append(ImportedConfig(each.group, each.data_id, "refused", describe_refusal(error)))
+            return
+        check_write(call, command)
+        key = command.namespace, command.group, command.data_id
+        check(call.context, call.request, "r", "config", key)  # "equal" would confirm a guess of the content
+        if lost := find_lost_protection(call.context.hub, msgspec.structs.replace(command, create_only=False)):
+            found.append(ImportedConfig(each.group, each.data_id, "refused", str(lost)))
+            return
+        current = configs.get(*key)
+        state: State = "new" if current is None else "changed"
+        if current is not None and current.content == command.content and current.type == command.type:
+            state = "equal"
+        shown = None
+        if state == "changed" and rest_bytes > 0:
+            shown, rest_bytes = each.content, rest_bytes - len(each.content)
+        found.append(ImportedConfig(each.group, each.data_id, state, "", shown))
+
+    await background.for_each(copies.taken_from(unpacked.configs), add)
+    return ImportPreview(found, unpacked.unrecognized)

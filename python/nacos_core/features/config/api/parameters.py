@@ -1,0 +1,131 @@
+"""Parameters that several endpoints of configuration share."""
+
+from typing import Final, TypeAlias, TypeVar
+
+from nacos_core import limits
+from nacos_core.features.config.rules import check_key, namespace_of
+from nacos_core.server.authorization import ANY, action_of, author_of, check
+from nacos_core.server.call import Call
+from nacos_core.server.parameters import ALWAYS, Input, Parameters, composed, converted, flag, optional_text, text
+from nacos_core.server.responses import VALIDATION
+from nacos_core.server.writers import MissingParameter, RequestError
+
+T = TypeVar("T", int, "int | None")
+
+ConfigKey: TypeAlias = tuple[str, str, str]
+"""Namespace, group and data id."""
+
+INTEGER_MAX: Final = 2**31 - 1
+LONG_MAX: Final = 2**63 - 1
+PAGE_SIZE_DEFAULT: Final = 100
+
+
+def read_integer(name: str, text: str, maximum: int = LONG_MAX) -> int:
+    """Return the number; raise ``RequestError`` unless it is one from 0 to ``maximum``."""
+    # No number of more digits is in range, and Python refuses to read very long ones.
+    value = int(text) if text.isascii() and text.isdigit() and len(text) <= len(str(maximum)) else -1
+    if not 0 <= value <= maximum:
+        raise RequestError(400, VALIDATION, f"Failed to convert '{name}' with value: '{text}'")
+    return value
+
+
+def integer(name: str, meaning: str, *, default: T = 0, maximum: int = LONG_MAX, required: tuple[int, ...] = ()) -> T:
+    """Declare a number from 0 to ``maximum``."""
+    input = Input(name, meaning, "integer", required=required)
+    return converted(input, lambda name, text: read_integer(name, text, maximum), default)
+
+
+def positive(name: str, meaning: str, *, default: int, required: tuple[int, ...] = ()) -> int:
+    """Declare a number from 1. An empty text is refused like a missing one."""
+
+    def read(call: Call, text: str | None) -> int:
+        if not text:
+            raise MissingParameter(name)
+        value = read_integer(name, text, INTEGER_MAX)
+        if value < 1:
+            text = f"Required parameter '{name}' should be positive integer, current is {value}"
+            raise RequestError(400, VALIDATION, text)
+        return value
+
+    return composed(read, Input(name, meaning, "integer", required=required), default=default)
+
+
+def _read_key(call: Call, data_id: str | None, group: str | None, namespace: str | None) -> ConfigKey:
+    if not (group and data_id):
+        # Nacos looks at the group first in version 3.
+        is_group = not group and (call.version == 3 or data_id)
+        raise MissingParameter(GROUP_INPUT.name_in(call.version) if is_group else "dataId")
+    key = read_namespace(call, namespace), group, data_id
+    check_key(*key)
+    check(call.context, call.request, action_of(call.request), "config", key)
+    return key
+
+
+def check_same_namespace(call: Call, namespace: str | None) -> None:
+    """Refuse a request whose parameter ``namespace``, which this API does not have, names another namespace."""
+    named = call.request.parameters.get("namespace")
+    if named and namespace_of(named) != (namespace or ANY):
+        own = NAMESPACE_INPUT.name_in(call.version)
+        raise RequestError(400, VALIDATION, f"Parameter 'namespace' is not supported here: use '{own}'.")
+
+
+def read_namespace(call: Call, text: str | None) -> str:
+    """Return the namespace that a request names; raise ``RequestError`` if ``namespace`` names another one."""
+    namespace = namespace_of(text)
+    check_same_namespace(call, namespace)
+    return namespace
+
+
+def read_ids(name: str, text: str) -> set[int]:
+    """Return the ids in a comma list; raise ``RequestError`` if there are too many or one is no number."""
+    ids = [id.strip() for id in text.split(",")]
+    if len(ids) > limits.CONFIG_IDS_COUNT_MAX:
+        message = f"Parameter 'ids' names {len(ids)} configurations, over {limits.CONFIG_IDS_COUNT_MAX}"
+        raise RequestError(400, VALIDATION, message)
+    return {read_integer("ids", id) for id in ids if id}
+
+
+def read_scope(text: str | None) -> str | None:
+    """Return the namespace in which ids are looked up; None for all, if the request names none or ``*``."""
+    if text is None or text == ANY:
+        return None
+    namespace = namespace_of(text)
+    check_key(namespace, "", "")
+    return namespace
+
+
+NAMESPACE_INPUT: Final = Input("namespaceId", "Namespace id (default: public).", v1="tenant")
+GROUP_INPUT: Final = Input("groupName", "Group.", v1="group", v2="group", required=ALWAYS)
+OPTIONAL_GROUP_INPUT: Final = Input("groupName", "Group.", v1="group", v2="group")
+DATA_ID_INPUT: Final = Input("dataId", "Name of the configuration within its group.", required=ALWAYS)
+
+KEY: Final[ConfigKey] = composed(_read_key, DATA_ID_INPUT, GROUP_INPUT, NAMESPACE_INPUT)
+"""The configuration that a request is about. Reading it checks its names and the permission."""
+AUTHOR: Final[str | None] = composed(
+    lambda call, name: author_of(call.context, call.request, name),
+    Input("srcUser", "User for the history, if authentication is off.", v1="src_user"),
+)
+IDS: Final[set[int]] = converted(
+    Input("ids", "Ids of configurations, separated by commas.", required=ALWAYS), read_ids, set()
+)
+CAS_MD5: Final = text("casMd5", "Publish only if the current content has this MD5 (compare and set).", header="casMd5")
+TAG: Final = text("tag", "Tag of a gray release.")
+CLIENT_TAG: Final[str | None] = optional_text(
+    Input("", "Tag of the client, for gray releases by tag.", header="Vipserver-Tag")
+)
+IS_LINEARIZABLE: Final = flag("linearizable", "Let the leader confirm that the response is up to date.")
+PAGE_NO: Final = positive("pageNo", "Page number, from 1.", default=1)
+PAGE_SIZE: Final = positive("pageSize", "Items per page (default: 100).", default=PAGE_SIZE_DEFAULT)
+
+
+class OneConfig(Parameters):
+    """The parameters of endpoints that only name a configuration."""
+
+    key: ConfigKey = KEY
+
+
+class ConfigChange(Parameters):
+    """The parameters of endpoints that change a configuration in one way."""
+
+    key: ConfigKey = KEY
+    author: str | None = AUTHOR

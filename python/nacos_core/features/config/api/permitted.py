@@ -1,0 +1,118 @@
+"""Searches and errors that reveal nothing about configurations that the user may not read (docs/users.md)."""
+
+from typing import TYPE_CHECKING, Final
+
+from nacos_core import _core
+from nacos_core.errors import Denied, NacosCoreError, OverQuota, QuotaLevel
+from nacos_core.features.config.rules import ConfigRefused
+from nacos_core.features.config.schema import StoredSchemaRefused
+from nacos_core.features.config.validation import Strictness
+from nacos_core.server.authorization import ANY, REFUSED, Action, check, may
+from nacos_core.server.streaming import each_found
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+    from nacos_core._core import ConfigView
+    from nacos_core.replication.commands import PromoteGray, PublishConfig, RollbackConfig
+    from nacos_core.server.authorization import Request
+    from nacos_core.server.call import Call, Deferred
+    from nacos_core.server.context import Context
+
+_NO_DETAILS: Final = "the details need the permission to read it"
+
+
+async def find_readable_ids(
+    call: "Call", namespace: str | None, *, data_id: str = "", group: str = ""
+) -> set[int] | None:
+    """Return the ids of the configurations with matching names that the user may read; None if it may read all.
+
+    A search that gets them as ``ids`` never compares other contents. Filtering its results instead would let the count,
+    the pages and the duration depend on those contents.
+
+    Args:
+        namespace: None: all namespaces.
+        data_id, group: patterns with ``*``; empty: any.
+    """
+    context, request = call.context, call.request
+    if may(context, request, "r", "config", (namespace or ANY, group or ANY, data_id or ANY)):
+        return None
+    ids: set[int] = set()
+
+    def add(each: "tuple[str, str, str, ConfigView]") -> None:
+        if may(context, request, "r", "config", each[:3]):
+            ids.add(each[3].id)
+
+    search = _core.ConfigSearch(namespace, data_id=data_id, group=group)
+    await context.background.run_in_slices(lambda: context.hub.configs.search(search))
+    await context.background.for_each(each_found(search), add)
+    if search.found_count:
+        await context.background.run_in_thread(search.release)
+    return ids
+
+
+async def find_by_ids(call: "Call", action: Action, namespace: str | None, ids: set[int]) -> _core.ConfigSearch:
+    """Return the configurations with these ids in a namespace, or in all (None).
+
+    Unknown ids are ignored only if the user has the permission for everything that was searched. Other users get the
+    same refusal for an unknown id as for a forbidden one, because ids can be guessed.
+
+    Raises:
+        Denied: the user lacks the permission for one of the ids.
+    """
+    context, request = call.context, call.request
+    search = _core.ConfigSearch(namespace, ids=ids)
+    await context.background.run_in_slices(lambda: context.hub.configs.search(search))
+    if may(context, request, action, "config", (namespace or ANY, ANY, ANY)):
+        return search
+    rest_count = len(ids)
+
+    def count(each: "tuple[str, str, str, ConfigView]") -> None:
+        nonlocal rest_count
+        rest_count -= may(context, request, action, "config", each[:3])
+
+    await context.background.for_each(each_found(search), count)
+    if rest_count:
+        text = f"User '{request.user}' needs the right '{action}' on all that these ids stand for, and all must exist."
+        raise Denied(f"{REFUSED} {text}")
+    return search
+
+
+def hide_usage(context: "Context", request: "Request", namespace: str, error: NacosCoreError) -> NacosCoreError:
+    """Return the error of a write, without the schema or the number of configurations if the user may not read them."""
+    if isinstance(error, StoredSchemaRefused) and not may(context, request, "r", "config", error.key):
+        name = "/".join(error.key[1:])
+        return ConfigRefused(f"the content of {name} does not pass the check against its schema: {_NO_DETAILS}")
+    if not isinstance(error, OverQuota) or error.level is QuotaLevel.SIZE:
+        return error
+    counted = ANY if error.level is QuotaLevel.CLUSTER else namespace
+    if may(context, request, "r", "config", (counted, ANY, ANY)):
+        return error
+    return OverQuota(error.level, f"the {error.level.value} has as many configurations as its quota allows")
+
+
+def propose_stored(
+    call: "Call",
+    command: "PromoteGray | PublishConfig | RollbackConfig",
+    explain: "Callable[[NacosCoreError], Exception]" = lambda error: error,
+) -> "Deferred":
+    """Publish a content that is already stored, and answer with its MD5: an empty one if the user may not read it.
+
+    Raises:
+        Denied: the user may not read the content, and the result would confirm or refute a guess of it.
+    """
+    context, request = call.context, call.request
+    key = command.namespace, command.group, command.data_id
+    may_read = may(context, request, "r", "config", key)
+    current = context.hub.configs.get(*key)
+    # A writer can put a guess into the schema.
+    if current is not None and current.schema and context.settings.config_validation is Strictness.ERROR:
+        check(context, request, "r", "config", key)
+
+    def hide(error: NacosCoreError) -> Exception:
+        is_too_large = isinstance(error, OverQuota) and error.level is QuotaLevel.SIZE
+        if not may_read and (is_too_large or isinstance(error, ConfigRefused)):
+            return ConfigRefused(f"this version of {key[1]}/{key[2]} cannot be published: {_NO_DETAILS}")
+        return explain(hide_usage(context, request, command.namespace, error))
+
+    return call.propose(command, lambda md5: {"md5": md5 if may_read else ""}, hide)

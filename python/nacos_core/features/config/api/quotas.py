@@ -1,0 +1,99 @@
+"""Endpoints of quotas: the number and the size of configurations (docs/quotas.md)."""
+
+from typing import Final
+
+from nacos_core import limits
+from nacos_core.features.config.api.parameters import (
+    NAMESPACE_INPUT,
+    OPTIONAL_GROUP_INPUT,
+    check_same_namespace,
+    integer,
+    read_namespace,
+)
+from nacos_core.features.config.rules import check_key
+from nacos_core.replication.commands import SetConfigQuota
+from nacos_core.server import responses
+from nacos_core.server.call import Call, Deferred
+from nacos_core.server.endpoint import ADMIN, GET, POST, endpoint
+from nacos_core.server.parameters import Parameters, composed
+from nacos_core.server.responses import RestResult, rest_result
+from nacos_core.server.writers import RequestError
+
+
+def _read_place(call: Call, namespace: str | None, group: str | None) -> tuple[str | None, str]:
+    """Return namespace and group. Without a namespace it is the cluster; a group alone is one of the default one."""
+    group = (group or "").strip()
+    if not group and not (namespace or "").strip():
+        check_same_namespace(call, None)
+        return None, ""
+    namespace = read_namespace(call, namespace)
+    check_key(namespace, group, "")
+    return namespace, group
+
+
+_PLACE: Final = composed(_read_place, NAMESPACE_INPUT, OPTIONAL_GROUP_INPUT)
+
+
+class QuotaPlace(Parameters):
+    place: tuple[str | None, str] = _PLACE
+
+
+@endpoint(
+    GET("/nacos/v1/cs/capacity", audience=ADMIN),
+    GET("/nacos/v3/admin/cs/capacity"),
+    access="reader",
+    response=dict[str, object],
+)
+def get_quota(call: Call, asked: QuotaPlace) -> RestResult[dict[str, object]]:
+    """Return quota and usage of a group, of a namespace, or of the cluster if neither is given."""
+    namespace, group = asked.place
+    defaults, configs = call.context.quotas.defaults, call.context.hub.configs
+    if namespace is None:
+        usage, count_max, bytes_max = configs.count(), defaults.cluster_count_max, defaults.content_bytes_max
+    else:
+        usage, count_max, bytes_max = configs.quota(namespace, group or None)
+    return rest_result(
+        {
+            NAMESPACE_INPUT.name_in(call.version): namespace,
+            OPTIONAL_GROUP_INPUT.name_in(call.version): group or None,
+            "quota": count_max,
+            "usage": usage,
+            "maxSize": bytes_max,
+            "maxAggrCount": 0,
+            "maxAggrSize": 0,
+            "enforced": defaults.is_enforced,
+        }
+    )
+
+
+def _limit(name: str, meaning: str) -> int | None:
+    return integer(name, meaning, default=None, maximum=limits.QUOTA_COUNT_MAX)
+
+
+class ChangedQuota(Parameters):
+    place: tuple[str | None, str] = _PLACE
+    count_max: int | None = _limit("quota", "Number of configurations; 0 restores the default.")
+    bytes_max: int | None = _limit("maxSize", "Bytes of a content; 0 restores the default.")
+    parts_max: int | None = _limit("maxAggrCount", "Ignored: there are no aggregated configurations.")
+    part_bytes_max: int | None = _limit("maxAggrSize", "Ignored: there are no aggregated configurations.")
+
+
+@endpoint(
+    POST("/nacos/v1/cs/capacity", audience=ADMIN),
+    POST("/nacos/v3/admin/cs/capacity"),
+    access="administrator",
+    response=bool,
+)
+def set_quota(call: Call, asked: ChangedQuota) -> Deferred:
+    """Set the quota of a namespace or a group."""
+    namespace, group = asked.place
+    if namespace is None:
+        names = [input.name_in(call.version) for input in (NAMESPACE_INPUT, OPTIONAL_GROUP_INPUT)]
+        text = f"'{names[0]}' or '{names[1]}' is wanted; the quota of the cluster is a setting"
+        raise RequestError(400, responses.PARAMETER_MISSING, text)
+    if asked.count_max is None and asked.bytes_max is None:
+        has_parts = asked.parts_max is not None or asked.part_bytes_max is not None
+        reason = ": there are no aggregated configurations" if has_parts else ""
+        raise RequestError(400, responses.PARAMETER_MISSING, f"'quota' or 'maxSize' is wanted{reason}")
+    command = SetConfigQuota(namespace, group, asked.count_max, asked.bytes_max)
+    return call.propose(command, lambda _: rest_result(True))

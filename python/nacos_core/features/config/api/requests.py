@@ -1,0 +1,71 @@
+"""Commands that publish and remove configurations, for HTTP and gRPC.
+
+The parameters of beta and tag releases, and those of our own gray releases, turn a publication into a gray release
+(docs/gray.md).
+"""
+
+from typing import TYPE_CHECKING, Unpack
+
+import msgspec
+
+from nacos_core.features.config import gray
+from nacos_core.features.config.rules import NO_CONTENT_MD5
+from nacos_core.replication.commands import PublishConfig, PublishGray, RemoveConfig, RemoveGray
+from nacos_core.server.authorization import check
+from nacos_core.server.context import Context
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping
+
+    from nacos_core._core import GrpcRequest, HttpRequest
+    from nacos_core.features.config.service import Options
+
+
+def build_publish_command(
+    context: Context,
+    request: "HttpRequest | GrpcRequest",
+    key: tuple[str | None, str, str],
+    content: str,
+    type: str | None,
+    terms: gray.Terms | None,
+    attributes: "Mapping[str, str | None]",
+    **options: "Unpack[Options]",
+) -> PublishConfig | PublishGray:
+    """Return the command that publishes a configuration to all clients, or a gray release to some.
+
+    A gray release has the type of the formal version unless ``type`` is given, and is checked against that.
+
+    Args:
+        key: namespace, group and data id.
+        terms: name and rule of the gray release; None publishes to all clients.
+
+    Raises:
+        ParameterRefused, ConfigRefused, GrayRefused: the publication is not valid.
+        Denied: the user lacks the permission.
+    """
+    command = context.config.build_publish(*key, content, type, attributes, **options)
+    own_key = command.namespace, command.group, command.data_id
+    check(context, request, "w", "config", own_key)
+    if command.cas_md5 and command.cas_md5 != NO_CONTENT_MD5:
+        check(context, request, "r", "config", own_key)  # the result confirms or refutes a guess of the content
+    if terms is None:
+        return command
+    # Clients send the type text if the program names none. As for the formal version, a schema then keeps its type.
+    if kept := context.hub.configs.kept_schema(*own_key, command.type):
+        command = msgspec.structs.replace(command, type=kept[0])
+    return gray.build_publish_gray(command, terms)
+
+
+def build_remove_command(
+    context: Context, request: "HttpRequest | GrpcRequest", key: tuple[str | None, str, str], tag: str, user: str | None
+) -> RemoveConfig | RemoveGray:
+    """Return the command that removes a configuration, or its release for a tag.
+
+    Raises:
+        ParameterRefused, ConfigRefused: a name is not valid.
+        Denied: the user lacks the permission.
+    """
+    command = context.config.build_remove(*key, source_user=user, source_ip=request.client_ip)
+    own_key = command.namespace, command.group, command.data_id
+    check(context, request, "w", "config", own_key)
+    return RemoveGray(*own_key, gray.tag_name(tag), user, request.client_ip) if tag else command

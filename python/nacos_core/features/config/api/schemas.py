@@ -1,0 +1,37 @@
+"""Endpoint that shows the JSON Schema of a configuration, and whether this server enforces it (docs/schemas.md)."""
+
+import msgspec
+
+from nacos_core.features.config.api.changes import ABSENT
+from nacos_core.features.config.api.parameters import OneConfig
+from nacos_core.features.config.schema import explain_unenforced
+from nacos_core.server.call import Call
+from nacos_core.server.endpoint import GET, endpoint
+from nacos_core.server.responses import NOT_FOUND
+from nacos_core.server.writers import RequestError
+
+
+class AttachedSchema(msgspec.Struct, rename="camel"):
+    """The JSON Schema of a configuration."""
+
+    schema: str | None
+    validation: str
+    """The setting `--config-validation` of this server: off, warn or error."""
+    why_not_enforced: str | None
+    """Null if the server refuses contents that violate the schema, or if there is no schema."""
+
+
+@endpoint(
+    GET("/nacos/v3/admin/cs/config/schema", "/nacos/v3/console/cs/config/schema"),
+    access="permission",
+    response=AttachedSchema,
+    statuses=(404,),
+)
+def get_schema(call: Call, asked: OneConfig) -> AttachedSchema:
+    """Return the JSON Schema of a configuration, and the reason if this server does not enforce it."""
+    config = call.context.hub.configs.get(*asked.key)
+    if config is None:
+        raise RequestError(404, NOT_FOUND, ABSENT)
+    strictness = call.context.settings.config_validation
+    schema = config.schema if config.schema and not config.schema.isspace() else None
+    return AttachedSchema(schema, strictness.value, schema and explain_unenforced(strictness, config.type))

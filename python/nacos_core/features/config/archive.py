@@ -1,0 +1,406 @@
+"""Import and export of configurations as zip archives, in both layouts of Nacos (protocol/semantics.md section 4.4).
+
+The entries of an archive are named ``group/dataId``. One more entry describes the configurations:
+
+- ``.meta.yml`` (v1) lists application names, one per line.
+- ``.metadata.yml`` (v2) also has type, description and tags. This package adds the JSON Schema, the encrypted data key,
+  purpose and effect, which Nacos ignores.
+
+Users unpack archives, edit the files and pack them again, so the import accepts changes that operating systems and
+editors make. It never unpacks files to a disk.
+
+A file that cannot be imported is reported by name, and the others are imported. Older versions accepted names such as
+``..``. An export escapes them (``%2E%2E``), so that unpacking the archive cannot write outside its folder.
+"""
+
+import io
+import re
+import struct
+import zipfile
+import zlib
+from codecs import BOM_UTF8
+from collections.abc import Callable, Iterable, Iterator
+from itertools import chain
+from typing import IO, TYPE_CHECKING, NamedTuple, TypeAlias, cast
+
+import msgspec
+
+from nacos_core import limits
+from nacos_core.features.config import metadata_yaml, rules
+from nacos_core.features.config.metadata_yaml import MetadataIllegal
+from nacos_core.system import clock
+from nacos_core.text_files import NotText, decode
+
+if TYPE_CHECKING:
+    from nacos_core._core import ConfigView
+
+Found: TypeAlias = "tuple[str, str, str, ConfigView]"
+"""Namespace, group, data id and configuration."""
+
+METADATA_V1 = ".meta.yml"
+METADATA_V2 = ".metadata.yml"
+_ENCRYPTED_FLAG = 1
+_FILE_SIGNATURE = b"PK\x01\x02"
+"""Starts the directory record of each file. Counting the signatures is cheaper than parsing the records."""
+_UNREADABLE = (zipfile.BadZipFile, zlib.error, struct.error, EOFError, OSError, ValueError, RuntimeError, OverflowError)
+"""Errors that ``zipfile`` raises for damaged archives."""
+_FIRST_YEAR_OF_ZIP = 1980
+_SYSTEM_FILES = frozenset({".DS_Store", "Thumbs.db", "desktop.ini"})
+_MACOS_PREFIX = "._"
+"""Prefix of the files that macOS adds to an archive, one for each original file."""
+_UTF8_BYTES_MAX = 4
+"""Maximum length of one character. The rules for contents limit the number of characters."""
+
+
+class ArchiveRefused(ValueError):
+    """The data is not an archive of configurations, or it is too large. The message says why."""
+
+
+class _Unreadable(Exception):
+    """A file of an archive cannot be imported. The message says why."""
+
+
+class Refused(NamedTuple):
+    """A file of an archive that cannot be imported."""
+
+    group: str
+    data_id: str
+    why: str
+
+
+_TEXTS = ("appName", "desc", "configTags", "schema", "encryptedDataKey", "use", "effect")
+"""Names of the attributes in ``METADATA_V2``, in the order of ``ArchivedConfig``."""
+
+
+class ArchivedConfig(msgspec.Struct, frozen=True, gc=False):
+    """A configuration in an archive."""
+
+    group: str
+    data_id: str
+    content: str
+    type: str | None = None
+    application: str | None = None
+    description: str | None = None
+    tags: str | None = None
+    schema: str | None = None
+    encrypted_data_key: str | None = None
+    use: str | None = None
+    effect: str | None = None
+
+
+class Archive(msgspec.Struct):
+    """Content of an archive."""
+
+    configs: list[ArchivedConfig] = msgspec.field(default_factory=list)
+    unrecognized: list[str] = msgspec.field(default_factory=list)
+    """Entries that are not configurations. Most are just names; others include the reason."""
+    refused: list[Refused] = msgspec.field(default_factory=list)
+    converted: dict[tuple[str, str], str] = msgspec.field(default_factory=dict)
+    """Notes about files with a byte-order mark, by group and data id."""
+
+
+class _Sink:
+    """Write-only file for ``zipfile``. The caller takes the written bytes part by part."""
+
+    def __init__(self) -> None:
+        self._parts: list[bytes] = []
+        self._bytes_count = 0
+
+    def write(self, data: bytes) -> int:
+        self._parts.append(bytes(data))
+        self._bytes_count += len(data)
+        return len(data)
+
+    def flush(self) -> None:
+        """Do nothing: there is no buffer below."""
+
+    def is_full(self) -> bool:
+        return self._bytes_count >= limits.ARCHIVE_PART_BYTES
+
+    def take(self) -> bytes:
+        part = b"".join(self._parts)
+        self._parts, self._bytes_count = [], 0
+        return part
+
+
+def check_size(content_bytes: int) -> None:
+    """Raise ``ArchiveRefused`` if the contents are too large for one archive."""
+    if content_bytes > limits.ARCHIVE_BYTES_MAX:
+        limit = limits.ARCHIVE_BYTES_MAX
+        raise ArchiveRefused(f"the contents take {content_bytes} bytes, over {limit}: export them in parts")
+
+
+def pack(found: "Callable[[], Iterable[Found]]", *, with_v2: bool) -> Iterator[bytes]:
+    """Build an archive in parts, each after a bounded number of files. Parts may be empty.
+
+    Args:
+        found: returns the configurations. It is called twice, for contents and metadata, and must return the same ones.
+    """
+    sink, kind = _Sink(), zipfile.ZIP_DEFLATED
+    with zipfile.ZipFile(cast("IO[bytes]", sink), "w", kind) as archive:
+        for number, (_, group, data_id, config) in enumerate(found(), 1):
+            entry = zipfile.ZipInfo("/".join(_escaped(group, data_id)), _date(config.last_modified_ms))
+            archive.writestr(entry, config.content, kind)
+            if sink.is_full() or number % limits.ARCHIVE_PART_COUNT == 0:
+                yield sink.take()
+        name = METADATA_V2 if with_v2 else METADATA_V1
+        lines = metadata_yaml.write(_metadata_v2_item(*each) for each in found()) if with_v2 else _metadata_v1(found())
+        first = next(lines, None)
+        if first is not None:
+            entry = zipfile.ZipInfo(name, _date(0))
+            entry.compress_type = kind
+            with archive.open(entry, "w") as file:
+                for number, line in enumerate(chain([first], lines), 1):
+                    file.write(line.encode())
+                    if number % limits.ARCHIVE_PART_COUNT == 0:
+                        yield sink.take()
+    rest = sink.take()  # the directory of all files, which may be megabytes long
+    for at in range(0, len(rest), limits.ARCHIVE_PART_BYTES):
+        yield rest[at : at + limits.ARCHIVE_PART_BYTES]
+
+
+def _date(wall_ms: int) -> tuple[int, int, int, int, int, int]:
+    year, month, day, hour, minute, second, *_ = map(int, re.findall(r"\d+", clock.timestamp(wall_ms)))
+    return (
+        (year, month, day, hour, minute, second) if year >= _FIRST_YEAR_OF_ZIP else (_FIRST_YEAR_OF_ZIP, 1, 1, 0, 0, 0)
+    )
+
+
+def _escaped(group: str, data_id: str) -> tuple[str, str]:
+    if not rules.is_path(group, data_id):
+        return group, data_id
+    return group.replace(".", "%2E").replace(":", "%3A"), data_id.replace(".", "%2E").replace(":", "%3A")
+
+
+_is_escaped = re.compile("(?:.*/)?(?:%2E|%2E%2E|[a-zA-Z]%3A)(?:/.*)?").fullmatch
+
+
+def _metadata_v2_item(_namespace: str, group: str, data_id: str, config: "ConfigView") -> dict[str, str | None]:
+    group, data_id = _escaped(group, data_id)
+    return {
+        "appName": config.application,
+        "configTags": config.tags,
+        "dataId": data_id,
+        "desc": config.description,
+        "effect": config.effect or None,
+        "encryptedDataKey": config.encrypted_data_key or None,
+        "group": group,
+        "schema": config.schema,
+        "type": config.type,
+        "use": config.use or None,
+    }
+
+
+def _metadata_v1(found: "Iterable[Found]") -> Iterator[str]:
+    for _, group, data_id, config in found:
+        if config.application:
+            yield f"{_name_v1(*_escaped(group, data_id))}={' '.join(config.application.split())}\r\n"
+
+
+def _name_v1(group: str, data_id: str) -> str:
+    stem, dot, extension = data_id.rpartition(".")
+    return f"{group}.{stem}{'~' if dot else ''}{extension}.app"
+
+
+def unpack(data: bytes) -> Archive:
+    """Read an archive of either layout.
+
+    Raises:
+        ArchiveRefused: the data is not a readable archive, or it is too large.
+        MetadataIllegal: the metadata cannot be parsed.
+    """
+    refusal: ArchiveRefused | MetadataIllegal
+    try:
+        return _unpack(data)
+    except (ArchiveRefused, MetadataIllegal) as error:
+        # The traceback of this error and of its cause would keep all unpacked data in memory: raise a new error.
+        refusal = type(error)(str(error))
+    try:
+        raise refusal
+    finally:
+        del refusal, data
+
+
+def read_unpacked(contents: dict[tuple[str, str], str], metadata: dict[str, str]) -> Archive:
+    """Join the files of an archive that a user has unpacked.
+
+    Args:
+        contents: by group and data id.
+        metadata: the text of ``METADATA_V1`` or ``METADATA_V2``, by its name.
+
+    Raises:
+        MetadataIllegal: the metadata cannot be parsed.
+    """
+    return _join(_Texts(contents, metadata))
+
+
+def _unpack(data: bytes) -> Archive:
+    files_count = data.count(_FILE_SIGNATURE)
+    if files_count > limits.ARCHIVE_ENTRIES_COUNT_MAX:
+        raise ArchiveRefused(f"it holds {files_count} files, over {limits.ARCHIVE_ENTRIES_COUNT_MAX}")
+    try:
+        with zipfile.ZipFile(io.BytesIO(data)) as archive:
+            texts = _read(archive)
+    except ArchiveRefused:
+        raise
+    except _UNREADABLE as error:
+        raise ArchiveRefused(f"it is no zip archive: {error}") from None
+    return _join(texts)
+
+
+class _Texts(msgspec.Struct):
+    """Decoded files of an archive."""
+
+    contents: dict[tuple[str, str], str] = msgspec.field(default_factory=dict)
+    """By group and data id."""
+    metadata: dict[str, str] = msgspec.field(default_factory=dict)
+    unrecognized: list[str] = msgspec.field(default_factory=list)
+    """Names of entries that are not configurations. Their contents were not read."""
+    refused: dict[tuple[str, str], str] = msgspec.field(default_factory=dict)
+    """Why files cannot be imported, by group and data id. The group is empty if the name has none."""
+    converted: dict[tuple[str, str], str] = msgspec.field(default_factory=dict)
+    """See ``Archive.converted``."""
+
+
+def _read(archive: zipfile.ZipFile) -> _Texts:
+    texts = _Texts()
+    entries = {}
+    for entry in archive.infolist():
+        name = entry.filename.replace("\\", "/").removeprefix("./")  # older Windows programs write backslashes
+        if not _is_name(name):
+            texts.refused["", name if name.isprintable() else repr(name)] = "the name is not valid for a configuration"
+            continue
+        if name.endswith("/"):
+            continue
+        if name in entries:
+            raise ArchiveRefused(f"{name} occurs twice")
+        entries[name] = entry
+    folder = _common_folder(entries)
+    rest_bytes = limits.ARCHIVE_BYTES_MAX
+    for whole_name, entry in entries.items():
+        name = whole_name.removeprefix(folder)
+        is_metadata, key = name in (METADATA_V1, METADATA_V2), _config_key(name)
+        if not is_metadata and key is None:
+            texts.unrecognized.append(name)
+            continue
+        if _is_escaped(name):
+            texts.unrecognized.append(f"No configuration can have this name any more: {name}")
+            continue
+        try:
+            content = _read_entry(archive, entry, rest_bytes, is_metadata=is_metadata)
+            text, note = decode(content)
+        except (_Unreadable, NotText) as error:
+            if key is None:
+                raise ArchiveRefused(f"{name}: {error}") from None
+            texts.refused[key] = f"it is {error}" if isinstance(error, NotText) else str(error)
+            continue
+        rest_bytes -= len(content)
+        if key is None:
+            texts.metadata[name] = text
+            continue
+        if content.startswith(BOM_UTF8):  # keep the mark: an export must restore the published content exactly
+            text, note = f"\ufeff{text}", "it begins with a byte-order mark, which was kept"
+        texts.contents[key] = text
+        if note:
+            texts.converted[key] = note
+    return texts
+
+
+def _common_folder(names: "Iterable[str]") -> str:
+    """Return the folder that contains all entries, with a slash, or an empty text.
+
+    Archives get such a folder if a user unpacks them and then packs the folder instead of its files.
+    """
+    nested = {METADATA_V1: "", METADATA_V2: ""}
+    for name in names:
+        folder, _, rest = name.partition("/")
+        if name in nested:
+            return ""
+        if rest in nested:
+            nested[rest] = f"{folder}/"
+    return nested[METADATA_V2] or nested[METADATA_V1]
+
+
+def _read_entry(archive: zipfile.ZipFile, entry: zipfile.ZipInfo, rest_bytes: int, *, is_metadata: bool) -> bytes:
+    """Unpack a file.
+
+    Raises:
+        ArchiveRefused: the archive is too large.
+        _Unreadable: this file cannot be read.
+    """
+    if entry.flag_bits & _ENCRYPTED_FLAG:
+        raise _Unreadable("it is encrypted")
+    if entry.compress_type not in (zipfile.ZIP_STORED, zipfile.ZIP_DEFLATED):
+        raise _Unreadable("its compression is not supported: use deflate")
+    bytes_max = limits.ARCHIVE_METADATA_BYTES_MAX if is_metadata else limits.CONTENT_CHARACTERS_MAX * _UTF8_BYTES_MAX
+    # The size that an entry declares may be wrong, so limit the bytes that are read.
+    with archive.open(entry) as file:
+        content = file.read(min(bytes_max, rest_bytes) + 1)
+    if len(content) > rest_bytes:
+        raise ArchiveRefused(f"it holds more than {limits.ARCHIVE_BYTES_MAX} bytes")
+    if len(content) > bytes_max:
+        raise _Unreadable(f"it is larger than {bytes_max} bytes")
+    return content
+
+
+def _is_name(name: str) -> bool:
+    parts = name.split("/")
+    return (
+        name.isprintable() and parts[0] != "" and not any(rules.is_path(parts[0], part) for part in parts[1:] or [""])
+    )
+
+
+def _config_key(name: str) -> tuple[str, str] | None:
+    group, _, data_id = name.partition("/")
+    is_system_file = data_id in _SYSTEM_FILES or data_id.startswith(_MACOS_PREFIX)
+    return (group, data_id) if group and data_id and "/" not in data_id and not is_system_file else None
+
+
+def _join(texts: _Texts) -> Archive:
+    if METADATA_V2 in texts.metadata:
+        return _read_v2(texts, texts.metadata[METADATA_V2])
+    return _read_v1(texts, texts.metadata.get(METADATA_V1, ""))
+
+
+def _new_archive(texts: _Texts) -> Archive:
+    refused = [Refused(*key, why) for key, why in texts.refused.items()]
+    return Archive(unrecognized=texts.unrecognized, refused=refused, converted=texts.converted)
+
+
+def _read_v1(texts: _Texts, metadata: str) -> Archive:
+    applications = {}
+    for number, line in enumerate(metadata.splitlines(), 1):
+        name, separator, application = line.partition("=")
+        if line.strip() and not separator:
+            raise MetadataIllegal(f"{METADATA_V1} line {number}: 'name=application' expected")
+        applications[name.strip()] = application.strip()
+    archive = _new_archive(texts)
+    for key, content in texts.contents.items():
+        application_name = applications.get(_name_v1(*key)) or None
+        archive.configs.append(ArchivedConfig(*key, content, application=application_name))
+    return archive
+
+
+def _read_v2(texts: _Texts, metadata: str) -> Archive:
+    items = {}
+    files_count = len(texts.contents) + len(texts.refused) + len(texts.unrecognized)
+    for item in metadata_yaml.read(metadata, files_count + limits.ARCHIVE_ABSENT_COUNT_MAX):
+        for name in ("dataId", "group"):
+            if not item.get(name, "").strip():
+                raise MetadataIllegal(f"{METADATA_V2}: an item has no {name}")
+        items[item["group"], item["dataId"]] = item
+    if not items:
+        raise MetadataIllegal(f"{METADATA_V2} lists no configuration")
+    archive = _new_archive(texts)
+    unknown = [key for key in texts.contents if key not in items]
+    archive.unrecognized += [f"Item not found in metadata: {group}/{data_id}" for group, data_id in unknown]
+    for key, item in items.items():
+        if key not in texts.contents:
+            if key in texts.refused or _is_escaped("/".join(key)):
+                continue
+            archive.unrecognized.append(f"Item not found in file: {key[0]}/{key[1]}")
+            continue
+        type = item.get("type") or None  # Nacos omits the type of configurations that were published without one
+        attributes = [item.get(name) or None for name in _TEXTS]
+        archive.configs.append(ArchivedConfig(*key, texts.contents[key], type, *attributes))
+    return archive

@@ -1,0 +1,228 @@
+"""Gray releases: names, priorities, and how the commands of the log are applied (docs/gray.md).
+
+The core parses the rules and decides which clients match (rust/core/src/configs/rule.rs).
+"""
+
+import re
+from typing import TYPE_CHECKING, Final, TypeAlias
+
+import msgspec
+
+from nacos_core import _core, limits
+from nacos_core.errors import InvalidParameter
+from nacos_core.features.config.rules import DEFAULT_TYPE
+from nacos_core.replication.commands import Omitted, PromoteGray, PublishConfig, PublishGray, RemoveGray
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+    from nacos_core._core import Hub
+
+    Get: TypeAlias = Callable[[str], str | None]
+
+BETA: Final = "beta"
+RULE_VERSION: Final = "1.0.0"
+"""Version of the JSON that describes a rule (protocol/semantics.md section 4.1)."""
+
+_PRIORITIES: Final = {"beta": 2**31 - 1, "tag": 2**31 - 2, "label": 1000, "percent": 0}
+_CUSTOM_PRIORITY_MAX: Final = 2**31 - 3
+"""Beta and tag releases have precedence over all releases that operators name."""
+_PARAMETERS: Final = (
+    *("grayName", "grayPriority", "grayLabels", "grayPercent"),
+    *("grayType", "grayVersion", "grayRuleExp", "grayMatchRuleExp"),
+)
+"""Parameters of gray releases, of this server and of Nacos."""
+_NAME_MISSING: Final = "Parameter 'grayName' is missing."
+
+_is_name = re.compile(r"[\w\-:.]+").fullmatch
+
+
+class GrayRefused(InvalidParameter):
+    """The rule of a gray release is invalid. The message says why."""
+
+
+class GrayNameRefused(InvalidParameter):
+    """The name of a gray release is invalid. The message says why."""
+
+
+class Terms(msgspec.Struct, frozen=True):
+    """Name, priority and rule of a gray release."""
+
+    name: str
+    priority: int
+    kind: str
+    rule: str
+
+
+def tag_name(tag: str) -> str:
+    """Return the name of the release for a tag."""
+    return f"tag_{tag}"
+
+
+def parse_terms(beta_ips: str | None, tag: str | None, get: "Get") -> Terms | None:
+    """Return the terms of the gray release that a request publishes, or None if it publishes to all clients.
+
+    Args:
+        get: returns the parameters that only this server has: ``grayLabels`` or ``grayPercent``, with ``grayName`` and
+            ``grayPriority``.
+
+    Raises:
+        GrayRefused: the rule is invalid.
+        GrayNameRefused: the name is invalid.
+    """
+    custom = [
+        (kind, rule) for kind, name in (("label", "grayLabels"), ("percent", "grayPercent")) if (rule := get(name))
+    ]
+    if custom and (len(custom) > 1 or beta_ips or tag):
+        raise GrayRefused("A gray release has one rule: one of betaIps, tag, grayLabels and grayPercent.")
+    if beta_ips:  # has precedence over a tag, as in Nacos
+        return _checked(Terms(BETA, _PRIORITIES["beta"], "beta", beta_ips))
+    if tag:
+        return _checked(Terms(tag_name(tag), _PRIORITIES["tag"], "tag", tag))
+    if not custom:
+        if get("grayName") or get("grayPriority"):
+            raise GrayRefused("A gray release needs a rule: grayLabels or grayPercent.")
+        return None
+    kind, rule = custom[0]
+    return _checked(
+        Terms(_custom_name(get("grayName") or kind), _custom_priority(kind, get("grayPriority")), kind, rule)
+    )
+
+
+def refuse_own_rules(get: "Get") -> None:
+    """Raise ``GrayRefused`` if a request has a rule that its API does not know. All clients would get its content."""
+    for name in ("grayLabels", "grayPercent"):
+        if get(name):
+            raise GrayRefused(f"Parameter '{name}' is not supported here: use POST /nacos/v3/admin/cs/config.")
+
+
+def find_parameter(get: "Get") -> str | None:
+    """Return the name of a parameter of gray releases in a request. Values that SDKs send by default do not count."""
+    return next((name for name in _PARAMETERS if get(name) and (name, get(name)) != ("grayPriority", "0")), None)
+
+
+def refuse_unused(terms: Terms | None, get: "Get") -> None:
+    """Raise ``GrayRefused`` if a request has parameters of a gray release, but all clients would get its content."""
+    if terms is None and (name := find_parameter(get)):
+        raise GrayRefused(
+            f"Parameter '{name}' starts no gray release: use betaIps or tag, or grayLabels or grayPercent with "
+            "POST /nacos/v3/admin/cs/config."
+        )
+
+
+def parse_name(get: "Get") -> str:
+    """Return the name of the gray release that a request refers to.
+
+    Raises:
+        GrayNameRefused: the name is missing or invalid.
+    """
+    name = get("grayName")
+    if not name:
+        raise GrayNameRefused(_NAME_MISSING)
+    return _checked_name(name)
+
+
+def build_publish_gray(command: PublishConfig, terms: Terms) -> PublishGray:
+    """Build the command that publishes the content of ``command`` as a gray release.
+
+    Raises:
+        GrayRefused: ``command`` is create-only, which gray releases do not support.
+    """
+    if command.create_only:
+        raise GrayRefused("createOnly is not supported for gray releases.")
+    return PublishGray(
+        command.namespace,
+        command.group,
+        command.data_id,
+        terms.name,
+        terms.priority,
+        terms.kind,
+        terms.rule,
+        command.content,
+        # The default type becomes the type of the formal version when the command is applied.
+        "" if command.omitted & Omitted.TYPE and command.type == DEFAULT_TYPE else command.type,
+        command.cas_md5,
+        command.encrypted_data_key,
+        command.application,
+        command.source_user,
+        command.source_ip,
+    )
+
+
+def apply(hub: "Hub", now_ms: int, command: PublishGray | RemoveGray | PromoteGray) -> str | bool | list[str]:
+    """Apply a command of the log. Return the md5, whether a release was removed, or why the core refuses the command.
+
+    Raises:
+        ValueError: the rule is invalid.
+    """
+    key = (command.namespace, command.group, command.data_id)
+    source_user, source_ip = command.source_user, command.source_ip
+    match command:
+        case PublishGray():
+            return hub.configs.publish_gray(
+                *key,
+                command.name,
+                command.priority,
+                command.kind,
+                command.rule,
+                command.content,
+                command.type,
+                now_ms=now_ms,
+                cas_md5=command.cas_md5,
+                encrypted_data_key=command.encrypted_data_key,
+                application=command.application,
+                source_user=source_user,
+                source_ip=source_ip,
+            )
+        case RemoveGray():
+            return hub.configs.remove_gray(
+                *key, command.name, now_ms=now_ms, source_user=source_user, source_ip=source_ip
+            )
+        case PromoteGray():
+            return hub.configs.promote_gray(
+                *key,
+                command.name,
+                now_ms=now_ms,
+                cas_md5=command.cas_md5,
+                source_user=source_user,
+                source_ip=source_ip,
+            )
+
+
+def rule_text(terms: tuple[str, int, str, str]) -> str:
+    """Return the rule as Nacos shows it: JSON inside a JSON string."""
+    _, priority, kind, rule = terms
+    return msgspec.json.encode({"type": kind, "version": RULE_VERSION, "expr": rule, "priority": priority}).decode()
+
+
+def _checked(terms: Terms) -> Terms:
+    try:
+        _core.check_gray_rule(terms.kind, terms.rule)
+    except ValueError as error:
+        raise GrayRefused(str(error)) from None
+    return terms
+
+
+def _custom_name(name: str) -> str:
+    if name == BETA or name.startswith(tag_name("")):
+        text = "is taken: 'beta' and 'tag_...' belong to betaIps and tag."
+        raise GrayNameRefused(f"The name '{name}' of a gray release {text}")
+    return _checked_name(name)
+
+
+def _checked_name(name: str) -> str:
+    if len(name) > limits.GRAY_NAME_CHARACTERS_MAX or not _is_name(name):
+        text = f"is invalid: use 1 to {limits.GRAY_NAME_CHARACTERS_MAX} letters, digits and - _ . :"
+        raise GrayNameRefused(f"The name '{name}' of a gray release {text}")
+    return name
+
+
+def _custom_priority(kind: str, text: str | None) -> int:
+    if not text:
+        return _PRIORITIES[kind]
+    is_number = text.isascii() and text.isdigit() and len(text) <= len(str(_CUSTOM_PRIORITY_MAX))
+    if not is_number or int(text) > _CUSTOM_PRIORITY_MAX:
+        raise GrayRefused(
+            f"The priority of a gray release must be a number from 0 to {_CUSTOM_PRIORITY_MAX}, got '{text}'."
+        )
+    return int(text)

@@ -1,0 +1,73 @@
+"""History of configurations: retention, and rollback to an event.
+
+The core limits the memory of all events (rust/core/src/configs/history.rs).
+"""
+
+from typing import TYPE_CHECKING, Any
+
+from nacos_core import limits
+from nacos_core.features.config.attributes import ATTRIBUTES
+from nacos_core.replication.commands import PublishConfig, RollbackConfig, TrimHistory
+
+if TYPE_CHECKING:
+    from nacos_core._core import ConfigView, HistoryEvent
+
+_DAY_MS = 24 * 60 * 60 * 1000
+
+
+def build_rollback(
+    event: "HistoryEvent", source_user: str | None, source_ip: str | None, current: "ConfigView | None" = None
+) -> RollbackConfig | PublishConfig:
+    """Build the command that restores the content and attributes that an event shows.
+
+    An event shows the version that it replaced or removed. Only an event that created the configuration shows the new
+    version. That version is published again, because a rollback never removes a configuration. ``RollbackConfig`` would
+    remove it, as it restores the state before the event. Logs of the first release contain such commands.
+
+    The schema of the ``current`` version stays if the old one had none: a rollback does not name its removal.
+    """
+    key = (event.namespace, event.group, event.data_id)
+    config = event.config
+    keeps_schema = current is not None and bool(current.schema) and not (config.schema or "").strip()
+    if event.operation != "I" and not keeps_schema:
+        return RollbackConfig(*key, event.id, source_user, source_ip)
+    attributes: dict[str, Any] = config.attributes()
+    for name, each in ATTRIBUTES.items():
+        if not each.omitted:
+            attributes[name] = attributes[name] or ""  # None would keep the current value
+    if keeps_schema:
+        attributes["schema"] = None
+    return PublishConfig(
+        *key,
+        config.content,
+        config.type,
+        encrypted_data_key=config.encrypted_data_key,
+        source_user=source_user,
+        source_ip=source_ip,
+        **attributes,
+    )
+
+
+class Retention:
+    """Schedule and limits for trimming the history.
+
+    Args:
+        days: age from which events may be removed.
+        keep_count: minimum number of events kept per configuration, regardless of age.
+    """
+
+    def __init__(self, days: int = limits.HISTORY_DAYS, keep_count: int = limits.HISTORY_KEEP_COUNT) -> None:
+        self._days = days
+        self._keep_count = keep_count
+        self._last_ms: int | None = None
+
+    def before_ms(self, now_ms: int) -> int | None:
+        """Return the time before which events are to be trimmed, or None if it is too early to trim again."""
+        if self._last_ms is not None and 0 <= now_ms - self._last_ms < limits.HISTORY_TRIM_MS:
+            return None
+        self._last_ms = now_ms
+        return max(0, now_ms - self._days * _DAY_MS)
+
+    def trim(self, before_ms: int, after_id: int) -> TrimHistory:
+        """Build the command that trims the next events after ``after_id``."""
+        return TrimHistory(before_ms, self._keep_count, after_id, limits.HISTORY_LOOK_COUNT)

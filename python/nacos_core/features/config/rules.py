@@ -1,0 +1,159 @@
+"""Rules for the names and attributes of configurations, with the error texts of Nacos.
+
+The rules are in protocol/semantics.md section 4, the texts in protocol/answers. There are two errors, because clients
+get them in different formats: ``ParameterRefused`` from the parameter filter, and ``ConfigRefused`` from the handler.
+"""
+
+import re
+from typing import TYPE_CHECKING, Final
+
+import msgspec
+
+from nacos_core import _core, limits
+from nacos_core.errors import InvalidParameter
+from nacos_core.features.config.attributes import ATTRIBUTES
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping
+
+DEFAULT_NAMESPACE: Final = "public"
+DEFAULT_TYPE: Final = "text"
+NO_CONTENT_MD5: Final = "0" * 32
+"""MD5 that matches no content. As ``casMd5`` it means: only if the configuration does not exist."""
+TYPES: Final = frozenset({"text", "json", "xml", "yaml", "html", "properties", "toml"})
+TYPE_ALIASES: Final = {"yml": "yaml", "htm": "html", "txt": "text"}
+CONTENT_JSON_BYTES_MAX: Final = 10 * 1024 * 1024 - 8 * 1024
+"""Size of a content as a JSON string. Clients accept gRPC messages of 10 MiB; the rest is for the other fields."""
+_ESCAPE_BYTES_MAX: Final = len(r"\u0001")
+
+
+class ParameterRefused(InvalidParameter):
+    """The parameter filter, which runs before any handler, refuses a name.
+
+    ``detail`` has the wrong value and the allowed ones, which the text of the protocol does not mention.
+    """
+
+    def __init__(self, text: str, detail: str = "") -> None:
+        super().__init__(text)
+        self.detail = detail
+
+
+class ConfigRefused(InvalidParameter):
+    """The handler refuses a publication."""
+
+
+def namespace_of(tenant: str | None) -> str:
+    """Return the namespace of a tenant. None, blank and ``public`` are the same namespace (section 1)."""
+    return (tenant or "").strip() or DEFAULT_NAMESPACE
+
+
+def group_key(data_id: str, group: str, namespace: str) -> str:
+    """Join data id, group and namespace into one text (section 4, "Key")."""
+    return "+".join(part.replace("%", "%25").replace("+", "%2B") for part in (data_id, group, namespace))
+
+
+def check_key(namespace: str, group: str, data_id: str) -> None:
+    """Check names like the parameter filter, which accepts empty ones.
+
+    Raises:
+        ParameterRefused: a name is too long or has illegal characters.
+    """
+    if refusal := _core.find_key_error(namespace, group, data_id):
+        raise ParameterRefused(*refusal)
+
+
+_is_path = re.compile(r"\.\.?|[a-zA-Z]:").fullmatch
+
+
+def is_path(group: str, data_id: str) -> bool:
+    """Return whether ``group/data_id`` is unsafe as a file name: a parent folder, or another drive."""
+    return _is_path(group) is not None or data_id in (".", "..")
+
+
+def check_new_key(group: str, data_id: str) -> None:
+    """Check the names of a publication. Existing configurations with such names can still be read and removed.
+
+    Raises:
+        ParameterRefused: the names are unsafe as a file name, so no archive could contain the configuration.
+    """
+    if is_path(group, data_id):
+        name = "dataId" if data_id in (".", "..") else "group"
+        text = "'.', '..' and a letter with a colon are not allowed: no archive could hold them."
+        raise ParameterRefused(f"Param '{name}' is illegal, {text}")
+
+
+def check_key_present(group: str, data_id: str) -> None:
+    """Check names like the handler.
+
+    Raises:
+        ConfigRefused: a name is blank.
+    """
+    if not data_id.strip():
+        raise ConfigRefused(f"invalid dataId : {data_id}")
+    if not group.strip():
+        raise ConfigRefused(f"invalid group : {group}")
+
+
+def check_content(content: str) -> None:
+    """Raise ``ConfigRefused`` for blank content, or one that is too long for clients to read."""
+    if not content or content.isspace():
+        raise ConfigRefused("content is blank : ")
+    if len(content) > limits.CONTENT_CHARACTERS_MAX:
+        raise ConfigRefused(f"invalid content, over {limits.CONTENT_CHARACTERS_MAX}")
+    if len(content) * _ESCAPE_BYTES_MAX > CONTENT_JSON_BYTES_MAX:
+        bytes_count = len(msgspec.json.encode(content)) - len('""')
+        if bytes_count > CONTENT_JSON_BYTES_MAX:
+            raise ConfigRefused(
+                f"invalid content, over {CONTENT_JSON_BYTES_MAX} bytes: it takes {bytes_count} bytes in UTF-8 with the "
+                "escapes of JSON, so clients could not read it over gRPC"
+            )
+
+
+def known_type(name: str | None) -> str:
+    """Return the type with this name. Unknown types are stored as text (section 4).
+
+    Raises:
+        ConfigRefused: the name is too long.
+    """
+    if not name:
+        return DEFAULT_TYPE
+    if name in TYPES:
+        return name
+    _check_length("type", name, limits.TYPE_CHARACTERS_MAX)
+    lowered = name.lower()
+    lowered = TYPE_ALIASES.get(lowered, lowered)
+    return lowered if lowered in TYPES else DEFAULT_TYPE
+
+
+def type_of_name(data_id: str) -> str:
+    """Return the type for the file extension of a data id: ``yaml`` for ``app.yml``, text for an unknown extension."""
+    ending = data_id.rpartition(".")[2].lower() if "." in data_id else ""
+    ending = TYPE_ALIASES.get(ending, ending)
+    return ending if ending in TYPES else DEFAULT_TYPE
+
+
+_LENGTHS: Final = [(field, each.name, each.characters_max) for field, each in ATTRIBUTES.items()]
+# The first text that is too long decides the error, so the order must stay.
+_LENGTHS.insert(2, ("encrypted_data_key", "encryptedDataKey", limits.ENCRYPTED_DATA_KEY_CHARACTERS_MAX))
+
+
+def check_attributes(attributes: "Mapping[str, str | None]") -> None:
+    """Check the lengths of optional attributes and of the encrypted data key, given by their names in commands.
+
+    Raises:
+        ConfigRefused: an attribute or a tag is too long, or there are too many tags.
+    """
+    if tags := attributes.get("tags"):
+        each_tag = tags.split(",")
+        if len(each_tag) > limits.CONFIG_TAGS_COUNT_MAX:
+            raise ConfigRefused(f"too much config_tags, over {limits.CONFIG_TAGS_COUNT_MAX}")
+        for tag in each_tag:
+            _check_length("tag", tag, limits.CONFIG_TAG_CHARACTERS_MAX)
+    for field, name, characters_max in _LENGTHS:
+        if value := attributes.get(field):
+            _check_length(name, value, characters_max)
+
+
+def _check_length(name: str, value: str, characters_max: int) -> None:
+    if len(value) > characters_max:
+        raise ConfigRefused(f"too long {name}, over {characters_max}")

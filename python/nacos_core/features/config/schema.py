@@ -1,0 +1,180 @@
+"""Validation of contents before they are published.
+
+A content must match its type, and the JSON Schema of its configuration if there is one. A schema applies to the content
+that it is published with and to later ones. A publication with another schema replaces it, and one with an empty schema
+removes it (docs/schemas.md). Gray releases are validated against the schema of the formal version, both when they are
+published and when they are promoted. A rollback restores the schema of the old content, if that had one.
+"""
+
+import logging
+from enum import StrEnum
+from typing import TYPE_CHECKING, Final
+
+import msgspec
+
+from nacos_core import limits
+from nacos_core.features.config.rules import ConfigRefused
+from nacos_core.features.config.validation import Strictness
+from nacos_core.replication.commands import Command, PromoteGray, PublishConfig, PublishGray, RollbackConfig
+
+if TYPE_CHECKING:
+    from nacos_core._core import Hub
+
+_logger = logging.getLogger(__name__)
+
+TYPES: Final = {
+    "json": limits.CONTENT_BYTES_MAX,
+    "properties": limits.CONTENT_BYTES_MAX,
+    "toml": limits.VALIDATION_SLOW_BYTES_MAX,
+    "xml": limits.CONTENT_BYTES_MAX,
+    "yaml": limits.VALIDATION_SLOW_BYTES_MAX,
+}
+"""Types that can be validated, with the maximum length of the content."""
+DOCUMENT_TYPES: Final = {
+    "json": limits.SCHEMA_FAST_BYTES_MAX,
+    "toml": limits.SCHEMA_SLOW_BYTES_MAX,
+    "yaml": limits.SCHEMA_SLOW_BYTES_MAX,
+}
+"""Types that can be validated against a JSON Schema, with the maximum length of the content."""
+
+
+class Verdict(StrEnum):
+    """Result of a check."""
+
+    FITS = "fits"
+    TYPE = "type"
+    """The content does not match its type."""
+    SCHEMA = "schema"
+    """The schema is invalid or not supported."""
+    CONTENT = "content"
+    """The content does not match the schema."""
+    UNKNOWN = "unknown"
+    """The check needs more time or memory than allowed."""
+    EVADED = "evaded"
+    """The content has another type than before, to which the schema does not apply."""
+
+
+class Subject(msgspec.Struct, frozen=True):
+    """A content, with the type and the schema to check it against."""
+
+    namespace: str
+    group: str
+    data_id: str
+    type: str
+    """Empty if contents of this type are not checked."""
+    schema: str
+    """Empty if there is no schema."""
+    content: bytes
+    sets_schema: bool
+    """Whether the command sets the schema. Otherwise it is the stored one."""
+    evading_type: str = ""
+    """The new type, if the stored schema applies to the stored type but not to this one."""
+
+    @property
+    def too_long(self) -> str | None:
+        """Return why the content is too long to check it against its schema, or None."""
+        bytes_max = DOCUMENT_TYPES.get(self.type) if self.schema else None
+        if bytes_max is None or len(self.content) <= bytes_max:
+            return None
+        return f"{self.type} of more than {bytes_max} bytes takes too long"
+
+    @property
+    def is_small(self) -> bool:
+        """Return whether the check is certain to take only milliseconds."""
+        return not self.schema and len(self.content) <= limits.CHECK_SMALL_BYTES
+
+
+def find_subject(hub: "Hub", command: Command) -> Subject | None:
+    """Return the check that a command needs before it goes into the log, or None."""
+    schema: str | None
+    sets_schema, formal = False, None
+    match command:
+        case PublishConfig(schema=None, create_only=True, type=type, content=content):
+            schema = None
+        case PublishConfig(schema=None, type=type, content=content):
+            kept = hub.configs.kept_schema(command.namespace, command.group, command.data_id, command.type)
+            type, schema = kept or (type, None)
+            formal = kept and hub.configs.get(command.namespace, command.group, command.data_id)
+        case PublishConfig(schema=schema, type=type, content=content):
+            sets_schema = True
+        case PublishGray() | PromoteGray():
+            formal = hub.configs.get(command.namespace, command.group, command.data_id)
+            release = _gray_content(hub, command)
+            if release is None:
+                return None
+            type, content = release
+            schema = None
+            if formal is not None:
+                type, schema = type or formal.type, formal.schema
+        case RollbackConfig():
+            event = hub.configs.history_event(command.event_id)
+            if event is None or event.operation == "I":
+                return None  # the command will be refused, or removes the configuration
+            schema, type, content = event.config.schema, event.config.type, event.config.content
+        case _:
+            return None
+    schema = schema if schema and not schema.isspace() else ""
+    key = (command.namespace, command.group, command.data_id)
+    if not schema and len(content) > TYPES.get(type, len(content)):
+        _logger.info(
+            "content is too long to be validated: type=%s limit_bytes=%d config=%s/%s/%s", type, TYPES[type], *key
+        )
+        return None
+    is_evading = schema and formal and formal.type in DOCUMENT_TYPES and type not in DOCUMENT_TYPES
+    evading_type = type if is_evading else ""
+    type = type if type in TYPES else ""
+    return Subject(*key, type, schema, content, sets_schema, evading_type) if type or schema else None
+
+
+def explain_unenforced(strictness: Strictness, type: str) -> str | None:
+    """Return why a server accepts contents of this type that violate their schema; None if it refuses them."""
+    reasons = []
+    if type not in DOCUMENT_TYPES:
+        reasons.append(f"schemas apply to the types {', '.join(DOCUMENT_TYPES)}, and the type is {type}")
+    if strictness is not Strictness.ERROR:
+        effect = "checks no content" if strictness is Strictness.OFF else "only logs violations"
+        reasons.append(f"the server {effect} (--config-validation is {strictness.value}, not error)")
+    return "; ".join(reasons) or None
+
+
+def _gray_content(hub: "Hub", command: PublishGray | PromoteGray) -> tuple[str, bytes] | None:
+    """Return type and content of a gray release."""
+    if isinstance(command, PublishGray):
+        return command.type, command.content
+    for each in hub.configs.grays(command.namespace, command.group, command.data_id):
+        if each.name == command.name:
+            return each.config.type, each.config.content
+    return None
+
+
+class StoredSchemaRefused(ConfigRefused):
+    """A check against the stored schema failed. The message may quote that schema."""
+
+    def __init__(self, text: str, key: tuple[str, str, str]) -> None:
+        super().__init__(text)
+        self.key = key
+
+
+def build_refusal(subject: Subject, verdict: Verdict, why: str) -> ConfigRefused:
+    """Build the error for a failed check."""
+    text = _describe_failure(subject, verdict, why)
+    if subject.schema and not subject.sets_schema and verdict not in (Verdict.TYPE, Verdict.EVADED):
+        return StoredSchemaRefused(text, (subject.namespace, subject.group, subject.data_id))
+    return ConfigRefused(text)
+
+
+def _describe_failure(subject: Subject, verdict: Verdict, why: str) -> str:
+    name = f"{subject.group}/{subject.data_id}"
+    match verdict:
+        case Verdict.TYPE:
+            return f"content is not {subject.type}: {why} (in {name})"
+        case Verdict.SCHEMA:
+            return f"the schema of {name} cannot be used: {why}"
+        case Verdict.CONTENT:
+            return f"the content of {name} does not conform to its schema: {why}"
+        case Verdict.EVADED:
+            text = f"keep its type, use one of {', '.join(DOCUMENT_TYPES)}, or remove the schema"
+            return f"the schema of {name} does not apply to the type {why}: {text}"
+        case _:
+            against = "against its schema" if subject.schema else f"as {subject.type}"
+            return f"the content of {name} cannot be checked {against}: {why}"

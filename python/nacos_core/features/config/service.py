@@ -1,0 +1,125 @@
+"""Builds the commands that publish, describe and remove configurations."""
+
+from typing import TYPE_CHECKING, Any, Final, TypeAlias, TypedDict, Unpack
+
+from nacos_core.features.config import rules
+from nacos_core.features.config.attributes import ATTRIBUTES
+from nacos_core.replication.commands import DescribeConfig, Omitted, PublishConfig, RemoveConfig
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Mapping
+
+    from nacos_core._core import ConfigView
+
+_FLAGS: Final = tuple((name, int(each.omitted)) for name, each in ATTRIBUTES.items() if each.omitted)
+
+FindConfig: TypeAlias = "Callable[[str, str, str], ConfigView | None]"
+"""Returns the current configuration of a namespace, group and data id."""
+
+
+class Options(TypedDict, total=False):
+    """Options of a publication besides the attributes."""
+
+    cas_md5: str
+    create_only: bool
+    encrypted_data_key: str
+    source_user: str | None
+    source_ip: str | None
+
+
+class ConfigCommands:
+    """Builder of the commands. Every API that publishes or removes configurations uses it."""
+
+    def __init__(self, find: FindConfig = lambda *key: None) -> None:
+        self._find = find
+
+    def build_publish(
+        self,
+        tenant: str | None,
+        group: str,
+        data_id: str,
+        content: str,
+        type: str | None,
+        attributes: "Mapping[str, str | None]",
+        **options: Unpack[Options],
+    ) -> PublishConfig:
+        """Build the command that publishes a configuration.
+
+        An omitted attribute keeps its value, and an empty text removes it. ``type`` is also omitted if it is empty. A
+        new configuration gets the type that matches its file extension. The encrypted data key is never kept, because
+        it belongs to the content.
+
+        Args:
+            attributes: by their names in ``ATTRIBUTES``.
+
+        Raises:
+            ParameterRefused: a name is invalid.
+            ConfigRefused: a name or the content is blank, or something is too long.
+        """
+        namespace = rules.namespace_of(tenant)
+        rules.check_key(namespace, group, data_id)
+        rules.check_key_present(group, data_id)
+        rules.check_new_key(group, data_id)
+        rules.check_content(content)
+        current = self._find(namespace, group, data_id)
+        omitted = 0
+        if type:
+            type = rules.known_type(type)
+        else:
+            omitted |= Omitted.TYPE
+            type = rules.type_of_name(data_id) if current is None else current.type
+        fields: dict[str, Any] = {**options, **attributes}
+        for name, flag in _FLAGS:
+            given = fields.get(name)
+            if given is None:
+                omitted |= flag
+                fields[name] = None if current is None else getattr(current, name)
+            elif not given:
+                fields[name] = None
+        rules.check_attributes(fields)
+        return PublishConfig(namespace, group, data_id, content.encode(), type, omitted=omitted, **fields)
+
+    def build_describe(
+        self,
+        tenant: str | None,
+        group: str,
+        data_id: str,
+        description: str | None,
+        tags: str | None,
+        *,
+        source_user: str | None = None,
+        source_ip: str | None = None,
+    ) -> DescribeConfig:
+        """Build the command that changes description and tags. None keeps the value, an empty text removes it.
+
+        Raises:
+            ParameterRefused: a name is invalid.
+            ConfigRefused: a name is blank, something is too long, or both values are None.
+        """
+        namespace = rules.namespace_of(tenant)
+        rules.check_key(namespace, group, data_id)
+        rules.check_key_present(group, data_id)
+        rules.check_attributes({"description": description, "tags": tags})
+        if description is None and tags is None:
+            raise rules.ConfigRefused("neither description nor tags are given: there is nothing to change")
+        return DescribeConfig(namespace, group, data_id, description, tags, source_user, source_ip)
+
+    def build_remove(
+        self,
+        tenant: str | None,
+        group: str,
+        data_id: str,
+        *,
+        source_user: str | None = None,
+        source_ip: str | None = None,
+    ) -> RemoveConfig:
+        """Build the command that removes a configuration.
+
+        Raises:
+            ParameterRefused: a name is invalid.
+            ConfigRefused: a name is blank.
+        """
+        namespace = rules.namespace_of(tenant)
+        rules.check_key(namespace, group, data_id)
+        rules.check_key_present(group, data_id)
+        return RemoveConfig(namespace, group, data_id, source_user, source_ip)

@@ -1,0 +1,295 @@
+"""Validates contents against their type and JSON Schema before they go into the log, in separate processes.
+
+Only the node that receives a request validates it. The other nodes apply the log as it is, so the result of a
+validation never affects the meaning of the log. There are two processes, so that small contents never wait for a slow
+check. Each starts when it is first needed.
+"""
+
+import logging
+import sys
+from collections.abc import Callable, Sequence
+from importlib.util import find_spec
+from pathlib import Path
+from signal import Signals
+from subprocess import DEVNULL, PIPE
+from typing import TYPE_CHECKING, Final
+
+import msgspec
+import trio
+
+from nacos_core import limits
+from nacos_core.errors import DECODING_ERRORS, NacosCoreError, NotReady, Overloaded
+from nacos_core.features.config.protections import find_lost_protection
+from nacos_core.features.config.rules import ConfigRefused
+from nacos_core.features.config.schema import DOCUMENT_TYPES, Subject, Verdict, build_refusal, find_subject
+from nacos_core.features.config.validation import Strictness
+
+if TYPE_CHECKING:
+    from nacos_core._core import Hub
+    from nacos_core.replication.commands import Command
+    from nacos_core.replication.proposals import Complete, Propose
+    from nacos_core.system.services import OpenProcess
+
+_logger = logging.getLogger(__name__)
+
+_PROGRAM: Final = Path(__file__).with_name("schema_process.py")
+_LENGTH_BYTES: Final = 4
+_STOPPING: Final = "the node is stopping"
+_LIBRARY_MISSING: Final = "this server has no library for schemas: install nacos-core[schema]"
+_read_answer = msgspec.msgpack.Decoder(tuple[Verdict, str]).decode
+
+Done = Callable[[NacosCoreError | None], None]
+
+
+class _NoAnswer(Exception):
+    """The process did not answer. The message says why."""
+
+
+class SchemaProcess:
+    """A validation process. It starts when needed, and again after it has ended. It runs one check at a time."""
+
+    def __init__(self, open_process: "OpenProcess") -> None:
+        self._open_process = open_process
+        self._process: trio.Process | None = None
+
+    async def check(self, subject: Subject) -> tuple[Verdict, str]:
+        """Return the verdict and its reason. Cancellation ends the process."""
+        if subject.schema and self._process is None and find_spec("jsonschema_rs") is None:
+            return Verdict.SCHEMA, _LIBRARY_MISSING
+        request = msgspec.msgpack.encode((subject.type, subject.schema, subject.content if subject.type else b""))
+        try:
+            return _read_answer(await self._ask(request))
+        except (_NoAnswer, OSError, *DECODING_ERRORS) as error:
+            return Verdict.UNKNOWN, str(error)
+
+    async def close(self) -> None:
+        """End the process."""
+        process, self._process = self._process, None
+        if process is not None:
+            process.kill()
+            with trio.CancelScope(shield=True):
+                await process.wait()
+                for pipe in (process.stdin, process.stdout):
+                    assert pipe is not None, "both pipes are open"
+                    await pipe.aclose()
+
+    async def _ask(self, request: bytes) -> bytes:
+        if self._process is None:
+            self._process = await self._start()
+        is_answered = False
+        try:
+            with trio.move_on_after(limits.SCHEMA_ANSWER_SECONDS):
+                answer = await _exchange(self._process, request)
+                is_answered = True
+                return answer
+            raise _NoAnswer(f"the validation process did not respond within {limits.SCHEMA_ANSWER_SECONDS:g} s")
+        finally:
+            if not is_answered:
+                await self.close()
+
+    async def _start(self) -> trio.Process:
+        if not sys.executable or getattr(sys, "frozen", False):
+            raise _NoAnswer("there is no Python interpreter to start the validation process")
+        cost = (f"{limits.SCHEMA_CPU_SECONDS:g}", f"{limits.SCHEMA_MEMORY_BYTES}")
+        command = [sys.executable, "-P", str(_PROGRAM), *cost]
+        # With its own session, the process does not get signals such as Ctrl+C from the node's terminal.
+        return await self._open_process(command, stdin=PIPE, stdout=PIPE, stderr=DEVNULL, start_new_session=True)
+
+
+async def _exchange(process: trio.Process, request: bytes) -> bytes:
+    assert process.stdin is not None, "both pipes are open"
+    try:
+        await process.stdin.send_all(len(request).to_bytes(_LENGTH_BYTES, "big") + request)
+        head = await _receive(process, _LENGTH_BYTES)
+        return await _receive(process, int.from_bytes(head, "big"))
+    except trio.BrokenResourceError:
+        raise _NoAnswer(_reason(await process.wait())) from None
+
+
+async def _receive(process: trio.Process, count: int) -> bytes:
+    assert process.stdout is not None, "both pipes are open"
+    received = bytearray()
+    while len(received) < count:
+        chunk = await process.stdout.receive_some(count - len(received))
+        if not chunk:
+            raise trio.BrokenResourceError
+        received += chunk
+    return bytes(received)
+
+
+def _reason(code: int) -> str:
+    match -code:
+        case Signals.SIGPROF:
+            return f"it takes more than {limits.SCHEMA_CPU_SECONDS:g} s of processor time"
+        case Signals.SIGSEGV | Signals.SIGBUS | Signals.SIGABRT:
+            return "it is nested too deeply or takes too much memory"
+        case _:
+            return f"the validation process ended with {code}"
+
+
+class _Queue:
+    """Queue of commands that wait for validation, with its own process."""
+
+    def __init__(self, process: SchemaProcess) -> None:
+        self.process = process
+        self.add, self.waiting = trio.open_memory_channel[tuple["Command", Done]](limits.CHECKS_WAITING_COUNT_MAX)
+        self.waiting_bytes = 0
+
+
+class ContentValidator:
+    """Validates commands before they are proposed to the log.
+
+    Args:
+        propose: proposes a command.
+        process_events: called after each check, to send the command or the error.
+    """
+
+    def __init__(
+        self,
+        strictness: Strictness,
+        hub: "Hub",
+        propose: "Propose",
+        process_events: Callable[[], None],
+        open_process: "OpenProcess",
+    ) -> None:
+        self._strictness = strictness
+        self._hub = hub
+        self._propose = propose
+        self._process_events = process_events
+        self._small, self._large = _Queue(SchemaProcess(open_process)), _Queue(SchemaProcess(open_process))
+        self._is_stopped = False
+
+    @property
+    def is_disabled(self) -> bool:
+        """Return whether validation is off."""
+        return self._strictness is Strictness.OFF
+
+    def propose(self, command: "Command", complete: "Complete") -> None:
+        """Propose a command like ``RaftDriver.propose``, after validation if needed.
+
+        ``complete`` gets ``ConfigRefused`` for an invalid content or a lost protection, and ``Overloaded`` if too many
+        are waiting.
+        """
+        if lost := find_lost_protection(self._hub, command):
+            complete(lost)
+            return
+        subject = None if self.is_disabled else find_subject(self._hub, command)
+        if subject is None:
+            self._propose(command, complete)
+            return
+        queue, size = self._queue_of(subject), len(subject.content)
+
+        def done(refused: NacosCoreError | None) -> None:
+            queue.waiting_bytes -= size
+            refused = refused or find_lost_protection(self._hub, command)  # other writes went ahead meanwhile
+            if refused is None:
+                self._propose(command, complete)
+            else:
+                complete(refused)
+
+        try:
+            self._refuse_if_stopped()
+            if queue.waiting_bytes and queue.waiting_bytes + size > limits.CHECKS_WAITING_BYTES_MAX:
+                raise trio.WouldBlock
+            queue.add.send_nowait((command, done))
+            queue.waiting_bytes += size
+        except NotReady as error:
+            complete(error)
+        except trio.WouldBlock:
+            complete(Overloaded("too many contents wait to be checked, please try again later"))
+
+    async def check_all(self, commands: "Sequence[Command]") -> None:
+        """Validate commands without proposing them, so that a bulk write starts only if all contents are valid.
+
+        Raises:
+            ConfigRefused: a content is invalid, or the checks take too long.
+            NotReady: the node is stopping.
+        """
+        with trio.move_on_after(limits.CHECKS_SECONDS):
+            for number, command in enumerate(() if self.is_disabled else commands):
+                if number % limits.SCHEMA_LOOKS_COUNT == 0:
+                    await trio.lowlevel.checkpoint()
+                if (subject := find_subject(self._hub, command)) is not None:
+                    await self._check(self._queue_of(subject), command)
+            return
+        count = len(commands)
+        raise ConfigRefused(f"checking {count} configurations takes more than {limits.CHECKS_SECONDS:g} s: use fewer")
+
+    async def _check(self, queue: _Queue, command: "Command") -> None:
+        self._refuse_if_stopped()
+        is_done, results = trio.Event(), list[NacosCoreError | None]()
+
+        def done(refused: NacosCoreError | None) -> None:
+            results.append(refused)
+            is_done.set()
+
+        await queue.add.send((command, done))
+        await is_done.wait()
+        if results[0] is not None:
+            raise results[0]
+
+    def _queue_of(self, subject: Subject) -> _Queue:
+        return self._small if subject.is_small else self._large
+
+    async def run(self) -> None:
+        """Run the checks until cancelled."""
+        if self.is_disabled:
+            return
+        async with trio.open_nursery() as nursery:
+            nursery.start_soon(self._run, self._small)
+            nursery.start_soon(self._run, self._large)
+
+    async def _run(self, queue: _Queue) -> None:
+        done: Done | None = None
+        self._is_stopped = False
+        try:
+            async for command, done in queue.waiting:
+                self._deliver(done, await self._verdict(queue.process, command))
+                done = None
+                self._process_events()
+        finally:
+            self._is_stopped = True
+            await queue.process.close()
+            if done is not None:
+                self._deliver(done, NotReady(_STOPPING))
+            self._drain(queue)
+
+    async def _verdict(self, process: SchemaProcess, command: "Command") -> NacosCoreError | None:
+        subject = find_subject(self._hub, command)
+        if subject is None:  # the configuration has changed in the meantime
+            return None
+        too_long = subject.too_long
+        verdict, why = await process.check(subject if too_long is None else msgspec.structs.replace(subject, type=""))
+        if verdict is Verdict.FITS and too_long is not None:
+            verdict, why = Verdict.UNKNOWN, too_long
+        if verdict is Verdict.FITS and subject.evading_type:
+            verdict, why = Verdict.EVADED, subject.evading_type
+        key = (subject.namespace, subject.group, subject.data_id)
+        if verdict is Verdict.FITS:
+            if subject.sets_schema and subject.schema and subject.type not in DOCUMENT_TYPES:
+                _logger.warning("the schema does not apply to the type of its configuration: config=%s/%s/%s", *key)
+            return None
+        refused = build_refusal(subject, verdict, why)
+        if self._strictness is Strictness.ERROR or (verdict is Verdict.SCHEMA and subject.sets_schema):
+            return refused
+        _logger.warning("validation failed: %s config=%s/%s/%s", refused, *key)
+        return None
+
+    def _refuse_if_stopped(self) -> None:
+        if self._is_stopped:
+            raise NotReady(_STOPPING)
+
+    @staticmethod
+    def _deliver(done: Done, refused: NacosCoreError | None) -> None:
+        try:
+            done(refused)
+        except Exception:
+            _logger.exception("cannot deliver the result of a validation")
+
+    def _drain(self, queue: _Queue) -> None:
+        while True:
+            try:
+                _, done = queue.waiting.receive_nowait()
+            except trio.WouldBlock:
+                return
+            self._deliver(done, NotReady(_STOPPING))

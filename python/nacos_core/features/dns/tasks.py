@@ -1,0 +1,165 @@
+"""Server for DNS queries: UDP, and TCP for responses that are too long for a datagram (RFC 7766)."""
+
+import ipaddress
+import logging
+import socket
+from collections.abc import Callable
+from typing import TYPE_CHECKING
+
+import trio
+
+from nacos_core import limits
+from nacos_core.errors import StartError
+from nacos_core.system.hosts import resolve
+
+if TYPE_CHECKING:
+    from contextlib import ExitStack
+
+    from nacos_core._core import Hub
+    from nacos_core.settings import Settings
+    from nacos_core.system.supervision import Supervisor
+
+_logger = logging.getLogger(__name__)
+
+_LENGTH_BYTES = 2
+
+
+def open_dns_port(
+    settings: "Settings",
+    hub: "Hub",
+    is_ready: Callable[[], bool],
+    rng: Callable[[], float],
+    supervisor: "Supervisor",
+    resources: "ExitStack",
+) -> "DnsPort":
+    """Open the port of the settings on the first address for clients."""
+    assert settings.dns_port is not None, "DNS is on"
+    address = resolve(settings.host)[0][1]
+    port = DnsPort(address=address, port=settings.dns_port, hub=hub, is_ready=is_ready, rng=rng, supervisor=supervisor)
+    resources.callback(port.close)
+    return port
+
+
+class DnsPort:
+    """Sockets for UDP and TCP. The constructor binds them, so that the node cannot start if the port is in use.
+
+    Args:
+        now: a monotonic clock. It limits how long datagrams are processed before other tasks run.
+
+    Raises:
+        StartError: the port is in use, or dnspython is not installed.
+    """
+
+    def __init__(
+        self,
+        *,
+        address: str,
+        port: int,
+        hub: "Hub",
+        is_ready: Callable[[], bool],
+        rng: Callable[[], float],
+        supervisor: "Supervisor",
+        now: Callable[[], float] = trio.current_time,
+    ) -> None:
+        try:
+            from nacos_core.features.dns.answers import DnsAnswers
+        except ImportError:
+            raise StartError("--dns-port needs nacos-core[dns]") from None
+        self._supervisor = supervisor
+        own_address = ipaddress.ip_address(address)
+        self._answers = DnsAnswers(
+            lookup=hub.naming.find_dotted,
+            draw=hub.naming.sample_instances,
+            has_address=hub.naming.has_address,
+            own_address=None if own_address.is_unspecified else own_address,
+            is_ready=is_ready,
+            rng=rng,
+        )
+        self._now = now
+        self._datagrams, self._listener = _bind(address, port)
+        self.port: int = self._datagrams.getsockname()[1]
+        self._connections = trio.CapacityLimiter(limits.DNS_CONNECTIONS_COUNT_MAX)
+
+    def close(self) -> None:
+        """Close both sockets."""
+        self._datagrams.close()
+        self._listener.close()
+
+    async def run(self) -> None:
+        """Answer queries until cancelled."""
+        listener = trio.SocketListener(trio.socket.from_stdlib_socket(self._listener))
+        async with trio.open_nursery() as nursery:
+            nursery.start_soon(self._supervisor.keep_running, "dns", self._run_datagrams)
+            # An exception of a handler would end the listener, which cannot be opened again.
+            serve = self._supervisor.guard_task("dns", self._serve)
+            await trio.serve_listeners(serve, [listener], handler_nursery=nursery)
+
+    async def _run_datagrams(self) -> None:
+        while True:
+            await trio.lowlevel.wait_readable(self._datagrams)
+            until = self._now() + limits.DNS_TURN_SECONDS
+            is_over = False
+            while not is_over:
+                try:
+                    query, client = self._datagrams.recvfrom(limits.DNS_TCP_BYTES_MAX)
+                    if (answer := self._answer(query, over_udp=True)) is not None:
+                        self._datagrams.sendto(answer, client)
+                except OSError:
+                    break  # no more datagrams, or an ICMP error about an earlier one
+                is_over = self._now() >= until
+
+    async def _serve(self, stream: trio.SocketStream) -> None:
+        if self._connections.available_tokens < 1:
+            return await stream.aclose()
+        try:
+            async with self._connections, stream:
+                while True:
+                    with trio.fail_after(limits.DNS_CONNECTION_SECONDS):
+                        length = int.from_bytes(await _receive(stream, _LENGTH_BYTES))
+                        answer = self._answer(await _receive(stream, length), over_udp=False)
+                        if answer is None:
+                            return None
+                        await stream.send_all(len(answer).to_bytes(_LENGTH_BYTES) + answer)
+        except (trio.BrokenResourceError, trio.TooSlowError):
+            return None
+
+    def _answer(self, query: bytes, *, over_udp: bool) -> bytes | None:
+        try:
+            return self._answers.answer(query, over_udp=over_udp)
+        except Exception:
+            # An unexpected error must affect only this query, not the node.
+            _logger.exception("cannot answer a DNS query")
+            return None
+
+
+async def _receive(stream: trio.SocketStream, count: int) -> bytes:
+    """Receive ``count`` bytes. Raise BrokenResourceError if the peer closes the connection first."""
+    received = bytearray()
+    while len(received) < count:
+        piece = await stream.receive_some(count - len(received))
+        if not piece:
+            raise trio.BrokenResourceError
+        received += piece
+    return bytes(received)
+
+
+def _bind(address: str, port: int) -> tuple[socket.socket, socket.socket]:
+    """Bind both sockets to the same port. Port 0 selects a free one."""
+    family = socket.AF_INET6 if ":" in address else socket.AF_INET
+    for _ in range(limits.FREE_PAIR_TRIES_COUNT if port == 0 else 1):
+        datagrams = socket.socket(family, socket.SOCK_DGRAM)
+        listener = socket.socket(family, socket.SOCK_STREAM)
+        try:
+            listener.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+            listener.bind((address, port))
+            datagrams.bind((address, listener.getsockname()[1]))
+            listener.listen(limits.DNS_CONNECTIONS_COUNT_MAX)
+        except OSError as error:
+            datagrams.close()
+            listener.close()
+            failure = error
+            continue
+        for each in (datagrams, listener):
+            each.setblocking(False)
+        return datagrams, listener
+    raise StartError(f"cannot listen on {address} port {port} for DNS: {failure.strerror}")

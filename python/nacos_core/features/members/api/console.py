@@ -1,0 +1,120 @@
+"""All members of the cluster at one glance, and the last hour of this node."""
+
+from typing import TYPE_CHECKING
+
+import msgspec
+
+from nacos_core.server.call import Call
+from nacos_core.server.endpoint import GET, endpoint
+from nacos_core.server.samples import Sample
+
+if TYPE_CHECKING:
+    from nacos_core.consensus.distro.view import OwnerView
+    from nacos_core.consensus.membership.loads import ClientCount
+    from nacos_core.consensus.raft.configuration import Member
+    from nacos_core.server.context import Context
+
+
+class MemberOverview(msgspec.Struct, rename="camel", kw_only=True):
+    """A member. Values that only it knows are null while it does not answer."""
+
+    node_id: str
+    address: str
+    state: str
+    """UP, SUSPICIOUS or DOWN."""
+    part: str
+    """voter, or learner and joining before it may vote."""
+    is_leader: bool
+    is_this: bool
+    """It is the node that answers."""
+    version: str | None
+    term: int | None
+    commit_index: int | None
+    applied_index: int | None
+    lag: int | None
+    """Committed log entries that it has not applied yet."""
+    clients: int | None
+    memory_bytes: int | None
+    stalls: int | None
+    """Pauses and slow syncs of the last hour."""
+    instances: int
+    """Instances that clients have registered at this member."""
+    missing_changes: int
+    """Changes of these instances that have not arrived at the answering node yet."""
+    is_consistent: bool | None
+    """Whether the last comparison of these instances found no difference; null: there was none yet."""
+
+
+class ClusterOverview(msgspec.Struct, rename="camel"):
+    """The cluster as the answering node sees it."""
+
+    cluster_id: str
+    stands_alone: bool
+    is_ready: bool
+    state: str
+    """Why the node serves clients, or does not yet."""
+    disk_full: str
+    """Reason why the node cannot write to its disk; empty while it can."""
+    sees_majority: bool
+    members: list[MemberOverview]
+
+
+@endpoint(GET("/nacos/v3/console/core/cluster/overview"), access="reader", response=ClusterOverview)
+async def get_overview(call: Call) -> ClusterOverview:
+    """Return all members with their log positions, instances and version."""
+    context = call.context
+    cluster, distro = context.cluster, context.distro.consistency()
+    counts = await context.loads.everywhere()
+    commit_index = max((each.report.commit_index for each in counts.values() if each.report is not None), default=0)
+    return ClusterOverview(
+        cluster_id=cluster.raft_state().cluster_id,
+        stands_alone=cluster.stands_alone,
+        is_ready=context.is_ready(),
+        state="" if context.is_ready() else context.why_not_ready(),
+        disk_full=cluster.disk_full,
+        sees_majority=cluster.stands_alone or distro.sees_majority,
+        members=[
+            _describe(
+                context,
+                member,
+                counts.get(member.node_id),
+                [each for each in distro.owners if each.node_id == member.node_id],
+                commit_index,
+            )
+            for member in sorted(cluster.members(), key=lambda each: each.address)
+        ],
+    )
+
+
+def _describe(
+    context: "Context", member: "Member", count: "ClientCount | None", owned: "list[OwnerView]", commit_index: int
+) -> MemberOverview:
+    """Describe a member. ``owned``: the instances of its last starts."""
+    cluster = context.cluster
+    report = None if count is None else count.report
+    checks = [each.is_verified for each in owned if each.is_verified is not None]
+    return MemberOverview(
+        node_id=member.node_id,
+        address=member.address,
+        state=cluster.state_of(member.node_id),
+        part=member.part,
+        is_leader=member.node_id == cluster.leader_id,
+        is_this=member.node_id == cluster.node_id,
+        version=None if report is None else report.version,
+        term=None if report is None else report.term,
+        commit_index=None if report is None else report.commit_index,
+        applied_index=None if report is None else report.applied_index,
+        lag=None if report is None else max(0, commit_index - report.applied_index),
+        clients=None if count is None else count.connections_count,
+        memory_bytes=None if report is None else report.memory_bytes,
+        stalls=None if report is None else report.stalls_count,
+        instances=sum(each.instances for each in owned),
+        missing_changes=sum(each.lag for each in owned),
+        is_consistent=all(checks) if checks else None,
+    )
+
+
+@endpoint(GET("/nacos/v3/console/core/cluster/samples"), access="reader", response=list[Sample])
+def list_samples(call: Call) -> list[Sample]:
+    """Return the last hour of this node: one sample for each 10 s, the oldest first."""
+    return list(call.context.samples)

@@ -1,0 +1,48 @@
+"""Namespaces with the number of their configurations and services."""
+
+import msgspec
+
+from nacos_core.features.namespaces.rules import DEFAULT_NAMESPACE
+from nacos_core.features.naming.api.console import count_services
+from nacos_core.server.call import Call
+from nacos_core.server.endpoint import GET, endpoint
+
+
+class NamespaceUsage(msgspec.Struct, rename="camel"):
+    """A namespace."""
+
+    namespace: str
+    name: str
+    description: str | None
+    is_created: bool
+    """False for the default one, and for those that clients use although nobody has created them."""
+    configs: int
+    services: int
+
+
+class NamespacesUsage(msgspec.Struct, rename="camel"):
+    """All namespaces."""
+
+    namespaces: list[NamespaceUsage]
+    other_configs: int
+    """Configurations in namespaces that nobody has created and that have no services."""
+
+
+@endpoint(GET("/nacos/v3/console/core/namespace/usage"), access="reader", response=NamespacesUsage)
+async def get_usage(call: Call) -> NamespacesUsage:
+    """Return all namespaces with the number of their configurations and services."""
+    context, configs = call.context, call.context.hub.configs
+    services = await count_services(context)
+    known = {each.namespace: each for each in context.namespaces.all()}
+    found = [
+        NamespaceUsage(
+            id,
+            known[id].name if id in known else id,
+            known[id].description if id in known and id != DEFAULT_NAMESPACE else None,
+            id in known and id != DEFAULT_NAMESPACE,
+            configs.count(id),
+            services[id],
+        )
+        for id in [*known, *sorted(services.keys() - known.keys())]
+    ]
+    return NamespacesUsage(found, configs.count() - sum(each.configs for each in found))

@@ -1,0 +1,212 @@
+"""Endpoints of clients with their instances and subscriptions (docs/protocol/http.md sections 5 and 6.2).
+
+Only the node of a connection knows its client, so the other members are asked for it. Clients that are named by their
+address are known on all nodes.
+"""
+
+from collections.abc import Callable
+from typing import TypeVar
+
+import msgspec
+
+from nacos_core.consensus.membership.observations import ClientQuery, Kind, Row
+from nacos_core.features.naming.api.parameters import PORT
+from nacos_core.server.call import Call, Deferred
+from nacos_core.server.endpoint import ADMIN, GET, endpoint
+from nacos_core.server.parameters import ALWAYS, Parameters, text
+from nacos_core.server.responses import NOT_FOUND, to_json
+from nacos_core.server.streaming import Parts
+from nacos_core.server.writers import RequestError
+
+T = TypeVar("T")
+
+
+class _Client(msgspec.Struct, rename="camel"):
+    """A client as ``Naming.client_summary`` returns it."""
+
+    app_name: str | None
+    version: str | None
+    client_ip: str
+    client_port: int
+
+
+class PublisherInfo(msgspec.Struct, rename="camel"):
+    """A client that publishes an instance."""
+
+    client_id: str
+    ip: str
+    port: int
+    cluster_name: str
+
+
+class SubscriberInfo(msgspec.Struct, rename="camel"):
+    """A client that subscribes to a service."""
+
+    client_id: str
+    app_name: str | None
+    agent: str | None
+    address: str
+
+
+class ClientService(msgspec.Struct, rename="camel"):
+    """A service that a client publishes or subscribes to."""
+
+    namespace_id: str
+    group_name: str
+    service_name: str
+    publisher_info: PublisherInfo | None = None
+    subscriber_info: SubscriberInfo | None = None
+
+
+class ResponsibleServer(msgspec.Struct, rename="camel"):
+    """The member that handles the beats of an address."""
+
+    responsible_server: str
+
+
+_read_client = msgspec.json.Decoder(_Client).decode
+
+
+@endpoint(
+    GET("/nacos/v2/ns/client/list", audience=ADMIN),
+    GET("/nacos/v3/admin/ns/client/list"),
+    access="reader",
+    response=list[str],
+)
+async def list_clients(call: Call) -> Deferred:
+    """Return the ids of all clients."""
+
+    async def parts() -> Parts:
+        place: int | None = 0
+        while place is not None:
+            ids, place = call.context.hub.naming.client_ids(place)
+            yield to_json(ids)
+        rows = await call.context.cluster_query.remote(ClientQuery("clients", ()))
+        yield to_json([client_id for (client_id,) in rows])
+
+    return await call.stream_list(parts())
+
+
+class OneClient(Parameters):
+    client_id: str = text(
+        "clientId", "Client id: that of its connection, or its address as in `10.0.0.1:80#true`.", required=ALWAYS
+    )
+
+
+@endpoint(
+    GET("/nacos/v2/ns/client", audience=ADMIN),
+    GET("/nacos/v3/admin/ns/client"),
+    access="reader",
+    statuses=(404,),
+)
+def get_client(call: Call, asked: OneClient) -> object:
+    """Return a client."""
+    return _find(call, "client", asked.client_id, lambda client, _: msgspec.Raw(client.encode()))
+
+
+@endpoint(
+    GET("/nacos/v3/admin/ns/client/publish/list"),
+    access="reader",
+    response=list[ClientService],
+    statuses=(404,),
+)
+def list_published(call: Call, asked: OneClient) -> list[ClientService] | Deferred:
+    """Return the services that a client publishes instances of."""
+
+    def show(_: str, rows: list[Row]) -> list[ClientService]:
+        return [
+            ClientService(namespace, group, name, PublisherInfo(asked.client_id, ip, int(port), cluster))
+            for namespace, group, name, ip, port, cluster in rows
+        ]
+
+    return _find(call, "published", asked.client_id, show)
+
+
+@endpoint(GET("/nacos/v2/ns/client/publish/list", audience=ADMIN), access="reader", statuses=(404,))
+def list_published_v2(call: Call, asked: OneClient) -> object:
+    """Return the services that a client publishes instances of."""
+
+    def show(_: str, rows: list[Row]) -> list[dict[str, object]]:
+        return [
+            {
+                "namespace": namespace,
+                "group": group,
+                "serviceName": name,
+                "registeredInstance": {"ip": ip, "port": int(port), "cluster": cluster},
+            }
+            for namespace, group, name, ip, port, cluster in rows
+        ]
+
+    return _find(call, "published", asked.client_id, show)
+
+
+@endpoint(
+    GET("/nacos/v3/admin/ns/client/subscribe/list"),
+    access="reader",
+    response=list[ClientService],
+    statuses=(404,),
+)
+def list_subscribed(call: Call, asked: OneClient) -> list[ClientService] | Deferred:
+    """Return the services that a client subscribes to."""
+
+    def show(about: str, rows: list[Row]) -> list[ClientService]:
+        client = _read_client(about)
+        address = f"{client.client_ip}:{client.client_port}"
+        info = SubscriberInfo(asked.client_id, client.app_name, client.version, address)
+        return [ClientService(namespace, group, name, subscriber_info=info) for namespace, group, name, _ in rows]
+
+    return _find(call, "subscribed", asked.client_id, show)
+
+
+@endpoint(GET("/nacos/v2/ns/client/subscribe/list", audience=ADMIN), access="reader", statuses=(404,))
+def list_subscribed_v2(call: Call, asked: OneClient) -> object:
+    """Return the services that a client subscribes to."""
+
+    def show(about: str, rows: list[Row]) -> list[dict[str, object]]:
+        client = _read_client(about)
+        address = f"{client.client_ip}:{client.client_port}"
+        info = {"app": client.app_name, "agent": client.version, "addr": address}
+        return [
+            {"namespace": namespace, "group": group, "serviceName": name, "subscriberInfo": info}
+            for namespace, group, name, _ in rows
+        ]
+
+    return _find(call, "subscribed", asked.client_id, show)
+
+
+class ClientAddress(Parameters):
+    ip: str = text("ip", "IP address of the client.", required=ALWAYS)
+    port: int = PORT
+
+
+@endpoint(
+    GET("/nacos/v1/ns/operator/distro/client", audience=ADMIN),
+    GET("/nacos/v3/admin/ns/client/distro"),
+    access="reader",
+    response=ResponsibleServer,
+)
+def get_responsible_server(call: Call, asked: ClientAddress) -> ResponsibleServer:
+    """Return the member that handles the beats of an address."""
+    cluster = call.context.cluster
+    node_id = call.context.hub.distro.responsible(asked.ip, asked.port) or cluster.node_id
+    addresses = {member.node_id: member.address for member in cluster.members()}
+    return ResponsibleServer(addresses.get(node_id, ""))
+
+
+def _find(call: Call, kind: Kind, client_id: str, show: Callable[[str, list[Row]], T]) -> T | Deferred:
+    """Answer with ``show(client as JSON, its rows)``. Ask the other members if this node does not know the client."""
+    query = ClientQuery(kind, (client_id,))
+    local = call.context.cluster_query.local(query)
+
+    def show_rows(rows: list[Row]) -> T:
+        if not rows:
+            raise RequestError(404, NOT_FOUND, f"clientId [ {client_id} ] not exist")
+        ((client,), *rest) = rows
+        return show(client, rest)
+
+    async def ask_others() -> T:
+        return show_rows(await call.context.cluster_query.remote(query))
+
+    if local or "#" in client_id:
+        return show_rows(local)
+    return call.start(ask_others)

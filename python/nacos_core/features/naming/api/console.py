@@ -1,0 +1,81 @@
+"""The services of a namespace as the console lists them: those in trouble first."""
+
+from collections import Counter
+from typing import TYPE_CHECKING, Final
+
+import msgspec
+
+from nacos_core import _core, limits
+from nacos_core.features.naming.api.parameters import GROUP_PART, PAGE_NO, PAGE_SIZE, SERVICE_PART, SERVICES_NAMESPACE
+from nacos_core.server.call import Call
+from nacos_core.server.endpoint import GET, endpoint
+from nacos_core.server.parameters import Parameters, flag
+
+if TYPE_CHECKING:
+    from nacos_core.server.context import Context
+
+_PAGE_SIZE_MAX: Final = 500
+
+
+class ServiceOverview(msgspec.Struct, rename="camel"):
+    """A service with the numbers of its instances."""
+
+    name: str
+    group_name: str
+    cluster_count: int
+    ip_count: int
+    healthy_instance_count: int
+    serving_count: int
+    """Instances that get requests: healthy, enabled, and with a weight above 0."""
+    trigger_flag: str
+    """`true`: so few instances are healthy that the protection threshold is reached."""
+
+
+class ServicesOverview(msgspec.Struct, rename="camel"):
+    """A page of services."""
+
+    count: int
+    """Number of all matches."""
+    service_list: list[ServiceOverview]
+
+
+class ServiceFilters(Parameters):
+    namespace: str = SERVICES_NAMESPACE
+    group: str = GROUP_PART
+    service: str = SERVICE_PART
+    skips_empty: bool = flag("ignoreEmptyService", "Leave out services without instances.")
+    only_trouble: bool = flag("onlyTrouble", "Leave out services that have instances which all serve.")
+    page_no: int = PAGE_NO
+    page_size: int = PAGE_SIZE
+
+
+@endpoint(GET("/nacos/v3/console/ns/service/overview"), access="permission", response=ServicesOverview)
+async def list_services_by_trouble(call: Call, asked: ServiceFilters) -> ServicesOverview:
+    """Return a page of services in this order: no instance serves, some serve, none exists, all serve."""
+    search = _core.ServiceSearch(
+        asked.namespace,
+        asked.group,
+        asked.service,
+        with_empty=not asked.skips_empty,
+        page_no=asked.page_no,
+        page_size=min(asked.page_size, _PAGE_SIZE_MAX),
+        only_unhealthy=asked.only_trouble,
+        trouble_first=True,
+    )
+    await call.context.background.run_in_slices(lambda: call.context.hub.naming.search(search))
+    return msgspec.json.decode(search.to_json(), type=ServicesOverview)
+
+
+async def count_services(context: "Context") -> Counter[str]:
+    """Return the number of services by namespace."""
+    counts: Counter[str] = Counter()
+    place: int | None = 0
+
+    def scan() -> bool:
+        nonlocal place
+        keys, place = context.hub.naming.service_keys(place or 0, limits.NAMESPACE_LOOK_COUNT)
+        counts.update(namespace for namespace, _, _ in keys)
+        return place is None
+
+    await context.background.run_in_slices(scan)
+    return counts

@@ -1,0 +1,129 @@
+"""Endpoints of naming that the core answers itself (rust/core/src/serve/naming_http.rs)."""
+
+from typing import Final
+
+from nacos_core.features.naming.api.parameters import (
+    CLUSTER,
+    GROUP_INPUT,
+    IP,
+    NAMESPACE_INPUT,
+    ONE_CLUSTER,
+    PORT,
+    REQUIRED_PAGE_NO,
+    REQUIRED_PAGE_SIZE,
+    SERVICE,
+    ServiceKey,
+    instance_metadata,
+    number,
+    whole_number,
+)
+from nacos_core.features.naming.changes import Pairs
+from nacos_core.server.endpoint import ADMIN, CLIENT, DELETE, GET, POST, PUT, core_endpoint
+from nacos_core.server.parameters import Input, Parameters, composed, flag, optional_flag, text
+
+
+class RegisteredInstance(Parameters):
+    service: ServiceKey = SERVICE
+    ip: str = IP
+    port: int = PORT
+    cluster: str = CLUSTER
+    weight: float | None = number("weight", "Share of requests that the instance gets, from 0 to 10000 (default: 1).")
+    healthy: bool = flag("healthy", "Whether the instance is healthy (default: true).", default=True)
+    enabled: bool | None = optional_flag(
+        "enabled", "Whether clients get the instance (default: true).", also=("enable",)
+    )
+    metadata: Pairs | None = instance_metadata()
+    ephemeral: bool = flag("ephemeral", "Whether the instance lives only while it sends beats.", default=True)
+
+
+class RegisteredOrBeatingInstance(RegisteredInstance):
+    is_beat: bool = flag("heartBeat", "Send a heartbeat for the instance instead of registering it.")
+
+
+class DeregisteredInstance(Parameters):
+    service: ServiceKey = SERVICE
+    ip: str = IP
+    port: int = PORT
+    ephemeral: bool = flag("ephemeral", "Kind of the instance (default: true).", default=True)
+
+
+class Beat(Parameters):
+    service: ServiceKey = SERVICE
+    ip: str = text("ip", "IP address of the instance, for a beat without `beat`.")
+    port: int = whole_number("port", "Port of the instance, for a beat without `beat`.")
+    beat: str = composed(
+        lambda call, text: text or "",
+        Input("beat", "The instance: a JSON object with `ip`, `port`, `weight`, `cluster` and `metadata`.", "json"),
+    )
+
+
+_HEALTHY_ONLY: Final = flag("healthyOnly", "Only healthy instances.")
+_CLUSTERS: Final = text("clusters", "Only instances of these clusters, separated by commas.")
+
+
+class ListedV1(Parameters):
+    service: ServiceKey = SERVICE
+    clusters: str = _CLUSTERS
+    cluster: str = ONE_CLUSTER
+    healthy_only: bool = _HEALTHY_ONLY
+    udp_port: int = whole_number("udpPort", "Port at which the client wants to be notified of changes by UDP.")
+
+
+class ListedV2(Parameters):
+    service: ServiceKey = SERVICE
+    cluster: str = ONE_CLUSTER
+    clusters: str = _CLUSTERS
+    healthy_only: bool = _HEALTHY_ONLY
+
+
+class Listed(Parameters):
+    service: ServiceKey = SERVICE
+    cluster: str = ONE_CLUSTER
+    clusters: str = _CLUSTERS
+
+
+class ListedNames(Parameters):
+    page_no: int = REQUIRED_PAGE_NO
+    page_size: int = REQUIRED_PAGE_SIZE
+    group: str = composed(lambda call, namespace, group: group or "", NAMESPACE_INPUT, GROUP_INPUT)
+
+
+_REGISTER: Final = "Register an instance."
+_DEREGISTER: Final = "Deregister an instance, also if it is not registered."
+_BEAT: Final = "Keep an ephemeral instance alive. A beat that describes an unknown instance registers it."
+_LIST: Final = "Return the instances of a service as clients see them."
+
+register_v1 = core_endpoint(
+    _REGISTER, POST("/nacos/v1/ns/instance", audience=CLIENT), parameters=RegisteredInstance, statuses=(500,)
+)
+register_v2 = core_endpoint(
+    _REGISTER, POST("/nacos/v2/ns/instance", audience=ADMIN), parameters=RegisteredInstance, response=str
+)
+register = core_endpoint(
+    "Register an instance, or with `heartBeat` keep it alive.",
+    POST("/nacos/v3/client/ns/instance", "/nacos/v3/admin/ns/instance"),
+    parameters=RegisteredOrBeatingInstance,
+)
+deregister = core_endpoint(
+    _DEREGISTER,
+    DELETE("/nacos/v1/ns/instance", audience=CLIENT),
+    DELETE("/nacos/v2/ns/instance", audience=ADMIN),
+    DELETE("/nacos/v3/client/ns/instance", "/nacos/v3/admin/ns/instance", "/nacos/v3/console/ns/instance"),
+    parameters=DeregisteredInstance,
+    response=str,
+)
+beat = core_endpoint(
+    _BEAT,
+    PUT("/nacos/v1/ns/instance/beat", audience=CLIENT),
+    PUT("/nacos/v2/ns/instance/beat", audience=ADMIN),
+    parameters=Beat,
+    content="bare",
+)
+list_v1 = core_endpoint(_LIST, GET("/nacos/v1/ns/instance/list", audience=CLIENT), parameters=ListedV1)
+list_v2 = core_endpoint(_LIST, GET("/nacos/v2/ns/instance/list", audience=ADMIN), parameters=ListedV2)
+list_v3 = core_endpoint(_LIST, GET("/nacos/v3/client/ns/instance/list"), parameters=Listed)
+list_names = core_endpoint(
+    "Return a page of the names of the services of one group.",
+    GET("/nacos/v1/ns/service/list", audience=CLIENT),
+    parameters=ListedNames,
+)

@@ -1,0 +1,47 @@
+"""Registrations of the program that embeds the node: one publisher with many instances per service."""
+
+from collections.abc import Sequence
+from typing import TypeAlias
+
+from nacos_core.features.naming.model import Instance
+
+ServiceKey: TypeAlias = tuple[str, str, str]
+
+
+class LocalPublications:
+    """Instances that the program has registered. The registry always takes the whole list of a publisher."""
+
+    def __init__(self) -> None:
+        self._services: dict[ServiceKey, dict[tuple[str, int, str], Instance]] = {}
+
+    def with_instance(self, key: ServiceKey, instance: Instance) -> list[Instance]:
+        """Return the list to publish after adding an instance. ``keep`` stores it after the publication."""
+        return self.with_instances(key, [instance])
+
+    def with_instances(self, key: ServiceKey, instances: Sequence[Instance]) -> list[Instance]:
+        """Return the list to publish after adding several instances."""
+        added = {_instance_key(instance): instance for instance in instances}
+        return list({**self._services.get(key, {}), **added}.values())
+
+    def without_instance(self, key: ServiceKey, ip: str, port: int, cluster: str) -> list[Instance]:
+        """Return the list to publish after removing an instance. ``keep`` stores it after the publication."""
+        return [each for at, each in self._services.get(key, {}).items() if at != (ip, port, cluster)]
+
+    def of(self, key: ServiceKey) -> list[Instance]:
+        """Return the stored instances of a service."""
+        return list(self._services.get(key, {}).values())
+
+    def services(self) -> list[ServiceKey]:
+        """Return all services with stored instances."""
+        return list(self._services)
+
+    def keep(self, key: ServiceKey, instances: Sequence[Instance]) -> None:
+        """Store a list that was published."""
+        if instances:
+            self._services[key] = {_instance_key(instance): instance for instance in instances}
+        else:
+            self._services.pop(key, None)
+
+
+def _instance_key(instance: Instance) -> tuple[str, int, str]:
+    return instance.ip, instance.port, instance.cluster

@@ -1,0 +1,207 @@
+"""Runs the health checks of persistent instances: TCP connections, HTTP requests and MySQL statements.
+
+One node of the cluster checks each instance: the one that would handle its heartbeats. A changed health is written to
+the log. All nodes therefore show the same health, and a new leader knows the current one.
+"""
+
+import logging
+import random
+from collections.abc import Callable
+from typing import TYPE_CHECKING
+
+import trio
+
+from nacos_core import limits
+from nacos_core.errors import NacosCoreError
+from nacos_core.features.naming.changes import SetHealth, write_change
+from nacos_core.features.naming.health import HealthSchedule, Verdict, Watched, http_request, http_verdict, read_targets
+from nacos_core.features.naming.health_targets import Networks, NotAllowed
+from nacos_core.features.naming.tasks.health_mysql import check_mysql, is_available
+from nacos_core.replication.commands import ChangeMetadata
+from nacos_core.system.resources import SHORTAGE, is_shortage
+
+if TYPE_CHECKING:
+    from nacos_core._core import Hub
+    from nacos_core.features.naming.health_targets import Address
+    from nacos_core.features.naming.switches import Switches
+    from nacos_core.node.runtime import Dial
+    from nacos_core.replication.proposals import Propose, Result
+    from nacos_core.system.services import ThreadRunner
+    from nacos_core.system.supervision import Supervisor
+
+_logger = logging.getLogger(__name__)
+
+
+class HealthChecks:
+    """Health checks of one node.
+
+    Args:
+        networks: networks that checks may connect to.
+        switches: returns the current switches.
+        run_in_thread: runs blocking calls.
+        process_events: called after a change was proposed.
+    """
+
+    def __init__(
+        self,
+        *,
+        hub: "Hub",
+        networks: Networks,
+        dial: "Dial",
+        run_in_thread: "ThreadRunner",
+        rng: random.Random,
+        switches: "Callable[[], Switches]",
+        propose: "Propose",
+        process_events: Callable[[], None],
+        supervisor: "Supervisor",
+    ) -> None:
+        self._supervisor = supervisor
+        self._hub = hub
+        self._networks = networks
+        self._dial = dial
+        self._run_in_thread = run_in_thread
+        self._switches = switches
+        self._propose = propose
+        self._process_events = process_events
+        self._schedule = HealthSchedule(rng.random)
+        self._slots = trio.Semaphore(limits.HEALTH_CHECKS_COUNT_MAX)
+        self._mysql_slots = trio.Semaphore(limits.HEALTH_MYSQL_COUNT_MAX)
+        self._updated = trio.Event()
+        self._logged: set[str] = set()
+        self.checks_count = 0
+        """Number of checks since the start."""
+        self.failures_count = 0
+
+    @property
+    def watched_count(self) -> int:
+        """Return the number of instances that this node checks."""
+        return len(self._schedule)
+
+    async def run(self) -> None:
+        """Run until cancelled."""
+        async with trio.open_nursery() as nursery:
+            nursery.start_soon(self._supervisor.keep_running, "health checks", self._scan)
+            checks = self._supervisor.tasks(nursery, "health checks")
+            while True:
+                for watched in self._schedule.take_due(trio.current_time(), limits.HEALTH_CHECKS_COUNT_MAX):
+                    await self._slots.acquire()
+                    checks.start_soon(self._check, watched)
+                self._updated = trio.Event()
+                with trio.move_on_at(self._schedule.next_due()):
+                    await self._updated.wait()
+
+    async def _scan(self) -> None:
+        """Scan for instances to check, in slices."""
+        while True:
+            place: int | None = 0
+            while place is not None:
+                targets, place = self._hub.naming.checked_instances(place, limits.HEALTH_LOOK_COUNT)
+                self._schedule.update(read_targets(targets), trio.current_time())
+                self._updated.set()
+                await trio.lowlevel.checkpoint()
+            self._schedule.finish_scan()
+            await trio.sleep(limits.HEALTH_LOOK_SECONDS)
+
+    async def _check(self, watched: Watched) -> None:
+        try:
+            address, switches = self._find_address(watched), self._switches()
+            if isinstance(address, NotAllowed) or not switches.health_check_enabled:
+                self._schedule.reschedule(watched, trio.current_time())
+                return
+            started = trio.current_time()
+            verdict = await self._run_check(watched, address)
+            now = trio.current_time()
+            if isinstance(verdict, NotAllowed):
+                self._log_once(watched, verdict.reason)
+                self._schedule.reschedule(watched, now)
+                return
+            self.checks_count += 1
+            self.failures_count += verdict is not Verdict.PASSED
+            healthy = self._schedule.record_result(watched, verdict, (now - started) * 1000, switches, now)
+            if healthy is not None and switches.auto_change_health_check_enabled:
+                self._change_health(watched, healthy)
+        finally:
+            self._slots.release()
+            self._updated.set()
+
+    def _find_address(self, watched: Watched) -> "Address | NotAllowed":
+        found = self._networks.find(watched.target.ip)
+        if watched.target.health_checker.type == "MYSQL" and not is_available():
+            found = NotAllowed("pymysql is not installed: install nacos-core[mysql]")
+        if isinstance(found, NotAllowed):
+            self._log_once(watched, found.reason)
+        return found
+
+    async def _run_check(self, watched: Watched, address: "Address") -> Verdict | NotAllowed:
+        checker, port = watched.target.health_checker, watched.target.check_port
+        if port == 0:
+            return Verdict.FAILED_DEFINITELY
+        if checker.type == "MYSQL":
+            async with self._mysql_slots:
+                return await check_mysql(self._run_in_thread, checker, str(address), port)
+        verdict = Verdict.FAILED  # result after a timeout
+        with trio.move_on_after(limits.HEALTH_CONNECT_SECONDS) as connecting:
+            try:
+                stream = await self._dial(address, port)
+            except ConnectionRefusedError:
+                return Verdict.FAILED_DEFINITELY
+            except OSError as error:
+                return NotAllowed(SHORTAGE) if is_shortage(error) else Verdict.FAILED
+        if connecting.cancelled_caught:
+            return verdict
+        async with stream:
+            if checker.type == "TCP":
+                return Verdict.PASSED
+            host = f"[{address}]:{port}" if address.version == 6 else f"{address}:{port}"
+            with trio.move_on_after(limits.HEALTH_ANSWER_SECONDS):
+                verdict = await _check_http(stream, http_request(checker, host))
+        return verdict
+
+    def _change_health(self, watched: Watched, healthy: bool) -> None:
+        target = watched.target
+        _logger.info(
+            "health check changed an instance: healthy=%s service=%s/%s/%s instance=%s:%d",
+            healthy,
+            *target.service,
+            target.ip,
+            target.port,
+        )
+
+        def done(result: "Result") -> None:
+            # Without a leader the change is refused. The next result proposes it again.
+            if not isinstance(result, NacosCoreError):
+                self._schedule.set_health(watched, healthy)
+
+        self._propose(ChangeMetadata(*target.service, write_change(SetHealth(target.name, healthy))), done)
+        self._process_events()
+
+    def _log_once(self, watched: Watched, reason: str) -> None:
+        if reason not in self._logged:
+            self._logged.add(reason)
+            _logger.warning("health checks are skipped: %s instance=%s", reason, watched.target.ip)
+
+
+async def _check_http(stream: trio.abc.Stream, request: bytes) -> Verdict:
+    received = b""
+    try:
+        await stream.send_all(request)
+        while b"\n" not in received and len(received) < limits.HEALTH_HTTP_HEAD_BYTES_MAX:
+            more = await stream.receive_some(limits.HEALTH_HTTP_HEAD_BYTES_MAX - len(received))
+            if not more:
+                break
+            received += more
+    except (trio.BrokenResourceError, OSError):
+        return Verdict.FAILED_DEFINITELY
+    return http_verdict(received.partition(b"\n")[0])
+
+
+async def dial_tcp(address: "Address", port: int) -> trio.abc.Stream:
+    """Connect to an IP address. No name is resolved."""
+    family = trio.socket.AF_INET6 if address.version == 6 else trio.socket.AF_INET
+    socket = trio.socket.socket(family, trio.socket.SOCK_STREAM)
+    try:
+        await socket.connect((str(address), port))
+    except BaseException:
+        socket.close()
+        raise
+    return trio.SocketStream(socket)

@@ -1,0 +1,1 @@
+"""Metrics, traces, and log lines for slow requests."""

@@ -1,0 +1,36 @@
+"""Log lines for slow requests, with their probable cause."""
+
+import logging
+from typing import TYPE_CHECKING
+
+import trio
+
+from nacos_core import limits
+
+if TYPE_CHECKING:
+    from nacos_core._core import Hub
+    from nacos_core.system.stalls import Stalls
+
+_logger = logging.getLogger(__name__)
+
+
+async def run_slow_requests(*, hub: "Hub", stalls: "Stalls", slow_ms: int) -> None:
+    """Log requests that took at least ``slow_ms``, until cancelled."""
+    hub.connections.measure([], slow_seconds=slow_ms / 1000)
+    while True:
+        await trio.sleep(limits.SLOW_REQUESTS_INTERVAL_SECONDS)
+        now = trio.current_time()
+        for method, route, status, seconds, age_seconds in hub.connections.take_slow_requests():
+            ended = now - age_seconds
+            cause = stalls.find_cause(ended - seconds, ended) or "its own work"
+            name = f"{method} {route}".strip() or "unknown request"
+            duration_ms = round(seconds * 1000)
+            _logger.warning(
+                "slow request: %s took %d ms, %s %d, cause: %s",
+                name,
+                duration_ms,
+                "status" if method else "error code",
+                status,
+                cause,
+                extra={"fields": {"request": name, "duration_ms": duration_ms, "status": status, "cause": cause}},
+            )

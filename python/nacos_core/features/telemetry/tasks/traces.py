@@ -1,0 +1,236 @@
+"""Traces of requests, sent to a collector over OTLP.
+
+The node imports this module only with ``--otlp-endpoint``. It wraps the handlers of requests and their responses, so
+that a node without traces runs none of this code.
+"""
+
+import os
+import threading
+from collections import OrderedDict
+from collections.abc import Callable, MutableMapping
+from typing import TYPE_CHECKING, Any, Final, TypeAlias, cast
+
+import trio
+
+from nacos_core import _core, limits
+from nacos_core.errors import NacosCoreError, StartError
+from nacos_core.node.embedded import Proposer
+from nacos_core.system.clock import wall_nanoseconds
+
+try:
+    from opentelemetry import context as otel
+    from opentelemetry import trace
+    from opentelemetry.exporter.otlp.proto.http.trace_exporter import OTLPSpanExporter
+    from opentelemetry.sdk.resources import OTELResourceDetector, Resource
+    from opentelemetry.sdk.trace import TracerProvider
+    from opentelemetry.sdk.trace.export import BatchSpanProcessor
+    from opentelemetry.trace.propagation.tracecontext import TraceContextTextMapPropagator
+except ImportError:
+    raise StartError("--otlp-endpoint needs nacos-core[otel]") from None
+
+if TYPE_CHECKING:
+    from contextlib import ExitStack
+
+    from nacos_core._core import GrpcRequest, HttpRequest, Hub
+    from nacos_core.consensus.raft.driver import RaftDriver
+    from nacos_core.replication.commands import Command
+    from nacos_core.replication.proposals import Complete, Propose, Result
+    from nacos_core.server.context import Context
+
+Handlers: TypeAlias = MutableMapping[type, Callable[[Any], None]]
+Id: TypeAlias = tuple[int, int]
+"""Numbers of a connection, and of a request or push on it."""
+Key: TypeAlias = tuple[str, str, str]
+
+_ERROR: Final = trace.Status(trace.StatusCode.ERROR)
+_SUCCESS: Final = b'{"resultCode":200'
+
+
+def trace_requests(context: "Context", handlers: Handlers, raft: "RaftDriver", resources: "ExitStack") -> None:
+    """Trace the requests that reach ``handlers`` from now on."""
+    settings = context.settings
+    names = {"service.name": "nacos-core", "service.version": context.version}
+    names["service.instance.id"] = context.cluster.node_id
+    # Arguments override the variables of OpenTelemetry, but these values are only defaults.
+    resource = Resource.create(names).merge(OTELResourceDetector().detect())
+    has_timeout = any(os.environ.get(f"OTEL_EXPORTER_OTLP_{part}TIMEOUT") for part in ("", "TRACES_"))
+    timeout = None if has_timeout else limits.TRACES_EXPORT_SECONDS
+    provider = TracerProvider(resource=resource, shutdown_on_exit=False)
+    exporter = OTLPSpanExporter(f"{settings.otlp_endpoint}/v1/traces", timeout=timeout)
+    provider.add_span_processor(BatchSpanProcessor(exporter))
+    resources.callback(_close, provider)
+    Traces(provider.get_tracer("nacos_core", context.version), raft).attach(context, handlers)
+
+
+def _close(provider: TracerProvider) -> None:
+    """Send the last spans, but do not wait long for a collector that does not answer."""
+    closing = threading.Thread(target=provider.shutdown, daemon=True)
+    closing.start()
+    closing.join(limits.TRACES_CLOSE_SECONDS)
+
+
+class Traces:
+    """The spans of open requests and pushes."""
+
+    def __init__(self, tracer: trace.Tracer, raft: "RaftDriver") -> None:
+        self._tracer = tracer
+        self._raft = raft
+        self._propagator = TraceContextTextMapPropagator()
+        self._requests: OrderedDict[Id, trace.Span] = OrderedDict()
+        self._pushes: OrderedDict[Id, trace.Span] = OrderedDict()
+        self._changes: OrderedDict[Key, tuple[float, otel.Context]] = OrderedDict()
+        """Traces of the last changed configurations, to which their pushes belong, and when they end."""
+
+    def attach(self, context: "Context", handlers: Handlers) -> None:
+        """Wrap the handlers of requests, their responses and their writes."""
+        for kind, describe in ((_core.HttpRequest, _describe_http), (_core.GrpcRequest, _describe_grpc)):
+            handlers[kind] = self._traced(handlers[kind], describe)
+        context.hub = cast("Hub", _TracedHub(context.hub, self.end_request))
+        context.propose = self._traced_propose(context.propose)
+        context.background.proposer = Proposer(self._raft, self._traced_propose(self._raft.propose))
+        context.pushes.observe(self)
+
+    def end_request(self, id: Id, *, is_error: bool, status: int | None = None) -> None:
+        """End the span of a request, which now has its response."""
+        span = self._requests.pop(id, None)
+        if span is None:
+            return
+        if status is not None:
+            span.set_attribute("http.response.status_code", status)
+        if is_error:
+            span.set_status(_ERROR)
+        span.end()
+
+    def push_sent(self, key: Key, connection: int, request_id: int) -> None:
+        """Begin the span of a notification about a changed configuration."""
+        ends_at, parent = self._changes.get(key, (0.0, None))
+        if parent is not None and trio.current_time() < ends_at:
+            span = self._tracer.start_span("push", parent, trace.SpanKind.CLIENT, {"nacos.connection": connection})
+            _keep(self._pushes, (connection, request_id), span)
+
+    def push_acknowledged(self, connection: int, request_id: int, *, succeeded: bool) -> None:
+        """End the span of a notification."""
+        span = self._pushes.pop((connection, request_id), None)
+        if span is not None:
+            if not succeeded:
+                span.set_status(_ERROR)
+            span.end()
+
+    def _traced(
+        self, handle: Callable[[Any], None], describe: Callable[[Any], tuple[str, dict[str, str]]]
+    ) -> Callable[[Any], None]:
+        def handle_traced(request: "HttpRequest | GrpcRequest") -> None:
+            if not request.authorized:  # the core sends the request again once its sender is known
+                handle(request)
+                return
+            name, attributes = describe(request)
+            parent = self._propagator.extract(request.headers)
+            span = self._tracer.start_span(name, parent, trace.SpanKind.SERVER, attributes)
+            _keep(self._requests, (request.connection, request.call), span)
+            token = otel.attach(trace.set_span_in_context(span, parent))
+            try:
+                handle(request)
+            finally:
+                otel.detach(token)
+
+        return handle_traced
+
+    def _traced_propose(self, propose: "Propose") -> "Propose":
+        def propose_traced(command: "Command", complete: "Complete") -> None:
+            parent = otel.get_current()
+            if not trace.get_current_span(parent).is_recording():
+                propose(command, complete)
+                return
+            started_ns = wall_nanoseconds()
+
+            def finish(result: "Result") -> None:
+                ended_ns = applied_ns = wall_nanoseconds()
+                if isinstance(result, NacosCoreError):
+                    self._add_span("log", parent, started_ns, ended_ns, is_error=True)
+                else:
+                    waited_ns = int((trio.current_time() - self._raft.completed_write_applied_at) * 1e9)
+                    applied_ns = min(max(started_ns, ended_ns - waited_ns), ended_ns)
+                    self._add_span("log", parent, started_ns, applied_ns)
+                    self._add_span("replication", parent, applied_ns, ended_ns)
+                    self._remember_change(command, parent)
+                complete(result)
+
+            propose(command, finish)
+
+        return propose_traced
+
+    def _add_span(
+        self, name: str, parent: otel.Context, started_ns: int, ended_ns: int, *, is_error: bool = False
+    ) -> None:
+        span = self._tracer.start_span(name, parent, start_time=started_ns)
+        if is_error:
+            span.set_status(_ERROR)
+        span.end(ended_ns)
+
+    def _remember_change(self, command: "Command", parent: otel.Context) -> None:
+        data_id = getattr(command, "data_id", None)
+        if data_id is not None:
+            key = (command.namespace, command.group, data_id)  # type: ignore[union-attr]
+            self._changes.pop(key, None)
+            self._changes[key] = (trio.current_time() + limits.TRACED_PUSH_SECONDS, parent)
+            if len(self._changes) > limits.TRACED_COUNT_MAX:
+                self._changes.popitem(last=False)
+
+
+def _keep(spans: OrderedDict[Id, trace.Span], id: Id, span: trace.Span) -> None:
+    """Keep an open span. Drop the oldest one if there are too many, as after lost connections."""
+    spans[id] = span
+    if len(spans) > limits.TRACED_COUNT_MAX:
+        spans.popitem(last=False)
+
+
+def _describe_http(request: "HttpRequest") -> tuple[str, dict[str, str]]:
+    path = request.path[: limits.LOGGED_PATH_CHARACTERS]
+    attributes = {"http.request.method": request.method, "url.path": path, "client.address": request.client_ip}
+    return f"{request.method} {path}", attributes
+
+
+def _describe_grpc(request: "GrpcRequest") -> tuple[str, dict[str, str]]:
+    kind = request.type[: limits.LOGGED_PATH_CHARACTERS]
+    return kind, {"rpc.system": "grpc", "rpc.method": kind, "client.address": request.client_ip}
+
+
+class _TracedHub:
+    """The core, with responses that end spans."""
+
+    def __init__(self, hub: "Hub", end: Callable[..., None]) -> None:
+        self._hub = hub
+        self.connections = _TracedConnections(hub.connections, end)
+
+    def __getattr__(self, name: str) -> Any:
+        return getattr(self._hub, name)
+
+
+class _TracedConnections:
+    """The connections of the core. Methods that send responses end the spans of their requests."""
+
+    def __init__(self, connections: Any, end: Callable[..., None]) -> None:
+        self._connections = connections
+        self._end = end
+
+    def __getattr__(self, name: str) -> Any:
+        return getattr(self._connections, name)
+
+    def reply_http(self, connection: int, call: int, status: int, *response: Any) -> None:
+        self._end((connection, call), is_error=status >= 500, status=status)
+        self._connections.reply_http(connection, call, status, *response)
+
+    def continue_http(self, connection: int, call: int, part: bytes | None) -> Any:
+        if part is None:
+            self._end((connection, call), is_error=False, status=200)
+        return self._connections.continue_http(connection, call, part)
+
+    def reply_config(self, connection: int, call: int, *key: Any, **client: Any) -> Any:
+        is_sent = self._connections.reply_config(connection, call, *key, **client)
+        if is_sent:
+            self._end((connection, call), is_error=False, status=200)
+        return is_sent
+
+    def reply_grpc(self, connection: int, call: int, type: str, body: bytes) -> None:
+        self._end((connection, call), is_error=not body.startswith(_SUCCESS))
+        self._connections.reply_grpc(connection, call, type, body)

@@ -1,0 +1,116 @@
+"""Content of a backup, loaded into stores of its own: counts, names, and single configurations."""
+
+import json
+from collections.abc import Iterator
+from typing import IO, Final
+
+from nacos_core._core import ConfigSearch, ConfigView, Hub
+from nacos_core.consensus.raft import snapshots
+from nacos_core.errors import DECODING_ERRORS
+from nacos_core.features.backup import file_format
+from nacos_core.features.backup.file_format import BackupRefused
+from nacos_core.limits import FOUND_AT_ONCE_COUNT
+from nacos_core.replication.state_machine import ConfigKey, StateMachine
+
+KINDS: Final = (
+    *("configurations", "gray-releases", "namespaces", "quotas"),
+    *("services", "persistent-instances", "mcp-servers"),
+    *("users", "roles", "permissions", "access-tokens", "locks"),
+)
+"""Kinds of data that have names."""
+_SCANNED_COUNT: Final = 10_000
+
+
+class BackupContent:
+    """The state in a backup. Names of configurations and services have the form ``namespace/group/name``.
+
+    Raises:
+        BackupRefused: the file is damaged, or this version cannot read it.
+    """
+
+    def __init__(self, file: IO[bytes]) -> None:
+        self.description, state = file_format.read(file)
+        self._created_ms = int(self.description.created.timestamp() * 1000)
+        self._hub = Hub(digest_key=bytes(16), abilities={}, require_tokens=False)
+        self._state = StateMachine(self._hub, lambda: self._created_ms)
+        try:
+            self.snapshot = snapshots.decode(state)
+            self._state.restore(self.snapshot.state)
+        except DECODING_ERRORS as error:
+            text = f"version {self.description.version} has written it, and this version cannot read it"
+            raise BackupRefused(f"{text}: {error}") from None
+
+    def names(self, kind: str) -> Iterator[str]:
+        """Yield the names of one of ``KINDS``."""
+        state = self._state
+        match kind:
+            case "configurations":
+                yield from map("/".join, self._config_keys())
+            case "gray-releases":
+                yield from self._grays()
+            case "services":
+                yield from map("/".join, sorted(self._service_keys()))
+            case "persistent-instances":
+                yield from self._instances()
+            case "mcp-servers":
+                yield from self._mcp_servers()
+            case "namespaces":
+                yield from (each.namespace for each in state.namespaces)
+            case "quotas":
+                yield from ("/".join(filter(None, (each.namespace, each.group))) for each in state.quotas)
+            case "users":
+                yield from state.accounts.users()
+            case "roles":
+                yield from sorted({role for role, _ in state.accounts.bindings()})
+            case "permissions":
+                yield from (f"{each.role} {each.resource} {each.action}" for each in state.accounts.permissions())
+            case "access-tokens":
+                yield from (each.name for each in state.accounts.tokens)
+            case "locks":
+                yield from (each.key for each in state.locks if each.expires_ms > self._created_ms)
+            case _:
+                raise ValueError(f"unknown kind {kind!r}")
+
+    def counts(self) -> dict[str, int]:
+        """Return the number of items by kind, and the number of events in the history of configurations."""
+        return {kind: sum(1 for _ in self.names(kind)) for kind in KINDS} | {
+            "history-events": self._hub.configs.history_size()[0]
+        }
+
+    def config(self, namespace: str, group: str, data_id: str) -> ConfigView | None:
+        """Return a configuration, or None if the backup does not contain it."""
+        return self._hub.configs.get(namespace, group, data_id)
+
+    def _config_keys(self) -> Iterator[ConfigKey]:
+        search = ConfigSearch(None)
+        while not self._hub.configs.search(search):
+            pass
+        for first in range(0, search.found_count, FOUND_AT_ONCE_COUNT):
+            yield from ((each[0], each[1], each[2]) for each in search.found(first, FOUND_AT_ONCE_COUNT))
+
+    def _grays(self) -> Iterator[str]:
+        if self._hub.configs.gray_count():
+            # A release may remain after its configuration was removed. Only the history names such a configuration.
+            for key in sorted({*self._config_keys(), *self._keys_in_history()}):
+                yield from (f"{'/'.join(key)} {gray.name}" for gray in self._hub.configs.grays(*key))
+
+    def _keys_in_history(self) -> Iterator[ConfigKey]:
+        before_id = self._hub.configs.last_event_id + 1
+        while events := self._hub.configs.events_before(before_id, FOUND_AT_ONCE_COUNT):
+            yield from ((each.namespace, each.group, each.data_id) for each in events)
+            before_id = events[-1].id
+
+    def _service_keys(self) -> Iterator[tuple[str, str, str]]:
+        place: int | None = 0
+        while place is not None:
+            keys, place = self._hub.naming.service_keys(place, _SCANNED_COUNT)
+            yield from keys
+
+    def _instances(self) -> Iterator[str]:
+        for key in sorted(self._service_keys()):
+            for each in json.loads(self._hub.naming.all_instances(*key)):
+                yield f"{'/'.join(key)} {each['ip']}:{each['port']}"
+
+    def _mcp_servers(self) -> Iterator[str]:
+        for namespace in ("public", *(each.namespace for each in self._state.namespaces)):
+            yield from (f"{namespace}/{name}" for name, _ in self._state.mcp_servers.entries(namespace))

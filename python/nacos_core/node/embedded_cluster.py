@@ -1,0 +1,249 @@
+"""A complete cluster in one trio program, for tests and experiments: sockets on loopback, and temporary folders."""
+
+import random
+import socket
+from collections.abc import AsyncIterator, Callable
+from contextlib import asynccontextmanager
+from dataclasses import replace
+from pathlib import Path
+
+import trio
+
+from nacos_core import limits
+from nacos_core.errors import StartError
+from nacos_core.node import Node, run_node
+from nacos_core.node.runtime import Runtime, check_runs_on_trio
+from nacos_core.settings import Settings
+from nacos_core.system.supervision import only_error
+
+_PORTS = (20_000, 31_000)
+"""Below the ports of outgoing connections, which could take the port of a killed node."""
+_TRIES_COUNT = 200
+
+
+class EmbeddedCluster:
+    """Running nodes, numbered from 0. Create it with ``open_cluster``."""
+
+    def __init__(
+        self,
+        settings: list[Settings],
+        nursery: trio.Nursery,
+        runtime_of: Callable[[int], Runtime] = lambda number: Runtime(),
+    ) -> None:
+        self._settings = settings
+        self._nursery = nursery
+        self._runtime_of = runtime_of
+        self._running: dict[int, tuple[Node, trio.CancelScope, trio.Event]] = {}
+
+    def __repr__(self) -> str:
+        return f"<nacos_core.EmbeddedCluster running={[node.address for node in self.nodes]}>"
+
+    def __getitem__(self, number: int) -> Node:
+        """Return a running node. Raise KeyError if it is not running."""
+        return self._running[number][0]
+
+    @property
+    def nodes(self) -> list[Node]:
+        """Return all running nodes in the order of their numbers."""
+        return [self._running[number][0] for number in self.numbers]
+
+    @property
+    def numbers(self) -> list[int]:
+        """Return the numbers of all running nodes."""
+        return sorted(self._running)
+
+    @property
+    def addresses(self) -> list[str]:
+        """Return the address of each node as ``host:port``, whether it is running or not."""
+        return [f"{settings.host}:{settings.port}" for settings in self._settings]
+
+    async def leader(self, timeout_seconds: float = 10) -> Node:
+        """Wait for a leader that a majority follows, and return it.
+
+        Raises:
+            trio.TooSlowError: there was no such leader in time.
+        """
+        with trio.fail_after(timeout_seconds):
+            while True:
+                if (leader := self.find_leader()) is not None:
+                    return leader
+                await trio.sleep(0.01)
+
+    def find_leader(self) -> Node | None:
+        """Return the leader that a majority follows, or None."""
+        leaders = [node for node in self.nodes if node.raft.is_leader]
+        # An old leader may not know yet that there is a newer term.
+        leader = max(leaders, key=lambda node: node.raft.machine.current_term, default=None)
+        if leader is None:
+            return None
+        following = sum(node.raft.leader_id == leader.identity.node_id for node in self.nodes)
+        return leader if following > len(self._settings) // 2 else None
+
+    def number_of(self, node: Node) -> int:
+        """Return the number of a running node."""
+        return next(number for number, (running, _, _) in self._running.items() if running is node)
+
+    async def kill(self, number: int) -> None:
+        """Stop a node as if its process had been killed: it hands nothing over and notifies no other node."""
+        node, scope, ended = self._running.pop(number)
+        node.abandon()
+        scope.cancel()
+        await ended.wait()
+
+    async def restart(self, number: int) -> Node:
+        """Restart a node with its data. If it is running, kill it first."""
+        if number in self._running:
+            await self.kill(number)
+        return await self.start(number)
+
+    async def start_all(self) -> None:
+        """Start all nodes, then wait until there is a leader and every node serves clients.
+
+        Raises:
+            trio.TooSlowError: the cluster was not ready in time.
+        """
+        for number in range(len(self._settings)):
+            await self.start(number)
+        await self.leader()
+        with trio.fail_after(10):
+            while not all(node.is_ready for node in self.nodes):  # noqa: ASYNC110 - nodes have no common event
+                await trio.sleep(0.01)
+
+    async def start(self, number: int) -> Node:
+        """Start a node and return it when its ports are bound.
+
+        Raises:
+            StartError: the node cannot start. The others keep running.
+        """
+        started: list[Node] = []
+        failures: list[StartError] = []
+        bound = trio.Event()
+
+        def announce(node: Node) -> None:
+            started.append(node)
+            bound.set()
+
+        scope, ended = trio.CancelScope(), trio.Event()
+
+        async def run() -> None:
+            with scope:
+                try:
+                    async with run_node(self._settings[number], announce=announce, runtime=self._runtime_of(number)):
+                        await trio.sleep_forever()
+                except StartError as error:
+                    if bound.is_set():
+                        raise
+                    failures.append(error)
+                    bound.set()
+                finally:
+                    ended.set()
+
+        self._nursery.start_soon(run)
+        await bound.wait()
+        if failures:
+            raise failures[0]
+        self._running[number] = (started[0], scope, ended)
+        return started[0]
+
+
+@asynccontextmanager
+async def open_cluster(
+    count: int = 3,
+    *,
+    election_timeout_ms: int = 500,
+    heartbeat_ms: int = 50,
+    auth: bool = False,
+    admin_password: str | None = None,
+) -> AsyncIterator[EmbeddedCluster]:
+    """Run a cluster inside the block. At its end all nodes are stopped and their data is removed.
+
+    The block starts when there is a leader and every node serves clients.
+
+    Raises:
+        StartError: a node cannot start.
+        trio.TooSlowError: no leader was elected in time.
+    """
+    import tempfile
+
+    check_runs_on_trio("open_cluster")
+    with tempfile.TemporaryDirectory(prefix="nacos-core-cluster-") as folder:
+        settings = cluster_settings(
+            count,
+            election_timeout_ms=election_timeout_ms,
+            heartbeat_ms=heartbeat_ms,
+            auth=auth,
+            admin_password=admin_password,
+        )
+        settings = [replace(each, data=Path(folder) / str(number)) for number, each in enumerate(settings)]
+        async with run_cluster(settings) as cluster:
+            await cluster.start_all()
+            yield cluster
+
+
+def cluster_settings(
+    count: int,
+    *,
+    election_timeout_ms: int,
+    heartbeat_ms: int = 50,
+    auth: bool = False,
+    admin_password: str | None = None,
+) -> list[Settings]:
+    """Return settings for the nodes of a new cluster on free ports, without data folders."""
+    ports = _free_ports(count)
+    listed = ",".join(f"127.0.0.1:{port}" for port in ports)
+    return [
+        Settings(
+            port=port,
+            data=None,
+            cluster=listed,
+            election_timeout_ms=election_timeout_ms,
+            heartbeat_ms=heartbeat_ms,
+            auth=auth,
+            admin_password=admin_password,
+        )
+        for port in ports
+    ]
+
+
+@asynccontextmanager
+async def run_cluster(
+    settings: list[Settings], runtime_of: Callable[[int], Runtime] = lambda number: Runtime()
+) -> AsyncIterator[EmbeddedCluster]:
+    """Run a cluster inside the block. The block must start its nodes. Each start calls ``runtime_of``."""
+    failure: Exception | None = None
+    try:
+        async with trio.open_nursery() as nursery:
+            try:
+                yield EmbeddedCluster(settings, nursery, runtime_of)
+            except Exception as error:
+                failure = error  # raised below, outside the exception group of the nursery
+            nursery.cancel_scope.cancel()
+    except BaseExceptionGroup as group:
+        raise only_error(group) from None
+    if failure is not None:
+        raise failure
+
+
+def _free_ports(count: int) -> list[int]:
+    """Return HTTP ports whose gRPC and peer ports are free as well."""
+    choose = random.Random()
+    ports: list[int] = []
+    for _ in range(_TRIES_COUNT):
+        port = choose.randrange(*_PORTS, 4)
+        wanted = (port, port + limits.GRPC_PORT_OFFSET, port + limits.PEER_PORT_OFFSET)
+        near = any(abs(port - other) in (0, limits.GRPC_PORT_OFFSET, limits.PEER_PORT_OFFSET) for other in ports)
+        if not near and all(_is_free(one) for one in wanted):
+            ports.append(port)
+            if len(ports) == count:
+                return ports
+    raise StartError(f"found no free ports for {count} nodes")
+
+
+def _is_free(port: int) -> bool:
+    with socket.socket() as probe:
+        probe.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+        try:
+            probe.bind(("127.0.0.1", port))
+        except OSError:
+            return False
+    return True

@@ -1,0 +1,702 @@
+"""A node: creates all parts, runs their tasks, and stops them."""
+
+import logging
+import os
+import random
+from collections.abc import AsyncIterator, Awaitable, Callable
+from contextlib import ExitStack, asynccontextmanager, nullcontext
+from dataclasses import replace
+from functools import partial
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+import trio
+
+from nacos_core import _core, limits
+from nacos_core._core import LogFull
+from nacos_core.consensus.distro.driver import DistroDriver, make_driver, make_lone_driver
+from nacos_core.consensus.membership.settings import (
+    check_common_password,
+    check_single_node_log,
+    cluster_settings,
+    raft_timing,
+)
+from nacos_core.consensus.membership.view import ClusterView
+from nacos_core.consensus.raft.configuration import Configuration as Members
+from nacos_core.consensus.raft.configuration import Member
+from nacos_core.consensus.raft.driver import RaftDriver
+from nacos_core.consensus.raft.machine import bootstrap
+from nacos_core.consensus.raft.replica import Replica
+from nacos_core.errors import StartError
+from nacos_core.features.accounts.service import AccountService
+from nacos_core.features.ai.servers import McpServers
+from nacos_core.features.audit.tasks import AuditLog
+from nacos_core.features.backup.tasks import make_backups
+from nacos_core.features.config.service import ConfigCommands
+from nacos_core.features.config.tasks.quotas import QuotaSettings
+from nacos_core.features.config.tasks.schemas import ContentValidator
+from nacos_core.features.members.api.health import explain_start
+from nacos_core.features.members.tasks.loads import Loads
+from nacos_core.features.namespaces.service import NamespaceService
+from nacos_core.node.embedded import ConfigService, LockService, Naming, Proposer
+from nacos_core.node.runtime import Runtime, check_runs_on_trio
+from nacos_core.node.upkeep import upkeep_tasks
+from nacos_core.replication.state_machine import StateMachine
+from nacos_core.server.background import Background
+from nacos_core.server.clients.queries import ClusterQuery
+from nacos_core.server.compatibility import Compatibility
+from nacos_core.server.connections.certificates import load_certificates
+from nacos_core.server.connections.hub import make_hub
+from nacos_core.server.connections.ports import Listeners, bind_pair, make_reactor
+from nacos_core.server.connections.pump import run_pump
+from nacos_core.server.connections.streams import Streams
+from nacos_core.server.context import Context
+from nacos_core.server.dispatcher import Dispatcher
+from nacos_core.server.push.driver import Pushes
+from nacos_core.server.push.udp_port import UdpPort
+from nacos_core.server.routes import all_routes
+from nacos_core.server.samples import Samples
+from nacos_core.settings import Settings, check
+from nacos_core.system.clock import SteppingClock
+from nacos_core.system.hosts import resolve
+from nacos_core.system.identity import check_log_is_there, load_identity, remember_cluster, remember_joining
+from nacos_core.system.keys import load_digest_key
+from nacos_core.system.services import SerialRunner
+from nacos_core.system.stalls import Stalls
+from nacos_core.system.storage import open_folder
+from nacos_core.system.supervision import Starter, Supervisor, only_error
+
+if TYPE_CHECKING:
+    from nacos_core.consensus.distro.forwarding_driver import Forwarding
+    from nacos_core.consensus.membership.driver import ClusterDriver
+    from nacos_core.consensus.peers.network import Listener
+    from nacos_core.features.accounts.tasks.authentication import Authenticator
+    from nacos_core.features.naming.tasks.health import HealthChecks
+
+_logger = logging.getLogger("nacos_core")
+
+
+@asynccontextmanager
+async def open_node(
+    *,
+    port: int | None = 0,
+    host: str = "127.0.0.1",
+    data: str | Path | None = None,
+    auth: bool = False,
+    insecure: bool = False,
+    push_merge_ms: int = 100,
+    admin_password: str | None = None,
+) -> AsyncIterator["Node"]:
+    """Run a node inside the block. At its end the node is stopped and all resources are released.
+
+    Args:
+        port: HTTP port. The gRPC port is 1000 higher. 0 selects free ports, None opens no sockets at all.
+        data: data folder. None creates a temporary one, which is removed at the end.
+
+    Raises:
+        SettingsError, StartError, LogError: the node cannot start.
+        LogError: the log failed while the node was running. The block is cancelled.
+    """
+    settings = Settings(
+        host=host,
+        port=port,
+        data=None if data is None else Path(data),
+        auth=auth,
+        insecure=insecure,
+        push_merge_ms=push_merge_ms,
+        admin_password=admin_password,
+    )
+    async with run_node(settings) as node:
+        yield node
+
+
+@asynccontextmanager
+async def run_node(
+    settings: Settings, *, announce: Callable[["Node"], None] = lambda node: None, runtime: Runtime | None = None
+) -> AsyncIterator["Node"]:
+    """Run a node like ``open_node``. Call ``announce`` when the ports are bound, before the node is ready."""
+    check_runs_on_trio("open_node")
+    node: Node | None = None
+    failure: Exception | None = None
+    with ExitStack() as resources:
+        try:
+            async with trio.open_nursery() as nursery:
+                node = Node(settings, resources, nursery, runtime or Runtime())
+                try:
+                    await node._start(announce)
+                    yield node
+                    await node._hand_over()
+                except Exception as error:
+                    failure = error  # raised below, outside the exception group of the nursery
+                nursery.cancel_scope.cancel()
+        except BaseExceptionGroup as group:
+            raise only_error(group) from None
+        finally:
+            if node is not None:
+                with trio.CancelScope(shield=True):
+                    await node._stop()
+        if failure is not None:
+            raise failure
+
+
+class Node:
+    """A running node. Create it with ``open_node``."""
+
+    def __init__(self, settings: Settings, resources: ExitStack, nursery: trio.Nursery, runtime: Runtime) -> None:
+        self.settings = settings
+        self._nursery = nursery
+        self._process_id = os.getpid()
+        self._supervisor = Supervisor(is_strict=runtime.is_strict)
+        self._runtime = runtime
+        self._random_bytes = random_bytes = runtime.random_bytes
+        self._is_ready = False
+        self._is_stopping = False
+        self._is_abandoned = False
+        self.generated_password: str | None = None
+        """Password of the administrator, if this start generated it. It is not stored anywhere else."""
+
+        self._cluster_settings = cluster_settings(settings)
+        self._listeners: Listeners | None = None
+        self._udp_port: UdpPort | None = None
+        if settings.port is not None:
+            addresses = [address for _, address in resolve(settings.host)]
+            check(settings, addresses)
+            self._udp_port = UdpPort(addresses, self._supervisor)
+            self._listeners = bind_pair(settings.host, settings.port, random.Random(random_bytes(8)))
+            resources.callback(self._listeners.close)
+        self._storage = runtime.storage or open_folder(settings.data, resources)
+        self._log, log_sync = self._storage.open_log()
+        resources.callback(self._log.close)
+        if self._log.recovery_report:
+            _logger.warning("recovery of the log: %s", self._log.recovery_report)
+
+        compatibility = Compatibility(settings, all_routes())
+        digest_key = load_digest_key(
+            self._storage, settings.cluster_secret, random_bytes, is_alone=self._cluster_settings is None
+        )
+        self._hub = make_hub(settings, compatibility, digest_key, shows_traffic=runtime.traffic is not None)
+        self._wall_clock = wall_clock = SteppingClock(
+            runtime.wall_clock, runtime.steady_seconds, self._hub.naming.clock_stepped
+        )
+        self._certificates = load_certificates(settings, self._hub, wall_clock)
+        self._state_machine = StateMachine(self._hub, wall_clock)
+        self.identity = load_identity(self._storage, random_bytes, is_log_empty=self._is_log_empty())
+        self._cluster, self._peer_listener = self._make_cluster(resources)
+        self._distro = self._make_distro()
+        self._bootstrap()
+        self._stalls = Stalls(runtime.cpu_seconds, warns=self._cluster is not None)
+        self._raft = RaftDriver(
+            replica=self._make_replica(),
+            log=self._log,
+            sync=log_sync,
+            send=self._cluster.send if self._cluster is not None else lambda to, message: None,
+            process_events=self._process_events,
+            synced=self._remember_cluster,
+            run_in_thread=runtime.run_in_thread,
+            supervisor=self._supervisor,
+            stalls=self._stalls,
+            is_connected=self._cluster.is_connected if self._cluster is not None else lambda node_id: False,
+        )
+        if self._cluster is None:
+            check_single_node_log(self._raft.replica.machine.state.configuration, self.data)
+        self._pushes = Pushes(
+            hub=self._hub,
+            state_machine=self._state_machine,
+            wall_clock=wall_clock,
+            merge_seconds=settings.push_merge_ms / 1000,
+            udp_port=self._udp_port,
+            is_ready=lambda: self._is_ready,
+            applied_index=lambda: self._raft.applied_index,
+            visible_index=lambda: self._raft.visible_index,
+            is_threaded_member=self._cluster is not None and settings.threads > 1,
+        )
+        self._audit = AuditLog(storage=self._storage, wall_clock=wall_clock, run_in_thread=runtime.run_in_thread)
+        self._samples = Samples(self._hub, self._pushes, wall_clock, runtime.cpu_seconds, self._raft)
+        self._proposer = Proposer(self._raft)
+        self._backups = make_backups(settings, self.raft, self._proposer, wall_clock, runtime.run_in_thread)
+        self._health = self._make_health() if settings.health_check_networks else None
+        config_service = ConfigCommands(self._hub.configs.get)
+        strictness, start = settings.config_validation, runtime.open_process
+        self._schemas = ContentValidator(strictness, self._hub, self._raft.propose, self._process_events, start)
+        context = self._make_context(config_service)
+        dispatcher = Dispatcher(context, compatibility, self._make_forwarding(), self._stalls)
+        if runtime.traffic is not None:
+            runtime.traffic.attach(context, dispatcher.handlers, self._tasks("traffic"), self._process_events)
+        if settings.otlp_endpoint:
+            from nacos_core.features.telemetry.tasks.traces import trace_requests
+
+            trace_requests(context, dispatcher.handlers, self._raft, resources)
+        self._dispatch = dispatcher.dispatch
+        self._dns = None
+        if settings.dns_port is not None:
+            from nacos_core.features.dns.tasks import open_dns_port
+
+            rng = random.Random(random_bytes(8)).random
+            self._dns = open_dns_port(settings, self._hub, lambda: self._is_ready, rng, self._supervisor, resources)
+        self._streams = Streams(
+            hub=self._hub, wall_clock=wall_clock, dispatch=dispatcher.dispatch, process_events=self._process_events
+        )
+        self._reactor = None if self._listeners is None else make_reactor(self._hub, self._listeners)
+        self.naming = Naming(
+            hub=self._hub,
+            proposer=self._proposer,
+            pushes=self._pushes,
+            wall_clock=wall_clock,
+            process_events=self._process_events,
+        )
+        checked = Proposer(self._raft, self._schemas.propose)
+        self.config = ConfigService(hub=self._hub, proposer=checked, pushes=self._pushes, commands=config_service)
+        self.locks = LockService(locks=self._state_machine.locks, proposer=self._proposer, wall_clock=wall_clock)
+
+    def __repr__(self) -> str:
+        place = "without sockets" if self.http_port is None else self.address
+        return f"<nacos_core.Node {place} is_ready={self.is_ready}>"
+
+    @property
+    def host(self) -> str:
+        """Return the first host from the settings."""
+        return self.settings.hosts[0]
+
+    @property
+    def data(self) -> Path:
+        """Return the data folder."""
+        return self._storage.place
+
+    @property
+    def http_port(self) -> int | None:
+        """Return the HTTP port, or None without sockets."""
+        return None if self._listeners is None else self._listeners.http_port
+
+    @property
+    def grpc_port(self) -> int | None:
+        """Return the gRPC port, or None without sockets."""
+        return None if self._listeners is None else self._listeners.http_port + limits.GRPC_PORT_OFFSET
+
+    @property
+    def dns_port(self) -> int | None:
+        """Return the port for DNS queries, or None if DNS is off."""
+        return None if self._dns is None else self._dns.port
+
+    @property
+    def raft(self) -> Replica:
+        """Return the Raft state of this node, for inspection."""
+        return self._raft.replica
+
+    @property
+    def hub(self) -> _core.Hub:
+        """Return the connections and stores of this node, for tests."""
+        return self._hub
+
+    @property
+    def state_machine(self) -> StateMachine:
+        """Return the replicated state of this node, for tests."""
+        return self._state_machine
+
+    def process_events(self) -> None:
+        """Notify clients of changes that were made directly in ``hub`` or ``state_machine``."""
+        self._process_events()
+
+    def abandon(self) -> None:
+        """Prepare to end as if the process had been killed: send nothing from now on."""
+        self._is_abandoned = True
+        self._raft.mute()
+        self._distro.mute()
+        self._audit.abandon()
+
+    @property
+    def cluster(self) -> "ClusterDriver | None":
+        """Return the cluster membership of this node, or None for a single node without a port for peers."""
+        return self._cluster
+
+    @property
+    def address(self) -> str:
+        """Return the address for clients: ``host:port``."""
+        return f"{self.host}:{self.http_port}"
+
+    @property
+    def is_ready(self) -> bool:
+        """Return whether this node has applied all committed entries and loaded all instances of the cluster."""
+        return self._is_ready
+
+    async def serve_stream(
+        self, stream: trio.abc.Stream, *, grpc: bool = False, remote_ip: str = "127.0.0.1", remote_port: int = 0
+    ) -> None:
+        """Serve one client over any stream until either side closes it."""
+        await self._streams.serve(stream, grpc=grpc, remote_ip=remote_ip, remote_port=remote_port)
+
+    async def _start(self, announce: Callable[["Node"], None]) -> None:
+        announce(self)
+        self._remember_cluster()
+        start = self._keep_running
+        self._nursery.start_soon(self._raft.run)
+        start("schemas", self._schemas.run)
+        start("audit log", self._audit.run)
+        if self._cluster is not None and self._peer_listener is not None:
+            self._cluster.attach(self._raft)
+            self._nursery.start_soon(self._cluster.run, self._peer_listener)
+        else:
+            self._distro.stand_alone(self._wall_clock())
+        self._nursery.start_soon(self._distro.run)
+        send_pushes = self._flush if self._runtime.traffic is None else self._process_events  # they are events then
+        start("pushes", partial(self._pushes.run, send_pushes))
+        if self._reactor is not None and self._udp_port is not None:
+            start("clients", self._pump)
+            start("datagrams", self._udp_port.run)
+            start("samples", self._samples.run)
+        if self._certificates is not None:
+            start("certificates", self._certificates.run)
+        if self._dns is not None:
+            start("dns", self._dns.run)
+        # A member needs the changed keys: it hides them from listeners until the other members have them.
+        with self._state_machine.without_listeners() if self._cluster is None else nullcontext():
+            await self._raft.wait_applied(self._raft.replica.is_caught_up)
+        await self._distro.wait_serving()
+        for name, task in upkeep_tasks(
+            hub=self._hub,
+            pushes=self._pushes,
+            locks=self._state_machine.locks,
+            writes=self._proposer,
+            propose=self._raft.propose,
+            settings=self.settings,
+            is_leader=lambda: self.raft.is_leader,
+            sees_all=lambda: self._distro.sees_all,
+            wall_clock=self._wall_clock,
+            process_events=self._process_events,
+            stalls=self._stalls,
+        ).items():
+            start(name, task)
+        start("backups", self._backups.run)
+        if self._health is not None:
+            start("health checks", self._health.run)
+        quotas = QuotaSettings(self.settings, self._state_machine.quotas, self._proposer, self.raft)
+        await quotas.start(self._tasks("quotas", restarts=True))
+        if self.settings.auth:
+            self.generated_password = await self._start_administrator()
+        self._is_ready = True
+        self._hub.set_ready(True)
+        self._process_events()
+
+    async def _hand_over(self) -> None:
+        """Hand over the leadership and leave the cluster.
+
+        A leader first lets another member take over, so that clients need not wait for an election timeout. The others
+        keep the registrations of this node until its clients have connected to them, but get no further updates. So
+        clients must not register here any more, and subscribers get no more pushes: their lists would only shrink.
+        """
+        if os.getpid() != self._process_id:
+            return  # in a fork of the process that runs the node
+        replica = self._raft.replica
+        if replica.is_leader and not replica.machine.is_alone:
+            self._raft.transfer("")
+            with trio.move_on_after(limits.HAND_OVER_SECONDS):
+                while replica.is_leader or not replica.leader_id:  # noqa: ASYNC110 - set by a message, without an event
+                    await trio.sleep(0.005)
+        self._leave()
+        if self._cluster is not None:
+            await self._cluster.drain()
+
+    def _leave(self) -> None:
+        """Refuse clients, and save their registrations. Has an effect only once, and none after ``abandon``."""
+        if self._is_stopping:
+            return
+        self._refuse_clients()
+        if self._is_abandoned:
+            return
+        if self._cluster is None:
+            self.naming.close()
+        self._distro.leave()
+        self._distro.close()
+
+    def _refuse_clients(self) -> None:
+        self._is_ready = False
+        self._is_stopping = True
+        self._hub.set_ready(False)
+
+    async def _stop(self) -> None:
+        """Close all streams, then sync the log.
+
+        Raises:
+            LogFailed: the last writes may not be durable.
+        """
+        if os.getpid() != self._process_id:
+            return  # in a fork of the process that runs the node
+        self._leave()  # if the block was cancelled, nothing was handed over
+        if self._reactor is not None:
+            self._reactor.stop_listening()
+        self._raft.stop()
+        self._flush()
+        if self._reactor is not None:
+            self._reactor.close(self._wall_clock())
+        self._audit.close()
+        if self._is_abandoned:
+            return
+        # The next start then knows the committed entries even without a leader.
+        self._log.mark_commit()
+        with trio.move_on_after(limits.CLOSE_SECONDS):
+            try:
+                await self._runtime.run_in_thread(self._log.sync, abandon_on_cancel=True)
+            except LogFull as error:
+                _logger.warning("unconfirmed writes are lost: %s", error)
+
+    async def _pump(self) -> None:
+        assert self._reactor is not None, "there are sockets"
+        await run_pump(
+            reactor=self._reactor,
+            wall_clock=self._wall_clock,
+            dispatch=self._dispatch,
+            process_events=self._process_events,
+            supervisor=self._supervisor,
+        )
+
+    def _process_events(self) -> None:
+        """Process events and send queued data. Call this after anything that may change state."""
+        attempt = self._supervisor.attempt
+        self._dispatch_events()
+        while True:
+            attempt("distro", self._distro.flush)
+            attempt("raft", self._raft.flush)
+            attempt("pushes", self._pushes.process_events)
+            if not self._dispatch_events():
+                break  # otherwise a response was sent, and the next request of its connection has begun
+        self._flush()
+
+    def _dispatch_events(self) -> bool:
+        """Handle the events of the core. Return False if there were none."""
+        had_events = False
+        while events := self._hub.connections.take_events():
+            self._dispatch(events)
+            had_events = True
+        return had_events
+
+    def _keep_running(self, name: str, work: Callable[[], Awaitable[None]]) -> None:
+        self._tasks(name, restarts=True).start_soon(work)
+
+    def _tasks(self, name: str, *, restarts: bool = False) -> Starter:
+        return self._supervisor.tasks(self._nursery, name, restarts=restarts)
+
+    def _flush(self) -> None:
+        self._streams.flush()
+        if self._reactor is not None:
+            self._reactor.flush(self._wall_clock())
+
+    def _bootstrap(self) -> None:
+        """Write the first configuration into an empty log, unless the cluster is formed with other nodes."""
+        is_empty = self._is_log_empty()
+        check_log_is_there(self._storage, self.identity, is_log_empty=is_empty)
+        settings = self._cluster_settings
+        if is_empty and settings is not None and settings.listed:
+            check_common_password(self.settings)
+        if not is_empty or (settings is not None and (settings.listed or settings.join)):
+            return
+        if settings is not None:
+            member = Member(self.identity.node_id, settings.own.name, settings.own.peer_port)
+        else:
+            member = Member(self.identity.node_id, "" if self._listeners is None else self.address, 0)
+        bootstrap(self._log, Members.make(self._random_bytes(8).hex(), [member]))
+
+    def _is_log_empty(self) -> bool:
+        return self._log.last_index == 0 and self._log.term == 0
+
+    def _remember_cluster(self) -> None:
+        """Persist the cluster id once the log is durable, and before any message that depends on it is sent.
+
+        A node that has a cluster id but no log has lost data and refuses to start.
+        """
+        state = self._raft.replica.machine.state
+        if state.configuration is None or state.configuration.cluster_id == self.identity.cluster_id:
+            return
+        if state.configuration_index <= self._log.synced_index:
+            try:
+                self.identity = remember_cluster(self._storage, self.identity, state.configuration.cluster_id)
+            except OSError as error:  # retried after the next sync
+                _logger.warning("cannot store the cluster id yet: %s", error)
+
+    def _remember_joining(self) -> None:
+        self.identity = remember_joining(self._storage, self.identity)
+
+    def _make_cluster(self, resources: ExitStack) -> "tuple[ClusterDriver | None, Listener | None]":
+        settings = self._cluster_settings
+        if settings is None:
+            return None, None
+        from nacos_core.consensus.membership.driver import make_driver
+
+        return make_driver(
+            self.identity,
+            self.settings,
+            settings,
+            network=self._runtime.network,
+            joined=self._remember_joining,
+            random_bytes=self._random_bytes,
+            supervisor=self._supervisor,
+            resources=resources,
+        )
+
+    def _make_distro(self) -> DistroDriver:
+        node = self.identity, self.settings
+        if self._cluster is not None:
+            return make_driver(
+                *node,
+                hub=self._hub,
+                cluster=self._cluster,
+                wall_clock=self._wall_clock,
+                process_events=self._process_events,
+                supervisor=self._supervisor,
+            )
+        return make_lone_driver(
+            *node,
+            hub=self._hub,
+            storage=self._storage,
+            run_in_thread=self._runtime.run_in_thread,
+            wall_clock=self._wall_clock,
+            process_events=self._process_events,
+            supervisor=self._supervisor,
+        )
+
+    def _not_ready_reason(self) -> str:
+        return "this node is stopping" if self._is_stopping else explain_start(self.raft, self._distro)
+
+    def _make_forwarding(self) -> "Forwarding | None":
+        if self._cluster is None:
+            return None
+        from nacos_core.consensus.distro.forwarding import Forward
+        from nacos_core.consensus.distro.forwarding_driver import Forwarding
+
+        forwarding = Forwarding(
+            hub=self._hub,
+            nursery=self._tasks("forwarding"),
+            ask=self._cluster.ask,
+            questions=self._distro,
+            wall_clock=self._wall_clock,
+            is_ready=lambda: self._is_ready,
+            process_events=self._process_events,
+        )
+        self._cluster.answer(Forward, forwarding.answer)
+        return forwarding
+
+    def _make_health(self) -> "HealthChecks":
+        from nacos_core.features.naming.health_targets import parse_networks
+        from nacos_core.features.naming.tasks.health import HealthChecks, dial_tcp
+
+        return HealthChecks(
+            hub=self._hub,
+            networks=parse_networks(self.settings.health_check_networks),
+            dial=self._runtime.dial or dial_tcp,
+            run_in_thread=self._runtime.run_in_thread,
+            rng=random.Random(self._random_bytes(8)),
+            switches=lambda: self._state_machine.switches,
+            propose=self._raft.propose,
+            process_events=self._process_events,
+            supervisor=self._supervisor,
+        )
+
+    def _make_context(self, config_service: ConfigCommands) -> Context:
+        settings = self.settings
+        return Context(
+            settings=settings if settings.port is None else replace(settings, port=self.http_port),
+            version=_core.__version__,
+            hub=self._hub,
+            wall_clock=self._wall_clock,
+            config=config_service,
+            schemas=self._schemas,
+            namespaces=NamespaceService(self._state_machine.namespaces, self._random_bytes),
+            mcp=McpServers(self._hub, self._state_machine.mcp_servers),
+            accounts=AccountService(
+                self._state_machine.accounts, self._random_bytes, SerialRunner(self._runtime.run_in_thread)
+            ),
+            propose=self._samples.timed(self._schemas.propose),
+            confirm=self._raft.read,
+            background=Background(
+                nursery=self._tasks("long requests"),
+                proposer=self._proposer,
+                run_in_thread=self._runtime.run_in_thread,
+                process_events=self._process_events,
+            ),
+            backups=self._backups,
+            certificates=self._certificates,
+            cluster=ClusterView(
+                raft=self._raft,
+                address="" if self._listeners is None else self.address,
+                incarnation=self.identity.incarnation,
+                log=self._log,
+                cluster=self._cluster,
+                distro=self._distro,
+                nursery=self._tasks("members"),
+                process_events=self._process_events,
+            ),
+            distro=self._distro,
+            switches=lambda: self._state_machine.switches,
+            quotas=self._state_machine.quotas,
+            locks=self._state_machine.locks,
+            audit=self._audit,
+            cluster_query=ClusterQuery(
+                hub=self._hub,
+                audit=self._audit,
+                pushes=self._pushes,
+                samples=self._samples,
+                cluster=self._cluster,
+                others=self._distro.live_members,
+                nursery=self._tasks("client queries"),
+                process_events=self._process_events,
+            ),
+            loads=Loads(
+                hub=self._hub,
+                replica=self._raft.replica,
+                cluster=self._cluster,
+                others=self._distro.live_members,
+                is_ready=lambda: self._is_ready,
+                samples=self._samples,
+            ),
+            health=self._health,
+            pushes=self._pushes,
+            samples=self._samples.kept,
+            authenticator=self._build_authenticator() if settings.auth else None,
+            is_ready=lambda: self._is_ready,
+            why_not_ready=self._not_ready_reason,
+            failures=self._supervisor.failures,
+            data_folder=self._storage.place,
+        )
+
+    def _make_replica(self) -> Replica:
+        try:
+            with self._state_machine.without_listeners():
+                return Replica(
+                    node_id=self.identity.node_id,
+                    incarnation=self.identity.incarnation,
+                    log=self._log,
+                    state_machine=self._runtime.shown(self._state_machine),
+                    wall_clock=self._wall_clock,
+                    rng=random.Random(self._random_bytes(8)).random,
+                    timing=raft_timing(self.settings),
+                    listener=self._cluster,
+                    snapshot_log_bytes=self.settings.snapshot_log_bytes,
+                    trailing_entries_count=self.settings.trailing_entries_count,
+                )
+        except ValueError as error:
+            raise StartError(f"the snapshot in {self.data} cannot be read: {error}") from None
+
+    def _build_authenticator(self) -> "Authenticator":
+        from nacos_core.features.accounts.tasks.authentication import build_authenticator
+
+        return build_authenticator(
+            settings=self.settings,
+            hub=self._hub,
+            nursery=self._tasks("logins"),
+            accounts=self._state_machine.accounts,
+            random_bytes=self._random_bytes,
+            wall_clock=self._wall_clock,
+            process_events=self._process_events,
+            proposer=self._proposer,
+        )
+
+    async def _start_administrator(self) -> str | None:
+        from nacos_core.features.accounts.tasks.administrator import AdministratorPassword
+
+        given = self.settings.admin_password
+        password = AdministratorPassword(
+            given,
+            accounts=self._state_machine.accounts,
+            proposer=self._proposer,
+            replica=self.raft,
+            random_bytes=self._random_bytes,
+        )
+        return await password.start(self._tasks("administrator", restarts=True))

@@ -1,0 +1,68 @@
+"""External dependencies of a node: storage, network, clocks, randomness, worker threads."""
+
+import os
+from collections.abc import Awaitable, Callable
+from typing import TYPE_CHECKING, Any, Protocol
+
+import msgspec
+import trio
+
+from nacos_core.system.clock import WallClock, process_cpu_seconds, system_wall_clock
+from nacos_core.system.services import OpenProcess, RandomBytes, ThreadRunner
+
+if TYPE_CHECKING:
+    from nacos_core.consensus.peers.network import Network
+    from nacos_core.consensus.raft.replica import StateMachine
+    from nacos_core.features.naming.health_targets import Address
+    from nacos_core.system.storage import Storage
+
+
+Dial = Callable[["Address", int], Awaitable[trio.abc.Stream]]
+"""Connects to an address and a port; raises ``OSError``."""
+
+
+class Traffic(Protocol):
+    """Sees every request of a client before the node answers it: ``nacos_core.testing.traffic.Traffic``."""
+
+    def attach(self, context: Any, handlers: Any, nursery: Any, process_events: Callable[[], None]) -> None:
+        """Handle the events of the core about requests.
+
+        The types are in the signature of the implementation. Here they would make modules import each other.
+        """
+
+
+class Runtime(msgspec.Struct, frozen=True, kw_only=True):
+    """External dependencies of a node.
+
+    The defaults use a folder, TCP, the system clocks, ``os.urandom`` and worker threads.
+    """
+
+    storage: "Storage | None" = None
+    """None: the folder from the settings."""
+    network: "Network | None" = None
+    """Connects this node with its peers; None: TCP."""
+    wall_clock: WallClock = system_wall_clock
+    steady_seconds: Callable[[], float] = trio.current_time
+    """A monotonic clock, unaffected by changes of the wall clock."""
+    random_bytes: RandomBytes = os.urandom
+    run_in_thread: ThreadRunner = trio.to_thread.run_sync
+    dial: Dial | None = None
+    """Connects to targets of health checks; None: TCP."""
+    cpu_seconds: Callable[[], float] = process_cpu_seconds
+    """CPU time used so far. It distinguishes a process that was paused from one that was busy."""
+    open_process: OpenProcess = trio.lowlevel.open_process
+    traffic: Traffic | None = None
+    """Only for tests. None: the core answers most requests without Python."""
+    is_strict: bool = False
+    """End the node on unexpected errors instead of logging them, so that simulations detect them."""
+    shown: "Callable[[StateMachine], StateMachine]" = lambda state_machine: state_machine
+    """May wrap the state machine to observe the applied commands."""
+
+
+def check_runs_on_trio(name: str) -> None:
+    """Raise RuntimeError with a remedy if the caller's event loop is not trio's."""
+    if not trio.lowlevel.in_trio_run():
+        raise RuntimeError(
+            f"{name} runs on trio, and the caller does not: start the program with trio.run(...), or open the node in "
+            'another thread with anyio.from_thread.start_blocking_portal("trio")'
+        )

@@ -1,0 +1,105 @@
+"""The data folder of a member that survived the loss of a majority: its newest state and its age."""
+
+from contextlib import suppress
+from datetime import UTC, datetime
+from pathlib import Path
+
+import msgspec
+
+from nacos_core._core import Hub, Log, LogError, LogLocked
+from nacos_core.consensus.raft import snapshots
+from nacos_core.consensus.raft.replica import Replica
+from nacos_core.consensus.raft.snapshots import Snapshot
+from nacos_core.errors import DECODING_ERRORS, NacosCoreError
+from nacos_core.replication.state_machine import StateMachine
+from nacos_core.system.identity import IDENTITY_FILE, Identity
+from nacos_core.system.storage import LOG_FOLDER
+
+
+class SurvivorRefused(NacosCoreError):
+    """A data folder cannot be used. The message says why. The folder is as it was before."""
+
+
+class Survivor(msgspec.Struct, frozen=True):
+    """The state after all entries in the log of one member."""
+
+    snapshot: Snapshot
+    node_id: str
+    term: int
+    """Term of the last entry. Of several survivors, the one with the highest term has the newest data."""
+    index: int
+    """Index of the last entry; it decides between survivors with the same term."""
+    unconfirmed_count: int
+    """Number of last entries of which this member does not know whether a majority had them."""
+
+    @property
+    def changed(self) -> datetime | None:
+        """Return the time of the last change, or None if there was none."""
+        stamp_ms = self.snapshot.last_stamp_ms
+        return datetime.fromtimestamp(stamp_ms // 1000, UTC) if stamp_ms else None
+
+    @property
+    def others(self) -> tuple[str, ...]:
+        """Return the addresses of the other members."""
+        configuration = self.snapshot.configuration
+        members = () if configuration is None else configuration.members
+        return tuple(member.address for member in members if member.node_id != self.node_id)
+
+    @property
+    def was_removed(self) -> bool:
+        """Return whether the cluster had removed this member, so that its data may be much older."""
+        return self.snapshot.configuration is None or self.snapshot.configuration.find(self.node_id) is None
+
+
+def read_survivor(folder: Path) -> Survivor:
+    """Read the state of a stopped member, with all entries of its log.
+
+    Clients may have got a confirmation for any of these entries, because the lost members had them, too. An unconfirmed
+    entry does no harm: its client does not know the outcome.
+
+    Raises:
+        SurvivorRefused: the folder cannot be used.
+    """
+    try:
+        identity = msgspec.json.decode((folder / IDENTITY_FILE).read_bytes(), type=Identity)
+        if not any((folder / LOG_FOLDER).iterdir()):
+            raise SurvivorRefused(f"the log in {folder} is empty: use the folder of another member")
+    except FileNotFoundError:
+        raise SurvivorRefused(f"{folder} is not the data folder of a node") from None
+    except OSError as error:
+        raise SurvivorRefused(f"cannot read {folder}: {error.strerror}") from None
+    except DECODING_ERRORS as error:
+        raise SurvivorRefused(f"{folder / IDENTITY_FILE} is damaged: {error}") from None
+    try:
+        log = Log.open(str(folder / LOG_FOLDER))
+    except LogLocked:
+        raise SurvivorRefused(f"a node is running with {folder}: stop it first") from None
+    except LogError as error:
+        raise SurvivorRefused(f"the log in {folder} cannot be read: {error}") from None
+    try:
+        return _apply_all(log, identity)
+    except (LogError, ValueError) as error:
+        raise SurvivorRefused(f"the data in {folder} cannot be read: {error}") from None
+    finally:
+        with suppress(LogError):
+            log.close()
+
+
+def _apply_all(log: Log, identity: Identity) -> Survivor:
+    state = StateMachine(Hub(digest_key=bytes(16), abilities={}, require_tokens=False), lambda: 0)
+    replica = Replica(
+        node_id=identity.node_id,
+        incarnation=identity.incarnation,
+        log=log,
+        state_machine=state,
+        wall_clock=lambda: 0,
+        rng=lambda: 0.5,
+    )
+    known_index = replica.commit_index
+    replica.machine.state.commit_index = log.last_index  # only in memory
+    while replica.has_to_apply:
+        replica.apply_some(0)
+    frozen = replica.freeze()
+    return Survivor(
+        snapshots.decode(frozen.encode()), identity.node_id, frozen.term, frozen.index, frozen.index - known_index
+    )

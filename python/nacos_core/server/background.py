@@ -1,0 +1,122 @@
+"""Runs long client requests in the background, in short slices between other work."""
+
+from collections.abc import Awaitable, Callable, Iterable
+from typing import TYPE_CHECKING, TypeVar, TypeVarTuple
+
+import trio
+
+from nacos_core import limits
+from nacos_core.errors import NacosCoreError
+
+if TYPE_CHECKING:
+    from nacos_core.node.embedded import Proposer
+    from nacos_core.replication.commands import Command
+    from nacos_core.replication.proposals import Result
+    from nacos_core.system.services import ThreadRunner
+    from nacos_core.system.supervision import Starter
+
+Arguments = TypeVarTuple("Arguments")
+Returned = TypeVar("Returned")
+
+
+class Background:
+    """Long requests of a node.
+
+    Args:
+        process_events: called after each response or part of one, to send it.
+    """
+
+    def __init__(
+        self,
+        *,
+        nursery: "Starter",
+        proposer: "Proposer",
+        run_in_thread: "ThreadRunner",
+        process_events: Callable[[], None],
+    ) -> None:
+        self._nursery = nursery
+        self.proposer = proposer
+        self._run_in_thread = run_in_thread
+        self.process_events = process_events
+        self._count = 0
+        self._slice_lock = trio.Lock()
+        self.archive = trio.Lock()
+        """Held while an archive is in memory. Its unpacked size may be a thousand times the size of the request."""
+
+    def start(self, work: Callable[[], Awaitable[None]]) -> bool:
+        """Start ``work`` in the background. Return False if too many tasks are running. ``work`` must not raise."""
+        if self._count >= limits.BACKGROUND_COUNT_MAX:
+            return False
+        self._count += 1
+
+        async def run() -> None:
+            try:
+                await work()
+            finally:
+                self._count -= 1
+            self.process_events()
+
+        self._nursery.start_soon(run)
+        return True
+
+    async def run_in_slices(self, piece: Callable[[], bool]) -> None:
+        """Call ``piece`` until it returns True. Let other tasks run after each ``BACKGROUND_TURN_SECONDS``."""
+        is_done = False
+        while not is_done:
+            async with self._slice_lock:
+                until = trio.current_time() + limits.BACKGROUND_TURN_SECONDS
+                is_done = piece()
+                while not is_done and trio.current_time() < until:
+                    is_done = piece()
+                await trio.lowlevel.checkpoint()
+
+    async def for_each(self, items: Iterable[Returned], do: Callable[[Returned], None]) -> None:
+        """Call ``do`` for each item, in slices."""
+        rest = iter(items)
+
+        def piece() -> bool:
+            for item in rest:
+                do(item)
+                return False
+            return True
+
+        await self.run_in_slices(piece)
+
+    async def run_in_thread(self, call: Callable[[*Arguments], Returned], *arguments: *Arguments) -> Returned:
+        """Run a slow function in a worker thread. It must not access the node."""
+        return await self._run_in_thread(call, *arguments)
+
+    async def apply_all(
+        self,
+        commands: "Iterable[Command]",
+        at_once_count: int,
+        *,
+        until_failure: bool = False,
+        watch: "Callable[[Command], Callable[[Result], None]] | None" = None,
+    ) -> "list[Result]":
+        """Apply commands, up to ``at_once_count`` at a time, and return their results.
+
+        Args:
+            until_failure: commands after the first failure are not applied and have no result.
+            watch: called before each command; the function that it returns is called with the result.
+        """
+        results: dict[int, Result] = {}
+        rest = iter(enumerate(commands))
+
+        async def apply_some() -> None:
+            for number, command in rest:
+                finish = None if watch is None else watch(command)
+                try:
+                    results[number] = await self.proposer.apply(command)
+                except NacosCoreError as error:
+                    # The traceback would keep this frame alive, and with it all commands.
+                    results[number] = error.with_traceback(None)
+                if finish is not None:
+                    finish(results[number])
+                if until_failure and isinstance(results[number], NacosCoreError):
+                    return
+
+        async with trio.open_nursery() as nursery:
+            for _ in range(at_once_count):
+                nursery.start_soon(apply_some)
+        return [results[number] for number in range(len(results))]

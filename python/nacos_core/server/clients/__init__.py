@@ -1,0 +1,1 @@
+"""Facts about the connected clients, from this node or from all members."""

@@ -1,0 +1,1 @@
+"""Sockets and streams of clients, with their limits and certificates."""

@@ -1,0 +1,41 @@
+"""Creates the hub of a node: the part of the core that answers clients."""
+
+from typing import TYPE_CHECKING, Final
+
+from nacos_core import _core
+from nacos_core.server.applications import application_routes
+from nacos_core.server.connections.budgets import set_budgets
+from nacos_core.server.routes import all_routes
+from nacos_core.system.resources import client_connections_max, memory_bytes_max, unfinished_requests_bytes_max
+
+if TYPE_CHECKING:
+    from nacos_core.server.compatibility import Compatibility
+    from nacos_core.settings import Settings
+
+ABILITIES: Final = {"supportPersistentInstanceByGrpc": True, "fuzzyWatch": True, "lock": True, "mcp": True}
+"""Features that this server supports. Clients use only these (protocol/grpc.md section 2)."""
+
+
+def make_hub(
+    settings: "Settings", compatibility: "Compatibility", digest_key: bytes, *, shows_traffic: bool
+) -> _core.Hub:
+    """Return the hub for these settings, with limits that follow those of the process."""
+    hub = _core.Hub(
+        digest_key=digest_key,
+        abilities=ABILITIES,
+        require_tokens=bool(settings.auth),
+        application_routes=application_routes(settings, all_routes()),
+        retired=sorted(compatibility.retired),
+        allowed_origins=settings.allowed_origins.split(",") if settings.allowed_origins else (),
+        context_path=settings.context_path,
+        shows_traffic=shows_traffic,
+        threads_count=1 if shows_traffic or settings.port is None else settings.threads,
+    )
+    hub.connections.set_limits(connections_count=client_connections_max(), input_bytes=unfinished_requests_bytes_max())
+    set_budgets(hub, memory_bytes_max())
+    hub.connections.set_request_limits(
+        per_address=settings.request_limit_address,
+        per_user=settings.request_limit_user,
+        is_enforced=settings.request_limit_mode == "enforce",
+    )
+    return hub

@@ -1,0 +1,367 @@
+"""Sends changes to subscribers, listeners, long polls, UDP clients and watchers inside the process."""
+
+from collections import deque
+from collections.abc import Callable
+from math import inf
+from typing import TYPE_CHECKING, Final, Protocol, TypeAlias, TypeVar
+
+import trio
+
+from nacos_core import limits
+from nacos_core.server.push import fuzzy, retries
+from nacos_core.server.push.fuzzy_driver import FuzzyPushes
+from nacos_core.server.push.long_poll import LongPolls
+from nacos_core.server.push.metrics import PushCounts, PushMetrics
+from nacos_core.server.push.schedule import SERVICES_AT_ONCE_COUNT, PushSchedule
+from nacos_core.server.push.tracker import PushTracker
+from nacos_core.server.push.udp_subscribers import Subscriber, UdpSubscribers
+
+if TYPE_CHECKING:
+    from nacos_core._core import FuzzyWatched, Hub, LongPoll, OutdatedPoll, PushAcknowledged, UdpSubscribed
+    from nacos_core.replication.state_machine import StateMachine
+    from nacos_core.server.push.long_poll import WaitingRequest
+    from nacos_core.server.push.udp_port import UdpPort
+    from nacos_core.system.clock import WallClock
+
+Key: TypeAlias = tuple[str, str, str]
+AnyKey = TypeVar("AnyKey")
+Watcher: TypeAlias = Callable[[], None]
+
+
+_RETRY_SCAN_SECONDS: Final = 0.25
+"""Shortest time between two scans for missing acknowledgements."""
+
+
+def _tracker(rule: retries.Retries) -> PushTracker[AnyKey]:
+    return PushTracker(
+        ack_timeout_seconds=rule.timeout_ms / 1000, retry_seconds=rule.pause_seconds, tries_max=rule.tries_max
+    )
+
+
+class PushObserver(Protocol):
+    """Sees the notifications of listeners over gRPC."""
+
+    def push_sent(self, key: Key, connection: int, request_id: int) -> None:
+        """Handle a sent notification."""
+
+    def push_acknowledged(self, connection: int, request_id: int, *, succeeded: bool) -> None:
+        """Handle the response to any push."""
+
+
+class Pushes:
+    """All pending notifications of a node, and the timer task that sends them.
+
+    Args:
+        is_ready: returns whether all instances are loaded. Before that, changes of services are collected, not pushed.
+        applied_index: returns the index up to which this node has applied the log.
+        visible_index: returns the index up to which all live members have applied it. Listeners are notified of
+            configuration changes up to this index.
+        is_threaded_member: whether this is a member of a cluster in which other threads answer listeners.
+    """
+
+    def __init__(
+        self,
+        *,
+        hub: "Hub",
+        state_machine: "StateMachine",
+        wall_clock: "WallClock",
+        merge_seconds: float,
+        udp_port: "UdpPort | None",
+        is_ready: Callable[[], bool],
+        applied_index: Callable[[], int] = lambda: 0,
+        visible_index: Callable[[], int] = lambda: 0,
+        is_threaded_member: bool = False,
+    ) -> None:
+        self._hub = hub
+        self._state_machine = state_machine
+        self._wall_clock = wall_clock
+        self._schedule = PushSchedule(merge_seconds)
+        self._new_subscribers_at = inf
+        """When new subscribers get their first push. Their response has the list, but the Java client ignores it when
+        it subscribes again after a reconnection."""
+        self._retry_at = inf
+        self._metrics = {True: PushMetrics(), False: PushMetrics()}
+        """Of services, and of configurations."""
+        self._service_watches = FuzzyPushes(hub, fuzzy.SERVICES, _tracker(retries.SERVICES), _tracker(retries.SERVICES))
+        self._config_watches = FuzzyPushes(hub, fuzzy.CONFIGS, _tracker(retries.CONFIGS), _tracker(retries.CONFIGS))
+        self._long_polls = LongPolls()
+        self._udp = UdpSubscribers()
+        self._udp_port = udp_port
+        self._is_ready = is_ready
+        self._applied_index = applied_index
+        self._visible_index = visible_index
+        self._changed_configs: deque[tuple[int, list[Key], list[Key]]] = deque()
+        """Changes that listeners do not know yet: log index, keys of gray releases, and keys of formal versions."""
+        self._is_withholding = False
+        self._is_threaded_member = is_threaded_member
+        if is_threaded_member:
+            hub.configs.withhold_new_changes()
+        self._may_have_listeners = False
+        """False until the node is ready for the first time. Until then it may apply a long log."""
+        if udp_port is not None:
+            udp_port.on_acknowledged = self._udp.record_ack
+        self._observer: PushObserver | None = None
+        self._watchers: dict[tuple[str, Key], dict[object, Watcher]] = {}
+        self._sleeps_until = inf
+        self._wake = trio.Event()
+
+    # --- requests of clients and of the embedding program
+
+    def add_long_poll(self, event: "LongPoll") -> None:
+        """Add a long poll of a 1.x client."""
+        kept = self._long_polls.add(
+            event.connection,
+            event.call,
+            event.keys,
+            event.hang_ms,
+            trio.current_time(),
+            client_ip=event.client_ip,
+            tag=event.tag,
+            user=event.user,
+        )
+        if not kept:
+            self._hub.connections.reply_long_poll(event.connection, event.call, [])
+
+    def note_outdated_poll(self, event: "OutdatedPoll") -> None:
+        """Remember a poll that the core has answered at once."""
+        self._long_polls.outdated.note(event.keys, event.client_ip, event.tag, trio.current_time())
+
+    def add_udp_subscription(self, event: "UdpSubscribed") -> None:
+        """Add the UDP subscription of a 1.x client."""
+        key = (event.namespace, event.group, event.service)
+        self._udp.subscribe(key, (event.ip, event.port), event.clusters, trio.current_time(), event.agent, event.user)
+
+    def udp_subscribers(self, key: Key) -> list[Subscriber]:
+        """Return the UDP subscribers of a service."""
+        return self._udp.of(key, trio.current_time())
+
+    @property
+    def long_polls(self) -> LongPolls:
+        """Return the waiting long polls, for queries about clients."""
+        return self._long_polls
+
+    @property
+    def udp_subscriptions_count(self) -> int:
+        """Return the number of UDP subscriptions."""
+        return len(self._udp)
+
+    @property
+    def service_metrics(self) -> PushMetrics:
+        """Return the counters for pushes of services over gRPC."""
+        return self._count(of_services=True)[0]
+
+    @property
+    def config_metrics(self) -> PushMetrics:
+        """Return the counters for pushes of configuration changes over gRPC."""
+        return self._count(of_services=False)[0]
+
+    @property
+    def unacknowledged_services_count(self) -> int:
+        """Return the number of pushes of services that clients have not acknowledged yet."""
+        return self._count(of_services=True)[1]
+
+    @property
+    def unacknowledged_configs_count(self) -> int:
+        """Return the number of pushes of configuration changes that clients have not acknowledged yet."""
+        return self._count(of_services=False)[1]
+
+    def _count(self, *, of_services: bool) -> tuple[PushMetrics, int]:
+        """Take the counts of the core. Return the counters, and the number of missing acknowledgements."""
+        metrics, rows = self._metrics[of_services], self._hub.connections.take_push_counts(of_services=of_services)
+        for acknowledged_count, failed_count, waited_ms, waited_ms_max, _ in rows:
+            metrics.add(PushCounts(acknowledged_count, failed_count, waited_ms / 1000, waited_ms_max / 1000))
+        return metrics, sum(row[-1] for row in rows)
+
+    def observe(self, observer: PushObserver) -> None:
+        """Show the notifications about configurations to an observer. Each acknowledgement then passes Python."""
+        self._observer = observer
+        self._hub.connections.delegate_acknowledgements()
+
+    def start_fuzzy_watch(self, event: "FuzzyWatched") -> None:
+        """Start to send a client the keys that match its pattern."""
+        watches = self._service_watches if event.module == fuzzy.SERVICES.module else self._config_watches
+        watches.start_list(event, trio.current_time())
+
+    def drop_connection(self, connection: int) -> None:
+        """Stop all notifications to a closed connection."""
+        self._long_polls.drop_connection(connection)
+        self._service_watches.drop_connection(connection)
+        self._config_watches.drop_connection(connection)
+
+    def record_response(self, event: "PushAcknowledged") -> None:
+        """Record a response that the core has passed on. Ignore responses to requests that this object did not send."""
+        if self._observer is not None:
+            self._observer.push_acknowledged(event.connection, event.request_id, succeeded=event.succeeded)
+        answer, now = (event.connection, event.request_id, event.succeeded), trio.current_time()
+        if not self._hub.connections.acknowledge_push(*answer, self._wall_clock()):
+            _ = self._service_watches.record_response(*answer, now) or self._config_watches.record_response(
+                *answer, now
+            )
+        if not event.succeeded:
+            self._retry_at = min(self._retry_at, now + _RETRY_SCAN_SECONDS)
+
+    def watch(self, kind: str, key: Key, token: object, watcher: Watcher) -> None:
+        """Call ``watcher`` after every change of a ``service`` or ``config``, until ``unwatch``."""
+        self._watchers.setdefault((kind, key), {})[token] = watcher
+
+    def unwatch(self, kind: str, key: Key, token: object) -> None:
+        """Remove a watcher."""
+        watchers = self._watchers.get((kind, key), {})
+        watchers.pop(token, None)
+        if not watchers:
+            self._watchers.pop((kind, key), None)
+
+    # --- changes
+
+    def process_events(self) -> None:
+        """Process the changes since the last call, send the notifications that are due, and set the timer."""
+        now = trio.current_time()
+        self._configs_changed(now)
+        # Do not push incomplete lists while instances are being loaded.
+        if self._is_ready():
+            self._services_changed(now)
+        if self._next_deadline() < self._sleeps_until:
+            self._wake.set()
+
+    def _configs_changed(self, now: float) -> None:
+        """Notify listeners after all members have applied the change, because they may read from any member."""
+        self._may_have_listeners = self._may_have_listeners or self._is_ready()
+        grays, contents = self._state_machine.take_changed_grays(), self._state_machine.take_changed_configs()
+        visible_index = self._visible_index()
+        if grays or contents:
+            index = self._applied_index()
+            self._changed_configs.append((index, grays, contents))
+            if index > visible_index:
+                self._is_withholding = True
+                for key in (*grays, *contents):
+                    self._hub.configs.withhold(*key, index)
+            if self._is_threaded_member:
+                self._hub.configs.withhold_new_changes()
+        if not self._changed_configs or self._changed_configs[0][0] > visible_index:
+            return
+        if self._is_withholding:
+            self._hub.configs.release(visible_index)
+            self._is_withholding = self._changed_configs[-1][0] > visible_index
+        while self._changed_configs and self._changed_configs[0][0] <= visible_index:
+            _, grays, contents = self._changed_configs.popleft()
+            if not self._may_have_listeners:
+                continue
+            for key in grays:
+                self._notify_listeners(key, now)
+            for key in contents:
+                self._notify_watchers("config", key)
+                self._notify_listeners(key, now)
+                self._config_watches.notify_watchers(key, now)
+
+    def _services_changed(self, now: float) -> None:
+        if not self._state_machine.switches.push_enabled:
+            self._hub.naming.forget_new_subscribers()  # the response already contained the list
+            return  # the registry collects changes until pushes are enabled again
+        pushed_count = 0
+        # The core knows only the subscribers over gRPC.
+        for key in self._hub.naming.take_changed(only_subscribed=not (self._watchers or self._udp)):
+            self._notify_watchers("service", key)
+            if not self._schedule.record_change(key):
+                continue
+            if pushed_count < SERVICES_AT_ONCE_COUNT:
+                self._push_service(key, now)
+                pushed_count += 1
+            else:
+                self._schedule.postpone(key, now)
+        for key in self._hub.naming.take_presence_changes():
+            self._service_watches.notify_watchers(key, now)
+        if self._new_subscribers_at == inf and self._hub.connections.has_new_subscribers():
+            self._new_subscribers_at = now + self._schedule.merge_seconds
+
+    def _notify_listeners(self, key: Key, now: float) -> None:
+        """Notify the clients for which the content has changed."""
+        if self._long_polls:
+            self._answer_long_polls(key)
+        listed_count = 1 if self._observer is None else limits.TRACED_COUNT_MAX
+        pushes = self._hub.connections.push_config_change(*key, self._wall_clock(), listed_count=listed_count)
+        if pushes:
+            self._await_acknowledgements(retries.CONFIGS, now)
+        if self._observer is not None:
+            for connection, request_id in pushes:
+                self._observer.push_sent(key, connection, request_id)
+
+    def _await_acknowledgements(self, rule: retries.Retries, now: float) -> None:
+        self._retry_at = min(self._retry_at, now + rule.timeout_ms / 1000)
+
+    def _answer_long_polls(self, key: Key) -> None:
+        def has_changed(request: "WaitingRequest", md5: str) -> bool:
+            is_other = self._hub.configs.md5_for_client(*key, client_ip=request.client_ip, tag=request.tag) != md5
+            return is_other and self._may_read(request.user, "config", key)
+
+        for request, listen_key in self._long_polls.take_changed(*key, has_changed):
+            self._hub.connections.reply_long_poll(request.connection, request.call, [listen_key])
+
+    def _push_service(self, key: Key, now: float) -> None:
+        count, size_bytes = self._hub.connections.push_service(*key, self._wall_clock())
+        self._schedule.record_push(key, now, subscribers_count=count, size_bytes=size_bytes)
+        self._await_acknowledgements(retries.SERVICES, now)
+        if self._udp_port is not None:
+            for subscriber in self._udp.of(key, now):
+                if not self._may_read(subscriber.user, "naming", key):
+                    continue
+                clusters = subscriber.clusters
+                service = self._hub.naming.service_info(*key, clusters, False, self._wall_clock(), grouped_name=True)
+                stamp, datagram = self._udp_port.push(subscriber.address, service)
+                if datagram:
+                    self._udp.record_sent(subscriber.address, stamp, datagram, now)
+
+    def _may_read(self, user: str | None, kind: str, key: Key) -> bool:
+        """Return whether a user may still read a key. The core checks this itself for gRPC connections."""
+        return user is None or self._hub.access.denial_reason(user, "r", kind, *key) is None
+
+    def _notify_watchers(self, kind: str, key: Key) -> None:
+        if self._watchers:
+            for watcher in list(self._watchers.get((kind, key), {}).values()):
+                watcher()
+
+    # --- time
+
+    async def run(self, flush: Callable[[], None]) -> None:
+        """Send notifications that become due, until cancelled. ``flush`` writes queued messages to the sockets."""
+        while True:
+            self._wake = trio.Event()
+            self._sleeps_until = self._next_deadline()
+            with trio.move_on_at(self._sleeps_until):
+                await self._wake.wait()
+            self._sleeps_until = -inf
+            self._send_due(trio.current_time())
+            flush()
+
+    def expire_subscriptions(self) -> None:
+        """Remove UDP subscriptions that were not renewed. The caller repeats this periodically."""
+        self._udp.expire(trio.current_time())
+
+    def _next_deadline(self) -> float:
+        return min(
+            self._schedule.next_deadline(),
+            self._new_subscribers_at,
+            self._retry_at,
+            self._long_polls.next_deadline(),
+            self._udp.next_deadline(),
+            self._service_watches.next_deadline(),
+            self._config_watches.next_deadline(),
+        )
+
+    def _send_due(self, now: float) -> None:
+        for key in self._schedule.take_due(now):
+            self._push_service(key, now)
+        if self._new_subscribers_at <= now:
+            self._new_subscribers_at = inf
+            self._hub.connections.push_to_new_subscribers(self._wall_clock())
+            self._await_acknowledgements(retries.SERVICES, now)
+        if self._retry_at <= now:
+            now_ms = self._wall_clock()
+            next_ms = self._hub.connections.retry_pushes(now_ms, services=retries.SERVICES, configs=retries.CONFIGS)
+            self._retry_at = inf if next_ms is None else now + max((next_ms - now_ms) / 1000, _RETRY_SCAN_SECONDS)
+        self._service_watches.send_due(now)
+        self._config_watches.send_due(now)
+        for request in self._long_polls.take_expired(now):
+            self._hub.connections.reply_long_poll(request.connection, request.call, [])
+        if self._udp_port is not None:
+            for address, datagram in self._udp.take_due(now):
+                self._udp_port.send(address, datagram)

@@ -1,0 +1,160 @@
+"""Long polls: listener requests of 1.x clients that wait for a change (protocol/semantics.md section 4.2)."""
+
+import heapq
+from collections.abc import Callable, Iterable
+from typing import TypeAlias
+
+import msgspec
+
+from nacos_core import limits
+from nacos_core.features.config.rules import namespace_of
+from nacos_core.server.push.outdated_polls import OutdatedPolls
+
+ListenKey: TypeAlias = tuple[str, str, str | None]
+"""Data id, group and tenant, as the client sent them: the response must repeat this form."""
+
+KnownKey: TypeAlias = tuple[str, str, str | None, str]
+"""A ``ListenKey``, and the md5 of the content that the client has."""
+
+HasChanged: TypeAlias = Callable[["WaitingRequest", str], bool]
+"""Returns whether the client of a request should get a content other than the one with this md5."""
+
+_StoreKey: TypeAlias = tuple[str, str, str]
+
+
+class WaitingRequest(msgspec.Struct, eq=False):
+    """A request that waits for its response."""
+
+    connection: int
+    call: int
+    keys: list[KnownKey]
+    ends_at: float
+    client_ip: str = ""
+    tag: str | None = None
+    """Address and tag decide which version of a configuration the client gets."""
+    user: str | None = None
+    """User of the request. None: authentication is off."""
+    answered: bool = False
+
+
+class LongPolls:
+    """All waiting requests of a node."""
+
+    def __init__(self) -> None:
+        self._by_key: dict[_StoreKey, dict[WaitingRequest, KnownKey]] = {}
+        self._by_connection: dict[int, dict[WaitingRequest, None]] = {}
+        self._deadlines: list[tuple[float, int, WaitingRequest]] = []
+        self._count = 0
+        self._sequence = 0
+        self.outdated = OutdatedPolls()
+        """Recent requests that did not wait, because their client was behind."""
+
+    def __len__(self) -> int:
+        return self._count
+
+    def add(
+        self,
+        connection: int,
+        call: int,
+        keys: Iterable[KnownKey],
+        hang_ms: int,
+        now: float,
+        *,
+        client_ip: str = "",
+        tag: str | None = None,
+        user: str | None = None,
+    ) -> bool:
+        """Keep a request until something changes. Return False if too many are waiting: answer this one now."""
+        if self._count >= limits.LONG_POLLS_COUNT_MAX:
+            return False
+        hang_seconds = min(hang_ms, limits.LONG_POLL_HANG_MS_MAX) / 1000
+        request = WaitingRequest(connection, call, list(keys), now + hang_seconds, client_ip, tag, user)
+        for key in request.keys:
+            store_key = _store_key(key)
+            self._by_key.setdefault(store_key, {})[request] = key
+            self.outdated.note_current(store_key, client_ip, tag)
+        self._by_connection.setdefault(connection, {})[request] = None
+        self._sequence += 1
+        heapq.heappush(self._deadlines, (request.ends_at, self._sequence, request))
+        self._count += 1
+        return True
+
+    def take_changed(
+        self, namespace: str, group: str, data_id: str, has_changed: HasChanged | None = None
+    ) -> list[tuple[WaitingRequest, ListenKey]]:
+        """Remove and return the requests to answer after a change of this key, each with the key in the client's form.
+
+        Without ``has_changed``, return all requests that listen to the key.
+        """
+        waiting = self._by_key.get((namespace, group, data_id))
+        if not waiting:
+            return []
+        answered = [
+            (request, key[:3])
+            for request, key in waiting.items()
+            if has_changed is None or has_changed(request, key[3])
+        ]
+        for request, _ in answered:
+            self._forget(request)
+        return answered
+
+    def take_expired(self, now: float) -> list[WaitingRequest]:
+        """Remove and return the requests whose timeout has passed without a change."""
+        answered = []
+        while self._deadlines and self._deadlines[0][0] <= now:
+            request = heapq.heappop(self._deadlines)[2]
+            if not request.answered:
+                self._forget(request)
+                answered.append(request)
+        return answered
+
+    def drop_connection(self, connection: int) -> None:
+        """Drop the requests of a closed connection."""
+        for request in list(self._by_connection.get(connection, ())):
+            self._forget(request)
+
+    def next_deadline(self) -> float:
+        """Return when the next request times out; infinite if there is none."""
+        while self._deadlines and self._deadlines[0][2].answered:
+            heapq.heappop(self._deadlines)
+        return self._deadlines[0][0] if self._deadlines else float("inf")
+
+    def find_listeners(self, namespace: str, group: str, data_id: str) -> list[tuple[str, str]]:
+        """Return the clients that listen to a key: their IP address, and the md5 of their content."""
+        waiting = self._by_key.get((namespace, group, data_id), {})
+        return [(request.client_ip, key[3]) for request, key in waiting.items()]
+
+    def find_requests(self, namespace: str, group: str, data_id: str) -> list[tuple[str, str | None, str]]:
+        """Return the IP address, the tag and the md5 of each client that listens to a key."""
+        waiting = self._by_key.get((namespace, group, data_id), {})
+        return [(request.client_ip, request.tag, key[3]) for request, key in waiting.items()]
+
+    def count_by_key(self) -> dict[_StoreKey, int]:
+        """Return the number of listeners by namespace, group and data id."""
+        return {key: len(waiting) for key, waiting in self._by_key.items()}
+
+    def find_keys(self, ip: str) -> list[tuple[str, str, str, str]]:
+        """Return the keys that the clients at an IP address listen to: namespace, group, data id, and md5."""
+        of_all = [request for of_connection in self._by_connection.values() for request in of_connection]
+        return [(*_store_key(key), key[3]) for request in of_all if request.client_ip == ip for key in request.keys]
+
+    def _forget(self, request: WaitingRequest) -> None:
+        request.answered = True
+        self._count -= 1
+        for key in request.keys:
+            store_key = _store_key(key)
+            waiting = self._by_key.get(store_key)
+            if waiting is not None:
+                waiting.pop(request, None)
+                if not waiting:
+                    del self._by_key[store_key]
+        of_connection = self._by_connection[request.connection]
+        del of_connection[request]
+        if not of_connection:
+            del self._by_connection[request.connection]
+        request.keys = []
+
+
+def _store_key(key: KnownKey) -> _StoreKey:
+    data_id, group, tenant, _ = key
+    return namespace_of(tenant), group, data_id
