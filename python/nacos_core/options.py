@@ -9,8 +9,12 @@ from datetime import timedelta
 from pathlib import Path
 from typing import Any, Final, Literal, TypeAlias
 
-from nacos_core import limits
+from nacos_core import _core, limits
 from nacos_core.features.config.validation import Strictness
+
+THREADS_COUNT_MAX: Final = _core.THREADS_COUNT_MAX
+"""Threads that serve clients."""
+
 
 _logger = logging.getLogger(__name__)
 
@@ -249,9 +253,7 @@ GROUPS: Final = {
             "PATH",
             is_common=True,
         ),
-        Option(
-            "threads", _number(1, limits.THREADS_COUNT_MAX), "threads that serve clients (processors, at most 8)", "N"
-        ),
+        Option("threads", _number(1, THREADS_COUNT_MAX), "threads that serve clients (processors, at most 8)", "N"),
         Option("console", parse_switch, "serve the web console (on)", "on|off"),
         Option(
             "allowed_origins",

@@ -22,6 +22,9 @@ from nacos_core.options import parse_path, parse_switch
 from nacos_core.system.processors import usable_processors
 from nacos_core.text_files import NotText, decode
 
+THREADS_COUNT_DEFAULT_MAX: Final = 8
+
+
 _logger = logging.getLogger(__name__)
 
 ENVIRONMENT_PREFIX: Final = "NACOS_CORE_"
@@ -208,7 +211,7 @@ def load(flags: Mapping[str, object], environment: Mapping[str, str]) -> Setting
 
 def _command_defaults() -> dict[str, Any]:
     """Return the defaults that differ from those of an embedded node."""
-    return {"host": LOOPBACK, "threads": min(usable_processors(), limits.THREADS_COUNT_DEFAULT_MAX)}
+    return {"host": LOOPBACK, "threads": min(usable_processors(), THREADS_COUNT_DEFAULT_MAX)}
 
 
 def _check_unknown(environment: Mapping[str, str], chosen: Mapping[str, object]) -> None:

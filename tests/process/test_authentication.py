@@ -19,9 +19,13 @@ from typing import TYPE_CHECKING, Any
 import pytest
 
 import nacos_core.testing
-from nacos_core import limits
 from nacos_core._core import Log
 from nacos_core.consensus.raft import entries
+from nacos_core.features.accounts.attempts import (
+    LOGIN_FAILURE_WINDOW_SECONDS,
+    LOGIN_FAILURES_MAX,
+    LOGIN_TURNS_COUNT_MAX,
+)
 from nacos_core.replication import commands
 from nacos_core.replication.commands import SetAdministrator
 from support.accounts import SCRYPT_WITHIN_S, Accounts
@@ -487,14 +491,14 @@ def guess_until_limited(guess: Callable[[int], HttpAnswer]) -> HttpAnswer:
     Hashing a password takes seconds on a busy machine, and only the guesses of the last minute count.
     """
     failed_at: list[float] = []
-    for number in range(40 * limits.LOGIN_FAILURES_MAX):
+    for number in range(40 * LOGIN_FAILURES_MAX):
         answer = guess(number)
         if answer.status == 429:
             return answer
         assert answer.status == 403
         failed_at.append(time.monotonic())
-        recent = [each for each in failed_at if each > failed_at[-1] - limits.LOGIN_FAILURE_WINDOW_SECONDS + 1]
-        assert len(recent) < 4 * limits.LOGIN_FAILURES_MAX, "many wrong passwords within a minute must reach the limit"
+        recent = [each for each in failed_at if each > failed_at[-1] - LOGIN_FAILURE_WINDOW_SECONDS + 1]
+        assert len(recent) < 4 * LOGIN_FAILURES_MAX, "many wrong passwords within a minute must reach the limit"
     pytest.fail("no guess was limited")
 
 
@@ -519,7 +523,7 @@ def test_wrong_passwords_do_not_block_valid_logins(timed_node: TimedNode) -> Non
 
     accounts = Accounts(node.port, PASSWORD)
     accounts.do("POST", "user", username="ann", password="password of ann")
-    assert {log_in_as("ann", "old password").status for _ in range(3 * limits.LOGIN_FAILURES_MAX)} == {403}
+    assert {log_in_as("ann", "old password").status for _ in range(3 * LOGIN_FAILURES_MAX)} == {403}
     guess_until_limited(lambda number: log_in_as("ann", f"guess-{number}"))
     guess_until_limited(lambda number: log_in_as("nacos", f"guess-{number}"))
     assert log_in_as("nacos", PASSWORD).status == 200, "clients that have logged in before are not limited"
@@ -527,7 +531,7 @@ def test_wrong_passwords_do_not_block_valid_logins(timed_node: TimedNode) -> Non
         call_http(node.port, "GET", phrases.V1_LIST, INSTANCE | {"username": "nacos", "password": PASSWORD}).status
         == 200
     )
-    for _ in range(limits.LOGIN_TURNS_COUNT_MAX):
+    for _ in range(LOGIN_TURNS_COUNT_MAX):
         answer = log_in_as("ann", "password of ann")
         if answer.status != 429:
             break

@@ -7,10 +7,9 @@ from typing import Any
 from hypothesis import given
 from hypothesis import strategies as st
 
-from nacos_core import limits
 from nacos_core.consensus.peers.addresses import parse_member, parse_members
 from nacos_core.consensus.peers.frames import FrameReader, encode
-from nacos_core.consensus.peers.handshake import NONCE_BYTES, Handshake, Identity
+from nacos_core.consensus.peers.handshake import NONCE_BYTES, PEER_HANDSHAKE_BYTES_MAX, Handshake, Identity
 from nacos_core.consensus.peers.protocol import Error, Notify, Request, Response
 from nacos_core.errors import FrameError, WrongAddress
 from property.sessions import changed, pieces
@@ -112,7 +111,7 @@ def test_handshake_without_secret_never_succeeds(is_dialling: bool, parts: list[
                 break
             machine.feed(part)
         assert machine.peer is None
-        assert machine.is_over or sum(map(len, parts)) <= limits.PEER_HANDSHAKE_BYTES_MAX
+        assert machine.is_over or sum(map(len, parts)) <= PEER_HANDSHAKE_BYTES_MAX
 
 
 @given(cuts, changes)

@@ -12,7 +12,6 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from nacos_core import limits
 from nacos_core._core import Log
 from nacos_core.consensus.raft.configuration import AddMember, Change, Member, RemoveMember
 from support.raft_cluster import Cluster, Flight, Node, log_of, members
@@ -160,12 +159,12 @@ class Story:
 
     def snapshot(self, node_id: str, piece_bytes: str = "1000000") -> None:
         """Take a snapshot at a node and compact its log up to it. Pieces of ``piece_bytes`` are sent."""
-        self._monkeypatch.setattr(limits, "SNAPSHOT_PIECE_BYTES", int(piece_bytes))
+        self._monkeypatch.setattr("nacos_core.consensus.raft.snapshots.SNAPSHOT_PIECE_BYTES", int(piece_bytes))
         self._node(node_id).take_snapshot()
 
     def one_entry_a_message(self) -> None:
         """Send at most one entry per message from now on."""
-        self._monkeypatch.setattr(limits, "APPEND_BYTES_MAX", 1)
+        self._monkeypatch.setattr("nacos_core.consensus.raft.leader.APPEND_BYTES_MAX", 1)
 
     # --- output ----------------------------------------------------------------------------------------------------
 

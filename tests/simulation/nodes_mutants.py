@@ -17,7 +17,7 @@ from nacos_core.consensus.raft.writes import Writes
 from nacos_core.features.config import gray
 from nacos_core.features.config.quotas import Quotas
 from nacos_core.features.locks.state import Locks
-from nacos_core.features.locks.tasks import run_lock_expiry
+from nacos_core.features.locks.tasks import LOCKS_EXPIRED_COUNT, run_lock_expiry
 from nacos_core.replication.commands import AcquireLock, PromoteGray, PublishGray, RemoveGray
 from nacos_core.replication.commands import decode as decode_command
 from nacos_core.replication.state_machine import StateMachine, read_outcome
@@ -89,7 +89,7 @@ def remember_one_result(patch: pytest.MonkeyPatch) -> None:
 
 
 def forget_removed_members(patch: pytest.MonkeyPatch) -> None:
-    patch.setattr(limits, "REMOVED_MEMBERS_SESSIONS_COUNT_MAX", 0)
+    patch.setattr("nacos_core.consensus.raft.sessions.REMOVED_MEMBERS_SESSIONS_COUNT_MAX", 0)
 
 
 def forget_all_at_a_change_of_members(patch: pytest.MonkeyPatch) -> None:
@@ -178,7 +178,7 @@ def expire_by_the_own_clock(patch: pytest.MonkeyPatch) -> None:
             nursery.start_soon(partial(run_lock_expiry, locks=locks, wall_clock=wall_clock, **others))
             while True:
                 await trio.sleep(limits.LOCK_EXPIRY_SECONDS)
-                locks.expire(wall_clock(), limits.LOCKS_EXPIRED_COUNT)
+                locks.expire(wall_clock(), LOCKS_EXPIRED_COUNT)
 
     patch.setattr("nacos_core.node.upkeep.run_lock_expiry", run)
 

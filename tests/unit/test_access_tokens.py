@@ -7,10 +7,10 @@ import re
 import msgspec
 import pytest
 
-from nacos_core import _core, limits
+from nacos_core import _core
 from nacos_core.consensus.membership.loads import ClientCount, MemberReport
 from nacos_core.errors import CommandRefused
-from nacos_core.features.accounts.access_tokens import AccessToken, create_secret, digest_of
+from nacos_core.features.accounts.access_tokens import ACCESS_TOKENS_COUNT_MAX, AccessToken, create_secret, digest_of
 from nacos_core.features.accounts.api.access_tokens import check_members
 from nacos_core.features.accounts.rules import AccountRefused, check_new_token
 from nacos_core.features.accounts.state import Accounts, AccountsRecord, Permission
@@ -103,7 +103,7 @@ def test_only_an_expired_token_can_be_replaced(accounts: Accounts) -> None:
 
 
 def test_number_of_tokens_is_limited(accounts: Accounts) -> None:
-    for number in range(limits.ACCESS_TOKENS_COUNT_MAX):
+    for number in range(ACCESS_TOKENS_COUNT_MAX):
         accounts.add_token(token(f"t{number}"))
     with pytest.raises(CommandRefused, match="too many tokens: 1000, at most 1000 are allowed; remove some first"):
         accounts.add_token(token("one-more", role="new"))

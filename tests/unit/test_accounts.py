@@ -13,12 +13,19 @@ import trio.testing
 from hypothesis import given
 from hypothesis import strategies as st
 
-from nacos_core import _core, limits
+from nacos_core import _core
 from nacos_core.errors import CommandRefused, Overloaded
 from nacos_core.features.accounts.listing import matches_pattern
 from nacos_core.features.accounts.rules import AccountRefused
 from nacos_core.features.accounts.service import AccountService
-from nacos_core.features.accounts.state import Accounts, AccountsRecord, Administrator, Permission
+from nacos_core.features.accounts.state import (
+    PERMISSIONS_PER_ROLE_MAX,
+    ROLES_PER_USER_MAX,
+    Accounts,
+    AccountsRecord,
+    Administrator,
+    Permission,
+)
 from nacos_core.replication import commands
 from nacos_core.replication.commands import (
     BindRole,
@@ -168,11 +175,11 @@ def test_invalid_account_commands_change_nothing(accounts: Accounts) -> None:
 
 
 def test_roles_and_permissions_per_user_are_limited(accounts: Accounts) -> None:
-    for number in range(limits.ROLES_PER_USER_MAX - 1):
+    for number in range(ROLES_PER_USER_MAX - 1):
         accounts.bind(f"role-{number}", "ann")
     with pytest.raises(CommandRefused, match="roles of ann"):
         accounts.bind("one more", "ann")
-    for number in range(limits.PERMISSIONS_PER_ROLE_MAX - 1):
+    for number in range(PERMISSIONS_PER_ROLE_MAX - 1):
         accounts.permit(Permission("dev", f"n{number}:*:*", "r"))
     accounts.permit(READ_DEV)
     with pytest.raises(CommandRefused, match="permissions of dev"):

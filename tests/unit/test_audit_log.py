@@ -9,7 +9,6 @@ from typing import TYPE_CHECKING
 import pytest
 import trio
 
-from nacos_core import limits
 from nacos_core.features.audit.entries import AuditEntry, AuditQuery, describe
 from nacos_core.features.audit.tasks import AuditLog
 from nacos_core.features.naming import changes
@@ -47,8 +46,8 @@ async def test_search_returns_the_newest_matches_first(tmp_path: Path) -> None:
 
 
 async def test_files_are_rotated_and_bounded(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(limits, "AUDIT_FILE_BYTES", 500)
-    monkeypatch.setattr(limits, "AUDIT_FILES_COUNT", 3)
+    monkeypatch.setattr("nacos_core.features.audit.tasks.AUDIT_FILE_BYTES", 500)
+    monkeypatch.setattr("nacos_core.features.audit.tasks.AUDIT_FILES_COUNT", 3)
     log = make_log(tmp_path)
     for _ in range(30):
         newest = add(log)
@@ -71,7 +70,7 @@ async def test_entries_survive_a_full_disk_and_an_incomplete_line(
 
     with monkeypatch.context() as patch:
         patch.setattr(Folder, "append", refuse)
-        monkeypatch.setattr(limits, "AUDIT_WAITING_COUNT_MAX", 2)
+        monkeypatch.setattr("nacos_core.features.audit.tasks.AUDIT_WAITING_COUNT_MAX", 2)
         kept = [add(log), add(log)]
         add(log)
         assert await log.find(AuditQuery(LAST, 9)) == []

@@ -12,8 +12,19 @@ import pytest
 
 from nacos_core import limits
 from nacos_core.features.accounts import passwords
-from nacos_core.features.accounts.attempts import CheckedPasswords, FailedLogins, LoginQueue
+from nacos_core.features.accounts.attempts import (
+    LOGIN_FAILURE_WINDOW_SECONDS,
+    LOGIN_FAILURES_MAX,
+    LOGIN_FAILURES_OF_ADDRESS_MAX,
+    LOGIN_TURN_KEPT_SECONDS,
+    LOGIN_TURN_SECONDS,
+    LOGIN_TURNS_COUNT_MAX,
+    CheckedPasswords,
+    FailedLogins,
+    LoginQueue,
+)
 from nacos_core.features.accounts.identity import Password, Token, read_identity, read_login
+from nacos_core.features.accounts.limits import TOKEN_TTL_SECONDS
 from nacos_core.features.accounts.passwords import hash_password, verify_password
 from nacos_core.features.accounts.tokens import KNOWN_KEYS, TokenRefused, Tokens
 
@@ -51,7 +62,7 @@ def test_token_is_valid_until_it_expires() -> None:
     tokens = Tokens(KEY)
     token = tokens.issue("nacos", NOW_MS)
     claims = tokens.check(token, NOW_MS)
-    assert (claims.sub, claims.exp) == ("nacos", NOW_MS // 1000 + limits.TOKEN_TTL_SECONDS)
+    assert (claims.sub, claims.exp) == ("nacos", NOW_MS // 1000 + TOKEN_TTL_SECONDS)
     with pytest.raises(TokenRefused, match="token expired!"):
         tokens.check(token, claims.exp * 1000)
 
@@ -168,17 +179,17 @@ def test_too_long_credentials_are_ignored() -> None:
 
 def test_address_with_many_failed_logins_has_to_wait() -> None:
     failed = FailedLogins()
-    for _ in range(limits.LOGIN_FAILURES_MAX):
+    for _ in range(LOGIN_FAILURES_MAX):
         assert failed.wait_seconds("1.1.1.1", "nacos", 0.0) == 0.0
         failed.failed("1.1.1.1", "nacos", 0.0)
-    assert failed.wait_seconds("1.1.1.1", "nacos", 1.0) == limits.LOGIN_FAILURE_WINDOW_SECONDS - 1.0
+    assert failed.wait_seconds("1.1.1.1", "nacos", 1.0) == LOGIN_FAILURE_WINDOW_SECONDS - 1.0
     assert failed.wait_seconds("2.2.2.2", "nacos", 1.0) == 0.0
-    assert failed.wait_seconds("1.1.1.1", "nacos", limits.LOGIN_FAILURE_WINDOW_SECONDS) == 0.0
+    assert failed.wait_seconds("1.1.1.1", "nacos", LOGIN_FAILURE_WINDOW_SECONDS) == 0.0
 
 
 def test_successful_login_resets_the_failure_count() -> None:
     failed = FailedLogins()
-    for _ in range(limits.LOGIN_FAILURES_MAX - 1):
+    for _ in range(LOGIN_FAILURES_MAX - 1):
         failed.failed("1.1.1.1", "nacos", 0.0)
     failed.succeeded("1.1.1.1", "nacos")
     failed.failed("1.1.1.1", "nacos", 0.0)
@@ -187,24 +198,24 @@ def test_successful_login_resets_the_failure_count() -> None:
 
 def test_successful_login_does_not_reset_failures_of_other_users() -> None:
     failed = FailedLogins()
-    for _ in range(limits.LOGIN_FAILURES_MAX):
+    for _ in range(LOGIN_FAILURES_MAX):
         failed.failed("1.1.1.1", "nacos", 0.0)
         failed.succeeded("1.1.1.1", "ann")
-    assert failed.wait_seconds("1.1.1.1", "nacos", 0.0) == limits.LOGIN_FAILURE_WINDOW_SECONDS
+    assert failed.wait_seconds("1.1.1.1", "nacos", 0.0) == LOGIN_FAILURE_WINDOW_SECONDS
 
 
 def test_failures_of_one_user_do_not_block_others_at_the_address() -> None:
     failed = FailedLogins()
-    for number in range(limits.LOGIN_FAILURES_OF_ADDRESS_MAX):
+    for number in range(LOGIN_FAILURES_OF_ADDRESS_MAX):
         assert failed.wait_seconds("1.1.1.1", "nacos", 0.0) == 0.0
-        failed.failed("1.1.1.1", f"user {number // limits.LOGIN_FAILURES_MAX}", 0.0)
-        assert (failed.wait_seconds("1.1.1.1", "user 0", 0.0) > 0.0) == (number >= limits.LOGIN_FAILURES_MAX - 1)
+        failed.failed("1.1.1.1", f"user {number // LOGIN_FAILURES_MAX}", 0.0)
+        assert (failed.wait_seconds("1.1.1.1", "user 0", 0.0) > 0.0) == (number >= LOGIN_FAILURES_MAX - 1)
     assert failed.wait_seconds("1.1.1.1", "nacos", 0.0) > 0.0, "guessing user names is limited as well"
 
 
 def test_number_of_remembered_addresses_is_limited(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(limits, "LOGIN_ADDRESSES_COUNT_MAX", 3)
-    monkeypatch.setattr(limits, "LOGIN_FAILURES_MAX", 1)
+    monkeypatch.setattr("nacos_core.features.accounts.attempts.LOGIN_ADDRESSES_COUNT_MAX", 3)
+    monkeypatch.setattr("nacos_core.features.accounts.attempts.LOGIN_FAILURES_MAX", 1)
     failed = FailedLogins()
     for number in range(10):
         failed.failed(f"10.0.0.{number}", "nacos", 0.0)
@@ -238,7 +249,7 @@ def test_wrong_passwords_do_not_evict_correct_ones(monkeypatch: pytest.MonkeyPat
 
 
 def test_slow_lane_checks_one_password_per_turn_and_keeps_turns() -> None:
-    lane, turn_seconds = LoginQueue(), limits.LOGIN_TURN_SECONDS
+    lane, turn_seconds = LoginQueue(), LOGIN_TURN_SECONDS
     assert lane.wait_seconds("1.1.1.1", b"first", 0.0) == 0.0
     assert lane.wait_seconds("1.1.1.1", b"right", 0.0) == turn_seconds
     for guess in range(20):
@@ -252,5 +263,5 @@ def test_unused_turn_of_the_slow_lane_expires() -> None:
     lane = LoginQueue()
     for guess in range(20):
         lane.wait_seconds("1.1.1.1", b"guess %d" % guess, 0.0)
-    late = limits.LOGIN_TURNS_COUNT_MAX * limits.LOGIN_TURN_SECONDS + limits.LOGIN_TURN_KEPT_SECONDS
+    late = LOGIN_TURNS_COUNT_MAX * LOGIN_TURN_SECONDS + LOGIN_TURN_KEPT_SECONDS
     assert lane.wait_seconds("1.1.1.1", b"right", late) == 0.0

@@ -14,13 +14,14 @@ import pytest
 import trio
 
 import nacos_core
-from nacos_core import cli, limits
+from nacos_core import cli
 from nacos_core.consensus.raft import snapshots
 from nacos_core.consensus.raft.snapshots import SNAPSHOT_VERSION, Snapshot
 from nacos_core.errors import NotReady
 from nacos_core.features.backup import file_format, folder, restoration
 from nacos_core.features.backup.file_format import BackupRefused, Description
 from nacos_core.features.backup.restoration import RestorationFailed, restore
+from nacos_core.features.backup.tasks import BACKUPS_OPEN_COUNT_MAX
 from nacos_core.node.backup_content import BackupContent
 from support.patience import PATIENCE_S
 
@@ -148,7 +149,7 @@ def test_interrupted_restoration_is_no_data_folder(tmp_path: Path, monkeypatch: 
 
 def test_scheduled_backup_leaves_disk_space(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     first = folder.save(tmp_path, "00ff", CREATED, [BACKUP], 1)
-    monkeypatch.setattr(limits, "BACKUP_FREE_BYTES_MIN", 2**62)
+    monkeypatch.setattr("nacos_core.features.backup.folder.BACKUP_FREE_BYTES_MIN", 2**62)
     with pytest.raises(OSError, match="must stay free"):
         folder.save(tmp_path, "00ff", CREATED.replace(year=2027), [BACKUP], 1)
     assert list(tmp_path.iterdir()) == [first]
@@ -175,7 +176,7 @@ async def test_too_many_backups_at_once_are_refused() -> None:
     """Each is in memory until its client has received it."""
     async with nacos_core.open_node(port=None) as node, AsyncExitStack() as opened:
         backups = node._backups
-        for _ in range(limits.BACKUPS_OPEN_COUNT_MAX):
+        for _ in range(BACKUPS_OPEN_COUNT_MAX):
             assert (await opened.enter_async_context(backups.open()))[0].startswith(file_format.MAGIC)
         with pytest.raises(NotReady, match="try again later"):
             await opened.enter_async_context(backups.open())

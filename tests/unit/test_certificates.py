@@ -10,13 +10,13 @@ import pytest
 import trio
 import trio.testing
 
-from nacos_core import _core, limits
+from nacos_core import _core
 from nacos_core.client.servers import parse_servers
 from nacos_core.client.tls import tls_for
 from nacos_core.errors import SettingsError, StartError
 from nacos_core.node import run_node
 from nacos_core.server.connections import certificates
-from nacos_core.server.connections.certificates import Certificates
+from nacos_core.server.connections.certificates import TLS_CHECK_SECONDS, Certificates
 from nacos_core.settings import Settings, check
 from nacos_core.tools import tls
 from nacos_core.tools.authority import create_authority, issue_certificate
@@ -126,7 +126,7 @@ async def test_renewed_certificate_is_loaded_once_it_is_readable(
     file.write_text("".join(issue_certificate(create_authority(90, NOW)[1], ["localhost", "renewed"], 90, NOW)))
     for read, days in ((deny, 30), (certificates._read, 90)):
         monkeypatch.setattr(certificates, "_read", read)  # these tests may run as root, who can read every file
-        with trio.move_on_after(5 * limits.TLS_CHECK_SECONDS):
+        with trio.move_on_after(5 * TLS_CHECK_SECONDS):
             await loaded.run()
         assert loaded.days_left == days
 

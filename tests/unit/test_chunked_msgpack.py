@@ -9,8 +9,8 @@ from typing import Any
 import msgspec
 import pytest
 
-from nacos_core import limits
 from nacos_core.replication import chunked_msgpack
+from nacos_core.replication.chunked_msgpack import COPIED_BYTES
 
 
 class Whole(msgspec.Struct, array_like=True):
@@ -22,7 +22,7 @@ class Whole(msgspec.Struct, array_like=True):
 
 @pytest.mark.parametrize("length", [0, 1, 9, 10, 11, 25])
 def test_encoded_struct_is_decoded_unchanged(monkeypatch: pytest.MonkeyPatch, length: int) -> None:
-    monkeypatch.setattr(limits, "COPIED_BYTES", 10)
+    monkeypatch.setattr("nacos_core.replication.chunked_msgpack.COPIED_BYTES", 10)
     whole = Whole(7, bytes(range(length)), ["a", "ü"])
     assert msgspec.msgpack.decode(chunked_msgpack.encode(whole, "long"), type=Whole) == whole
 
@@ -39,5 +39,5 @@ class Watched(io.BytesIO):
 
 def test_long_bytes_are_copied_in_pieces(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(chunked_msgpack, "io", SimpleNamespace(BytesIO=Watched))
-    chunked_msgpack.encode(Whole(7, bytes(10 * limits.COPIED_BYTES + 1), []), "long")
-    assert Watched.longest == limits.COPIED_BYTES
+    chunked_msgpack.encode(Whole(7, bytes(10 * COPIED_BYTES + 1), []), "long")
+    assert Watched.longest == COPIED_BYTES

@@ -7,7 +7,6 @@ from typing import TYPE_CHECKING, Any
 import anyio
 import pytest
 
-from nacos_core import limits
 from nacos_core.client import ServerRefused, ServiceName, open_client
 from nacos_core.client.services import ServiceWatches, check_pattern, matches_pattern
 from nacos_core.errors import SettingsError
@@ -62,7 +61,7 @@ def test_watch_catches_up_after_server_restart(tmp_path: Path) -> None:
 
 
 def test_client_polls_services_above_watch_limit(monkeypatch: pytest.MonkeyPatch, node: NodeThread) -> None:
-    monkeypatch.setattr(limits, "CLIENT_SERVICES_SECONDS", 0.1)
+    monkeypatch.setattr("nacos_core.client.services.CLIENT_SERVICES_SECONDS", 0.1)
 
     async def work() -> None:
         async with open_client(node.url) as client, open_client(node.url) as other:
@@ -105,7 +104,7 @@ def test_client_polls_server_without_fuzzy_watch(
     backend: str,
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    monkeypatch.setattr(limits, "CLIENT_SERVICES_SECONDS", 0.05)
+    monkeypatch.setattr("nacos_core.client.services.CLIENT_SERVICES_SECONDS", 0.05)
 
     async def work() -> None:
         session = SessionWithoutWatches()

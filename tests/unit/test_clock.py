@@ -10,7 +10,7 @@ from nacos_core import limits
 from nacos_core.node import run_node
 from nacos_core.node.runtime import Runtime
 from nacos_core.settings import Settings
-from nacos_core.system.clock import SteppingClock
+from nacos_core.system.clock import CLOCK_STEP_MS_MIN, SteppingClock
 
 HOUR_MS = 3_600_000
 
@@ -44,10 +44,10 @@ def test_stepping_clock_reports_each_step_once() -> None:
 
 def test_stepping_clock_accumulates_slewing_until_it_is_a_step() -> None:
     clocks = Clocks()
-    for _ in range(3 * limits.CLOCK_STEP_MS_MIN):
+    for _ in range(3 * CLOCK_STEP_MS_MIN):
         clocks.offset_ms += 1
         clocks.clock()
-    assert clocks.steps == [limits.CLOCK_STEP_MS_MIN] * 3
+    assert clocks.steps == [CLOCK_STEP_MS_MIN] * 3
 
 
 @pytest.mark.parametrize("step_ms", [HOUR_MS, -HOUR_MS])

@@ -17,7 +17,12 @@ from hypothesis import strategies as st
 from nacos_core import _core, limits
 from nacos_core.features.config import archive, metadata_yaml
 from nacos_core.features.config.api.multipart import parts
-from nacos_core.features.config.archive import ArchivedConfig, ArchiveRefused
+from nacos_core.features.config.archive import (
+    ARCHIVE_ABSENT_COUNT_MAX,
+    ARCHIVE_PART_BYTES,
+    ArchivedConfig,
+    ArchiveRefused,
+)
 from nacos_core.features.config.metadata_yaml import MetadataIllegal
 
 if TYPE_CHECKING:
@@ -145,10 +150,10 @@ def test_invalid_metadata_is_refused(text: str) -> None:
 def test_metadata_may_list_only_few_missing_configurations() -> None:
     """Parsing stops at the limit. The text after it is not even valid YAML."""
     files = [(f"G/{number}", b"1") for number in range(3)]
-    count_max = 3 + limits.ARCHIVE_ABSENT_COUNT_MAX
+    count_max = 3 + ARCHIVE_ABSENT_COUNT_MAX
     keys = [("G", str(number)) for number in range(count_max)]
     whole = archive.unpack(zipped(*files, metadata(*keys)))
-    assert (len(whole.configs), len(whole.unrecognized)) == (3, limits.ARCHIVE_ABSENT_COUNT_MAX)
+    assert (len(whole.configs), len(whole.unrecognized)) == (3, ARCHIVE_ABSENT_COUNT_MAX)
     name, content = metadata(*keys, ("G", "more"))
     with pytest.raises(MetadataIllegal, match=f"more than {count_max} configurations are listed"):
         archive.unpack(zipped(*files, (name, content + b"#\n" * 100_000 + b"\0 is no YAML")))
@@ -293,7 +298,7 @@ def test_too_large_archives_are_refused(monkeypatch: pytest.MonkeyPatch) -> None
 
 @pytest.mark.parametrize("with_v2", [True, False])
 def test_archive_is_packed_in_small_parts(monkeypatch: pytest.MonkeyPatch, with_v2: bool) -> None:
-    monkeypatch.setattr(limits, "ARCHIVE_PART_COUNT", 10)
+    monkeypatch.setattr("nacos_core.features.config.archive.ARCHIVE_PART_COUNT", 10)
     view = found()[0][3]
     taken: list[str] = []
 
@@ -302,7 +307,7 @@ def test_archive_is_packed_in_small_parts(monkeypatch: pytest.MonkeyPatch, with_
             taken.append(str(number))
             yield "ns", "G", str(number), view
 
-    monkeypatch.setattr(limits, "ARCHIVE_PART_BYTES", 1000)
+    monkeypatch.setattr("nacos_core.features.config.archive.ARCHIVE_PART_BYTES", 1000)
     whole, most_count, before_count = b"", 0, 0
     for part in archive.pack(many, with_v2=with_v2):
         whole += part
@@ -314,14 +319,14 @@ def test_archive_is_packed_in_small_parts(monkeypatch: pytest.MonkeyPatch, with_
 
 def test_large_files_are_separate_parts() -> None:
     hub = _core.Hub(digest_key=bytes(16), abilities={}, require_tokens=False)
-    content = random.Random(7).randbytes(limits.ARCHIVE_PART_BYTES)
+    content = random.Random(7).randbytes(ARCHIVE_PART_BYTES)
     for number in range(5):
         hub.configs.put("ns", "G", str(number), content, type="text", now_ms=1)
     search = _core.ConfigSearch("ns")
     assert hub.configs.search(search)
     sizes = [len(part) for part in archive.pack(search.found, with_v2=True)]
     assert len(sizes) == 6
-    assert max(sizes) < 1.1 * limits.ARCHIVE_PART_BYTES
+    assert max(sizes) < 1.1 * ARCHIVE_PART_BYTES
 
 
 def test_large_entry_is_unpacked_only_up_to_the_limit(monkeypatch: pytest.MonkeyPatch) -> None:

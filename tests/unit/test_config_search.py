@@ -15,7 +15,7 @@ from nacos_core import _core, limits
 from nacos_core.errors import AlreadyExists
 from nacos_core.features.config import copies
 from nacos_core.features.config.api import archives
-from nacos_core.server.background import Background
+from nacos_core.server.background import BACKGROUND_COUNT_MAX, BACKGROUND_TURN_SECONDS, Background
 from nacos_core.server.call import Call
 from nacos_core.server.routes import OPERATIONS
 from nacos_core.server.writers import writer_of
@@ -133,7 +133,7 @@ async def test_many_searches_leave_time_for_other_tasks(
 
     def piece() -> bool:
         done.append(turns)
-        mock_clock.jump(piece_turns * limits.BACKGROUND_TURN_SECONDS)
+        mock_clock.jump(piece_turns * BACKGROUND_TURN_SECONDS)
         return len(done) >= 40
 
     async with trio.open_nursery() as nursery:
@@ -229,6 +229,6 @@ async def test_refused_commands_are_freed() -> None:
 async def test_number_of_background_tasks_is_limited() -> None:
     async with trio.open_nursery() as nursery:
         world = World(nursery)
-        begun = [world.background.start(trio.sleep_forever) for _ in range(limits.BACKGROUND_COUNT_MAX + 1)]
-        assert begun == [True] * limits.BACKGROUND_COUNT_MAX + [False]
+        begun = [world.background.start(trio.sleep_forever) for _ in range(BACKGROUND_COUNT_MAX + 1)]
+        assert begun == [True] * BACKGROUND_COUNT_MAX + [False]
         nursery.cancel_scope.cancel()

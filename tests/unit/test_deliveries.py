@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import trio
 
-from nacos_core import limits
 from nacos_core.server.push.metrics import PushCounts
+from nacos_core.server.push.retries import CONFIG_PUSH_TRIES_MAX
 from support.hub_clients import Client, World, open_world
 from wire import phrases
 
@@ -113,7 +113,7 @@ async def test_config_change_is_repeated_until_the_connection_is_closed(autojump
         world.publish(b"1")
         await trio.sleep(10_000)
         waits = [round(later - earlier, 3) for earlier, later in zip(client.times, client.times[1:], strict=False)]
-        assert waits == [3.0 + 2.0 * tries for tries in range(1, limits.CONFIG_PUSH_TRIES_MAX)]
+        assert waits == [3.0 + 2.0 * tries for tries in range(1, CONFIG_PUSH_TRIES_MAX)]
         assert client.is_closed
 
 

@@ -9,7 +9,7 @@ from nacos_core.consensus.distro.departures import Reason
 from nacos_core.consensus.distro.events import Linked, MembersListed, Received
 from nacos_core.consensus.distro.members import Liveness
 from nacos_core.consensus.distro.messages import Heartbeat
-from nacos_core.consensus.distro.timing import Timing
+from nacos_core.consensus.distro.timing import DISTRO_SUSPICIOUS_SECONDS, Timing
 from nacos_core.consensus.distro.view import consistency
 from support.distro_cluster import Cluster, Node
 
@@ -40,10 +40,10 @@ def test_liveness_changes_from_up_to_down_and_back() -> None:
     cluster = cluster_with_an_instance_at()
     assert liveness(cluster["b"], "a") is Liveness.UP
     cluster.cut("a", "b", "c")
-    cluster.run(limits.DISTRO_SUSPICIOUS_SECONDS + 1.1)
+    cluster.run(DISTRO_SUSPICIOUS_SECONDS + 1.1)
     assert liveness(cluster["b"], "a") is Liveness.SUSPICIOUS
     assert "a" in cluster["b"].records.members, "a slow node is not a dead node: it keeps its addresses"
-    cluster.run(DOWN - limits.DISTRO_SUSPICIOUS_SECONDS)
+    cluster.run(DOWN - DISTRO_SUSPICIOUS_SECONDS)
     assert liveness(cluster["b"], "a") is Liveness.DOWN
     assert cluster["b"].records.members == ["b", "c"]
     assert cluster["a"].records.members == ["a"]

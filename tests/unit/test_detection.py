@@ -4,10 +4,9 @@ from __future__ import annotations
 
 from types import SimpleNamespace
 
-from nacos_core import limits
-from nacos_core.server.connections.detection import detect
+from nacos_core.server.connections.detection import DETECTION_ANSWER_SECONDS, detect
 
-ANSWER = limits.DETECTION_ANSWER_SECONDS
+ANSWER = DETECTION_ANSWER_SECONDS
 
 
 class Connections:

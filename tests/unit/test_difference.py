@@ -7,8 +7,7 @@ import difflib
 from hypothesis import given
 from hypothesis import strategies as st
 
-from nacos_core import limits
-from nacos_core.features.config.difference import unified
+from nacos_core.features.config.difference import DIFF_LINES_MAX, unified
 
 
 def patched(old: str, text: str) -> str:
@@ -56,7 +55,7 @@ def test_difference_looks_like_diff_u() -> None:
 
 
 def test_many_changed_lines_are_not_compared() -> None:
-    count = limits.DIFF_LINES_MAX + 1
+    count = DIFF_LINES_MAX + 1
     old, new = "x\n" + "a\nb\n" * count + "y\n", "x\n" + "b\na\n" * count + "y\n"
     text = unified(old, new, "old", "new")
     assert patched(old, text) == new

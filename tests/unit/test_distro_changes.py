@@ -7,6 +7,7 @@ import pytest
 from nacos_core import limits
 from nacos_core.consensus.distro.events import OwnChanges, Received, Stopping
 from nacos_core.consensus.distro.messages import Changes, Heartbeat
+from nacos_core.consensus.distro.timing import DISTRO_GATHER_SECONDS
 from support.distro_cluster import LATENCY_SECONDS, Cluster
 from support.distro_records import FakeRecords, Record, encode
 
@@ -32,7 +33,7 @@ def test_first_change_is_sent_at_once_and_a_burst_together() -> None:
     for number in range(100):
         cluster["a"].records.register("orders", number, f"10.0.0.{number}:80")
         cluster["a"].changed()
-    cluster.run(limits.DISTRO_GATHER_SECONDS + 2 * LATENCY_SECONDS)
+    cluster.run(DISTRO_GATHER_SECONDS + 2 * LATENCY_SECONDS)
     batches = [message for _, _, to, message in cluster.sent[before:] if isinstance(message, Changes) and to == "b"]
     assert len(batches) == 2
     assert len(cluster["b"].listed()) == 100

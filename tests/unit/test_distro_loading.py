@@ -16,6 +16,7 @@ from nacos_core.consensus.distro.messages import (
     Verified,
     Verify,
 )
+from nacos_core.consensus.distro.timing import DISTRO_SUSPICIOUS_SECONDS
 from support.distro_cluster import Cluster, Node
 
 if TYPE_CHECKING:
@@ -239,7 +240,7 @@ def test_load_does_not_wait_long_for_a_lost_connection() -> None:
     started_at = cluster.now
     node = breaking_while_it_compares(cluster, 1000.0)
     assert node.served_at is not None
-    assert limits.DISTRO_SUSPICIOUS_SECONDS < node.served_at - started_at < limits.DISTRO_SUSPICIOUS_SECONDS + 1
+    assert DISTRO_SUSPICIOUS_SECONDS < node.served_at - started_at < DISTRO_SUSPICIOUS_SECONDS + 1
 
 
 def test_load_is_repeated_for_records_of_a_lost_member() -> None:

@@ -15,9 +15,14 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from nacos_core import limits
 from nacos_core._core import Hub
-from nacos_core.features.dns.answers import DnsAnswers
+from nacos_core.features.dns.answers import (
+    DNS_ADDRESSES_COUNT_MAX,
+    DNS_NEGATIVE_TTL_SECONDS,
+    DNS_TTL_SECONDS,
+    DNS_UDP_BYTES_MAX,
+    DnsAnswers,
+)
 from nacos_core.features.dns.names import address_label, read_address_label
 from nacos_core.features.naming.changes import Selector, UpdateService, write_change
 from nacos_core.features.naming.model import Instance, write_instances
@@ -71,7 +76,7 @@ def test_a_and_aaaa_queries_return_the_addresses_of_their_type() -> None:
     world.register("orders", at("10.0.0.1"), at("10.0.0.1", 81), at("10.0.0.2"), at("2001:db8::1"))
     assert sorted(world.records("orders.DEFAULT_GROUP.public.nacos")) == ["10.0.0.1", "10.0.0.2"]
     assert world.records("orders.DEFAULT_GROUP.public.nacos", "AAAA") == ["2001:db8::1"]
-    assert world.ask("orders.DEFAULT_GROUP.public.nacos").answer[0].ttl == limits.DNS_TTL_SECONDS
+    assert world.ask("orders.DEFAULT_GROUP.public.nacos").answer[0].ttl == DNS_TTL_SECONDS
     assert world.ask("orders.DEFAULT_GROUP.public.nacos").flags & dns.flags.AA
 
 
@@ -140,7 +145,7 @@ def test_only_healthy_enabled_instances_with_weight_are_returned() -> None:
     world.register("orders", at("10.0.0.1", healthy=False), at("10.0.0.2", enabled=False), at("10.0.0.3", weight=0.0))
     answer = world.ask("orders.DEFAULT_GROUP.public.nacos")
     assert (answer.rcode(), answer.answer) == (dns.rcode.NOERROR, [])
-    assert answer.authority[0].ttl == limits.DNS_NEGATIVE_TTL_SECONDS
+    assert answer.authority[0].ttl == DNS_NEGATIVE_TTL_SECONDS
 
 
 def test_protected_service_returns_all_instances() -> None:
@@ -204,10 +209,10 @@ def test_zone_has_soa_and_ns_records() -> None:
     for name, section in (("nacos", "answer"), ("public.nacos", "authority")):
         (start,) = getattr(world.ask(name, "SOA"), section)
         assert start.name.to_text() == "nacos."
-        assert start[0].minimum == limits.DNS_NEGATIVE_TTL_SECONDS
+        assert start[0].minimum == DNS_NEGATIVE_TTL_SECONDS
     servers = world.ask("nacos", "NS")
     assert [record.to_text() for record in servers.answer[0]] == ["ns.nacos."]
-    assert [rrset.to_text() for rrset in servers.additional] == [f"ns.nacos. {limits.DNS_TTL_SECONDS} IN A 192.0.2.53"]
+    assert [rrset.to_text() for rrset in servers.additional] == [f"ns.nacos. {DNS_TTL_SECONDS} IN A 192.0.2.53"]
     assert world.records("ns.nacos") == ["192.0.2.53"]
     assert world.records("ns.nacos", "AAAA") == []
     assert world.records("nacos", "ANY") == world.records("nacos", "SOA")
@@ -240,10 +245,10 @@ def test_too_long_response_is_truncated_and_complete_over_tcp() -> None:
         query = dns.message.make_query(name, "SRV", use_edns=True, payload=asked)
         answer = world.answers.answer(query.to_wire(), over_udp=True)
         assert answer is not None
-        assert len(answer) <= limits.DNS_UDP_BYTES_MAX, "longer datagrams may be fragmented"
+        assert len(answer) <= DNS_UDP_BYTES_MAX, "longer datagrams may be fragmented"
     whole = world.ask(name, "SRV", over_udp=False)
     assert not whole.flags & dns.flags.TC
-    assert len(whole.answer[0]) == len(whole.additional) == limits.DNS_ADDRESSES_COUNT_MAX
+    assert len(whole.answer[0]) == len(whole.additional) == DNS_ADDRESSES_COUNT_MAX
 
 
 def test_client_with_a_larger_edns_payload_gets_more() -> None:
@@ -258,7 +263,7 @@ def test_number_of_addresses_fits_plain_dns() -> None:
     world.register("orders", *(at(f"10.0.0.{number}") for number in range(1, 40)))
     answer = world.ask("orders.DEFAULT_GROUP.public.nacos", edns=False)
     assert not answer.flags & dns.flags.TC
-    assert len(answer.answer[0]) == limits.DNS_ADDRESSES_COUNT_MAX
+    assert len(answer.answer[0]) == DNS_ADDRESSES_COUNT_MAX
 
 
 def test_other_operations_and_responses_are_refused() -> None:
@@ -286,7 +291,7 @@ def test_address_label_round_trip(address: object) -> None:
 @given(st.binary(max_size=600))
 def test_arbitrary_bytes_do_not_raise(query: bytes) -> None:
     answer = World().answers.answer(query, over_udp=True)
-    assert answer is None or len(answer) <= limits.DNS_UDP_BYTES_MAX
+    assert answer is None or len(answer) <= DNS_UDP_BYTES_MAX
 
 
 @given(st.binary(max_size=40), st.integers(0, 40))

@@ -12,9 +12,8 @@ import dns.message
 import pytest
 import trio
 
-from nacos_core import limits
 from nacos_core.errors import StartError
-from nacos_core.features.dns.tasks import DnsPort
+from nacos_core.features.dns.tasks import DNS_TURN_SECONDS, DnsPort
 from nacos_core.features.naming.changes import Selector, UpdateService, write_change
 from nacos_core.node import run_node
 from nacos_core.settings import Settings
@@ -83,7 +82,7 @@ async def test_invalid_query_closes_only_its_connection() -> None:
 
 
 async def test_silent_connection_is_closed_after_the_timeout(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(limits, "DNS_CONNECTION_SECONDS", 0.1)
+    monkeypatch.setattr("nacos_core.features.dns.tasks.DNS_CONNECTION_SECONDS", 0.1)
     async with run_node(settings()) as node:
         assert node.dns_port is not None
         for sent in (b"", b"\x00", b"\x00\x20half of a query"):
@@ -97,7 +96,7 @@ async def test_silent_connection_is_closed_after_the_timeout(monkeypatch: pytest
 async def test_connections_above_the_limit_are_closed(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    monkeypatch.setattr(limits, "DNS_CONNECTIONS_COUNT_MAX", 2)
+    monkeypatch.setattr("nacos_core.features.dns.tasks.DNS_CONNECTIONS_COUNT_MAX", 2)
     query = dns.message.make_query(NAME, "A").to_wire()
     async with run_node(settings()) as node:
         assert node.dns_port is not None
@@ -115,9 +114,7 @@ async def test_connections_above_the_limit_are_closed(
                 assert await streams[0].receive_some() != b""
 
 
-@pytest.mark.parametrize(
-    ("query_seconds", "expected"), [(0.0, 1), (limits.DNS_TURN_SECONDS / 2, 3), (limits.DNS_TURN_SECONDS, 5)]
-)
+@pytest.mark.parametrize(("query_seconds", "expected"), [(0.0, 1), (DNS_TURN_SECONDS / 2, 3), (DNS_TURN_SECONDS, 5)])
 async def test_many_datagrams_leave_time_for_other_tasks(query_seconds: float, expected: int) -> None:
     """Each query advances the clock by the same time."""
     clock, turn, turns = 0.0, 0, list[int]()

@@ -7,7 +7,7 @@ import trio
 import trio.testing
 
 from nacos_core import _core, limits
-from nacos_core.features.naming.tasks.heartbeat import run_heartbeats
+from nacos_core.features.naming.tasks.heartbeat import EMPTY_SERVICE_SCAN_SECONDS, run_heartbeats
 
 KEY = ("public", "DEFAULT_GROUP", "orders")
 
@@ -51,7 +51,7 @@ def test_empty_service_is_removed_after_its_timeout(empty_service_ms: int) -> No
             hub.naming.deregister(publisher, *KEY, wall_clock())
             await trio.sleep(empty_service_ms / 1000 - 1)
             assert hub.naming.list_services("public", "DEFAULT_GROUP", 1, 10)[0] == 1
-            await trio.sleep(min(limits.EMPTY_SERVICE_SCAN_SECONDS, empty_service_ms / 1000) + 3)
+            await trio.sleep(min(EMPTY_SERVICE_SCAN_SECONDS, empty_service_ms / 1000) + 3)
             assert hub.naming.list_services("public", "DEFAULT_GROUP", 1, 10)[0] == 0
             assert pushes.expired > 0
             nursery.cancel_scope.cancel()

@@ -6,15 +6,14 @@ from typing import NamedTuple
 
 import pytest
 
-from nacos_core import limits
 from nacos_core.consensus.distro.effects import Send
 from nacos_core.consensus.distro.events import MembersListed, Received
-from nacos_core.consensus.distro.machine import Machine
+from nacos_core.consensus.distro.machine import FORWARD_AGE_MS_MAX, Machine
 from nacos_core.consensus.distro.messages import Heartbeat
 from support.distro_records import FakeRecords
 
 NAMES = ("a", "b")
-LIMIT = limits.FORWARD_AGE_MS_MAX / 1000
+LIMIT = FORWARD_AGE_MS_MAX / 1000
 B_IS_AHEAD = 80_000.0
 """Seconds. No node knows this offset."""
 

@@ -11,6 +11,7 @@ import trio.testing
 from nacos_core import _core, limits
 from nacos_core.consensus.distro.forwarding import Forward, Forwarded
 from nacos_core.consensus.distro.forwarding_driver import Forwarding
+from nacos_core.consensus.distro.machine import FORWARD_AGE_MS_MAX
 from nacos_core.consensus.peers.handshake import Identity
 from nacos_core.consensus.peers.protocol import PROTOCOL
 from nacos_core.errors import (
@@ -132,7 +133,7 @@ async def test_request_is_not_handled_locally_while_it_may_be_remotely(autojump_
         connection = side.register()
         await trio.sleep(limits.FORWARD_SECONDS - 0.01)
         assert (side.body(connection), side.instances_count) == (b"", 0)
-        assert limits.FORWARD_SECONDS * 1000 > limits.FORWARD_AGE_MS_MAX, "the other member refuses it by now"
+        assert limits.FORWARD_SECONDS * 1000 > FORWARD_AGE_MS_MAX, "the other member refuses it by now"
         await trio.sleep(0.02)
         assert (side.body(connection), side.instances_count) == (b"ok", 1)
 
@@ -180,7 +181,7 @@ async def test_request_is_not_forwarded_to_an_unknown_member() -> None:
 
 
 async def test_forwarded_requests_in_flight_are_limited(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(limits, "FORWARDS_COUNT_MAX", 2)
+    monkeypatch.setattr("nacos_core.consensus.distro.forwarding_driver.FORWARDS_COUNT_MAX", 2)
 
     async def ask(node_id: str, request: Forward, seconds: float) -> Forwarded:
         await trio.sleep_forever()

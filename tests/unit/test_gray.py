@@ -7,9 +7,10 @@ from typing import Any
 import msgspec
 import pytest
 
-from nacos_core import _core, limits
+from nacos_core import _core
 from nacos_core.errors import CasMismatch, CommandRefused, GrayAbsent, TooManyGrays
 from nacos_core.features.config.gray import (
+    GRAY_NAME_CHARACTERS_MAX,
     GrayNameRefused,
     GrayRefused,
     Terms,
@@ -65,7 +66,7 @@ def test_terms_of_a_release_are_parsed(asked: dict[str, Any], expected: Terms | 
         ({"grayPercent": "1", "grayName": "beta"}, GrayNameRefused, "is taken"),
         ({"grayPercent": "1", "grayName": "tag_x"}, GrayNameRefused, "is taken"),
         ({"grayPercent": "1", "grayName": "a b"}, GrayNameRefused, "'a b'"),
-        ({"grayPercent": "1", "grayName": "a" * 129}, GrayNameRefused, str(limits.GRAY_NAME_CHARACTERS_MAX)),
+        ({"grayPercent": "1", "grayName": "a" * 129}, GrayNameRefused, str(GRAY_NAME_CHARACTERS_MAX)),
     ],
 )
 def test_invalid_terms_are_refused_with_the_reason(asked: dict[str, Any], error: type[Exception], words: str) -> None:

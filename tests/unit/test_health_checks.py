@@ -12,13 +12,13 @@ import pytest
 import trio
 import trio.testing
 
-from nacos_core import _core, limits
+from nacos_core import _core
 from nacos_core.errors import NotReady
 from nacos_core.features.naming.health import Verdict
 from nacos_core.features.naming.health_targets import NotAllowed, parse_networks
 from nacos_core.features.naming.switches import Switches
 from nacos_core.features.naming.tasks import health
-from nacos_core.features.naming.tasks.health import HealthChecks
+from nacos_core.features.naming.tasks.health import HEALTH_CONNECT_SECONDS, HEALTH_LOOK_SECONDS, HealthChecks
 from nacos_core.replication import commands
 from nacos_core.replication.state_machine import StateMachine, read_outcome
 from nacos_core.system.supervision import Supervisor
@@ -183,7 +183,7 @@ def test_timeout_needs_three_checks() -> None:
             while len(world.hosts.dialled) < 3:
                 assert world.health() == {1: True}
                 await trio.sleep(0.1)
-            await trio.sleep(limits.HEALTH_CONNECT_SECONDS + 0.1)
+            await trio.sleep(HEALTH_CONNECT_SECONDS + 0.1)
             assert world.health() == {1: False}
 
     run(main)
@@ -262,7 +262,7 @@ def test_only_the_responsible_node_checks() -> None:
 
 
 def test_change_is_proposed_again_until_there_is_a_leader(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(limits, "HEALTH_LOOK_SECONDS", 1000.0)
+    monkeypatch.setattr("nacos_core.features.naming.tasks.health.HEALTH_LOOK_SECONDS", 1000.0)
 
     async def main() -> None:
         world = World()
@@ -281,7 +281,7 @@ def test_change_is_proposed_again_until_there_is_a_leader(monkeypatch: pytest.Mo
 
 
 def test_number_of_parallel_checks_is_limited(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(limits, "HEALTH_CHECKS_COUNT_MAX", 5)
+    monkeypatch.setattr("nacos_core.features.naming.tasks.health.HEALTH_CHECKS_COUNT_MAX", 5)
 
     async def main() -> None:
         world = World()
@@ -310,7 +310,7 @@ def test_number_of_parallel_mysql_checks_is_limited(monkeypatch: pytest.MonkeyPa
 
     monkeypatch.setattr(health, "check_mysql", ask)
     monkeypatch.setattr(health, "is_available", lambda: True)
-    monkeypatch.setattr(limits, "HEALTH_MYSQL_COUNT_MAX", 2)
+    monkeypatch.setattr("nacos_core.features.naming.tasks.health.HEALTH_MYSQL_COUNT_MAX", 2)
 
     async def main() -> None:
         world = World()
@@ -387,7 +387,7 @@ def test_removed_instance_is_not_checked_any_more() -> None:
         async with world.running():
             await trio.sleep(10)
             world.hub.naming.apply_persistent(False, *SERVICE, b'{"ip":"10.0.0.1","port":1}', 1)
-            await trio.sleep(limits.HEALTH_LOOK_SECONDS + 5)
+            await trio.sleep(HEALTH_LOOK_SECONDS + 5)
             count = len(world.hosts.dialled)
             await trio.sleep(30)
             assert (len(world.hosts.dialled), world.checks.watched_count) == (count, 0)

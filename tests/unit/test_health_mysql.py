@@ -10,7 +10,6 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from nacos_core import limits
 from nacos_core.features.naming.changes import HealthChecker
 from nacos_core.features.naming.health import Verdict
 from nacos_core.features.naming.health_targets import NotAllowed
@@ -63,7 +62,7 @@ async def test_full_login_without_cryptography_names_the_extra(monkeypatch: pyte
     """MySQL 8 without TLS sends its public key to a user that it has not seen since its start."""
     monkeypatch.setattr("pymysql._auth._have_cryptography", False)
     monkeypatch.setattr(health_mysql, "find_spec", lambda name: None)
-    monkeypatch.setattr(limits, "HEALTH_MYSQL_SECONDS", int(PATIENCE_S))
+    monkeypatch.setattr("nacos_core.features.naming.tasks.health_mysql.HEALTH_MYSQL_SECONDS", int(PATIENCE_S))
     capabilities = struct.pack("<HBHHB", 0x8201, 255, 2, 0x28, 21)
     greeting = b"\x0a8.0.36\0" + bytes(13) + capabilities + bytes(23) + b"caching_sha2_password\0"
     verdict = await check_server(packet(0, greeting), packet(2, b"\x01\x04"), packet(4, b"\x01a public key"))

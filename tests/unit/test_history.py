@@ -11,7 +11,7 @@ import trio
 
 from nacos_core import _core, limits
 from nacos_core.errors import NotReady
-from nacos_core.features.config.history import Retention
+from nacos_core.features.config.history import HISTORY_TRIM_MS, Retention
 from nacos_core.features.config.tasks.history import run_retention
 from nacos_core.node import run_node
 from nacos_core.node.runtime import Runtime
@@ -187,8 +187,8 @@ def test_history_is_trimmed_periodically() -> None:
     now_ms = 1000 * DAY_MS
     old_ms = now_ms - limits.HISTORY_DAYS * DAY_MS
     assert retention.before_ms(now_ms) == old_ms
-    assert retention.before_ms(now_ms + limits.HISTORY_TRIM_MS - 1) is None
-    assert retention.before_ms(now_ms + limits.HISTORY_TRIM_MS) == old_ms + limits.HISTORY_TRIM_MS
+    assert retention.before_ms(now_ms + HISTORY_TRIM_MS - 1) is None
+    assert retention.before_ms(now_ms + HISTORY_TRIM_MS) == old_ms + HISTORY_TRIM_MS
     assert retention.before_ms(now_ms) == old_ms, "the clock was set back"
 
 
@@ -203,7 +203,7 @@ def test_retention_days_and_count_are_configurable(world: World) -> None:
 
 
 async def test_node_trims_history_according_to_its_settings(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(limits, "HISTORY_CHECK_SECONDS", 0.02)
+    monkeypatch.setattr("nacos_core.features.config.tasks.history.HISTORY_CHECK_SECONDS", 0.02)
     began_ms, days = system_wall_clock(), 0
     runtime = Runtime(wall_clock=lambda: began_ms + days * DAY_MS)
     settings = Settings(port=None, data=None, config_history_days=7, config_history_count=2)
@@ -241,7 +241,7 @@ class Proposals:
 async def test_only_the_leader_trims_old_events(
     world: World, monkeypatch: pytest.MonkeyPatch, autojump_clock: trio.testing.MockClock
 ) -> None:
-    monkeypatch.setattr(limits, "HISTORY_LOOK_COUNT", 4)
+    monkeypatch.setattr("nacos_core.features.config.history.HISTORY_LOOK_COUNT", 4)
     for number in range(20):
         world.publish(str(number))
     writes, leads = Proposals(world), False
@@ -264,11 +264,11 @@ async def test_only_the_leader_trims_old_events(
         await trio.sleep(60)
         assert len(world.events()) == 20
         writes.refuse = False
-        now_ms += limits.HISTORY_TRIM_MS
+        now_ms += HISTORY_TRIM_MS
         await trio.sleep(60)
         assert [id for id, _, _ in world.events()] == list(range(20, 10, -1))
         assert len(writes.seen) == 3, "three portions of four events cover all that are old enough"
-        now_ms += limits.HISTORY_TRIM_MS
+        now_ms += HISTORY_TRIM_MS
         await trio.sleep(60)
         assert len(writes.seen) == 3, "a trim without effect is not written to the log"
         nursery.cancel_scope.cancel()

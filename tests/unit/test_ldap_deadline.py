@@ -8,9 +8,8 @@ from typing import TYPE_CHECKING, Any, cast
 import pytest
 import trio
 
-from nacos_core import limits
 from nacos_core.features.accounts.identity import Password
-from nacos_core.features.accounts.tasks.ldap import Directory, Unavailable
+from nacos_core.features.accounts.tasks.ldap import LDAP_AT_ONCE_COUNT, Directory, Unavailable
 from nacos_core.settings import Settings
 
 if TYPE_CHECKING:
@@ -24,12 +23,12 @@ async def test_stalled_handshakes_end_at_the_deadline(mock_clock: MockClock, nur
     (listener,) = await trio.open_tcp_listeners(0, host="127.0.0.1")
     settings = Settings(ldap_url=f"ldaps://127.0.0.1:{listener.socket.getsockname()[1]}")
     directory = Directory(settings, nursery=cast("Any", nursery), random_bytes=os.urandom, process_events=lambda: None)
-    logins = [Password(f"user{number}", "password") for number in range(limits.LDAP_AT_ONCE_COUNT + 1)]
+    logins = [Password(f"user{number}", "password") for number in range(LDAP_AT_ONCE_COUNT + 1)]
     send, results = trio.open_memory_channel[object](len(logins))
     async with listener:
         for login in logins:
             assert directory.check(login, send.send_nowait)
-        connections = [await listener.accept() for _ in range(limits.LDAP_AT_ONCE_COUNT)]
+        connections = [await listener.accept() for _ in range(LDAP_AT_ONCE_COUNT)]
         for connection in connections:
             assert await connection.receive_some(), "the handshake has begun"
         mock_clock.jump(10)

@@ -9,11 +9,12 @@ import pytest
 import trio
 import trio.testing
 
-from nacos_core import _core, limits
+from nacos_core import _core
 from nacos_core.errors import CommandRefused, NotReady
 from nacos_core.features.locks import rules
 from nacos_core.features.locks.rules import MUTEX, LockRefused
-from nacos_core.features.locks.tasks import run_lock_expiry
+from nacos_core.features.locks.state import LOCKS_RELEASED_COUNT
+from nacos_core.features.locks.tasks import LOCKS_EXPIRED_COUNT, run_lock_expiry
 from nacos_core.replication import commands
 from nacos_core.replication.commands import AcquireLock, Command, ExpireLocks, ReleaseLock
 from nacos_core.replication.state_machine import Outcome, StateMachine, read_outcome
@@ -91,14 +92,14 @@ def test_reacquired_lock_has_a_new_expiry_time(log: Log) -> None:
 
 
 def test_released_locks_do_not_accumulate(log: Log) -> None:
-    for number in range(3 * limits.LOCKS_RELEASED_COUNT):
+    for number in range(3 * LOCKS_RELEASED_COUNT):
         log.acquire("a", 1000 + number)
         log.release("a", 1000 + number)
-    assert len(log.machine.locks._by_expiry) <= limits.LOCKS_RELEASED_COUNT + 1
+    assert len(log.machine.locks._by_expiry) <= LOCKS_RELEASED_COUNT + 1
 
 
 def test_locks_are_limited_and_expired_ones_replaced(log: Log, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(limits, "LOCKS_COUNT_MAX", 2)
+    monkeypatch.setattr("nacos_core.features.locks.state.LOCKS_COUNT_MAX", 2)
     log.acquire("a", 1000, 100)
     log.acquire("b", 1000, 200)
     refused = log.acquire("c", 1050)
@@ -206,7 +207,7 @@ async def leader(log: Log, autojump_clock: trio.testing.MockClock) -> AsyncItera
 
 async def test_leader_proposes_to_delete_expired_locks(leader: Writes) -> None:
     log = leader.log
-    for number in range(limits.LOCKS_EXPIRED_COUNT + 10):
+    for number in range(LOCKS_EXPIRED_COUNT + 10):
         log.acquire(f"lock-{number}", 0, 1000)
     leader.now_ms = 999
     await trio.sleep(5)

@@ -10,9 +10,8 @@ from typing import TYPE_CHECKING, Any
 import pytest
 import trio
 
-from nacos_core import limits
 from nacos_core.server.responses import JSON, to_json
-from nacos_core.server.streaming import join_lists, send_in_parts
+from nacos_core.server.streaming import ANSWER_AHEAD_BYTES, ANSWER_STALL_SECONDS, join_lists, send_in_parts
 from nacos_core.server.writers import writer_of
 
 if TYPE_CHECKING:
@@ -97,7 +96,7 @@ async def test_long_response_is_sent_in_parts(mock_clock: trio.testing.MockClock
     await answer(hub, given)
     assert hub.calls == ["begin 200", "end"]
     assert hub.sent == PART * 30
-    assert hub.most_waiting_bytes <= limits.ANSWER_AHEAD_BYTES + len(PART), "no faster than the client reads"
+    assert hub.most_waiting_bytes <= ANSWER_AHEAD_BYTES + len(PART), "no faster than the client reads"
 
 
 async def test_no_parts_are_produced_for_disconnected_client() -> None:
@@ -114,7 +113,7 @@ async def test_client_that_stops_reading_is_disconnected(mock_clock: trio.testin
     await answer(hub, given)
     assert hub.calls == ["begin 200", "close"]
     assert given.is_closed
-    assert trio.current_time() == pytest.approx(limits.ANSWER_STALL_SECONDS, abs=0.1)
+    assert trio.current_time() == pytest.approx(ANSWER_STALL_SECONDS, abs=0.1)
 
 
 async def test_failure_between_parts_closes_the_connection(caplog: pytest.LogCaptureFixture) -> None:

@@ -5,7 +5,6 @@ from __future__ import annotations
 from math import inf
 from typing import TYPE_CHECKING
 
-from nacos_core import limits
 from nacos_core.server.push.long_poll import LongPolls
 
 if TYPE_CHECKING:
@@ -74,7 +73,7 @@ def test_closed_connection_drops_its_requests() -> None:
 
 
 def test_number_of_requests_is_limited(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(limits, "LONG_POLLS_COUNT_MAX", 1)
+    monkeypatch.setattr("nacos_core.server.push.long_poll.LONG_POLLS_COUNT_MAX", 1)
     polls = LongPolls()
     assert polls.add(1, 10, [A], 29_500, 0.0)
     assert not polls.add(2, 20, [A], 29_500, 0.0)

@@ -171,13 +171,13 @@ def test_document_without_tools_is_ignored(tools: bytes) -> None:
 def test_size_of_documents_and_number_of_versions_are_limited(
     registry: Registry, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("nacos_core.limits.MCP_DOCUMENT_BYTES_MAX", 100)
+    monkeypatch.setattr("nacos_core.features.ai.release.MCP_DOCUMENT_BYTES_MAX", 100)
     with pytest.raises(McpRefused, match=r"serverSpecification.*at most 100") as refused:
         release("a", description="d" * 100)
     assert refused.value.reason is Reason.INVALID
     with pytest.raises(McpRefused, match="toolSpecification"):
         release("a", tools=b" " * 101)
-    monkeypatch.setattr("nacos_core.limits.MCP_VERSIONS_COUNT_MAX", 1)
+    monkeypatch.setattr("nacos_core.features.ai.changes.MCP_VERSIONS_COUNT_MAX", 1)
     registry.create("a")
     with pytest.raises(McpRefused, match="the maximum"):
         registry.servers.release("public", release("a", "2"), AUTHOR)

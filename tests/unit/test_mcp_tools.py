@@ -9,9 +9,8 @@ import pytest
 import trio
 import trio.testing
 
-from nacos_core import limits
 from nacos_core.features.ai.conversation import ConversationFailed, Event, EventStream, read_result
-from nacos_core.features.ai.tasks import SSE, STREAMABLE, ServerNotAllowed, ToolServer, list_tools
+from nacos_core.features.ai.tasks import MCP_IMPORT_SECONDS, SSE, STREAMABLE, ServerNotAllowed, ToolServer, list_tools
 from nacos_core.features.naming.health_targets import parse_networks
 from support.mcp_server import McpServer
 
@@ -29,7 +28,7 @@ class Threads:
 async def test_silent_server_times_out(mock_clock: trio.testing.MockClock) -> None:
     async def let_time_pass() -> None:
         await trio.to_thread.run_sync(server.is_silent.wait)
-        mock_clock.jump(limits.MCP_IMPORT_SECONDS)
+        mock_clock.jump(MCP_IMPORT_SECONDS)
 
     with McpServer() as server:
         url = httpx.URL(scheme="http", host="127.0.0.1", port=server.port, path="/silent")

@@ -10,7 +10,7 @@ import msgspec
 import pytest
 import trio
 
-from nacos_core import _core, limits
+from nacos_core import _core
 from nacos_core.errors import CommandRefused
 from nacos_core.features.naming.changes import (
     Change,
@@ -29,7 +29,7 @@ from nacos_core.features.naming.changes import (
     UpdateService,
     write_change,
 )
-from nacos_core.features.naming.tasks.metadata import run_metadata_expiry
+from nacos_core.features.naming.tasks.metadata import METADATA_KEPT_MS, METADATA_SCAN_SECONDS, run_metadata_expiry
 from nacos_core.replication import commands
 from nacos_core.replication.commands import ChangeMetadata, DeregisterPersistent, RegisterPersistent
 from nacos_core.replication.state_machine import Outcome, StateMachine, read_outcome
@@ -209,12 +209,12 @@ async def test_metadata_is_dropped_some_time_after_its_instance(autojump_clock: 
         nursery.start_soon(run)
         replica.apply(RegisterPersistent(*SERVICE, instance()))
         replica.change(UpdateInstance(NAME, weight=2.0))
-        await trio.sleep(10 * limits.METADATA_KEPT_MS / 1000)
+        await trio.sleep(10 * METADATA_KEPT_MS / 1000)
         assert proposed == []
         replica.apply(DeregisterPersistent(*SERVICE, instance()))
-        await trio.sleep(limits.METADATA_KEPT_MS / 1000 - 1)
+        await trio.sleep(METADATA_KEPT_MS / 1000 - 1)
         assert b"10.0.0.1:80" in replica.snapshot()
-        await trio.sleep(2 * limits.METADATA_SCAN_SECONDS + 1)
+        await trio.sleep(2 * METADATA_SCAN_SECONDS + 1)
         assert b"10.0.0.1:80" not in replica.snapshot()
         assert len(proposed) == 1
         nursery.cancel_scope.cancel()

@@ -11,7 +11,6 @@ import pytest
 import trio
 
 import nacos_core
-from nacos_core import limits
 from nacos_core.errors import OverQuota
 from nacos_core.features.config.rules import ConfigRefused
 from nacos_core.features.config.validation import Strictness
@@ -199,8 +198,8 @@ async def ask(node: nacos_core.Node, path: str, **query: str) -> Any:
 async def test_namespaces_and_history_are_on_all_nodes(
     monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
 ) -> None:
-    monkeypatch.setattr(limits, "SNAPSHOT_LOG_BYTES", 20_000)
-    monkeypatch.setattr(limits, "TRAILING_ENTRIES_COUNT", 0)
+    monkeypatch.setattr("nacos_core.consensus.raft.replica.SNAPSHOT_LOG_BYTES", 20_000)
+    monkeypatch.setattr("nacos_core.consensus.raft.replica.TRAILING_ENTRIES_COUNT", 0)
     caplog.set_level(logging.INFO, "nacos_core.consensus.raft.driver")
     key = {"dataId": "a", "groupName": "DEFAULT_GROUP", "namespaceId": "dev"}
 

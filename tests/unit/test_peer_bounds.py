@@ -13,6 +13,7 @@ from nacos_core.consensus.peers.addresses import PeerAddress
 from nacos_core.consensus.peers.frames import encode
 from nacos_core.consensus.peers.network import Connection
 from nacos_core.consensus.peers.protocol import Notify, Request
+from nacos_core.consensus.peers.transport import PEER_UNPROVEN_COUNT_MAX
 from nacos_core.errors import (
     OutcomeUnknown,
     PeerUnreachable,
@@ -91,7 +92,7 @@ async def test_unauthenticated_connections_are_limited(network: MemoryNetwork, a
     a, b = PeerNode(network, "a"), PeerNode(network, "b")
     async with a.running(), b.running():
         await connected(a, b)
-        silent = [(await network.dial(b.address)).stream for _ in range(limits.PEER_UNPROVEN_COUNT_MAX)]
+        silent = [(await network.dial(b.address)).stream for _ in range(PEER_UNPROVEN_COUNT_MAX)]
         await trio.testing.wait_all_tasks_blocked()
         begun = trio.current_time()
         one_more = (await network.dial(b.address)).stream
@@ -137,7 +138,7 @@ async def test_closed_wire_refuses_messages_and_requests(network: MemoryNetwork)
 
 
 async def test_accepted_connections_are_limited(network: MemoryNetwork, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(limits, "PEER_ACCEPTED_COUNT_MAX", 1)
+    monkeypatch.setattr("nacos_core.consensus.peers.transport.PEER_ACCEPTED_COUNT_MAX", 1)
     a, b, c = PeerNode(network, "a"), PeerNode(network, "b"), PeerNode(network, "c")
     async with a.running(), b.running(), c.running():
         await connected(a, b)

@@ -8,10 +8,10 @@ from typing import Any
 import msgspec
 import pytest
 
-from nacos_core import limits
 from nacos_core.consensus.peers.frames import FrameReader, encode
 from nacos_core.consensus.peers.handshake import (
     NONCE_BYTES,
+    PEER_HANDSHAKE_BYTES_MAX,
     SECRET_DIFFERS,
     VERSION,
     Challenge,
@@ -237,8 +237,8 @@ def test_frames_out_of_order_are_refused() -> None:
 
 def test_handshake_size_is_limited() -> None:
     other = accepting()
-    assert other.feed((limits.PEER_HANDSHAKE_BYTES_MAX - 4).to_bytes(4, "big")) == b""
-    assert other.feed(bytes(limits.PEER_HANDSHAKE_BYTES_MAX - 5)) == b""
+    assert other.feed((PEER_HANDSHAKE_BYTES_MAX - 4).to_bytes(4, "big")) == b""
+    assert other.feed(bytes(PEER_HANDSHAKE_BYTES_MAX - 5)) == b""
     assert other.bytes_left == 1
     other.feed(bytes(1))
     assert other.is_over

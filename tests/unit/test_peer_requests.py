@@ -8,7 +8,7 @@ import pytest
 import trio
 import trio.testing
 
-from nacos_core import limits
+from nacos_core.consensus.peers.frames import PEER_FRAME_BYTES_MAX
 from nacos_core.errors import (
     CallRefused,
     NacosCoreError,
@@ -69,7 +69,7 @@ async def test_failed_requests_raise_specific_errors(
             case "bug":
                 raise ZeroDivisionError
             case "long":
-                return Reply("x" * limits.PEER_FRAME_BYTES_MAX)
+                return Reply("x" * PEER_FRAME_BYTES_MAX)
         raise NacosCoreError("I would rather not")
 
     b.callbacks.requests[Question] = refuse
@@ -105,7 +105,7 @@ async def expect_unknown(talker: PeerNode) -> None:
 async def test_concurrent_requests_are_limited(
     network: MemoryNetwork, monkeypatch: pytest.MonkeyPatch, autojump_clock: MockClock
 ) -> None:
-    monkeypatch.setattr(limits, "PEER_CALLS_COUNT_MAX", 3)
+    monkeypatch.setattr("nacos_core.consensus.peers.wire.PEER_CALLS_COUNT_MAX", 3)
     a, b = PeerNode(network, "a"), PeerNode(network, "b")
     outcomes: list[str] = []
 

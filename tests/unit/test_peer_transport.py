@@ -10,8 +10,9 @@ import pytest
 import trio
 import trio.testing
 
-from nacos_core import limits
 from nacos_core.consensus.peers.addresses import PeerAddress
+from nacos_core.consensus.peers.back_off import PEER_BACK_OFF_SECONDS_MAX
+from nacos_core.consensus.peers.frames import PEER_FRAME_BYTES_MAX
 from nacos_core.consensus.peers.handshake import SECRET_DIFFERS
 from nacos_core.errors import (
     FrameError,
@@ -69,7 +70,7 @@ async def test_restarted_member_is_reconnected(network: MemoryNetwork, autojump_
         await trio.sleep(60)
         again = PeerNode(network, "b")
         async with again.running():
-            await until(lambda: a.peers.is_connected("b"), seconds=limits.PEER_BACK_OFF_SECONDS_MAX + 0.1)
+            await until(lambda: a.peers.is_connected("b"), seconds=PEER_BACK_OFF_SECONDS_MAX + 0.1)
             assert a.peers.send("b", Note(2))
             await until(lambda: again.messages() == [Note(2)])
 
@@ -146,7 +147,7 @@ async def test_full_queue_drops_messages_to_one_peer_only(
     network: MemoryNetwork, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     a, b, c = PeerNode(network, "a"), PeerNode(network, "b"), PeerNode(network, "c")
-    monkeypatch.setattr(limits, "PEER_QUEUE_COUNT_MAX", 10)
+    monkeypatch.setattr("nacos_core.consensus.peers.wire.PEER_QUEUE_COUNT_MAX", 10)
     async with a.running(), b.running(), c.running():
         a.dials(b, c)
         await until(lambda: len(a.of("connected")) == 2)
@@ -158,7 +159,7 @@ async def test_full_queue_drops_messages_to_one_peer_only(
         with pytest.raises(Overloaded):
             await a.peers.ask("b", Question("?"))
         await until(lambda: len(b.messages()) == 10 and len(c.messages()) == 1)
-        monkeypatch.setattr(limits, "PEER_QUEUE_BYTES_MAX", 1000)
+        monkeypatch.setattr("nacos_core.consensus.peers.wire.PEER_QUEUE_BYTES_MAX", 1000)
         assert a.peers.send("b", Note(1, bytes(900)))
         assert not a.peers.send("b", Note(2, bytes(900)))
         await a.peers.drain()
@@ -169,7 +170,7 @@ async def test_message_being_written_counts_for_the_queue_limit(
     network: MemoryNetwork, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     a, b = PeerNode(network, "a"), PeerNode(network, "b")
-    monkeypatch.setattr(limits, "PEER_QUEUE_BYTES_MAX", 1000)
+    monkeypatch.setattr("nacos_core.consensus.peers.wire.PEER_QUEUE_BYTES_MAX", 1000)
     async with a.running(), b.running():
         await connected(a, b)
         blocked = trio.Event()
@@ -205,7 +206,7 @@ async def test_long_queue_is_written_in_portions(network: MemoryNetwork) -> None
         await until(lambda: len(b.messages()) == 100)
         assert 5 <= writes_count <= 20
         with pytest.raises(FrameError, match="exceeds the limit"):
-            a.peers.send("b", Note(1, bytes(limits.PEER_FRAME_BYTES_MAX)))
+            a.peers.send("b", Note(1, bytes(PEER_FRAME_BYTES_MAX)))
 
 
 async def test_node_with_another_id_is_not_accepted_as_the_member(

@@ -10,9 +10,9 @@ import pytest
 import trio
 import trio.testing
 
-from nacos_core import limits
 from nacos_core.features.naming.switches import Switches
 from nacos_core.server.push.driver import Pushes
+from nacos_core.server.push.long_poll import LONG_POLL_HANG_MS_MAX
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator
@@ -220,7 +220,7 @@ async def test_users_without_permission_get_no_notification(
                 tag=None,
                 user=user,
                 keys=keys,
-                hang_ms=limits.LONG_POLL_HANG_MS_MAX,
+                hang_ms=LONG_POLL_HANG_MS_MAX,
             )
             world.pushes.add_long_poll(poll)  # type: ignore[arg-type]
         world.hub.denied.add("bob")

@@ -16,7 +16,7 @@ from nacos_core.errors import CommandRefused, NotReady, OverQuota, QuotaLevel
 from nacos_core.features.config import copies
 from nacos_core.features.config.copies import Policy
 from nacos_core.features.config.quotas import Quota, QuotaDefaults
-from nacos_core.features.config.tasks.quotas import QuotaSettings
+from nacos_core.features.config.tasks.quotas import QUOTA_CHECK_SECONDS, QuotaSettings
 from nacos_core.replication import commands
 from nacos_core.replication.commands import (
     DescribeConfig,
@@ -115,7 +115,7 @@ def test_own_quota_is_kept_until_it_is_set_to_zero(world: World) -> None:
 
 
 def test_number_of_own_quotas_is_limited(world: World, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(limits, "QUOTAS_COUNT_MAX", 2)
+    monkeypatch.setattr("nacos_core.features.config.quotas.QUOTAS_COUNT_MAX", 2)
     outcomes = world.apply(*(SetConfigQuota(name, "", 5, None) for name in ("a", "b", "c", "a")))
     assert [type(outcome) for outcome in outcomes] == [type(None), type(None), CommandRefused, type(None)]
     assert str(outcomes[2]) == "too many quotas: 2 namespaces and groups have their own; remove one first"
@@ -236,5 +236,5 @@ async def test_leader_applies_its_settings_in_a_cluster(
     raft.is_leader = raft.is_lost = True
     await trio.sleep(60)
     raft.is_lost = False
-    await trio.sleep(2 * limits.QUOTA_CHECK_SECONDS)
+    await trio.sleep(2 * QUOTA_CHECK_SECONDS)
     assert raft.applied == [ENFORCED]

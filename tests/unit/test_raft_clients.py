@@ -7,16 +7,15 @@ from typing import Any
 import msgspec
 import pytest
 
-from nacos_core import limits
 from nacos_core.consensus.raft import snapshots
 from nacos_core.consensus.raft.effects import SendSnapshot
 from nacos_core.consensus.raft.entries import Request
 from nacos_core.consensus.raft.jobs import RestoreSnapshot
 from nacos_core.consensus.raft.messages import Forward, ForwardRefused
-from nacos_core.consensus.raft.pending_reads import PendingReads
-from nacos_core.consensus.raft.sessions import Sessions, Verdict
+from nacos_core.consensus.raft.pending_reads import READ_RETRY_SECONDS, READ_WAIT_SECONDS, PendingReads
+from nacos_core.consensus.raft.sessions import REMOVED_MEMBERS_SESSIONS_COUNT_MAX, Sessions, Verdict
 from nacos_core.consensus.raft.snapshots import Outgoing
-from nacos_core.consensus.raft.writes import Writes
+from nacos_core.consensus.raft.writes import WRITE_RETRY_SECONDS, WRITE_WAIT_SECONDS, Writes
 from nacos_core.errors import NotReady, OutcomeUnknown, Overloaded
 from support.raft_cluster import Cluster
 
@@ -43,14 +42,14 @@ def a_write(now: float = 0.0) -> tuple[Writes, list[Any]]:
 
 def test_unsent_write_fails_as_not_applied() -> None:
     writes, outcomes = a_write()
-    writes.expire(limits.WRITE_WAIT_SECONDS)
+    writes.expire(WRITE_WAIT_SECONDS)
     assert isinstance(outcomes[0], NotReady)
 
 
 def test_sent_write_expires_with_unknown_outcome() -> None:
     writes, outcomes = a_write()
     assert [sequence for sequence, _ in writes.take_unsent(0.0)] == [1]
-    writes.expire(limits.WRITE_WAIT_SECONDS)
+    writes.expire(WRITE_WAIT_SECONDS)
     assert isinstance(outcomes[0], OutcomeUnknown)
     assert str(outcomes[0]).startswith("outcome unknown: ")
 
@@ -59,7 +58,7 @@ def test_refused_write_fails_as_not_applied() -> None:
     writes, outcomes = a_write()
     list(writes.take_unsent(0.0))
     writes.handle_refusal(1, is_overloaded=False)
-    writes.expire(limits.WRITE_WAIT_SECONDS)
+    writes.expire(WRITE_WAIT_SECONDS)
     assert isinstance(outcomes[0], NotReady)
 
 
@@ -71,15 +70,15 @@ def test_write_sent_twice_and_refused_once_has_unknown_outcome() -> None:
     writes.handle_refusal(1, is_overloaded=True)
     assert outcomes == [], "the other one may have been appended"
     writes.handle_refusal(1, is_overloaded=False)
-    writes.expire(limits.WRITE_WAIT_SECONDS)
+    writes.expire(WRITE_WAIT_SECONDS)
     assert isinstance(outcomes[0], OutcomeUnknown)
 
 
 def test_write_without_response_is_sent_again() -> None:
     writes, _ = a_write()
     list(writes.take_unsent(0.0))
-    assert writes.deadline == limits.WRITE_RETRY_SECONDS
-    writes.expire(limits.WRITE_RETRY_SECONDS)
+    assert writes.deadline == WRITE_RETRY_SECONDS
+    writes.expire(WRITE_RETRY_SECONDS)
     assert [sequence for sequence, _ in writes.take_unsent(1.0)] == [1]
 
 
@@ -92,7 +91,7 @@ def test_write_is_completed_once() -> None:
 
 
 def test_pending_writes_are_limited(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(limits, "PROPOSALS_BYTES_MAX", 2 * len(COMMAND))
+    monkeypatch.setattr("nacos_core.consensus.raft.writes.PROPOSALS_BYTES_MAX", 2 * len(COMMAND))
     writes, outcomes = a_write()
     writes.add(COMMAND, outcomes.append, 0.0)
     writes.add(COMMAND, outcomes.append, 0.0)
@@ -192,7 +191,7 @@ def test_request_of_readded_member_is_not_applied_again() -> None:
 
 def test_sessions_of_the_last_removed_members_are_kept() -> None:
     sessions = Sessions()
-    names = [f"n{number:02}" for number in range(limits.REMOVED_MEMBERS_SESSIONS_COUNT_MAX + 2)]
+    names = [f"n{number:02}" for number in range(REMOVED_MEMBERS_SESSIONS_COUNT_MAX + 2)]
     for name in names:
         applied(sessions, 1, origin=name)
     for name in reversed(names):
@@ -232,10 +231,10 @@ def test_unconfirmed_read_is_retried_until_it_expires() -> None:
     reads.add(outcomes.append, 0.0)
     (read_id,) = reads.take_unsent(0.0)
     reads.set_index(read_id, None)
-    assert reads.deadline == limits.READ_RETRY_SECONDS
-    reads.expire(limits.READ_RETRY_SECONDS)
-    assert reads.take_unsent(limits.READ_RETRY_SECONDS) == [read_id]
-    reads.expire(limits.READ_WAIT_SECONDS)
+    assert reads.deadline == READ_RETRY_SECONDS
+    reads.expire(READ_RETRY_SECONDS)
+    assert reads.take_unsent(READ_RETRY_SECONDS) == [read_id]
+    reads.expire(READ_WAIT_SECONDS)
     assert isinstance(outcomes[0], NotReady)
 
 
@@ -289,7 +288,7 @@ def test_follower_refuses_forwarded_write() -> None:
 
 
 def test_overloaded_leader_refuses_forwarded_write(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(limits, "UNCOMMITTED_ENTRIES_MAX", 0)
+    monkeypatch.setattr("nacos_core.consensus.raft.replica.UNCOMMITTED_ENTRIES_MAX", 0)
     cluster, outcomes = a_cluster(), list[Any]()
     cluster.write("a", "one")
     cluster.write("b", "two", outcomes.append)

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import pytest
 
-from nacos_core import limits
 from nacos_core.consensus.raft.effects import Send
 from nacos_core.consensus.raft.events import Bootstrapped, LogSynced, PeerLost, Received, Tick
 from nacos_core.consensus.raft.messages import (
@@ -16,6 +15,7 @@ from nacos_core.consensus.raft.messages import (
     TimeoutNow,
     VoteResponse,
 )
+from nacos_core.consensus.raft.server import LATE_TIMERS_COUNT_MAX
 from nacos_core.consensus.raft.state import Role
 from support.raft_cluster import members
 from support.raft_machine import Server, a_follower, a_leader, a_server
@@ -297,7 +297,7 @@ def test_repeatedly_paused_process_reads_messages_each_time() -> None:
 
 def test_process_that_is_always_late_campaigns_eventually() -> None:
     server = a_server("a", "b", "c")
-    for _ in range(limits.LATE_TIMERS_COUNT_MAX + 1):
+    for _ in range(LATE_TIMERS_COUNT_MAX + 1):
         server.step(Tick(), after_seconds=1)
     assert server.state.role is Role.PRE_CANDIDATE
 

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import pytest
 
-from nacos_core import limits
 from nacos_core._core import Log, LogError
 from nacos_core.consensus.raft.configuration import CONFIGURATION_BYTE
 from nacos_core.consensus.raft.effects import Committed, InstallKeptSnapshot, KeepSnapshotPiece, Send, SendSnapshot
@@ -17,6 +16,7 @@ from nacos_core.consensus.raft.messages import (
     InstallSnapshot,
     SnapshotResponse,
 )
+from nacos_core.consensus.raft.progress import APPENDS_IN_FLIGHT_MAX
 from support.raft_cluster import members
 from support.raft_machine import Server, a_follower, a_leader, an_established_leader, matches
 
@@ -151,13 +151,13 @@ def test_entries_are_sent_without_waiting_for_responses() -> None:
 
 def test_messages_in_flight_are_limited() -> None:
     server = an_established_leader(*ABC)
-    for _ in range(limits.APPENDS_IN_FLIGHT_MAX):
+    for _ in range(APPENDS_IN_FLIGHT_MAX):
         server.step(Proposed([b"x"]))
     assert _appends(server.step(Proposed([b"x"]))) == []
 
 
 def test_message_size_is_limited(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(limits, "APPEND_BYTES_MAX", 1000)
+    monkeypatch.setattr("nacos_core.consensus.raft.leader.APPEND_BYTES_MAX", 1000)
     server = an_established_leader(*ABC)
     sent = [message for to, message in _appends(server.step(Proposed([bytes(300)] * 10))) if to == "b"]
     assert len(sent) > 1

@@ -11,8 +11,8 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from nacos_core import limits
 from nacos_core.system import resources
+from nacos_core.system.resources import CLIENTS_FEW_COUNT, DESCRIPTORS_RESERVED_COUNT, UNFINISHED_REQUESTS_BYTES_MAX
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -26,14 +26,14 @@ def test_resource_shortage_is_found_in_the_cause_of_an_error() -> None:
     assert not resources.is_shortage(None)
 
 
-@pytest.mark.parametrize(("soft", "most"), [(64, 32), (1024, 512), (65536, 65536 - limits.DESCRIPTORS_RESERVED_COUNT)])
+@pytest.mark.parametrize(("soft", "most"), [(64, 32), (1024, 512), (65536, 65536 - DESCRIPTORS_RESERVED_COUNT)])
 def test_client_limit_reserves_descriptors(
     soft: int, most: int, monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
 ) -> None:
     monkeypatch.setattr(resource, "getrlimit", lambda which: (soft, soft))
     monkeypatch.setattr(resources, "_open_count", lambda: 0)
     assert resources.client_connections_max() == most
-    assert ("raise the limit" in caplog.text) == (soft < limits.CLIENTS_FEW_COUNT)
+    assert ("raise the limit" in caplog.text) == (soft < CLIENTS_FEW_COUNT)
 
 
 def test_descriptor_limit_is_raised_to_the_hard_limit() -> None:
@@ -66,7 +66,7 @@ def test_incomplete_requests_get_a_quarter_of_the_memory(monkeypatch: pytest.Mon
     monkeypatch.setattr(resources, "_memory_limits", lambda: iter([64 << 30, 1 << 30]))
     assert resources.unfinished_requests_bytes_max() == 1 << 28
     monkeypatch.setattr(resources, "_memory_limits", lambda: iter([64 << 30]))
-    assert resources.unfinished_requests_bytes_max() == limits.UNFINISHED_REQUESTS_BYTES_MAX
+    assert resources.unfinished_requests_bytes_max() == UNFINISHED_REQUESTS_BYTES_MAX
 
 
 def test_memory_share_is_current_use_of_the_lowest_limit(monkeypatch: pytest.MonkeyPatch) -> None:

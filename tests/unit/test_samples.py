@@ -8,9 +8,8 @@ from typing import Any
 import trio
 import trio.testing
 
-from nacos_core import limits
 from nacos_core.server.push.metrics import PushCounts, PushMetrics
-from nacos_core.server.samples import AddressLoad, Samples
+from nacos_core.server.samples import SAMPLE_SECONDS, SAMPLES_COUNT, AddressLoad, Samples
 
 
 async def test_sample_has_the_rates_of_its_interval(autojump_clock: trio.testing.MockClock) -> None:
@@ -32,15 +31,15 @@ async def test_sample_has_the_rates_of_its_interval(autojump_clock: trio.testing
         counts["http_requests"] += 50
         configs.add(PushCounts(acknowledged_count=1, waited_seconds=0.25))
         services.add(PushCounts(acknowledged_count=1, failed_count=1, waited_seconds=0.75))
-        await trio.sleep(limits.SAMPLE_SECONDS)
+        await trio.sleep(SAMPLE_SECONDS)
         (sample,) = samples.kept
         assert (sample.time, sample.connections) == (5, 7)
         assert (sample.http_requests, sample.grpc_requests) == (5, 0)
         assert (sample.pushes, sample.failed_pushes, sample.push_ms) == (0.2, 0.1, 500)
         assert (sample.write_ms, sample.processors) == (None, 0.5)
         assert samples.heaviest == [AddressLoad("10.0.0.1", "a" * 200, 2, 3.5, 400, 9)]
-        await trio.sleep(limits.SAMPLE_SECONDS * (limits.SAMPLES_COUNT + 5))
-        assert len(samples.kept) == limits.SAMPLES_COUNT
+        await trio.sleep(SAMPLE_SECONDS * (SAMPLES_COUNT + 5))
+        assert len(samples.kept) == SAMPLES_COUNT
         assert samples.kept[-1].http_requests == 0
         assert samples.heaviest == []
         nursery.cancel_scope.cancel()

@@ -12,7 +12,9 @@ import trio.testing
 
 import nacos_core
 from nacos_core import limits
+from nacos_core.consensus.distro.driver import SAVED_INSTANCES_GATHER_SECONDS
 from nacos_core.consensus.distro.saved_instances import INSTANCES_FILE, SavedInstances
+from nacos_core.consensus.distro.timing import DISTRO_SUSPICIOUS_SECONDS
 from nacos_core.node import run_node
 from nacos_core.node.runtime import Runtime
 from nacos_core.settings import Settings
@@ -26,7 +28,7 @@ if TYPE_CHECKING:
 
 KEY = ("public", "DEFAULT_GROUP", "orders")
 GRACE_SECONDS = limits.DISTRO_ADDRESS_GRACE_SECONDS
-ADOPTED_SECONDS = limits.DISTRO_SUSPICIOUS_SECONDS + 2 * limits.DISTRO_HEARTBEAT_SECONDS
+ADOPTED_SECONDS = DISTRO_SUSPICIOUS_SECONDS + 2 * limits.DISTRO_HEARTBEAT_SECONDS
 
 
 def wall_clock() -> int:
@@ -110,7 +112,7 @@ def test_instances_survive_a_crash(tmp_path: Path) -> None:
             connect(node, "10.0.1.1")
             client.register("10.0.0.2")
             client.ask("DELETE", "instance", "serviceName=orders&ip=10.0.0.2&port=80")
-            await trio.sleep(2 * limits.SAVED_INSTANCES_GATHER_SECONDS)
+            await trio.sleep(2 * SAVED_INSTANCES_GATHER_SECONDS)
             await trio.testing.wait_all_tasks_blocked()
             # The files that a killed process leaves.
             shutil.copytree(tmp_path / "first", tmp_path / "second")
@@ -173,8 +175,8 @@ def test_damaged_file_is_reported_and_ignored(tmp_path: Path, caplog: pytest.Log
 
 
 def test_file_is_rewritten_when_it_has_grown(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(limits, "SAVED_INSTANCES_BYTES_MIN", 4_000)
-    monkeypatch.setattr(limits, "SAVED_INSTANCES_PAGE_BYTES", 500)
+    monkeypatch.setattr("nacos_core.consensus.distro.saved_instances.SAVED_INSTANCES_BYTES_MIN", 4_000)
+    monkeypatch.setattr("nacos_core.consensus.distro.saved_instances.SAVED_INSTANCES_PAGE_BYTES", 500)
 
     async def main() -> None:
         async with open_node(tmp_path) as node:
@@ -184,7 +186,7 @@ def test_file_is_rewritten_when_it_has_grown(tmp_path: Path, monkeypatch: pytest
             for number in range(100):
                 form = f"serviceName=orders&ip=10.0.0.1&port=80&metadata=n%3D{number}"
                 client.ask("POST", "instance", form)
-                await trio.sleep(2 * limits.SAVED_INSTANCES_GATHER_SECONDS)
+                await trio.sleep(2 * SAVED_INSTANCES_GATHER_SECONDS)
             assert (tmp_path / INSTANCES_FILE).stat().st_size < 8_000
         async with open_node(tmp_path) as node:
             assert len(listed(node)) == 20
@@ -195,7 +197,7 @@ def test_file_is_rewritten_when_it_has_grown(tmp_path: Path, monkeypatch: pytest
 
 
 def test_changes_in_many_batches_survive_a_crash(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(limits, "SAVED_INSTANCES_BATCH_BYTES", 500)
+    monkeypatch.setattr("nacos_core.consensus.distro.driver.SAVED_INSTANCES_BATCH_BYTES", 500)
     ips = sorted(f"10.0.0.{number}" for number in range(50))
 
     async def main() -> None:
@@ -204,7 +206,7 @@ def test_changes_in_many_batches_survive_a_crash(tmp_path: Path, monkeypatch: py
             client = Client(node)
             for ip in ips:
                 client.register(ip)
-            await trio.sleep(2 * limits.SAVED_INSTANCES_GATHER_SECONDS)
+            await trio.sleep(2 * SAVED_INSTANCES_GATHER_SECONDS)
             await trio.testing.wait_all_tasks_blocked()
             shutil.copytree(tmp_path / "first", tmp_path / "second")
         async with open_node(tmp_path / "second") as node:

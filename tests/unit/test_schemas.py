@@ -14,12 +14,12 @@ from typing import TYPE_CHECKING, Any
 import pytest
 import trio
 
-from nacos_core import _core, limits
+from nacos_core import _core
 from nacos_core.errors import NacosCoreError, NotReady, Overloaded
 from nacos_core.features.config.attributes import ATTRIBUTES
 from nacos_core.features.config.rules import ConfigRefused
-from nacos_core.features.config.schema import Subject, Verdict
-from nacos_core.features.config.tasks.schemas import ContentValidator, SchemaProcess
+from nacos_core.features.config.schema import SCHEMA_FAST_BYTES_MAX, SCHEMA_SLOW_BYTES_MAX, Subject, Verdict
+from nacos_core.features.config.tasks.schemas import CHECKS_WAITING_COUNT_MAX, ContentValidator, SchemaProcess
 from nacos_core.features.config.validation import Strictness
 from nacos_core.node import Node, run_node
 from nacos_core.node.runtime import Runtime
@@ -209,7 +209,7 @@ async def test_killed_or_stopped_process_is_replaced(monkeypatch: pytest.MonkeyP
         os.kill(pid_of(process), signal.SIGTERM)
         assert await process.check(fitting) == (Verdict.UNKNOWN, "the validation process ended with -15")
         assert await process.check(fitting) == (Verdict.FITS, "")
-        monkeypatch.setattr(limits, "SCHEMA_ANSWER_SECONDS", 0.1)
+        monkeypatch.setattr("nacos_core.features.config.tasks.schemas.SCHEMA_ANSWER_SECONDS", 0.1)
         stopped = pid_of(process)
         os.kill(stopped, signal.SIGSTOP)
         assert await process.check(fitting) == (Verdict.UNKNOWN, "the validation process did not respond within 0.1 s")
@@ -340,14 +340,14 @@ async def test_schema_needs_its_library(strictness: Strictness, monkeypatch: pyt
 
 
 async def test_too_long_content_is_refused_but_its_schema_is_checked() -> None:
-    long = json.dumps("x" * limits.SCHEMA_FAST_BYTES_MAX)
+    long = json.dumps("x" * SCHEMA_FAST_BYTES_MAX)
     async with a_node() as node:
         with pytest.raises(ConfigRefused, match=r"json of more than 1048576 bytes takes too long$"):
             await node.config.publish("a", long, type="json", schema="{}")
         with pytest.raises(ConfigRefused, match="cannot be used"):
             await node.config.publish("a", long, type="json", schema="{")
         with pytest.raises(ConfigRefused, match=r"yaml of more than 262144 bytes takes too long$"):
-            await node.config.publish("a", "a: " + "x" * limits.SCHEMA_SLOW_BYTES_MAX, type="yaml", schema="{}")
+            await node.config.publish("a", "a: " + "x" * SCHEMA_SLOW_BYTES_MAX, type="yaml", schema="{}")
 
 
 class Gate:
@@ -378,7 +378,7 @@ async def test_unchecked_commands_pass_and_a_full_queue_refuses() -> None:
     plain = world.propose("{}", None)
     world.gate.propose(removal := RemoveConfig("public", "G", "a"), world.results.append)
     assert world.passed == [plain, removal]
-    waiting = [world.propose('{"port": 1}') for _ in range(limits.CHECKS_WAITING_COUNT_MAX)]
+    waiting = [world.propose('{"port": 1}') for _ in range(CHECKS_WAITING_COUNT_MAX)]
     assert world.results == [None, None]
     world.propose('{"port": 1}')
     assert isinstance(world.results.pop(), Overloaded)

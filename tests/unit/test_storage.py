@@ -7,8 +7,7 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from nacos_core import limits
-from nacos_core.system.storage import RESERVE_FILE, Folder
+from nacos_core.system.storage import RESERVE_BYTES, RESERVE_FILE, Folder
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -44,7 +43,7 @@ def test_small_file_is_replaced_completely_or_not_at_all(tmp_path: Path, monkeyp
 
 def test_start_on_full_disk_uses_the_reserve(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     reserve = Folder(tmp_path).place / RESERVE_FILE
-    assert reserve.stat().st_blocks * 512 >= limits.RESERVE_BYTES
-    monkeypatch.setattr(limits, "RESERVE_NEEDED_BYTES", 1 << 62)
+    assert reserve.stat().st_blocks * 512 >= RESERVE_BYTES
+    monkeypatch.setattr("nacos_core.system.storage.RESERVE_NEEDED_BYTES", 1 << 62)
     Folder(tmp_path)
     assert not reserve.exists()

@@ -9,9 +9,14 @@ import pytest
 import trio
 import trio.testing
 
-from nacos_core import limits
 from nacos_core._core import LogFailed
-from nacos_core.system.supervision import Supervisor
+from nacos_core.system.supervision import (
+    FAILURE_LOG_SECONDS,
+    RESTART_FORGOTTEN_SECONDS,
+    RESTART_MAX_SECONDS,
+    RESTART_MIN_SECONDS,
+    Supervisor,
+)
 
 
 async def test_failed_task_is_restarted_with_growing_delays(autojump_clock: trio.testing.MockClock) -> None:
@@ -25,8 +30,8 @@ async def test_failed_task_is_restarted_with_growing_delays(autojump_clock: trio
 
     await supervisor.keep_running("work", work)
     pauses = [round(after - before, 3) for before, after in itertools.pairwise(starts)]
-    assert pauses[:3] == [limits.RESTART_MIN_SECONDS * factor for factor in (1, 2, 4)]
-    assert pauses[-1] == limits.RESTART_MAX_SECONDS
+    assert pauses[:3] == [RESTART_MIN_SECONDS * factor for factor in (1, 2, 4)]
+    assert pauses[-1] == RESTART_MAX_SECONDS
     assert supervisor.failures == {"work": 11}
 
 
@@ -35,12 +40,12 @@ async def test_restart_delay_is_reset_after_a_long_run(autojump_clock: trio.test
 
     async def work() -> None:
         starts.append(trio.current_time())
-        await trio.sleep(2 * limits.RESTART_FORGOTTEN_SECONDS if len(starts) == 6 else 0)
+        await trio.sleep(2 * RESTART_FORGOTTEN_SECONDS if len(starts) == 6 else 0)
         if len(starts) < 7:
             raise ZeroDivisionError
 
     await Supervisor().keep_running("work", work)
-    assert starts[-1] - starts[-2] == 2 * limits.RESTART_FORGOTTEN_SECONDS + limits.RESTART_MIN_SECONDS
+    assert starts[-1] - starts[-2] == 2 * RESTART_FORGOTTEN_SECONDS + RESTART_MIN_SECONDS
 
 
 async def test_failed_log_ends_the_node() -> None:
@@ -81,7 +86,7 @@ async def test_errors_are_counted_and_logging_is_limited(
         for _ in range(1000):
             guarded(RecursionError())
         assert [record.exc_info is not None for record in caplog.records] == [True]
-        await trio.sleep(limits.FAILURE_LOG_SECONDS)
+        await trio.sleep(FAILURE_LOG_SECONDS)
         guarded(RecursionError())
     assert supervisor.failures["datagrams"] == 1001
     assert "datagrams failed, 1000 times since the last report" in caplog.records[-1].message

@@ -15,6 +15,8 @@ import trio
 import nacos_core
 import nacos_core.testing
 from nacos_core import limits
+from nacos_core.features.accounts.limits import TOKEN_TTL_SECONDS
+from nacos_core.features.naming.tasks.heartbeat import EMPTY_SERVICE_SCAN_SECONDS
 from nacos_core.testing.clock import MovableClock
 from support.patience import PATIENCE_S
 
@@ -93,7 +95,7 @@ def test_locks_expire(server) -> None:
 def test_tokens_expire(server) -> None:
     server.config.publish("a", "1")
     query = {"dataId": "a", "group": "DEFAULT_GROUP", "accessToken": log_in(server)}
-    server.advance(seconds=limits.TOKEN_TTL_SECONDS - 60)
+    server.advance(seconds=TOKEN_TTL_SECONDS - 60)
     assert call(server, "GET", "/nacos/v1/cs/configs", **query) == b"1"
     server.advance(seconds=61)
     with pytest.raises(urllib.error.HTTPError, match="403"):
@@ -105,7 +107,7 @@ def test_empty_services_are_removed(server) -> None:
     server.naming.register("orders", "10.0.0.1", 80)
     server.naming.deregister("orders", "10.0.0.1", 80)
     assert server.naming.services().names == ["orders"]
-    server.advance(seconds=limits.EMPTY_SERVICE_UNCHANGED_MS / 1000 + limits.EMPTY_SERVICE_SCAN_SECONDS + 1)
+    server.advance(seconds=limits.EMPTY_SERVICE_UNCHANGED_MS / 1000 + EMPTY_SERVICE_SCAN_SECONDS + 1)
     assert server.naming.services().names == []
 
 

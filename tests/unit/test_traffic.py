@@ -15,10 +15,12 @@ import trio.testing
 import nacos_core
 from nacos_core import _core, limits, testing
 from nacos_core.client import ServerRefused
+from nacos_core.client.login import CLIENT_TOKEN_FRESH_SECONDS
 from nacos_core.errors import OutcomeUnknown
 from nacos_core.features.naming.model import Instance
 from nacos_core.node import run_node
 from nacos_core.node.runtime import Runtime
+from nacos_core.server.push.retries import PUSH_ACK_TIMEOUT_SECONDS, PUSH_RETRY_SECONDS
 from nacos_core.settings import Settings
 from nacos_core.testing.memory import MemoryStorage
 from nacos_core.testing.requests import KINDS
@@ -244,7 +246,7 @@ def test_unknown_kind_or_field_is_refused_with_the_known_ones(server: Server) ->
 
 
 def test_oldest_requests_are_forgotten(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(limits, "TRAFFIC_REQUESTS_COUNT_MAX", 2)
+    monkeypatch.setattr("nacos_core.testing.traffic.TRAFFIC_REQUESTS_COUNT_MAX", 2)
     with testing.server() as server:
         for name in "abc":
             ask(server, "GET", phrases.V1_LIST, {"serviceName": name})
@@ -449,7 +451,7 @@ def test_push_without_acknowledgement_is_sent_again(server: Server, connection: 
         pushed = connection.wait_push("NotifySubscriberRequest")
         assert phrases.ports(pushed.body["serviceInfo"]["hosts"]) == [80]
         connection.call("HealthCheckRequest", {})  # the server has read the acknowledgement, too
-        server.advance(seconds=limits.PUSH_ACK_TIMEOUT_SECONDS + limits.PUSH_RETRY_SECONDS)
+        server.advance(seconds=PUSH_ACK_TIMEOUT_SECONDS + PUSH_RETRY_SECONDS)
     assert fault.count == 1
     connection.call("HealthCheckRequest", {})
     assert connection.pushes == [], "the second one was acknowledged"
@@ -500,7 +502,7 @@ def test_expired_tokens_require_a_new_login() -> None:
             await client.config.publish("a", "1")
             token = await trio.to_thread.run_sync(log_in)
             assert await trio.to_thread.run_sync(read, token) == 200
-            await trio.sleep(limits.CLIENT_TOKEN_FRESH_SECONDS + 0.1)
+            await trio.sleep(CLIENT_TOKEN_FRESH_SECONDS + 0.1)
             fault = await trio.to_thread.run_sync(server.faults.expire_tokens)
             assert fault.count == 1
             assert await trio.to_thread.run_sync(read, token) == 403

@@ -9,8 +9,7 @@ import msgspec
 import pytest
 import trio
 
-from nacos_core import limits
-from nacos_core.server.push.udp_port import UdpPort
+from nacos_core.server.push.udp_port import UDP_DATAGRAM_BYTES_MAX, UDP_PLAIN_BYTES_MAX, UdpPort
 from nacos_core.system.supervision import Supervisor
 from support.patience import PATIENCE_S
 
@@ -64,12 +63,12 @@ async def test_long_push_is_compressed_and_too_long_one_not_sent() -> None:
         here = client.getsockname()
         async with trio.open_nursery() as nursery:
             nursery.start_soon(port.run)
-            service = b"x" * limits.UDP_PLAIN_BYTES_MAX
+            service = b"x" * UDP_PLAIN_BYTES_MAX
             port.push(here, service)
             data, _ = await client.recvfrom(65_536)
             assert data[:2] == b"\x1f\x8b"
             assert msgspec.json.decode(zlib.decompress(data, wbits=31))["data"] == service.decode()
-            noise = random.Random(1).randbytes(2 * limits.UDP_DATAGRAM_BYTES_MAX).hex().encode()
+            noise = random.Random(1).randbytes(2 * UDP_DATAGRAM_BYTES_MAX).hex().encode()
             assert port.push(here, noise)[1] == b""
             nursery.cancel_scope.cancel()
 

@@ -5,7 +5,6 @@ from __future__ import annotations
 from math import inf
 from typing import TYPE_CHECKING
 
-from nacos_core import limits
 from nacos_core.server.push.udp_subscribers import Subscriber, UdpSubscribers
 
 if TYPE_CHECKING:
@@ -56,7 +55,7 @@ def test_acknowledged_datagram_is_not_retried() -> None:
 
 
 def test_number_of_subscriptions_is_limited(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(limits, "UDP_SUBSCRIPTIONS_COUNT_MAX", 1)
+    monkeypatch.setattr("nacos_core.server.push.udp_subscribers.UDP_SUBSCRIPTIONS_COUNT_MAX", 1)
     udp = UdpSubscribers()
     udp.subscribe(KEY, HERE, "", 0.0)
     udp.subscribe(KEY, ("10.0.0.2", 1), "", 0.0)

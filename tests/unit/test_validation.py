@@ -12,7 +12,6 @@ import trio
 from hypothesis import given
 from hypothesis import strategies as st
 
-from nacos_core import limits
 from nacos_core.errors import Overloaded, SettingsError
 from nacos_core.features.config.rules import ConfigRefused
 from nacos_core.features.config.schema import TYPES
@@ -127,7 +126,7 @@ async def test_without_validation_nothing_is_started() -> None:
 
 async def test_small_content_does_not_wait_for_a_long_check(monkeypatch: pytest.MonkeyPatch) -> None:
     """The process for large contents never answers here."""
-    monkeypatch.setattr(limits, "CHECKS_WAITING_BYTES_MAX", 50_000)
+    monkeypatch.setattr("nacos_core.features.config.tasks.schemas.CHECKS_WAITING_BYTES_MAX", 50_000)
     started: list[trio.Process] = []
 
     async def open_process(command: list[str], **options: Any) -> trio.Process:

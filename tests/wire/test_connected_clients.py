@@ -7,7 +7,6 @@ from typing import TYPE_CHECKING, Any
 import trio
 
 import nacos_core
-from nacos_core import limits
 from nacos_core.consensus.membership.observations import ClientQuery
 from nacos_core.limits import GRPC_PORT_OFFSET
 from support.cluster_process import wait_until
@@ -82,7 +81,7 @@ async def test_client_is_described_by_any_member() -> None:
 
 
 async def test_any_member_lists_the_load_of_all(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(limits, "SAMPLE_SECONDS", 1)
+    monkeypatch.setattr("nacos_core.server.samples.SAMPLE_SECONDS", 1)
 
     def converse(here: int, there: int) -> None:
         members: dict[int, Any] = {}

@@ -30,6 +30,12 @@ from nacos_core.features.config.difference import content_name, unified
 from nacos_core.features.config.rules import DEFAULT_NAMESPACE
 from nacos_core.features.naming.model import DEFAULT_GROUP
 
+CLIENT_PAGE_COUNT: Final = 500
+"""Page size for listing all configurations."""
+CLIENT_TRANSFER_SECONDS: Final = 300.0
+"""Maximum silence of the server while it packs or unpacks an archive."""
+
+
 Progress = Callable[[int, int | None], None]
 """Callback with the number of transferred bytes and the total. None: the total is unknown."""
 
@@ -184,7 +190,7 @@ class Admin:
                     "configDetail": content,
                     "config_detail": content,
                     "pageNo": str(number),
-                    "pageSize": str(count or limits.CLIENT_PAGE_COUNT),
+                    "pageSize": str(count or CLIENT_PAGE_COUNT),
                 },
             )
             items = found.get("pageItems") or []
@@ -330,7 +336,7 @@ class Admin:
             Unreachable, ServerRefused: the file is then incomplete.
         """
         parameters = {"dataId": data_id, "$group": group, "appName": "", "ids": ",".join(ids)}
-        http_timeout = httpx.Timeout(self._timeout.connect, read=limits.CLIENT_TRANSFER_SECONDS)
+        http_timeout = httpx.Timeout(self._timeout.connect, read=CLIENT_TRANSFER_SECONDS)
         read_body = _save_to(file, progress)
         return int(
             await self._send_with_fallback("GET", "export", parameters, http_timeout=http_timeout, read_body=read_body)
@@ -343,7 +349,7 @@ class Admin:
             NotFound: the server makes no backups.
             Unreachable, ServerRefused: the file is then incomplete.
         """
-        http_timeout = httpx.Timeout(self._timeout.connect, read=limits.CLIENT_TRANSFER_SECONDS)
+        http_timeout = httpx.Timeout(self._timeout.connect, read=CLIENT_TRANSFER_SECONDS)
         save = _save_to(file, progress)
 
         async def read_body(response: httpx.Response) -> int:
@@ -368,7 +374,7 @@ class Admin:
             OutcomeUnknown: the request was sent but not confirmed.
             Unreachable, ServerRefused.
         """
-        http_timeout = httpx.Timeout(self._timeout.connect, read=limits.CLIENT_TRANSFER_SECONDS)
+        http_timeout = httpx.Timeout(self._timeout.connect, read=CLIENT_TRANSFER_SECONDS)
         body, content_type = _multipart(content)
 
         async def chunks() -> AsyncIterator[bytes]:

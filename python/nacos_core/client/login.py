@@ -15,6 +15,12 @@ from nacos_core.client.tls import Tls, http_context
 if TYPE_CHECKING:
     import httpx
 
+CLIENT_TOKEN_LIFE: Final = 0.9
+"""Fraction of its lifetime after which a token is renewed (protocol/http.md section 4)."""
+CLIENT_TOKEN_FRESH_SECONDS: Final = 1.0
+"""If a server refuses a token that is newer than this, the token is not the cause."""
+
+
 _PATHS: Final = ("/nacos/v3/auth/user/login", "/nacos/v1/auth/users/login")
 """Nacos 2.x has only the second path."""
 
@@ -83,13 +89,13 @@ class Login:
             if now >= renew_at:
                 response = await self._fetch(server)
                 token, now = response.access_token, anyio.current_time()
-                self._tokens[server] = (token, now, now + response.token_ttl * limits.CLIENT_TOKEN_LIFE)
+                self._tokens[server] = (token, now, now + response.token_ttl * CLIENT_TOKEN_LIFE)
         return token
 
     def is_old(self, server: ServerAddress) -> bool:
         """Return whether the token is so old that it may be invalid, so that a new one may be accepted."""
         _, fetched_at, _ = self._tokens.get(server, ("", anyio.current_time(), 0.0))
-        return anyio.current_time() - fetched_at > limits.CLIENT_TOKEN_FRESH_SECONDS
+        return anyio.current_time() - fetched_at > CLIENT_TOKEN_FRESH_SECONDS
 
     def forget(self, server: ServerAddress) -> None:
         """Delete the token after the server has refused it."""

@@ -17,6 +17,10 @@ from nacos_core.client.session import GrpcResponse, Session
 from nacos_core.errors import NacosCoreError, SettingsError
 from nacos_core.latest_value import LatestValue
 
+CLIENT_SERVICES_SECONDS: Final = 2.0
+"""Polling interval for the list of services, if the server does not push it."""
+
+
 _logger = logging.getLogger(__name__)
 
 _CANNOT_WATCH: Final = (302, 50310, 50311)
@@ -142,7 +146,7 @@ class ServiceWatches:
         number = 0
         while True:
             is_new = False
-            with anyio.move_on_after(limits.CLIENT_SERVICES_SECONDS):
+            with anyio.move_on_after(CLIENT_SERVICES_SECONDS):
                 number, is_new = await self._session.connected_after(number), True
             for text, watched in list(self._watched.items()):
                 if not (is_new or not watched.is_pushed):

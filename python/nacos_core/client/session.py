@@ -21,6 +21,17 @@ from nacos_core.client.servers import ServerAddress
 from nacos_core.client.tls import Tls
 from nacos_core.errors import OutcomeUnknown
 
+CLIENT_HEALTH_SECONDS: Final = 5.0
+"""Interval between health checks of the connection (protocol/grpc.md section 2.1)."""
+CLIENT_HEALTH_ANSWER_SECONDS: Final = 3.0
+CLIENT_LEAVE_SECONDS: Final = 3.0
+"""Time for which the old connection stays open after a move to another server. The members of a Nacos cluster exchange
+registrations only after 1 s."""
+CLIENT_BACK_OFF_SECONDS: Final = 0.1
+"""Delay after all servers have failed. It doubles each time."""
+CLIENT_BACK_OFF_SECONDS_MAX: Final = 2.0
+
+
 _logger = logging.getLogger(__name__)
 
 _UNREGISTERED: Final = 301
@@ -112,7 +123,7 @@ class Session:
 
     async def run(self) -> None:
         """Connect and reconnect, forever."""
-        pause_seconds = limits.CLIENT_BACK_OFF_SECONDS
+        pause_seconds = CLIENT_BACK_OFF_SECONDS
         async with anyio.create_task_group() as tasks:
             while True:
                 server = self.servers[self._next]
@@ -123,7 +134,7 @@ class Session:
                     await connected.connection.must_leave.wait()
                     redirect = self._index_of(connected.connection.redirect)
                     self._failures.clear()
-                    pause_seconds = limits.CLIENT_BACK_OFF_SECONDS
+                    pause_seconds = CLIENT_BACK_OFF_SECONDS
                 except ClientError as error:
                     _logger.info("%s: %s", server, error)
                     self._failures[server] = error
@@ -135,7 +146,7 @@ class Session:
                 self._failed_rounds += 1
                 self._notify_change()
                 await self._pause(pause_seconds)
-                pause_seconds = min(2 * pause_seconds, limits.CLIENT_BACK_OFF_SECONDS_MAX)
+                pause_seconds = min(2 * pause_seconds, CLIENT_BACK_OFF_SECONDS_MAX)
                 self._failures.clear()
 
     async def connected_after(self, number: int) -> int:
@@ -234,7 +245,7 @@ class Session:
     async def _pause(self, seconds: float) -> None:
         """Wait for a random time, so that the clients of a failed server do not reconnect all at once."""
         self._has_requests = anyio.Event()
-        await anyio.sleep(limits.CLIENT_BACK_OFF_SECONDS / 2)
+        await anyio.sleep(CLIENT_BACK_OFF_SECONDS / 2)
         with anyio.move_on_after(seconds * self._rng.uniform(0.5, 1.0)):
             await self._has_requests.wait()
 
@@ -289,7 +300,7 @@ class Session:
 
     async def _leave(self, old: Connected) -> None:
         """End a connection when all servers know the registrations of the new one."""
-        with anyio.move_on_after(limits.CLIENT_LEAVE_SECONDS):
+        with anyio.move_on_after(CLIENT_LEAVE_SECONDS):
             while old in self.previous and (self._current is None or self._current.server != old.server):
                 await self._changed.wait()
         old.connection.drain("the server redirected this client to another server")
@@ -398,11 +409,11 @@ class Session:
     async def _keep_alive(self, connection: Connection) -> None:
         """Check the server regularly. Return when the connection has ended or the server does not respond."""
         while True:
-            with anyio.move_on_after(limits.CLIENT_HEALTH_SECONDS):
+            with anyio.move_on_after(CLIENT_HEALTH_SECONDS):
                 await connection.ended.wait()
                 return
             try:
-                with anyio.fail_after(limits.CLIENT_HEALTH_ANSWER_SECONDS):
+                with anyio.fail_after(CLIENT_HEALTH_ANSWER_SECONDS):
                     await self._check(connection, "HealthCheckRequest")
             except (TimeoutError, ClientError) as error:
                 connection.drain(f"health check failed: {error}")

@@ -8,7 +8,7 @@ from contextlib import ExitStack, asynccontextmanager, nullcontext
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Final
 
 import trio
 
@@ -72,6 +72,12 @@ if TYPE_CHECKING:
     from nacos_core.consensus.peers.network import Listener
     from nacos_core.features.accounts.tasks.authentication import Authenticator
     from nacos_core.features.naming.tasks.health import HealthChecks
+
+CLOSE_SECONDS: Final = 0.8
+"""Keeps the total time of a clean stop below 1 s."""
+HAND_OVER_SECONDS: Final = 0.5
+"""How long a stopping leader waits for a new leader."""
+
 
 _logger = logging.getLogger("nacos_core")
 
@@ -388,7 +394,7 @@ class Node:
         replica = self._raft.replica
         if replica.is_leader and not replica.machine.is_alone:
             self._raft.transfer("")
-            with trio.move_on_after(limits.HAND_OVER_SECONDS):
+            with trio.move_on_after(HAND_OVER_SECONDS):
                 while replica.is_leader or not replica.leader_id:  # noqa: ASYNC110 - set by a message, without an event
                     await trio.sleep(0.005)
         self._leave()
@@ -432,7 +438,7 @@ class Node:
             return
         # The next start then knows the committed entries even without a leader.
         self._log.mark_commit()
-        with trio.move_on_after(limits.CLOSE_SECONDS):
+        with trio.move_on_after(CLOSE_SECONDS):
             try:
                 await self._runtime.run_in_thread(self._log.sync, abandon_on_cancel=True)
             except LogFull as error:

@@ -5,10 +5,13 @@ would block all requests.
 """
 
 import io
+from typing import Final
 
 import msgspec
 
-from nacos_core import limits
+COPIED_BYTES: Final = 256 * 1024
+"""Long byte strings are copied in pieces of this size, so that other threads can run in between."""
+
 
 _ARRAY, _ARRAY_LENGTH_MAX = 0x90, 15
 _BYTES = b"\xc6"
@@ -28,7 +31,7 @@ def encode(whole: msgspec.Struct, name: str) -> bytes:
     written.writelines(map(_encode, fields[:at]))
     written.write(_BYTES + len(long).to_bytes(4, "big"))
     view = memoryview(long)
-    for first in range(0, len(long), limits.COPIED_BYTES):
-        written.write(view[first : first + limits.COPIED_BYTES])
+    for first in range(0, len(long), COPIED_BYTES):
+        written.write(view[first : first + COPIED_BYTES])
     written.writelines(map(_encode, fields[at + 1 :]))
     return written.getvalue()  # returned without a copy

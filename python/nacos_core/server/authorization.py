@@ -6,7 +6,6 @@ where the name of the resource is read, so that the checked name is the one that
 
 from typing import TYPE_CHECKING, Final, Literal, TypeAlias
 
-from nacos_core import limits
 from nacos_core.errors import Denied
 from nacos_core.features.accounts.rules import READER_ROLE
 from nacos_core.features.config.rules import namespace_of
@@ -17,6 +16,10 @@ if TYPE_CHECKING:
     from nacos_core.server.context import Context
 
     Request: TypeAlias = HttpRequest | GrpcRequest
+
+SOURCE_USER_CHARACTERS_MAX: Final = 256
+"""Maximum length of the user name that a client reports while authentication is off. The rest is cut off."""
+
 
 Action: TypeAlias = Literal["r", "w"]
 Kind: TypeAlias = Literal["config", "naming"]
@@ -98,7 +101,7 @@ def may_enter(context: "Context", request: "HttpRequest", namespace: str) -> boo
 def author_of(context: "Context", request: "Request", named: str | None) -> str | None:
     """Return the user for the history of changes: without authentication, the one that the request names."""
     if context.authenticator is None:
-        return None if named is None else named[: limits.SOURCE_USER_CHARACTERS_MAX]
+        return None if named is None else named[:SOURCE_USER_CHARACTERS_MAX]
     return request.user
 
 

@@ -1,11 +1,10 @@
 """Runs long client requests in the background, in short slices between other work."""
 
 from collections.abc import Awaitable, Callable, Iterable
-from typing import TYPE_CHECKING, TypeVar, TypeVarTuple
+from typing import TYPE_CHECKING, Final, TypeVar, TypeVarTuple
 
 import trio
 
-from nacos_core import limits
 from nacos_core.errors import NacosCoreError
 
 if TYPE_CHECKING:
@@ -14,6 +13,12 @@ if TYPE_CHECKING:
     from nacos_core.replication.proposals import Result
     from nacos_core.system.services import ThreadRunner
     from nacos_core.system.supervision import Starter
+
+BACKGROUND_COUNT_MAX: Final = 64
+"""Long requests that run in parallel, such as searches, exports and imports."""
+BACKGROUND_TURN_SECONDS: Final = 0.001
+"""How long a long request may run before other tasks of the node run."""
+
 
 Arguments = TypeVarTuple("Arguments")
 Returned = TypeVar("Returned")
@@ -45,7 +50,7 @@ class Background:
 
     def start(self, work: Callable[[], Awaitable[None]]) -> bool:
         """Start ``work`` in the background. Return False if too many tasks are running. ``work`` must not raise."""
-        if self._count >= limits.BACKGROUND_COUNT_MAX:
+        if self._count >= BACKGROUND_COUNT_MAX:
             return False
         self._count += 1
 
@@ -64,7 +69,7 @@ class Background:
         is_done = False
         while not is_done:
             async with self._slice_lock:
-                until = trio.current_time() + limits.BACKGROUND_TURN_SECONDS
+                until = trio.current_time() + BACKGROUND_TURN_SECONDS
                 is_done = piece()
                 while not is_done and trio.current_time() < until:
                     is_done = piece()

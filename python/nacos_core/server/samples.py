@@ -10,7 +10,6 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 import msgspec
 import trio
 
-from nacos_core import limits
 from nacos_core.system.clock import elapsed_seconds
 from nacos_core.system.resources import resident_bytes
 
@@ -21,6 +20,10 @@ if TYPE_CHECKING:
     from nacos_core.replication.proposals import Complete, Propose, Result
     from nacos_core.server.push.driver import Pushes
     from nacos_core.system.clock import WallClock
+
+SAMPLE_SECONDS: Final = 10
+SAMPLES_COUNT: Final = 360
+
 
 _HEAVIEST_COUNT: Final = 50
 """Addresses that are kept for their bytes. As many are kept for their requests."""
@@ -98,7 +101,7 @@ class Samples:
         cpu_seconds: Callable[[], float],
         raft: "RaftDriver",
     ) -> None:
-        self.kept: deque[Sample] = deque(maxlen=limits.SAMPLES_COUNT)
+        self.kept: deque[Sample] = deque(maxlen=SAMPLES_COUNT)
         """The oldest first."""
         self.heaviest: list[AddressLoad] = []
         """The addresses with the most requests or bytes during the last sample."""
@@ -202,7 +205,7 @@ class Samples:
 async def _longest_delay() -> float:
     """Wait for one interval. Return how late this task was woken at most, in seconds."""
     longest = 0.0
-    for _ in range(limits.SAMPLE_SECONDS):
+    for _ in range(SAMPLE_SECONDS):
         due = trio.current_time() + 1
         await trio.sleep_until(due)
         longest = max(longest, trio.current_time() - due)

@@ -3,7 +3,7 @@
 import logging
 from collections.abc import AsyncGenerator, Iterator
 from contextlib import aclosing
-from typing import TYPE_CHECKING, TypeAlias
+from typing import TYPE_CHECKING, Final, TypeAlias
 
 import trio
 
@@ -13,6 +13,16 @@ if TYPE_CHECKING:
     from nacos_core._core import ConfigSearch, ConfigView, HttpRequest
     from nacos_core.server.context import Context
     from nacos_core.server.responses import Headers
+
+ANSWER_WHOLE_BYTES: Final = 256 * 1024
+"""Longer responses are sent in parts."""
+ANSWER_AHEAD_BYTES: Final = 1024 * 1024
+"""Unsent data of a response above which no further part is built."""
+ANSWER_LOOK_SECONDS: Final = 0.002
+"""Interval at which the amount of unsent data is checked."""
+ANSWER_STALL_SECONDS: Final = 30.0
+"""A connection is closed if its client reads nothing of a response for this time."""
+
 
 Parts: TypeAlias = AsyncGenerator[bytes, None]
 
@@ -37,7 +47,7 @@ async def send_in_parts(context: "Context", request: "HttpRequest", headers: "He
                 bytes_count += len(part)
                 if not has_begun:
                     first.append(part)
-                    if bytes_count > limits.ANSWER_WHOLE_BYTES:
+                    if bytes_count > ANSWER_WHOLE_BYTES:
                         has_begun = hub.connections.begin_http(connection, call, 200, headers)
                         part = b"".join(first)
                         if not has_begun:
@@ -62,11 +72,11 @@ async def _send(context: "Context", connection: int, call: int, part: bytes) -> 
     hub = context.hub
     waiting_bytes = hub.connections.continue_http(connection, call, part)
     context.background.process_events()
-    with trio.move_on_after(limits.ANSWER_STALL_SECONDS):
-        while waiting_bytes is not None and waiting_bytes > limits.ANSWER_AHEAD_BYTES:
-            await trio.sleep(limits.ANSWER_LOOK_SECONDS)
+    with trio.move_on_after(ANSWER_STALL_SECONDS):
+        while waiting_bytes is not None and waiting_bytes > ANSWER_AHEAD_BYTES:
+            await trio.sleep(ANSWER_LOOK_SECONDS)
             waiting_bytes = hub.connections.continue_http(connection, call, b"")
-    if waiting_bytes is not None and waiting_bytes > limits.ANSWER_AHEAD_BYTES:
+    if waiting_bytes is not None and waiting_bytes > ANSWER_AHEAD_BYTES:
         hub.connections.close(connection)
         return False
     return waiting_bytes is not None

@@ -12,7 +12,9 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import Final, TypeAlias
 
-from nacos_core.limits import CLOCK_STEP_MS_MIN
+CLOCK_STEP_MS_MIN: Final = 100
+"""Smaller differences from the expected time are not treated as a step of the wall clock."""
+
 
 WallClock: TypeAlias = Callable[[], int]
 """Returns milliseconds since 1970."""

@@ -9,7 +9,14 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Final
 
-from nacos_core import limits
+from nacos_core import _core
+
+DESCRIPTORS_RESERVED_COUNT: Final = 512
+"""File descriptors reserved for the log, members, health checks and DNS. Clients cannot use them."""
+CLIENTS_FEW_COUNT: Final = 4096
+"""A node logs a warning at its start if it can accept fewer connections than this."""
+UNFINISHED_REQUESTS_BYTES_MAX: Final = _core.INPUT_BYTES_MAX
+
 
 _logger = logging.getLogger(__name__)
 
@@ -47,8 +54,8 @@ def client_connections_max() -> int:
     """Return the maximum number of clients that leaves enough descriptors for log, members and health checks."""
     soft, _ = resource.getrlimit(resource.RLIMIT_NOFILE)
     free = _DESCRIPTORS_MAX if soft == resource.RLIM_INFINITY else soft - _open_count()
-    count = max(free - limits.DESCRIPTORS_RESERVED_COUNT, free // 2, 1)
-    if count < limits.CLIENTS_FEW_COUNT:
+    count = max(free - DESCRIPTORS_RESERVED_COUNT, free // 2, 1)
+    if count < CLIENTS_FEW_COUNT:
         _logger.warning(
             "this process may open only %d files, so it accepts at most %d client connections: raise the limit "
             "(ulimit -n, or LimitNOFILE= of systemd)",
@@ -60,7 +67,7 @@ def client_connections_max() -> int:
 
 def unfinished_requests_bytes_max() -> int:
     """Return the maximum memory for incomplete requests: a quarter of this process's memory limit."""
-    return min(limits.UNFINISHED_REQUESTS_BYTES_MAX, memory_bytes_max() // 4)
+    return min(UNFINISHED_REQUESTS_BYTES_MAX, memory_bytes_max() // 4)
 
 
 def memory_bytes_max() -> int:

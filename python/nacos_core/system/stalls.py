@@ -9,6 +9,14 @@ import msgspec
 
 from nacos_core import limits
 
+STALL_SECONDS: Final = 0.15
+"""A timer or sync that is late by this much is logged."""
+DELAYS_COUNT: Final = 100
+"""Number of remembered delays."""
+STALL_CPU_SECONDS: Final = 0.02
+"""Minimum interval between reads of the processor time. They show whether the process ran when a timer was late."""
+
+
 _logger = logging.getLogger(__name__)
 
 NO_LEADER: Final = "no leader was known"
@@ -23,7 +31,7 @@ class _Delay(msgspec.Struct):
 
 
 class Stalls:
-    """Remembers delays, and warns of each stall of at least ``limits.STALL_SECONDS``.
+    """Remembers delays, and warns of each stall of at least ``STALL_SECONDS``.
 
     All times are seconds of one clock.
 
@@ -36,7 +44,7 @@ class Stalls:
         self.count = 0
         """Number of reported stalls."""
         self._warns = warns
-        self._delays: deque[_Delay] = deque(maxlen=limits.DELAYS_COUNT)
+        self._delays: deque[_Delay] = deque(maxlen=DELAYS_COUNT)
         self._lasting: dict[str, float] = {}
         """Start of each delay that has not ended."""
         self._cpu_seconds = cpu_seconds
@@ -47,7 +55,7 @@ class Stalls:
 
     def record_sleep(self, now: float) -> None:
         """Record that the timer task goes to sleep."""
-        if now - self._cpu_read_at >= limits.STALL_CPU_SECONDS:  # reading it is a system call
+        if now - self._cpu_read_at >= STALL_CPU_SECONDS:  # reading it is a system call
             self._cpu_read_at = now
             self._cpu_before = self._cpu_seconds()
 
@@ -55,7 +63,7 @@ class Stalls:
         """Record that the timer task has woken up, which was due at ``due``."""
         late = now - due
         self.record_delay("the process was paused or busy", due, now, is_specific=False)
-        if late >= limits.STALL_SECONDS and self._warns:
+        if late >= STALL_SECONDS and self._warns:
             # Some of this CPU time may have been used before ``due``, so the reported pause is a lower bound.
             self.count += 1
             ran = min(late, self._cpu_seconds() - self._cpu_before)
@@ -78,7 +86,7 @@ class Stalls:
             return
         self._written = (newest_ticket, now) if newest_ticket > ticket else (0, 0.0)
         self.record_delay("a sync of the log was slow", since, now)
-        if now - since >= limits.STALL_SECONDS and self._warns:
+        if now - since >= STALL_SECONDS and self._warns:
             self.count += 1
             _logger.warning(
                 "stall: a sync of the log took %.0f ms. If this happens often, use a faster disk for --data",

@@ -8,9 +8,14 @@ from typing import Final, Protocol
 
 import trio
 
-from nacos_core import limits
 from nacos_core._core import Log
 from nacos_core.errors import StartError
+
+RESERVE_BYTES: Final = 1024 * 1024
+"""Disk space that a data folder reserves, so that the node can start when the disk is full."""
+RESERVE_NEEDED_BYTES: Final = 64 * 1024 * 1024
+"""With less free disk space than this, a start uses the reserve."""
+
 
 _logger = logging.getLogger(__name__)
 
@@ -122,11 +127,11 @@ class Folder:
         reserve = self.place / RESERVE_FILE
         try:
             found = os.statvfs(self.place)
-            if found.f_bavail * found.f_frsize < limits.RESERVE_NEEDED_BYTES:
+            if found.f_bavail * found.f_frsize < RESERVE_NEEDED_BYTES:
                 reserve.unlink(missing_ok=True)
             elif not reserve.exists() and hasattr(os, "posix_fallocate"):
                 with open(reserve, "xb", opener=_open_private) as file:
-                    os.posix_fallocate(file.fileno(), 0, limits.RESERVE_BYTES)
+                    os.posix_fallocate(file.fileno(), 0, RESERVE_BYTES)
         except OSError as error:  # not supported by all file systems
             _logger.debug("cannot reserve disk space for the next start: %s", error)
 

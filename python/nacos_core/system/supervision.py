@@ -12,9 +12,17 @@ from typing import Any, Final, Protocol, TypeVarTuple
 
 import trio
 
-from nacos_core import limits
 from nacos_core._core import LogCorrupt, LogFailed
 from nacos_core.errors import ApplyFailed
+
+RESTART_MIN_SECONDS: Final = 0.1
+"""Delay before a failed task is restarted. It doubles with each failure."""
+RESTART_MAX_SECONDS: Final = 30.0
+RESTART_FORGOTTEN_SECONDS: Final = 60.0
+"""If a task ran longer than this before it failed, the delay starts at its minimum again."""
+FAILURE_LOG_SECONDS: Final = 10.0
+"""Each part logs at most one unexpected error within this time. The metrics count all of them."""
+
 
 _logger = logging.getLogger(__name__)
 
@@ -79,15 +87,15 @@ class Supervisor:
         self, name: str, work: Callable[[*Arguments], Awaitable[object]], *arguments: *Arguments
     ) -> None:
         """Run a task until it returns. After an error, restart it after a delay that grows with consecutive errors."""
-        pause_seconds = limits.RESTART_MIN_SECONDS
+        pause_seconds = RESTART_MIN_SECONDS
         while True:
             started_at = trio.current_time()
             if await self._has_ended(name, work, *arguments):
                 return
-            if trio.current_time() - started_at > limits.RESTART_FORGOTTEN_SECONDS:
-                pause_seconds = limits.RESTART_MIN_SECONDS
+            if trio.current_time() - started_at > RESTART_FORGOTTEN_SECONDS:
+                pause_seconds = RESTART_MIN_SECONDS
             await trio.sleep(pause_seconds)
-            pause_seconds = min(2 * pause_seconds, limits.RESTART_MAX_SECONDS)
+            pause_seconds = min(2 * pause_seconds, RESTART_MAX_SECONDS)
 
     def tasks(self, nursery: trio.Nursery, name: str, *, restarts: bool = False) -> Starter:
         """Return a starter of tasks in ``nursery`` whose errors do not end it. ``restarts``: see ``keep_running``."""
@@ -120,7 +128,7 @@ class Supervisor:
         # Clients may be able to cause many errors, so limit the log lines per name.
         now, count = trio.current_time(), self.failures[name]
         logged_at, logged_count = self._logged.get(name, (float("-inf"), 0))
-        if now - logged_at >= limits.FAILURE_LOG_SECONDS:
+        if now - logged_at >= FAILURE_LOG_SECONDS:
             self._logged[name] = (now, count)
             _logger.error("%s failed, %d times since the last report", name, count - logged_count, exc_info=error)
 

@@ -28,6 +28,10 @@ if TYPE_CHECKING:
     from nacos_core.server.context import Context
     from nacos_core.system.supervision import Starter
 
+TRAFFIC_REQUESTS_COUNT_MAX: Final = 10_000
+"""Number of requests that a server in a test remembers. The oldest ones are forgotten first."""
+
+
 Sent: TypeAlias = _core.HttpRequest | _core.GrpcRequest
 Handlers: TypeAlias = dict[type, Callable[[Any], None]]
 
@@ -51,7 +55,7 @@ class Traffic:
     def __init__(self) -> None:
         self.faults = Faults(self._expire_tokens)
         self._arrived = threading.Condition()
-        self._requests: deque[Request] = deque(maxlen=limits.TRAFFIC_REQUESTS_COUNT_MAX)
+        self._requests: deque[Request] = deque(maxlen=TRAFFIC_REQUESTS_COUNT_MAX)
         self._count = 0
         self._node: _Interceptor | None = None
 
@@ -60,7 +64,7 @@ class Traffic:
 
     @property
     def requests(self) -> list[Request]:
-        """Return the latest requests, up to ``limits.TRAFFIC_REQUESTS_COUNT_MAX``."""
+        """Return the latest requests, up to ``TRAFFIC_REQUESTS_COUNT_MAX``."""
         with self._arrived:
             return list(self._requests)
 
@@ -251,7 +255,7 @@ class _Interceptor:
             self._connections.send_shown(event.connection, event.type, event.body)
             return
         self._pushes[event.connection, event.request_id] = push
-        if len(self._pushes) > limits.TRAFFIC_REQUESTS_COUNT_MAX:
+        if len(self._pushes) > TRAFFIC_REQUESTS_COUNT_MAX:
             del self._pushes[next(iter(self._pushes))]
         if not any(self._faults.take(_DROPPED_PUSHES, push)):
             self._connections.send_shown(event.connection, event.type, event.body)

@@ -2,7 +2,7 @@
 
 import logging
 from collections.abc import Awaitable, Callable
-from typing import TYPE_CHECKING, Any, TypeAlias
+from typing import TYPE_CHECKING, Any, Final, TypeAlias
 
 import trio
 
@@ -52,6 +52,13 @@ if TYPE_CHECKING:
     from nacos_core.system.services import ThreadRunner
     from nacos_core.system.storage import Storage
     from nacos_core.system.supervision import Starter, Supervisor
+
+SAVED_INSTANCES_GATHER_SECONDS: Final = 0.1
+"""A single node collects changes for this time before it writes them to its file."""
+SAVED_INSTANCES_BATCH_BYTES: Final = 128 * 1024
+"""Size of a batch of changes. Other threads wait while it is encoded, and each copy of a buffer of 1 MiB needs new
+memory pages (system/memory.py)."""
+
 
 _logger = logging.getLogger(__name__)
 
@@ -347,14 +354,14 @@ def make_lone_driver(
         # Clients had no other node to connect to, and retry less often the longer this node was away.
         connection_grace_seconds=max(settings.distro_connection_grace_ms / 1000, address_grace_seconds),
         address_grace_seconds=address_grace_seconds,
-        gather_seconds=limits.SAVED_INSTANCES_GATHER_SECONDS,
+        gather_seconds=SAVED_INSTANCES_GATHER_SECONDS,
     )
     saved = SavedInstances(storage=storage, hub=hub, run_in_thread=run_in_thread)
 
     async def ask(node_id: str, request: "msgspec.Struct") -> Any:
         raise NotReady("a single node has no peers")
 
-    machine = _make_machine(identity, hub, wall_clock, timing, limits.SAVED_INSTANCES_BATCH_BYTES)
+    machine = _make_machine(identity, hub, wall_clock, timing, SAVED_INSTANCES_BATCH_BYTES)
     return DistroDriver(
         machine=machine,
         hub=hub,

@@ -1,10 +1,11 @@
 """Forwarding of requests for an address to the node that is responsible for it."""
 
-from typing import Annotated
+from typing import Annotated, Final
 
 import msgspec
 
-from nacos_core import limits
+FORWARD_HANDLED_SECONDS_MAX: Final = 2.0
+"""If a node was blocked for longer than this while waiting for a response, it does not handle the request itself."""
 
 
 class Forward(msgspec.Struct, frozen=True, array_like=True, tag_field="question", tag="forward", gc=False):
@@ -32,7 +33,7 @@ def is_given_up(forwarded_at: float, now: float) -> bool:
     This happens if this node was paused while it waited for the response. The client may have used another node
     meanwhile, so the request must not be handled here any more.
     """
-    return now - forwarded_at > limits.FORWARD_HANDLED_SECONDS_MAX
+    return now - forwarded_at > FORWARD_HANDLED_SECONDS_MAX
 
 
 REQUESTS = (Forward,)

@@ -2,7 +2,7 @@
 
 import logging
 from collections.abc import Awaitable, Callable
-from typing import TYPE_CHECKING, Any, Protocol, TypeAlias
+from typing import TYPE_CHECKING, Any, Final, Protocol, TypeAlias
 
 import trio
 
@@ -15,6 +15,10 @@ if TYPE_CHECKING:
     from nacos_core.consensus.peers.handshake import Identity
     from nacos_core.system.clock import WallClock
     from nacos_core.system.supervision import Starter
+
+FORWARDS_COUNT_MAX: Final = 4096
+"""Forwarded requests without a response. Further requests are handled by the receiving node."""
+
 
 _logger = logging.getLogger(__name__)
 
@@ -82,7 +86,7 @@ class Forwarding:
 
     def forward_to_owner(self, event: "ForwardRequired") -> None:
         """Forward a request in the background, or handle it here if too many are in flight."""
-        if self._in_flight_count >= limits.FORWARDS_COUNT_MAX:
+        if self._in_flight_count >= FORWARDS_COUNT_MAX:
             self._handle_here(event)
             return
         self._in_flight_count += 1

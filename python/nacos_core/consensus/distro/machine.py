@@ -2,6 +2,7 @@
 
 import math
 from collections.abc import Callable, Sequence
+from typing import Final
 
 from nacos_core.consensus.distro.departures import DepartedOwners
 from nacos_core.consensus.distro.effects import Effect, ListsChanged, MemberChanged, Save, Send, Serve
@@ -40,7 +41,13 @@ from nacos_core.consensus.distro.messages import (
 from nacos_core.consensus.distro.records import Records
 from nacos_core.consensus.distro.repairs import Repairs
 from nacos_core.consensus.distro.timing import Timing
-from nacos_core.limits import DISTRO_BATCH_BYTES_MAX, FORWARD_AGE_MS_MAX
+from nacos_core.limits import DISTRO_BATCH_BYTES_MAX
+
+FORWARD_AGE_MS_MAX: Final = 900
+"""Older forwarded requests are refused, because their sender may have given up and handled them itself.
+
+The difference to ``FORWARD_SECONDS`` allows for the drift of both clocks between two heartbeats, with a large reserve.
+"""
 
 
 class Machine:

@@ -5,6 +5,8 @@ that differs, then keys and versions, and finally the records. Only the owner is
 in order, so its responses and the copy belong to the same moment.
 """
 
+from typing import Final
+
 import msgspec
 
 from nacos_core.consensus.distro.effects import Effect, ListsChanged, Send
@@ -21,7 +23,11 @@ from nacos_core.consensus.distro.messages import (
 )
 from nacos_core.consensus.distro.records import Records
 from nacos_core.consensus.distro.timing import Timing
-from nacos_core.limits import DISTRO_BATCH_BYTES_MAX, DISTRO_LEAVES_AT_ONCE, DISTRO_LEAVES_COUNT, DISTRO_NODES_COUNT
+from nacos_core.limits import DISTRO_BATCH_BYTES_MAX, DISTRO_LEAVES_COUNT, DISTRO_NODES_COUNT
+
+DISTRO_LEAVES_AT_ONCE: Final = 256
+"""Leaves whose records are compared at once. This limits the size of responses."""
+
 
 _ROOT = (-1,)
 _DIGEST_BYTES = 16

@@ -15,12 +15,16 @@ from typing import TYPE_CHECKING, Final
 
 import trio
 
-from nacos_core import limits
-
 if TYPE_CHECKING:
     from nacos_core._core import Hub
     from nacos_core.system.services import ThreadRunner
     from nacos_core.system.storage import Storage
+
+SAVED_INSTANCES_PAGE_BYTES: Final = 64 * 1024
+SAVED_INSTANCES_BYTES_MIN: Final = 4 * 1024 * 1024
+"""Smaller files are not rewritten, however often their records have changed."""
+SAVED_INSTANCES_RETRY_SECONDS: Final = 10.0
+
 
 INSTANCES_FILE: Final = "instances.log"
 REWRITTEN_FILE: Final = "instances.log.new"
@@ -94,7 +98,7 @@ class SavedInstances:
                 )
                 self._pending.clear()
                 self._must_rewrite = True  # the last batch may be incomplete, and later ones could not be read
-                await trio.sleep(limits.SAVED_INSTANCES_RETRY_SECONDS)
+                await trio.sleep(SAVED_INSTANCES_RETRY_SECONDS)
                 continue
             self._has_work = trio.Event()
             if not self._pending and not self._must_rewrite:
@@ -141,7 +145,7 @@ class SavedInstances:
         self._size_bytes = 0
         cursor, is_done = b"", False
         while not is_done:
-            batch, cursor = self._hub.distro.load(cursor, limits.SAVED_INSTANCES_PAGE_BYTES)
+            batch, cursor = self._hub.distro.load(cursor, SAVED_INSTANCES_PAGE_BYTES)
             is_done = not cursor
             framed = _framed(batch)
             self._size_bytes += len(framed)
@@ -149,7 +153,7 @@ class SavedInstances:
         if self._is_closed:
             return  # ``close`` has written the last changes to the current file
         self._storage.rename(REWRITTEN_FILE, INSTANCES_FILE)
-        self._rewrite_bytes = max(limits.SAVED_INSTANCES_BYTES_MIN, 2 * self._size_bytes)
+        self._rewrite_bytes = max(SAVED_INSTANCES_BYTES_MIN, 2 * self._size_bytes)
 
 
 def _framed(batch: bytes) -> bytes:

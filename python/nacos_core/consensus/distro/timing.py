@@ -1,8 +1,20 @@
 """Intervals of the replication rules, in seconds."""
 
+from typing import Final
+
 import msgspec
 
 from nacos_core import limits
+
+DISTRO_SUSPICIOUS_SECONDS: Final = 3.0
+"""A member that is silent for longer is suspicious. It may only be slow, so its instances are kept."""
+DISTRO_STALL_SECONDS: Final = 2.5
+"""After a longer time without any event, this node itself was blocked, and other members are not to blame."""
+DISTRO_GATHER_SECONDS: Final = 0.01
+"""The first change is sent at once. Further changes within this time are sent together."""
+DISTRO_LOAD_RETRY_SECONDS: Final = 0.2
+DISTRO_COMPARE_RETRY_SECONDS: Final = 1.0
+"""A starting node repeats a comparison if the other member does not respond within this time."""
 
 
 class Timing(msgspec.Struct, frozen=True):
@@ -10,13 +22,13 @@ class Timing(msgspec.Struct, frozen=True):
 
     heartbeat_seconds: float = limits.DISTRO_HEARTBEAT_SECONDS
     """Interval between heartbeats, and between checks of departed owners."""
-    suspicious_seconds: float = limits.DISTRO_SUSPICIOUS_SECONDS
+    suspicious_seconds: float = DISTRO_SUSPICIOUS_SECONDS
     down_seconds: float = limits.DISTRO_DOWN_SECONDS
-    stall_seconds: float = limits.DISTRO_STALL_SECONDS
+    stall_seconds: float = DISTRO_STALL_SECONDS
     verify_seconds: float = limits.DISTRO_VERIFY_SECONDS
-    gather_seconds: float = limits.DISTRO_GATHER_SECONDS
+    gather_seconds: float = DISTRO_GATHER_SECONDS
     load_seconds: float = limits.DISTRO_LOAD_SECONDS
-    compare_retry_seconds: float = limits.DISTRO_COMPARE_RETRY_SECONDS
-    load_retry_seconds: float = limits.DISTRO_LOAD_RETRY_SECONDS
+    compare_retry_seconds: float = DISTRO_COMPARE_RETRY_SECONDS
+    load_retry_seconds: float = DISTRO_LOAD_RETRY_SECONDS
     connection_grace_seconds: float = limits.DISTRO_CONNECTION_GRACE_SECONDS
     address_grace_seconds: float = limits.DISTRO_ADDRESS_GRACE_SECONDS

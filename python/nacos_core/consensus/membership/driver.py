@@ -3,7 +3,7 @@
 import logging
 import random
 from collections.abc import Callable
-from typing import TYPE_CHECKING, Any, Protocol
+from typing import TYPE_CHECKING, Any, Final, Protocol
 
 import trio
 
@@ -47,6 +47,16 @@ if TYPE_CHECKING:
     from nacos_core.system.identity import Identity as NodeIdentity
     from nacos_core.system.services import RandomBytes
     from nacos_core.system.supervision import Supervisor
+
+FORMATION_INTERVAL_SECONDS: Final = 0.1
+"""Interval at which a node without a cluster queries the others."""
+JOINING_PATIENCE_SECONDS: Final = 1.0
+"""A node that may not be a member yet asks to join again if it hears no leader for this time."""
+ADDRESS_INTERVAL_SECONDS: Final = 0.5
+"""Interval at which a node checks that the cluster has its current address."""
+LEAVE_SECONDS: Final = 0.2
+"""How long a stopping node waits until its last message is sent."""
+
 
 _logger = logging.getLogger(__name__)
 
@@ -174,8 +184,8 @@ class ClusterDriver(Listener):
         return self._peers.is_connected(node_id)
 
     async def drain(self) -> None:
-        """Wait up to ``limits.LEAVE_SECONDS`` until all messages queued for members were passed to the network."""
-        with trio.move_on_after(limits.LEAVE_SECONDS):
+        """Wait up to ``LEAVE_SECONDS`` until all messages queued for members were passed to the network."""
+        with trio.move_on_after(LEAVE_SECONDS):
             await self._peers.drain()
 
     async def run(self, listener: "PeerListener") -> None:
@@ -348,7 +358,7 @@ class ClusterDriver(Listener):
             if not self._hears_leader():
                 introductions = await self._ask_contacts()
                 await self._follow(decide(self.introduce(), names, introductions, self._new_cluster_id))
-            await trio.sleep(limits.FORMATION_INTERVAL_SECONDS)
+            await trio.sleep(FORMATION_INTERVAL_SECONDS)
         self._joined()
 
     def _is_membership_certain(self) -> bool:
@@ -372,7 +382,7 @@ class ClusterDriver(Listener):
         if state.configuration is None:
             return False
         silent_seconds = trio.current_time() - state.leader_heard_at
-        return replica.is_leader or silent_seconds < limits.JOINING_PATIENCE_SECONDS
+        return replica.is_leader or silent_seconds < JOINING_PATIENCE_SECONDS
 
     async def _follow(self, decision: Decision) -> None:
         match decision:
@@ -445,7 +455,7 @@ class ClusterDriver(Listener):
                     self._log_once(
                         f"cannot update the address of this node in the cluster yet: {error}: address={own.name}"
                     )
-            await trio.sleep(limits.ADDRESS_INTERVAL_SECONDS)
+            await trio.sleep(ADDRESS_INTERVAL_SECONDS)
 
     def _log_once(self, text: str) -> None:
         """Log a status, unless it is the same as before."""

@@ -1,8 +1,10 @@
 """Delay before connecting to a peer again."""
 
 import random
+from typing import Final
 
-from nacos_core.limits import PEER_BACK_OFF_SECONDS_MAX, PEER_BACK_OFF_SECONDS_MIN
+PEER_BACK_OFF_SECONDS_MIN: Final = 0.02
+PEER_BACK_OFF_SECONDS_MAX: Final = 1.0
 
 
 class BackOff:

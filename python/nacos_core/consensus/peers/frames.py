@@ -10,7 +10,10 @@ from typing import Any, Final
 import msgspec
 
 from nacos_core.errors import DECODING_ERRORS, FrameError
-from nacos_core.limits import PEER_FRAME_BYTES_MAX
+
+PEER_FRAME_BYTES_MAX: Final = 32 * 1024 * 1024
+"""Longest frame that is sent to or accepted from an authenticated peer."""
+
 
 _LENGTH: Final = Struct(">I")
 _encode = msgspec.msgpack.Encoder().encode

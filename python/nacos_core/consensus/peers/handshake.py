@@ -24,7 +24,10 @@ import msgspec
 
 from nacos_core.consensus.peers.frames import FrameReader, encode
 from nacos_core.errors import FrameError
-from nacos_core.limits import PEER_HANDSHAKE_BYTES_MAX
+
+PEER_HANDSHAKE_BYTES_MAX: Final = 4096
+"""Maximum number of bytes read from a connection before the peer is authenticated."""
+
 
 VERSION: Final = 1
 NONCE_BYTES: Final = 32

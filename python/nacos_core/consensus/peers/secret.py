@@ -10,8 +10,11 @@ from typing import Final
 
 from nacos_core.consensus.peers.addresses import Member, is_loopback_host
 from nacos_core.errors import SettingsError
-from nacos_core.limits import CLUSTER_SECRET_BYTES_MAX, CLUSTER_SECRET_CHARACTERS_MIN
 from nacos_core.text_files import NotText, decode
+
+CLUSTER_SECRET_CHARACTERS_MIN: Final = 16
+CLUSTER_SECRET_BYTES_MAX: Final = 4096
+
 
 SECRET_VARIABLE: Final = "NACOS_CORE_CLUSTER_SECRET"
 _READABLE_BY_OTHERS: Final = stat.S_IRGRP | stat.S_IROTH

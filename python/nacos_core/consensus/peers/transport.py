@@ -7,7 +7,7 @@ the connection that they opened.
 
 import logging
 from collections.abc import Callable, Mapping
-from typing import TYPE_CHECKING, Any, NamedTuple
+from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 import trio
 
@@ -26,6 +26,11 @@ if TYPE_CHECKING:
 
     from nacos_core.consensus.peers.addresses import PeerAddress
     from nacos_core.consensus.peers.network import Connection, Listener, Network
+
+PEER_UNPROVEN_COUNT_MAX: Final = 64
+"""Connections that are not authenticated yet. Further ones are closed at once."""
+PEER_ACCEPTED_COUNT_MAX: Final = 1024
+
 
 _logger = logging.getLogger(__name__)
 
@@ -212,7 +217,7 @@ class Peers:
 
     async def accept(self, connection: "Connection") -> None:
         """Serve one accepted connection until it ends, and close its stream."""
-        if self._unproven_count >= limits.PEER_UNPROVEN_COUNT_MAX:
+        if self._unproven_count >= PEER_UNPROVEN_COUNT_MAX:
             self._warn(connection, "too many unauthenticated connections")
             await trio.aclose_forcefully(connection.stream)
             return
@@ -236,7 +241,7 @@ class Peers:
         try:
             with trio.fail_after(limits.PEER_HANDSHAKE_SECONDS):
                 await run_handshake(connection, handshake)
-            if len(self._accepted) >= limits.PEER_ACCEPTED_COUNT_MAX:
+            if len(self._accepted) >= PEER_ACCEPTED_COUNT_MAX:
                 self._warn(connection, "too many connections of peers")
             elif handshake.peer is not None:
                 wire = Wire(connection.stream, handshake.peer, self._frame_type, self.callbacks)

@@ -5,7 +5,7 @@ from collections import deque
 from collections.abc import Awaitable, Callable
 from dataclasses import dataclass, field
 from inspect import isawaitable
-from typing import Any, TypeAlias
+from typing import Any, Final, TypeAlias
 
 import msgspec
 import trio
@@ -15,6 +15,15 @@ from nacos_core.consensus.peers.frames import FrameReader, encode
 from nacos_core.consensus.peers.handshake import Identity
 from nacos_core.consensus.peers.protocol import AnyFrame, Error, Notify, Request, Response
 from nacos_core.errors import CallRefused, FrameError, NacosCoreError, OutcomeUnknown, Overloaded, PeerUnreachable
+
+PEER_QUEUE_BYTES_MAX: Final = 64 * 1024 * 1024
+"""Total size of queued messages for one peer. Further messages are dropped and counted."""
+PEER_QUEUE_COUNT_MAX: Final = 100_000
+PEER_SEND_BYTES: Final = 1024 * 1024
+"""Queued frames are written together, up to about this size."""
+PEER_CALLS_COUNT_MAX: Final = 1024
+"""Requests of one connection that are processed in parallel. Further ones are refused."""
+
 
 _logger = logging.getLogger(__name__)
 
@@ -63,7 +72,7 @@ class Outbox:
 
     def put(self, frame: bytes) -> bool:
         """Queue a frame. Return False if the queue is full."""
-        if len(self._frames) >= limits.PEER_QUEUE_COUNT_MAX or self._bytes + len(frame) > limits.PEER_QUEUE_BYTES_MAX:
+        if len(self._frames) >= PEER_QUEUE_COUNT_MAX or self._bytes + len(frame) > PEER_QUEUE_BYTES_MAX:
             return False
         if not self._bytes:
             self._emptied = trio.Event()
@@ -93,13 +102,13 @@ class Outbox:
             self._bytes -= len(data)
 
     def _take_batch(self) -> bytes:
-        if self._bytes <= limits.PEER_SEND_BYTES:
+        if self._bytes <= PEER_SEND_BYTES:
             taken = b"".join(self._frames)
             self._frames.clear()
             return taken
         frames: list[bytes] = []
         size = 0
-        while self._frames and size < limits.PEER_SEND_BYTES:
+        while self._frames and size < PEER_SEND_BYTES:
             frames.append(self._frames.popleft())
             size += len(frames[-1])
         return b"".join(frames)
@@ -223,7 +232,7 @@ class Wire:
         handler = self._callbacks.requests.get(type(request))
         if handler is None:
             self._put(Error(number, f"this node does not support {type(request).__name__}"))
-        elif self._handling_count >= limits.PEER_CALLS_COUNT_MAX:
+        elif self._handling_count >= PEER_CALLS_COUNT_MAX:
             self._put(Error(number, "too many concurrent requests, try again later"))
         else:
             try:

@@ -3,7 +3,7 @@
 import logging
 from collections import deque
 from collections.abc import Callable
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Final
 
 import trio
 
@@ -29,6 +29,10 @@ if TYPE_CHECKING:
     from nacos_core.system.stalls import Stalls
     from nacos_core.system.storage import LogSync
     from nacos_core.system.supervision import Supervisor
+
+VISIBILITY_WAIT_SECONDS: Final = 1.0
+"""How long responses and notifications wait for a member that does not apply the log. Then they ignore it."""
+
 
 _logger = logging.getLogger(__name__)
 
@@ -79,7 +83,7 @@ class RaftDriver:
         self._nursery: trio.Nursery | None = None
         self._is_applying = True
         """Also true before ``run``: entries that are already committed wait until then."""
-        self._visibility = Visibility(limits.VISIBILITY_WAIT_SECONDS, is_connected)
+        self._visibility = Visibility(VISIBILITY_WAIT_SECONDS, is_connected)
         self._invisible_outcomes: deque[tuple[int, Complete, Outcome, float]] = deque()
         """Outcomes of applied writes that are not visible at all members yet: log index, callback, outcome, and when
         they were applied."""

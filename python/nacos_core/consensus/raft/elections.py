@@ -1,10 +1,14 @@
 """Leader election: timeouts, pre-votes and votes (section 5.2 of the paper; the thesis, sections 4.2.3 and 9.6)."""
 
-from nacos_core import limits
+from typing import Final
+
 from nacos_core.consensus.raft.effects import RoleChanged
 from nacos_core.consensus.raft.messages import NotMember, RequestVote, VoteResponse
 from nacos_core.consensus.raft.server import Server
 from nacos_core.consensus.raft.state import Role
+
+LEADER_LOST_HEARTBEATS: Final = 3
+"""A follower starts an election within this number of heartbeats after its connection to the leader was lost."""
 
 
 class Elections:
@@ -34,7 +38,7 @@ class Elections:
         server.state.last_leader = (0, "")
         if server.can_campaign():
             # All followers notice the closed connection at once. A random pause avoids split votes.
-            pause_seconds = limits.LEADER_LOST_HEARTBEATS * server.timing.heartbeat_seconds * server.rng()
+            pause_seconds = LEADER_LOST_HEARTBEATS * server.timing.heartbeat_seconds * server.rng()
             server.state.deadline = min(server.state.deadline, now + pause_seconds)
 
     def campaign(self, now: float, *, is_transfer: bool) -> bool:

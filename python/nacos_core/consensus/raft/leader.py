@@ -4,8 +4,8 @@ It handles replication, commits, heartbeats, snapshots, membership changes and l
 """
 
 from collections.abc import Sequence
+from typing import Final
 
-from nacos_core import limits
 from nacos_core.consensus.raft.configuration import Change, Configuration, MetadataChangeError, PromoteMember
 from nacos_core.consensus.raft.effects import ChangeResult, ProposalRefused, Removed, RoleChanged, SendSnapshot
 from nacos_core.consensus.raft.messages import (
@@ -21,6 +21,9 @@ from nacos_core.consensus.raft.progress import Progress, ProgressState
 from nacos_core.consensus.raft.read_index import ReadIndex
 from nacos_core.consensus.raft.server import NO_OP, Server
 from nacos_core.consensus.raft.state import Role
+
+APPEND_BYTES_MAX: Final = 1024 * 1024
+"""Size of the entries in one message. A single entry may be larger."""
 
 
 class Leader:
@@ -126,7 +129,7 @@ class Leader:
     def _send_one(self, node_id: str, progress: Progress, prev_log_term: int, now: float) -> None:
         server = self._server
         next_index = progress.next_index
-        last_index, entries = server.log.pack(next_index, server.log.last_index, limits.APPEND_BYTES_MAX)
+        last_index, entries = server.log.pack(next_index, server.log.last_index, APPEND_BYTES_MAX)
         commit_index = server.state.commit_index
         message = AppendEntries(server.current_term, next_index - 1, prev_log_term, last_index, commit_index, entries)
         server.send(node_id, message)

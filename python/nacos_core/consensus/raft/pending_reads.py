@@ -1,12 +1,15 @@
 """Linearizable reads that wait at this node: requested from the leader in batches, and retried until they expire."""
 
 from collections.abc import Callable
-from typing import TypeAlias
+from typing import Final, TypeAlias
 
 import msgspec
 
-from nacos_core import limits
 from nacos_core.errors import NacosCoreError, NotReady
+
+READ_WAIT_SECONDS: Final = 2.5
+READ_RETRY_SECONDS: Final = 0.1
+
 
 ReadCallback: TypeAlias = Callable[[NacosCoreError | None], None]
 """Called with None when the read may be served from the applied state, or with the error."""
@@ -34,7 +37,7 @@ class PendingReads:
     def add(self, complete: ReadCallback, now: float) -> None:
         """Add a new read."""
         self._next_id += 1
-        self._open[self._next_id] = _Read(complete, now + limits.READ_WAIT_SECONDS)
+        self._open[self._next_id] = _Read(complete, now + READ_WAIT_SECONDS)
         self._unsent[self._next_id] = None
 
     def take_unsent(self, now: float) -> list[int]:
@@ -42,7 +45,7 @@ class PendingReads:
         unsent, self._unsent = self._unsent, {}
         read_ids = [read_id for read_id in unsent if read_id in self._open]
         for read_id in read_ids:
-            self._open[read_id].retry_at = now + limits.READ_RETRY_SECONDS
+            self._open[read_id].retry_at = now + READ_RETRY_SECONDS
         return read_ids
 
     def set_index(self, read_id: int, index: int | None) -> None:

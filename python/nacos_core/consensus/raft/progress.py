@@ -2,10 +2,12 @@
 
 from collections import deque
 from enum import Enum
+from typing import Final
 
 import msgspec
 
-from nacos_core import limits
+APPENDS_IN_FLIGHT_MAX: Final = 64
+"""Unacknowledged messages with entries, per follower."""
 
 
 class ProgressState(Enum):
@@ -48,7 +50,7 @@ class Progress(msgspec.Struct):
         """Return whether another message may be sent before the next response."""
         match self.pace:
             case ProgressState.REPLICATE:
-                return len(self.in_flight) < limits.APPENDS_IN_FLIGHT_MAX
+                return len(self.in_flight) < APPENDS_IN_FLIGHT_MAX
             case _:
                 return not self.is_paused
 

@@ -6,11 +6,10 @@ messages in its outbox. The trio driver and the simulation run the same rules th
 
 from collections.abc import Callable, Sequence
 from functools import partial
-from typing import TYPE_CHECKING, Protocol
+from typing import TYPE_CHECKING, Final, Protocol
 
 import msgspec
 
-from nacos_core import limits
 from nacos_core.consensus.raft import entries, snapshots
 from nacos_core.consensus.raft.configuration import CONFIGURATION_BYTE, Change, Configuration
 from nacos_core.consensus.raft.effects import (
@@ -54,6 +53,24 @@ from nacos_core.errors import DiskFull, MembershipRefused, NacosCoreError, NotRe
 
 if TYPE_CHECKING:
     from nacos_core._core import EntryRun, Log
+
+APPLY_ENTRIES_COUNT: Final = 2048
+"""Entries applied before other tasks run."""
+APPLY_BYTES: Final = 4 * 1024 * 1024
+"""Bytes of entries read from the log at once while applying."""
+SNAPSHOT_LOG_BYTES: Final = 64 * 1024 * 1024
+"""Applied bytes after which a new snapshot is taken, or twice the size of the last snapshot if that is more."""
+DISK_FULL_PATIENCE_SECONDS: Final = 0.5
+"""How long a leader with a full disk holds writes for a possible new leader. Then it refuses them."""
+HELD_MESSAGES_COUNT_MAX: Final = 1000
+"""Messages to members that wait for free disk space. Further ones are dropped."""
+SNAPSHOT_RETRY_SECONDS: Final = 30.0
+"""Delay before the next snapshot after one could not be stored."""
+UNCOMMITTED_ENTRIES_MAX: Final = 100_000
+"""Entries without a confirmation from a majority. Above this limit a leader refuses further ones."""
+TRAILING_ENTRIES_COUNT: Final = 10_000
+"""Entries that stay in the log after a snapshot, for followers that are slightly behind."""
+
 
 ChangeComplete = Callable[[Configuration | NacosCoreError], None]
 
@@ -142,9 +159,9 @@ class Replica:
         self._wall_clock = wall_clock
         self._listener = listener or Listener()
         self._last_stamp_ms = 0
-        self._snapshot_log_bytes = limits.SNAPSHOT_LOG_BYTES if snapshot_log_bytes is None else snapshot_log_bytes
+        self._snapshot_log_bytes = SNAPSHOT_LOG_BYTES if snapshot_log_bytes is None else snapshot_log_bytes
         self._trailing_entries_count = (
-            limits.TRAILING_ENTRIES_COUNT if trailing_entries_count is None else trailing_entries_count
+            TRAILING_ENTRIES_COUNT if trailing_entries_count is None else trailing_entries_count
         )
         self._log_bytes = 0
         self._unsaved_log_bytes = 0
@@ -313,8 +330,8 @@ class Replica:
     def apply_some(self, now: float) -> None:
         """Apply a limited number of committed entries, and complete the writes and reads that waited for them."""
         if self.has_to_apply:
-            last_index = min(self.commit_index, self.last_applied + limits.APPLY_ENTRIES_COUNT)
-            for run in self._log.runs(self.last_applied + 1, last_index, limits.APPLY_BYTES):
+            last_index = min(self.commit_index, self.last_applied + APPLY_ENTRIES_COUNT)
+            for run in self._log.runs(self.last_applied + 1, last_index, APPLY_BYTES):
                 self._apply(run)
         self._reads.applied(self.last_applied)
         self._take_snapshot_if_due(now)
@@ -374,7 +391,7 @@ class Replica:
         """Finish a failed ``SaveSnapshot``. The previous snapshot remains valid; a new one is taken after a delay."""
         self._is_saving_snapshot = False
         self._log_bytes += self._unsaved_log_bytes
-        self._snapshot_retry_at = now + limits.SNAPSHOT_RETRY_SECONDS
+        self._snapshot_retry_at = now + SNAPSHOT_RETRY_SECONDS
         self._restore_unless_saving()
 
     def snapshot_installed(self, job: RestoreSnapshot, now: float) -> None:
@@ -413,7 +430,7 @@ class Replica:
     def _take_forwarded(self, sender_id: str, message: Forward) -> None:
         incarnation, sequence = message.incarnation, message.sequence
         backlog = self._log.last_index - self.commit_index + len(self._forwarded)
-        if not self.is_leader or backlog > limits.UNCOMMITTED_ENTRIES_MAX:
+        if not self.is_leader or backlog > UNCOMMITTED_ENTRIES_MAX:
             self._outbox.append((sender_id, ForwardRefused(incarnation, sequence, self.is_leader)))
         else:
             self._forwarded.append(Entry(sender_id, incarnation, sequence, message.oldest_open, 0, message.command))
@@ -430,7 +447,7 @@ class Replica:
             state = self.machine.state
             is_refused = state.is_refusing or state.is_installing or state.hard_state_ticket > self.synced_ticket
         else:
-            is_refused = self.machine.is_alone or now - self._full_since >= limits.DISK_FULL_PATIENCE_SECONDS
+            is_refused = self.machine.is_alone or now - self._full_since >= DISK_FULL_PATIENCE_SECONDS
         if not is_refused:
             return
         reason = self.disk_full.rpartition(": ")[2]
@@ -480,7 +497,7 @@ class Replica:
     def _send(self, send: Send) -> None:
         if send.after_ticket <= self.synced_ticket:
             self._outbox.append((send.to, send.message))
-        elif not self.disk_full or len(self._held) < limits.HELD_MESSAGES_COUNT_MAX:  # Raft tolerates lost messages
+        elif not self.disk_full or len(self._held) < HELD_MESSAGES_COUNT_MAX:  # Raft tolerates lost messages
             self._held.append(send)
 
     def _complete_change(self, change_id: int, refusal: str) -> None:

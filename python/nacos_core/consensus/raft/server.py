@@ -2,7 +2,6 @@
 
 from typing import TYPE_CHECKING, Final
 
-from nacos_core import limits
 from nacos_core.consensus.raft.configuration import CONFIGURATION_BYTE, Configuration
 from nacos_core.consensus.raft.effects import Committed, ConfigurationChanged, Effect, RoleChanged, Send
 from nacos_core.consensus.raft.election_timeouts import ElectionTimeouts
@@ -11,6 +10,10 @@ from nacos_core.consensus.raft.state import RandomFloat, Role, State, Timing
 
 if TYPE_CHECKING:
     from nacos_core._core import Log
+
+LATE_TIMERS_COUNT_MAX: Final = 10
+"""How often in a row a timer that fired late is extended before the node acts on it."""
+
 
 NO_OP: Final = b""
 """The first entry of a leader's term (section 8 of the paper). It also commits the entries of earlier terms."""
@@ -88,7 +91,7 @@ class Server:
         handled first. The number of extensions is limited, so that a machine that is always slow can still take part.
         """
         state, heartbeat_seconds = self.state, self.timing.heartbeat_seconds
-        if now - state.deadline < heartbeat_seconds or state.graces_count >= limits.LATE_TIMERS_COUNT_MAX:
+        if now - state.deadline < heartbeat_seconds or state.graces_count >= LATE_TIMERS_COUNT_MAX:
             return False
         state.graces_count += 1
         state.deadline = now + heartbeat_seconds

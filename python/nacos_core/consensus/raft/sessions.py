@@ -6,12 +6,15 @@ The log alone determines which results are kept, so all servers keep the same.
 from bisect import bisect_left
 from collections.abc import Sequence
 from enum import Enum
-from typing import Any, TypeAlias
+from typing import Any, Final, TypeAlias
 
 import msgspec
 
-from nacos_core import limits
 from nacos_core.consensus.raft.entries import Request
+
+REMOVED_MEMBERS_SESSIONS_COUNT_MAX: Final = 16
+"""Number of removed members for which the log remembers the applied writes."""
+
 
 Outcome: TypeAlias = Any
 """The result of a command from the state machine."""
@@ -97,7 +100,7 @@ class Sessions:
             self._of_removed[origin] = self._by_origin.pop(origin)
         for origin in [origin for origin in self._of_removed if origin in member_ids]:
             self._by_origin[origin] = self._of_removed.pop(origin)
-        while len(self._of_removed) > limits.REMOVED_MEMBERS_SESSIONS_COUNT_MAX:
+        while len(self._of_removed) > REMOVED_MEMBERS_SESSIONS_COUNT_MAX:
             del self._of_removed[next(iter(self._of_removed))]
 
     def to_data(self) -> dict[str, tuple[int, int, dict[int, Outcome]]]:

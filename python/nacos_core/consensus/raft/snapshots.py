@@ -1,14 +1,18 @@
 """Snapshot format, and transfer of snapshots in pieces."""
 
+from typing import Final
+
 import msgspec
 
-from nacos_core import limits
 from nacos_core.consensus.raft.configuration import Configuration
 from nacos_core.consensus.raft.effects import SendSnapshot
 from nacos_core.consensus.raft.messages import InstallSnapshot
 from nacos_core.consensus.raft.sessions import Outcome
 from nacos_core.errors import DECODING_ERRORS
 from nacos_core.replication import chunked_msgpack
+
+SNAPSHOT_PIECE_BYTES: Final = 1024 * 1024
+
 
 SNAPSHOT_VERSION = 1
 
@@ -101,7 +105,7 @@ class Outgoing:
         waiting, self._waiting = self._waiting, {}
         pieces: list[tuple[str, InstallSnapshot]] = []
         for effect in waiting.values():
-            end = min(effect.offset + limits.SNAPSHOT_PIECE_BYTES, len(data))
+            end = min(effect.offset + SNAPSHOT_PIECE_BYTES, len(data))
             piece = data[effect.offset : end]
             message = InstallSnapshot(effect.term, index, term, effect.offset, end == len(data), piece)
             pieces.append((effect.to, message))

@@ -4,13 +4,20 @@ A write is reported as failed only if it certainly was not and will not be appli
 """
 
 from collections.abc import Callable, Iterator
-from typing import TypeAlias
+from typing import Final, TypeAlias
 
 import msgspec
 
-from nacos_core import limits
 from nacos_core.consensus.raft.sessions import Outcome
 from nacos_core.errors import DiskFull, NacosCoreError, NotReady, OutcomeUnknown, Overloaded
+
+PROPOSALS_BYTES_MAX: Final = 256 * 1024 * 1024
+"""Total size of commands that are proposed but not applied. Above it writes are refused, to limit the memory."""
+WRITE_WAIT_SECONDS: Final = 2.5
+"""Timeout for a write. Clients of the protocol give up after 3 s."""
+WRITE_RETRY_SECONDS: Final = 0.5
+"""Delay before a write is sent to the leader again if there is no response."""
+
 
 Complete: TypeAlias = Callable[[Outcome | NacosCoreError], None]
 """Called with the outcome of a write, or with an error."""
@@ -35,13 +42,13 @@ class Writes:
 
     def add(self, command: bytes, complete: Complete, now: float) -> None:
         """Queue a write until it is sent."""
-        if self._waiting_bytes + len(command) > limits.PROPOSALS_BYTES_MAX:
+        if self._waiting_bytes + len(command) > PROPOSALS_BYTES_MAX:
             complete(Overloaded("too much is waiting to be written, try again later"))
             return
         self._waiting_bytes += len(command)
         sequence = self._next_sequence
         self._next_sequence += 1
-        self._open[sequence] = _Write(msgspec.Raw(command), complete, now + limits.WRITE_WAIT_SECONDS)
+        self._open[sequence] = _Write(msgspec.Raw(command), complete, now + WRITE_WAIT_SECONDS)
         self._unsent[sequence] = None
 
     @property
@@ -61,7 +68,7 @@ class Writes:
             write = self._open.get(sequence)
             if write is not None:
                 write.sent_count += 1
-                write.retry_at = now + limits.WRITE_RETRY_SECONDS
+                write.retry_at = now + WRITE_RETRY_SECONDS
                 yield sequence, write.command
 
     def send_all_again(self) -> None:

@@ -10,12 +10,14 @@ from typing import TYPE_CHECKING, Final
 
 import msgspec
 
-from nacos_core import limits
 from nacos_core.errors import CommandRefused
 from nacos_core.features.accounts.rules import ADMINISTRATOR_ROLE
 
 if TYPE_CHECKING:
     from nacos_core._core import Hub
+
+ACCESS_TOKENS_COUNT_MAX: Final = 1000
+
 
 _SECRET_BYTES: Final = 32
 _SECRET_PREFIX: Final = "nacos-core-token-"
@@ -90,8 +92,8 @@ class AccessTokens:
         before = self._by_name.get(token.name)
         if before is not None and not before.is_expired(token.created_ms):
             raise CommandRefused(f"token '{token.name}' exists; remove it first")
-        if before is None and len(self._by_name) >= limits.ACCESS_TOKENS_COUNT_MAX:
-            text = f"too many tokens: {len(self._by_name)}, at most {limits.ACCESS_TOKENS_COUNT_MAX} are allowed"
+        if before is None and len(self._by_name) >= ACCESS_TOKENS_COUNT_MAX:
+            text = f"too many tokens: {len(self._by_name)}, at most {ACCESS_TOKENS_COUNT_MAX} are allowed"
             raise CommandRefused(f"{text}; remove some first")
         self.remove(token.name)
         self._store(token)

@@ -2,9 +2,24 @@
 
 import hashlib
 import hmac
+from typing import Final
 
 from nacos_core import limits
 from nacos_core.features.accounts.identity import Password
+from nacos_core.features.accounts.limits import ACCOUNT_NAME_CHARACTERS_MAX
+
+LOGIN_FAILURES_MAX: Final = 10
+"""Different wrong passwords for one user from one address within the window. Further ones have to wait."""
+LOGIN_FAILURES_OF_ADDRESS_MAX: Final = 100
+"""The same for all users. It is higher, because many clients may share an address and some have an old password."""
+LOGIN_FAILURE_WINDOW_SECONDS: Final = 60.0
+LOGIN_TURN_SECONDS: Final = 3.0
+"""Interval at which an address above a limit may try another password."""
+LOGIN_TURNS_COUNT_MAX: Final = 4
+"""Passwords of one address that can wait at the same time. Each is checked within this number of intervals."""
+LOGIN_TURN_KEPT_SECONDS: Final = 10.0
+"""How long the turn of a client is reserved if it does not come back."""
+LOGIN_ADDRESSES_COUNT_MAX: Final = 10_000
 
 
 class FailedLogins:
@@ -21,18 +36,18 @@ class FailedLogins:
     def wait_seconds(self, address: str, user: str, now: float) -> float:
         """Return the time until this address may try another password for a user; 0 if it may try now."""
         ends_at, users = self._windows.get(address, (0.0, []))
-        is_over = users.count(user) >= limits.LOGIN_FAILURES_MAX or len(users) >= limits.LOGIN_FAILURES_OF_ADDRESS_MAX
+        is_over = users.count(user) >= LOGIN_FAILURES_MAX or len(users) >= LOGIN_FAILURES_OF_ADDRESS_MAX
         return ends_at - now if now < ends_at and is_over else 0.0
 
     def failed(self, address: str, user: str, now: float) -> None:
         """Count a wrong password."""
         ends_at, users = self._windows.pop(address, (0.0, []))
         if ends_at <= now:
-            ends_at, users = now + limits.LOGIN_FAILURE_WINDOW_SECONDS, []
-        if len(self._windows) >= limits.LOGIN_ADDRESSES_COUNT_MAX:
+            ends_at, users = now + LOGIN_FAILURE_WINDOW_SECONDS, []
+        if len(self._windows) >= LOGIN_ADDRESSES_COUNT_MAX:
             del self._windows[next(iter(self._windows))]
         # No account has a longer name.
-        self._windows[address] = (ends_at, [*users, user[: limits.ACCOUNT_NAME_CHARACTERS_MAX]])
+        self._windows[address] = (ends_at, [*users, user[:ACCOUNT_NAME_CHARACTERS_MAX]])
 
     def succeeded(self, address: str, user: str) -> None:
         """Clear the failures of this user from this address."""
@@ -55,14 +70,14 @@ class LoginQueue:
     def wait_seconds(self, address: str, login: bytes, now: float) -> float:
         """Return the time until the turn of a login. 0 means that the caller must check the login now."""
         next_at, turns = self._addresses.pop(address, (now, {}))
-        turns = {each: at for each, at in turns.items() if now < at + limits.LOGIN_TURN_KEPT_SECONDS}
-        if login not in turns and len(turns) < limits.LOGIN_TURNS_COUNT_MAX:
+        turns = {each: at for each, at in turns.items() if now < at + LOGIN_TURN_KEPT_SECONDS}
+        if login not in turns and len(turns) < LOGIN_TURNS_COUNT_MAX:
             turns[login] = max(now, next_at)
-            next_at = turns[login] + limits.LOGIN_TURN_SECONDS
-        wait_seconds = turns[login] - now if login in turns else limits.LOGIN_TURN_SECONDS
+            next_at = turns[login] + LOGIN_TURN_SECONDS
+        wait_seconds = turns[login] - now if login in turns else LOGIN_TURN_SECONDS
         if wait_seconds <= 0:
             del turns[login]
-        if len(self._addresses) >= limits.LOGIN_ADDRESSES_COUNT_MAX:
+        if len(self._addresses) >= LOGIN_ADDRESSES_COUNT_MAX:
             del self._addresses[next(iter(self._addresses))]
         self._addresses[address] = (next_at, turns)
         return max(0.0, wait_seconds)

@@ -3,7 +3,7 @@
 from collections.abc import Iterable, Mapping, Set
 from typing import TYPE_CHECKING, Final
 
-from nacos_core import limits
+from nacos_core.features.accounts.limits import ACCOUNT_NAME_CHARACTERS_MAX
 from nacos_core.features.accounts.rules import ADMINISTRATOR_ROLE
 
 if TYPE_CHECKING:
@@ -19,7 +19,7 @@ def user_name(source: str, name: str) -> str:
     Names of stored users have no spaces, so no external user can take the place of one.
     """
     printable = "".join(each for each in name if each.isprintable())
-    return f"{source} {printable[: limits.ACCOUNT_NAME_CHARACTERS_MAX]}"
+    return f"{source} {printable[:ACCOUNT_NAME_CHARACTERS_MAX]}"
 
 
 def roles_for(groups: Iterable[str], mapping: Mapping[str, str]) -> list[str]:

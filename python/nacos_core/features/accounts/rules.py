@@ -6,6 +6,11 @@ from typing import Final
 from nacos_core import _core, limits
 from nacos_core.errors import InvalidParameter
 from nacos_core.features.accounts.identity import ADMINISTRATOR
+from nacos_core.features.accounts.limits import ACCOUNT_NAME_CHARACTERS_MAX
+
+PERMISSION_CHARACTERS_MAX: Final = 1024
+"""Maximum length of the resource of a permission: namespace, group and name with their separators."""
+
 
 ADMINISTRATOR_ROLE: Final = "ROLE_ADMIN"
 """Role of administrators. The first one, ``nacos``, always has it."""
@@ -70,8 +75,8 @@ def check_new_token(name: str, role: str, expires_ms: int, now_ms: int) -> None:
 
 def check_permission(resource: str, action: str) -> None:
     """Raise ``AccountRefused`` for a permission that the core cannot parse."""
-    if len(resource) > limits.PERMISSION_CHARACTERS_MAX:
-        raise AccountRefused(f"the resource is too long, over {limits.PERMISSION_CHARACTERS_MAX} characters")
+    if len(resource) > PERMISSION_CHARACTERS_MAX:
+        raise AccountRefused(f"the resource is too long, over {PERMISSION_CHARACTERS_MAX} characters")
     try:
         _core.check_grant(action, resource)
     except ValueError as error:
@@ -79,6 +84,6 @@ def check_permission(resource: str, action: str) -> None:
 
 
 def _check_name(parameter: str, name: str) -> None:
-    if len(name) > limits.ACCOUNT_NAME_CHARACTERS_MAX or not _is_name(name):
-        text = f"{parameter} '{name[: limits.ACCOUNT_NAME_CHARACTERS_MAX]}' is not 1 to "
-        raise AccountRefused(f"{text}{limits.ACCOUNT_NAME_CHARACTERS_MAX} characters without spaces")
+    if len(name) > ACCOUNT_NAME_CHARACTERS_MAX or not _is_name(name):
+        text = f"{parameter} '{name[:ACCOUNT_NAME_CHARACTERS_MAX]}' is not 1 to "
+        raise AccountRefused(f"{text}{ACCOUNT_NAME_CHARACTERS_MAX} characters without spaces")

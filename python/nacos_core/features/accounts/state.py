@@ -5,7 +5,6 @@ from typing import TYPE_CHECKING, Final
 
 import msgspec
 
-from nacos_core import limits
 from nacos_core.errors import CommandRefused
 from nacos_core.features.accounts.access_tokens import AccessToken, AccessTokens
 from nacos_core.features.accounts.external import ExternalUsers
@@ -13,6 +12,14 @@ from nacos_core.features.accounts.rules import ADMINISTRATOR_ROLE, BUILT_IN_PERM
 
 if TYPE_CHECKING:
     from nacos_core._core import Hub
+
+USERS_COUNT_MAX: Final = 10_000
+ROLES_COUNT_MAX: Final = 10_000
+ROLES_PER_USER_MAX: Final = 20
+PERMISSIONS_PER_ROLE_MAX: Final = 100
+"""Limits the work per request, which may be compared with all permissions of its user."""
+PERMISSIONS_COUNT_MAX: Final = 20_000
+"""Permissions of all roles together."""
 
 
 ADMINISTRATOR_EXISTS: Final = "have admin user cannot use it."
@@ -161,7 +168,7 @@ class Accounts:
         """
         if self.password_hash(user) is not None:
             raise CommandRefused(f"user '{user}' already exist!")
-        _check_limit("users", len(self._users), limits.USERS_COUNT_MAX)
+        _check_limit("users", len(self._users), USERS_COUNT_MAX)
         self._users[user] = _User(password_hash)
         self._sync_user(user)
 
@@ -197,9 +204,9 @@ class Accounts:
         roles = self._users[user].roles
         if role in roles:
             raise CommandRefused(f"user '{user}' already bound to the role '{role}'!")
-        _check_limit(f"roles of {user}", len(roles), limits.ROLES_PER_USER_MAX)
+        _check_limit(f"roles of {user}", len(roles), ROLES_PER_USER_MAX)
         if role not in self._roles:
-            _check_limit("roles", len(self._roles), limits.ROLES_COUNT_MAX)
+            _check_limit("roles", len(self._roles), ROLES_COUNT_MAX)
         roles.add(role)
         if role == READER_ROLE:
             self._users[user].is_reader = is_built_in
@@ -233,12 +240,12 @@ class Accounts:
         if role is None:
             if not creates_role:
                 raise CommandRefused(f"role {permission.role} not found!")
-            _check_limit("roles", len(self._roles), limits.ROLES_COUNT_MAX)
+            _check_limit("roles", len(self._roles), ROLES_COUNT_MAX)
             role = _Role()
         if permission not in role.permissions:
-            _check_limit(f"permissions of {permission.role}", len(role.permissions), limits.PERMISSIONS_PER_ROLE_MAX)
+            _check_limit(f"permissions of {permission.role}", len(role.permissions), PERMISSIONS_PER_ROLE_MAX)
             _check_limit(
-                "permissions", sum(len(each.permissions) for each in self._roles.values()), limits.PERMISSIONS_COUNT_MAX
+                "permissions", sum(len(each.permissions) for each in self._roles.values()), PERMISSIONS_COUNT_MAX
             )
             role.permissions.add(permission)
             self._roles[permission.role] = role
@@ -259,7 +266,7 @@ class Accounts:
             CommandRefused: there is a valid token of this name, or a limit is reached.
         """
         if token.role and token.role not in self._roles:
-            _check_limit("roles", len(self._roles), limits.ROLES_COUNT_MAX)
+            _check_limit("roles", len(self._roles), ROLES_COUNT_MAX)
         before = self.tokens.add(token)
         if token.role:
             self._roles.setdefault(token.role, _Role())

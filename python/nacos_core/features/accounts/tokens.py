@@ -11,7 +11,8 @@ from typing import Final
 
 import msgspec
 
-from nacos_core.limits import EXTERNAL_TOKEN_TTL_SECONDS, KEY_BYTES_MIN, TOKEN_TTL_SECONDS
+from nacos_core.features.accounts.limits import EXTERNAL_TOKEN_TTL_SECONDS, TOKEN_TTL_SECONDS
+from nacos_core.limits import KEY_BYTES_MIN
 
 _HEADER: Final = base64.urlsafe_b64encode(b'{"alg":"HS256"}').rstrip(b"=").decode()
 

@@ -54,6 +54,10 @@ from nacos_core.replication.commands import (
 if TYPE_CHECKING:
     from nacos_core._core import Hub
 
+MCP_VERSIONS_COUNT_MAX: Final = 1000
+"""Versions of one server. All of them are stored in one configuration."""
+
+
 _Other: TypeAlias = RemoveConfig | ChangeMetadata | RegisterPersistent | DeregisterPersistent
 
 _MARK: Final = "nacos.internal.config=mcp"
@@ -103,7 +107,7 @@ class Changes:
         tools = select_tools(release)
         detail = Version(version, author.date, None)
         known = [each for each in server.versions if each.version != version]
-        if len(known) >= limits.MCP_VERSIONS_COUNT_MAX:
+        if len(known) >= MCP_VERSIONS_COUNT_MAX:
             text = f"has {len(known)} versions, the maximum: delete one first"
             raise McpRefused(Reason.INVALID, f"mcp server `{server.name}` {text}")
         place = next((at for at, each in enumerate(server.versions) if each.version == version), len(known))

@@ -4,7 +4,6 @@ from typing import Final
 
 import msgspec
 
-from nacos_core import limits
 from nacos_core.errors import DECODING_ERRORS
 from nacos_core.features.ai.documents import (
     Fields,
@@ -23,6 +22,10 @@ from nacos_core.features.ai.rules import (
     check_version,
     endpoints_service_name,
 )
+
+MCP_DOCUMENT_BYTES_MAX: Final = 2 * 1024 * 1024
+"""Size of the specification of one version, and of its tools."""
+
 
 STDIO: Final = "stdio"
 """Protocol of servers that run as local programs."""
@@ -103,8 +106,8 @@ def read_release(namespace: str, specification: bytes, tools: bytes, endpoint: b
         McpRefused, ParameterRefused: a document or a value is invalid.
     """
     for parameter, document in (("serverSpecification", specification), ("toolSpecification", tools)):
-        if len(document) > limits.MCP_DOCUMENT_BYTES_MAX:
-            text = f"has {len(document)} bytes, at most {limits.MCP_DOCUMENT_BYTES_MAX} are allowed"
+        if len(document) > MCP_DOCUMENT_BYTES_MAX:
+            text = f"has {len(document)} bytes, at most {MCP_DOCUMENT_BYTES_MAX} are allowed"
             raise McpRefused(Reason.INVALID, f"parameter `{parameter}` {text}")
     try:
         asked, fields = _read_specification(specification), read_fields(specification)

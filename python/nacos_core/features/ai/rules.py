@@ -8,9 +8,12 @@ import re
 from enum import Enum
 from typing import Final
 
-from nacos_core import limits
 from nacos_core.errors import InvalidParameter
 from nacos_core.features.config.rules import ParameterRefused
+
+MCP_NAME_CHARACTERS_MAX: Final = 128
+MCP_VERSION_CHARACTERS_MAX: Final = 128
+
 
 VERSIONS_GROUP: Final = "mcp-server-versions"
 """One configuration per server: the fields that lists show, and all versions."""
@@ -105,8 +108,8 @@ def check_name(name: str) -> None:
     Raises:
         ParameterRefused: the name is too long or has illegal characters.
     """
-    if len(name) > limits.MCP_NAME_CHARACTERS_MAX:
-        text = f"the param length should not exceed {limits.MCP_NAME_CHARACTERS_MAX}."
+    if len(name) > MCP_NAME_CHARACTERS_MAX:
+        text = f"the param length should not exceed {MCP_NAME_CHARACTERS_MAX}."
         raise ParameterRefused(f"Param 'mcpName' is illegal, {text}")
     if name and not _is_name(name):
         raise ParameterRefused("Param 'mcpName' is illegal, illegal characters should not appear in the param.")
@@ -121,8 +124,8 @@ def check_id(server_id: str) -> None:
 
 def check_version(version: str) -> None:
     """Raise ``McpRefused`` for a version that cannot be part of a data id."""
-    if len(version) > limits.MCP_VERSION_CHARACTERS_MAX:
-        text = f"has {len(version)} characters, at most {limits.MCP_VERSION_CHARACTERS_MAX} are allowed"
+    if len(version) > MCP_VERSION_CHARACTERS_MAX:
+        text = f"has {len(version)} characters, at most {MCP_VERSION_CHARACTERS_MAX} are allowed"
     elif not _is_version(version):
         text = f"may only contain letters, digits, '-', '_', '.' and ':', got {version!r}"
     else:

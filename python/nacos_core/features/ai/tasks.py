@@ -13,7 +13,6 @@ from typing import TYPE_CHECKING, Final, TypeAlias
 
 import trio
 
-from nacos_core import limits
 from nacos_core.features.ai import conversation
 from nacos_core.features.ai.conversation import ConversationFailed, Event, EventStream, RequestRefused
 from nacos_core.features.naming.health_targets import Networks, NotAllowed
@@ -24,6 +23,14 @@ if TYPE_CHECKING:
 
     from nacos_core.features.naming.health_targets import Address
     from nacos_core.server.background import Background
+
+MCP_IMPORT_SECONDS: Final = 10.0
+"""Timeout for listing the tools of an MCP server, including name resolution and connections."""
+MCP_GOODBYE_SECONDS: Final = 1.0
+"""Part of this time that may be used to end the session."""
+MCP_IMPORT_BYTES_MAX: Final = 2 * 1024 * 1024
+"""Total size of all responses during this time."""
+
 
 SSE: Final = "mcp-sse"
 STREAMABLE: Final = "mcp-streamable"
@@ -71,7 +78,7 @@ async def list_tools(
     """
     if not networks:  # do not even resolve the name
         raise ServerNotAllowed("this node may not connect to MCP servers: --health-check-networks lists no network")
-    with trio.move_on_after(limits.MCP_IMPORT_SECONDS):
+    with trio.move_on_after(MCP_IMPORT_SECONDS):
         await background.run_in_thread(import_module, "httpx")  # the import takes longer than heartbeats may be delayed
         import ssl
 
@@ -100,7 +107,7 @@ async def list_tools(
                 raise ConversationFailed(f"its URL for messages is invalid: {error}") from None
             except httpx.HTTPError as error:
                 raise ConversationFailed(f"it cannot be reached: {error or type(error).__name__}") from None
-    raise ConversationFailed(f"it did not list all tools within {limits.MCP_IMPORT_SECONDS:g} s")
+    raise ConversationFailed(f"it did not list all tools within {MCP_IMPORT_SECONDS:g} s")
 
 
 async def _resolve(networks: Networks, host: str, port: int) -> "Address":
@@ -159,7 +166,7 @@ class _Connection:
         self._client = client
         self._address = address
         self._headers = {"Accept-Encoding": "identity"} | ({"Authorization": f"Bearer {token}"} if token else {})
-        self._rest_bytes = limits.MCP_IMPORT_BYTES_MAX
+        self._rest_bytes = MCP_IMPORT_BYTES_MAX
         self.more_headers: dict[str, str] = {}
 
     @asynccontextmanager
@@ -182,7 +189,7 @@ class _Connection:
         async for chunk in answer.aiter_raw():
             self._rest_bytes -= len(chunk)
             if self._rest_bytes < 0:
-                raise ConversationFailed(f"it answers with more than {limits.MCP_IMPORT_BYTES_MAX} bytes")
+                raise ConversationFailed(f"it answers with more than {MCP_IMPORT_BYTES_MAX} bytes")
             yield chunk
 
     async def events(self, answer: "httpx.Response") -> AsyncGenerator[Event, None]:
@@ -218,7 +225,7 @@ async def _open_streamable(connection: _Connection, url: "httpx.URL") -> AsyncIt
     yield send_message
     if _SESSION in connection.more_headers:
         # Ending the session is optional: some servers do not support it.
-        with suppress(ConversationFailed, httpx.HTTPError), trio.move_on_after(limits.MCP_GOODBYE_SECONDS):
+        with suppress(ConversationFailed, httpx.HTTPError), trio.move_on_after(MCP_GOODBYE_SECONDS):
             async with connection.send("DELETE", url, _JSON):
                 pass
 

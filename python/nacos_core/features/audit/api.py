@@ -4,7 +4,6 @@ from typing import Final
 
 import msgspec
 
-from nacos_core import limits
 from nacos_core.consensus.membership.observations import ClientQuery
 from nacos_core.features.audit.entries import AuditEntry, AuditQuery
 from nacos_core.features.config.api.parameters import PAGE_SIZE, integer
@@ -12,6 +11,9 @@ from nacos_core.server.call import Call
 from nacos_core.server.clients.queries import AUDIT
 from nacos_core.server.endpoint import GET, endpoint
 from nacos_core.server.parameters import Parameters, text
+
+AUDIT_PAGE_SIZE_MAX: Final = 500
+
 
 _LAST_ID: Final = 2**63 - 1
 _decode: Final = msgspec.json.Decoder(AuditEntry).decode
@@ -36,7 +38,7 @@ class AuditSearch(Parameters):
 @endpoint(GET("/nacos/v3/auth/audit/list"), access="reader", response=AuditPage)
 async def search_audit_log(call: Call, asked: AuditSearch) -> AuditPage:
     """Return changes by authenticated users, the newest first, from all members that respond."""
-    count = min(max(asked.page_size, 1), limits.AUDIT_PAGE_SIZE_MAX)
+    count = min(max(asked.page_size, 1), AUDIT_PAGE_SIZE_MAX)
     query = AuditQuery(asked.before, count + 1, asked.user, asked.action, asked.object)
     rows = await call.context.cluster_query.gather(ClientQuery("clients", (AUDIT, msgspec.json.encode(query).decode())))
     found = sorted((_decode(line) for (line,) in rows), key=lambda each: each.id, reverse=True)

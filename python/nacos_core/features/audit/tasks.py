@@ -13,7 +13,6 @@ from typing import TYPE_CHECKING, Final
 import msgspec
 import trio
 
-from nacos_core import limits
 from nacos_core.errors import DECODING_ERRORS
 from nacos_core.features.audit.entries import AuditEntry, AuditQuery, Publication
 from nacos_core.printable import escape_json
@@ -22,6 +21,16 @@ if TYPE_CHECKING:
     from nacos_core.system.clock import WallClock
     from nacos_core.system.services import ThreadRunner
     from nacos_core.system.storage import Storage
+
+AUDIT_FILE_BYTES: Final = 8 * 1024 * 1024
+"""Maximum size of one file of the audit log, except for the lines of one batch."""
+AUDIT_FILES_COUNT: Final = 8
+AUDIT_DELAY_SECONDS: Final = 0.2
+"""Entries of this time are written together."""
+AUDIT_RETRY_SECONDS: Final = 5.0
+AUDIT_WAITING_COUNT_MAX: Final = 50_000
+"""Entries that wait for the disk. Further ones are dropped and counted."""
+
 
 AUDIT_FILE: Final = "audit.jsonl"
 
@@ -55,7 +64,7 @@ class AuditLog:
 
     def add(self, entry: AuditEntry | Publication) -> None:
         """Write an entry soon. Drop it if too many are waiting."""
-        if len(self._pending) >= limits.AUDIT_WAITING_COUNT_MAX:
+        if len(self._pending) >= AUDIT_WAITING_COUNT_MAX:
             self.lost_count += 1
             return
         self._pending.append(entry)
@@ -66,14 +75,14 @@ class AuditLog:
         """Write until cancelled."""
         while True:
             await self._has_work.wait()
-            await trio.sleep(limits.AUDIT_DELAY_SECONDS)
+            await trio.sleep(AUDIT_DELAY_SECONDS)
             self._has_work = trio.Event()
             try:
                 await self._run_in_thread(self._write, abandon_on_cancel=True)
             except OSError as error:
                 text = "cannot write the audit log in %s: %s; %s entries are waiting, %s are lost"
                 _logger.warning(text, self._storage.place, error.strerror, len(self._pending), self.lost_count)
-                await trio.sleep(limits.AUDIT_RETRY_SECONDS)
+                await trio.sleep(AUDIT_RETRY_SECONDS)
                 self._has_work.set()
 
     def close(self) -> None:
@@ -117,14 +126,14 @@ class AuditLog:
             self._size_bytes = len(content)
             if content and not content.endswith(b"\n"):
                 lines = b"\n" + lines  # after a crash or a full disk, the last line may be incomplete
-        if self._size_bytes and self._size_bytes + len(lines) > limits.AUDIT_FILE_BYTES:
+        if self._size_bytes and self._size_bytes + len(lines) > AUDIT_FILE_BYTES:
             self._rotate()
         self._storage.append(AUDIT_FILE, lines)
         self._size_bytes += len(lines)
 
     def _rotate(self) -> None:
         """Rename each file to the next number. This replaces the oldest one."""
-        for number in reversed(range(limits.AUDIT_FILES_COUNT - 1)):
+        for number in reversed(range(AUDIT_FILES_COUNT - 1)):
             with suppress(FileNotFoundError):
                 self._storage.rename(_name(number), _name(number + 1))
         self._size_bytes = 0
@@ -142,7 +151,7 @@ class AuditLog:
 
     def _read_all(self) -> Iterator[AuditEntry]:
         """Yield all entries, the newest first."""
-        for number in range(limits.AUDIT_FILES_COUNT):
+        for number in range(AUDIT_FILES_COUNT):
             with self._writing:  # so that no file is renamed before it is read
                 content = self._read(number)
             for line in reversed(content.splitlines()):

@@ -15,8 +15,11 @@ from typing import IO, Final
 
 import msgspec
 
-from nacos_core import limits
 from nacos_core.errors import DECODING_ERRORS, NacosCoreError
+
+BACKUP_PIECE_BYTES: Final = 1024 * 1024
+"""Bytes that are compressed or checked at once."""
+
 
 MAGIC: Final = b"nacos-core backup\n"
 FORMAT: Final = 1
@@ -58,8 +61,8 @@ def pack(description: Description, state: bytes) -> Iterator[bytes]:
 
     def parts() -> Iterator[bytes]:
         yield MAGIC + msgspec.json.encode(description) + b"\n"
-        for first in range(0, len(state), limits.BACKUP_PIECE_BYTES):
-            yield compressor.compress(view[first : first + limits.BACKUP_PIECE_BYTES])
+        for first in range(0, len(state), BACKUP_PIECE_BYTES):
+            yield compressor.compress(view[first : first + BACKUP_PIECE_BYTES])
         yield compressor.flush()
 
     for part in filter(None, parts()):
@@ -78,7 +81,7 @@ def verify(file: IO[bytes]) -> Description:
         raise BackupRefused("it does not begin like a backup of nacos-core")
     checksum = hashlib.sha256(MAGIC)
     left = _end_of_state(file) - len(MAGIC)
-    while left > 0 and (piece := file.read(min(left, limits.BACKUP_PIECE_BYTES))):
+    while left > 0 and (piece := file.read(min(left, BACKUP_PIECE_BYTES))):
         checksum.update(piece)
         left -= len(piece)
     if left or file.read() != checksum.digest():
@@ -98,7 +101,7 @@ def read(file: IO[bytes]) -> tuple[Description, bytes]:
     left = _end_of_state(file) - file.tell()
     try:
         while left > 0 and state.tell() <= description.state_bytes:
-            piece = file.read(min(left, limits.BACKUP_PIECE_BYTES))
+            piece = file.read(min(left, BACKUP_PIECE_BYTES))
             left -= len(piece)
             state.write(unpacker.decompress(piece, description.state_bytes + 1 - state.tell()))
     except zlib.error as error:

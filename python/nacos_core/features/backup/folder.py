@@ -7,8 +7,11 @@ from datetime import UTC, datetime
 from pathlib import Path
 from typing import Final
 
-from nacos_core import limits
 from nacos_core.system.atomic_file import replace_atomically, temporary_prefix
+
+BACKUP_FREE_BYTES_MIN: Final = 64 * 1024 * 1024
+"""Disk space that a scheduled backup leaves for the log."""
+
 
 _TIME: Final = "%Y%m%dT%H%M%SZ"
 _NAME: Final = re.compile(r"nacos-core-(?P<cluster>[0-9a-f]+)-(?P<time>\d{8}T\d{6}Z)\.backup")
@@ -65,6 +68,6 @@ def _check_space(folder: Path, needed_bytes: int) -> None:
     """Leave free space, because the log of the node may be on the same disk."""
     found = os.statvfs(folder)
     free_bytes = found.f_bavail * found.f_frsize
-    if free_bytes < needed_bytes + limits.BACKUP_FREE_BYTES_MIN:
-        needed, free, left = (size / 1e6 for size in (needed_bytes, free_bytes, limits.BACKUP_FREE_BYTES_MIN))
+    if free_bytes < needed_bytes + BACKUP_FREE_BYTES_MIN:
+        needed, free, left = (size / 1e6 for size in (needed_bytes, free_bytes, BACKUP_FREE_BYTES_MIN))
         raise OSError(f"the backup has {needed:.1f} MB, {free:.1f} MB are free, and {left:.0f} MB must stay free")

@@ -6,7 +6,6 @@ from typing import TYPE_CHECKING, Final
 
 import msgspec
 
-from nacos_core import limits
 from nacos_core._core import LogError
 from nacos_core.consensus.raft import snapshots
 from nacos_core.consensus.raft.configuration import Configuration, Member
@@ -18,6 +17,10 @@ from nacos_core.system.storage import Folder
 if TYPE_CHECKING:
     from nacos_core.consensus.raft.snapshots import Snapshot
     from nacos_core.system.services import RandomBytes
+
+RESTORED_ENTRIES_SKIPPED_COUNT: Final = 2**40
+"""Log indexes that a restored node skips: more than its old cluster can have used since the backup."""
+
 
 _PLACEHOLDER: Final = Member("", "127.0.0.1:8848", 0)
 """A member replaces this address with its own when it starts."""
@@ -69,7 +72,7 @@ def restore(snapshot: "Snapshot", folder: Path, random_bytes: "RandomBytes") -> 
 
 def _write(snapshot: "Snapshot", folder: Path, node_id: str, cluster_id: str) -> None:
     # Tokens of locks are log indexes. They must be higher than those that the old cluster issued after the backup.
-    index = snapshot.index + limits.RESTORED_ENTRIES_SKIPPED_COUNT
+    index = snapshot.index + RESTORED_ENTRIES_SKIPPED_COUNT
     members = [msgspec.structs.replace(_PLACEHOLDER, node_id=node_id)]
     restored = msgspec.structs.replace(
         snapshot,

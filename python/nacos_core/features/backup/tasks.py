@@ -5,12 +5,11 @@ from collections.abc import AsyncIterator, Awaitable, Callable
 from contextlib import asynccontextmanager
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
-from typing import TYPE_CHECKING, TypeVar, TypeVarTuple
+from typing import TYPE_CHECKING, Final, TypeVar, TypeVarTuple
 
 import msgspec
 import trio
 
-from nacos_core import limits
 from nacos_core._core import __version__
 from nacos_core.errors import NacosCoreError, NotReady, SettingsError
 from nacos_core.features.backup import folder
@@ -22,6 +21,14 @@ if TYPE_CHECKING:
     from nacos_core.settings import Settings
     from nacos_core.system.clock import WallClock
     from nacos_core.system.services import ThreadRunner
+
+BACKUPS_OPEN_COUNT_MAX: Final = 2
+"""Backups that are sent to clients at the same time. Each is in memory, compressed."""
+BACKUP_CHECK_SECONDS: Final = 10.0
+"""Longest interval at which a node checks whether it leads and a scheduled backup is due."""
+BACKUP_RETRY_SECONDS: Final = 60.0
+"""Delay after a failed backup, or the interval of the backups if that is shorter."""
+
 
 Arguments = TypeVarTuple("Arguments")
 T = TypeVar("T")
@@ -70,7 +77,7 @@ class Backups:
         Raises:
             NotReady: too many backups are open, or this member is receiving a snapshot.
         """
-        if self._open_count >= limits.BACKUPS_OPEN_COUNT_MAX:
+        if self._open_count >= BACKUPS_OPEN_COUNT_MAX:
             raise NotReady(f"{self._open_count} backups are being sent already, try again later")
         self._open_count += 1
         try:
@@ -103,10 +110,10 @@ class Backups:
             elif trio.current_time() >= due_at:
                 is_saved = await self._save(schedule)
                 every_seconds = schedule.every.total_seconds()
-                due_at += every_seconds if is_saved else min(every_seconds, limits.BACKUP_RETRY_SECONDS)
+                due_at += every_seconds if is_saved else min(every_seconds, BACKUP_RETRY_SECONDS)
                 due_at = max(due_at, trio.current_time())  # a backup may take longer than the interval
-            pause_seconds = limits.BACKUP_CHECK_SECONDS if due_at is None else due_at - trio.current_time()
-            await trio.sleep(min(max(0, pause_seconds), limits.BACKUP_CHECK_SECONDS))
+            pause_seconds = BACKUP_CHECK_SECONDS if due_at is None else due_at - trio.current_time()
+            await trio.sleep(min(max(0, pause_seconds), BACKUP_CHECK_SECONDS))
 
     async def _first_pause_seconds(self, schedule: Schedule) -> float:
         """Return the time until the first backup of a new leader: the folder may have one of an earlier leader."""

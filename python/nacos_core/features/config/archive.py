@@ -21,7 +21,7 @@ import zlib
 from codecs import BOM_UTF8
 from collections.abc import Callable, Iterable, Iterator
 from itertools import chain
-from typing import IO, TYPE_CHECKING, NamedTuple, TypeAlias, cast
+from typing import IO, TYPE_CHECKING, Final, NamedTuple, TypeAlias, cast
 
 import msgspec
 
@@ -33,6 +33,15 @@ from nacos_core.text_files import NotText, decode
 
 if TYPE_CHECKING:
     from nacos_core._core import ConfigView
+
+ARCHIVE_PART_BYTES: Final = 128 * 1024
+"""Approximate size of the parts in which an archive is packed and sent."""
+ARCHIVE_PART_COUNT: Final = 256
+"""Files that are packed before other tasks run."""
+ARCHIVE_METADATA_BYTES_MAX: Final = 16 * 1024 * 1024
+ARCHIVE_ABSENT_COUNT_MAX: Final = 1000
+"""Configurations that the metadata of an archive may list without a matching file."""
+
 
 Found: TypeAlias = "tuple[str, str, str, ConfigView]"
 """Namespace, group, data id and configuration."""
@@ -115,7 +124,7 @@ class _Sink:
         """Do nothing: there is no buffer below."""
 
     def is_full(self) -> bool:
-        return self._bytes_count >= limits.ARCHIVE_PART_BYTES
+        return self._bytes_count >= ARCHIVE_PART_BYTES
 
     def take(self) -> bytes:
         part = b"".join(self._parts)
@@ -141,7 +150,7 @@ def pack(found: "Callable[[], Iterable[Found]]", *, with_v2: bool) -> Iterator[b
         for number, (_, group, data_id, config) in enumerate(found(), 1):
             entry = zipfile.ZipInfo("/".join(_escaped(group, data_id)), _date(config.last_modified_ms))
             archive.writestr(entry, config.content, kind)
-            if sink.is_full() or number % limits.ARCHIVE_PART_COUNT == 0:
+            if sink.is_full() or number % ARCHIVE_PART_COUNT == 0:
                 yield sink.take()
         name = METADATA_V2 if with_v2 else METADATA_V1
         lines = metadata_yaml.write(_metadata_v2_item(*each) for each in found()) if with_v2 else _metadata_v1(found())
@@ -152,11 +161,11 @@ def pack(found: "Callable[[], Iterable[Found]]", *, with_v2: bool) -> Iterator[b
             with archive.open(entry, "w") as file:
                 for number, line in enumerate(chain([first], lines), 1):
                     file.write(line.encode())
-                    if number % limits.ARCHIVE_PART_COUNT == 0:
+                    if number % ARCHIVE_PART_COUNT == 0:
                         yield sink.take()
     rest = sink.take()  # the directory of all files, which may be megabytes long
-    for at in range(0, len(rest), limits.ARCHIVE_PART_BYTES):
-        yield rest[at : at + limits.ARCHIVE_PART_BYTES]
+    for at in range(0, len(rest), ARCHIVE_PART_BYTES):
+        yield rest[at : at + ARCHIVE_PART_BYTES]
 
 
 def _date(wall_ms: int) -> tuple[int, int, int, int, int, int]:
@@ -332,7 +341,7 @@ def _read_entry(archive: zipfile.ZipFile, entry: zipfile.ZipInfo, rest_bytes: in
         raise _Unreadable("it is encrypted")
     if entry.compress_type not in (zipfile.ZIP_STORED, zipfile.ZIP_DEFLATED):
         raise _Unreadable("its compression is not supported: use deflate")
-    bytes_max = limits.ARCHIVE_METADATA_BYTES_MAX if is_metadata else limits.CONTENT_CHARACTERS_MAX * _UTF8_BYTES_MAX
+    bytes_max = ARCHIVE_METADATA_BYTES_MAX if is_metadata else limits.CONTENT_CHARACTERS_MAX * _UTF8_BYTES_MAX
     # The size that an entry declares may be wrong, so limit the bytes that are read.
     with archive.open(entry) as file:
         content = file.read(min(bytes_max, rest_bytes) + 1)
@@ -384,7 +393,7 @@ def _read_v1(texts: _Texts, metadata: str) -> Archive:
 def _read_v2(texts: _Texts, metadata: str) -> Archive:
     items = {}
     files_count = len(texts.contents) + len(texts.refused) + len(texts.unrecognized)
-    for item in metadata_yaml.read(metadata, files_count + limits.ARCHIVE_ABSENT_COUNT_MAX):
+    for item in metadata_yaml.read(metadata, files_count + ARCHIVE_ABSENT_COUNT_MAX):
         for name in ("dataId", "group"):
             if not item.get(name, "").strip():
                 raise MetadataIllegal(f"{METADATA_V2}: an item has no {name}")

@@ -9,6 +9,7 @@ from typing import Final, Literal
 import msgspec
 
 from nacos_core import limits
+from nacos_core.features.config.limits import CONFIG_TAGS_COUNT_MAX
 from nacos_core.replication.commands import Omitted
 
 
@@ -38,7 +39,7 @@ ATTRIBUTES: Final = {
     "tags": Attribute(
         "configTags",
         "Tags, separated by commas.",
-        limits.CONFIG_TAGS_COUNT_MAX * (limits.CONFIG_TAG_CHARACTERS_MAX + 1),
+        CONFIG_TAGS_COUNT_MAX * (limits.CONFIG_TAG_CHARACTERS_MAX + 1),
         v1_name="config_tags",
         event_name="config_tags",
         shown="always",

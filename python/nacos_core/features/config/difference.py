@@ -2,9 +2,11 @@
 
 from collections.abc import Iterator
 from difflib import SequenceMatcher
-from typing import TypeAlias
+from typing import Final, TypeAlias
 
-from nacos_core import limits
+DIFF_LINES_MAX: Final = 1000
+"""Maximum number of lines to compare, without the common lines at both ends. The time is quadratic."""
+
 
 _Step: TypeAlias = tuple[str, int, int, int, int]
 
@@ -22,7 +24,7 @@ def content_name(data_id: str, event_id: object, operation: str) -> str:
 def unified(old: str, new: str, old_name: str, new_name: str) -> str:
     """Return the differences as ``diff -u`` prints them; empty if the contents are equal.
 
-    Common lines at the beginning and the end are skipped first. If more than ``limits.DIFF_LINES_MAX`` lines remain on
+    Common lines at the beginning and the end are skipped first. If more than ``DIFF_LINES_MAX`` lines remain on
     either side, they are not compared: all old lines are shown as removed and all new ones as added.
     """
     old_lines, new_lines = _lines(old), _lines(new)
@@ -78,7 +80,7 @@ def _steps(old: list[str], new: list[str]) -> Iterator[_Step]:
     old_end, new_end = len(old) - same_end, len(new) - same_end
     if same:
         yield "equal", 0, same, 0, same
-    if max(old_end, new_end) - same > limits.DIFF_LINES_MAX:
+    if max(old_end, new_end) - same > DIFF_LINES_MAX:
         yield "replace", same, old_end, same, new_end
     else:
         between = SequenceMatcher(None, old[same:old_end], new[same:new_end], autojunk=False)

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Final, TypeAlias
 
 import msgspec
 
-from nacos_core import _core, limits
+from nacos_core import _core
 from nacos_core.errors import InvalidParameter
 from nacos_core.features.config.rules import DEFAULT_TYPE
 from nacos_core.replication.commands import Omitted, PromoteGray, PublishConfig, PublishGray, RemoveGray
@@ -19,6 +19,9 @@ if TYPE_CHECKING:
     from nacos_core._core import Hub
 
     Get: TypeAlias = Callable[[str], str | None]
+
+GRAY_NAME_CHARACTERS_MAX: Final = 128
+
 
 BETA: Final = "beta"
 RULE_VERSION: Final = "1.0.0"
@@ -211,8 +214,8 @@ def _custom_name(name: str) -> str:
 
 
 def _checked_name(name: str) -> str:
-    if len(name) > limits.GRAY_NAME_CHARACTERS_MAX or not _is_name(name):
-        text = f"is invalid: use 1 to {limits.GRAY_NAME_CHARACTERS_MAX} letters, digits and - _ . :"
+    if len(name) > GRAY_NAME_CHARACTERS_MAX or not _is_name(name):
+        text = f"is invalid: use 1 to {GRAY_NAME_CHARACTERS_MAX} letters, digits and - _ . :"
         raise GrayNameRefused(f"The name '{name}' of a gray release {text}")
     return name
 

@@ -3,7 +3,7 @@
 The core limits the memory of all events (rust/core/src/configs/history.rs).
 """
 
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, Final
 
 from nacos_core import limits
 from nacos_core.features.config.attributes import ATTRIBUTES
@@ -11,6 +11,11 @@ from nacos_core.replication.commands import PublishConfig, RollbackConfig, TrimH
 
 if TYPE_CHECKING:
     from nacos_core._core import ConfigView, HistoryEvent
+
+HISTORY_TRIM_MS: Final = 10 * 60 * 1000
+HISTORY_LOOK_COUNT: Final = 1000
+"""Events that one trim command scans."""
+
 
 _DAY_MS = 24 * 60 * 60 * 1000
 
@@ -63,11 +68,11 @@ class Retention:
 
     def before_ms(self, now_ms: int) -> int | None:
         """Return the time before which events are to be trimmed, or None if it is too early to trim again."""
-        if self._last_ms is not None and 0 <= now_ms - self._last_ms < limits.HISTORY_TRIM_MS:
+        if self._last_ms is not None and 0 <= now_ms - self._last_ms < HISTORY_TRIM_MS:
             return None
         self._last_ms = now_ms
         return max(0, now_ms - self._days * _DAY_MS)
 
     def trim(self, before_ms: int, after_id: int) -> TrimHistory:
         """Build the command that trims the next events after ``after_id``."""
-        return TrimHistory(before_ms, self._keep_count, after_id, limits.HISTORY_LOOK_COUNT)
+        return TrimHistory(before_ms, self._keep_count, after_id, HISTORY_LOOK_COUNT)

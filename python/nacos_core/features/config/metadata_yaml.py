@@ -15,6 +15,10 @@ from nacos_core import limits
 if TYPE_CHECKING:
     import yaml
 
+ARCHIVE_FIELDS_COUNT_MAX: Final = 64
+"""Fields that the metadata of an archive may have per configuration."""
+
+
 FIELDS = ("appName", "configTags", "dataId", "desc", "effect", "encryptedDataKey", "group", "schema", "type", "use")
 
 
@@ -110,7 +114,7 @@ def _read_items(events: "Iterator[yaml.Event]", count_max: int) -> list[dict[str
         names: set[str] = set()
         while not isinstance(event := next(events), yaml.MappingEndEvent):
             name = scalar_in(event)
-            if not name or name in names or len(names) == limits.ARCHIVE_FIELDS_COUNT_MAX:
+            if not name or name in names or len(names) == ARCHIVE_FIELDS_COUNT_MAX:
                 raise _unexpected(event, "another name" if name in names else "the end of the item")
             names.add(name)
             if (value := scalar_in(next(events))) is not None:

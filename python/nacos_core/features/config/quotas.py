@@ -4,7 +4,7 @@ The commands of the log change the quotas. The core counts the configurations an
 """
 
 from collections.abc import Iterable, Iterator
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Final
 
 import msgspec
 
@@ -14,6 +14,9 @@ from nacos_core.errors import CommandRefused
 if TYPE_CHECKING:
     from nacos_core._core import Hub
     from nacos_core.replication.commands import SetConfigQuota
+
+QUOTAS_COUNT_MAX: Final = 10_000
+"""Namespaces and groups with their own quota. All nodes must use the same limit, because it affects the log."""
 
 
 class QuotaDefaults(msgspec.Struct, frozen=True, array_like=True):
@@ -59,7 +62,7 @@ class Quotas:
         bytes_max = before.content_bytes_max if command.content_bytes_max is None else command.content_bytes_max
         if not count_max and not bytes_max:
             self._own.pop(key, None)
-        elif key not in self._own and len(self._own) >= limits.QUOTAS_COUNT_MAX:
+        elif key not in self._own and len(self._own) >= QUOTAS_COUNT_MAX:
             text = f"too many quotas: {len(self._own)} namespaces and groups have their own; remove one first"
             raise CommandRefused(text)
         else:

@@ -12,9 +12,14 @@ import msgspec
 from nacos_core import _core, limits
 from nacos_core.errors import InvalidParameter
 from nacos_core.features.config.attributes import ATTRIBUTES
+from nacos_core.features.config.limits import CONFIG_TAGS_COUNT_MAX
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
+
+ENCRYPTED_DATA_KEY_CHARACTERS_MAX: Final = 1024
+TYPE_CHARACTERS_MAX: Final = 32
+
 
 DEFAULT_NAMESPACE: Final = "public"
 DEFAULT_TYPE: Final = "text"
@@ -119,7 +124,7 @@ def known_type(name: str | None) -> str:
         return DEFAULT_TYPE
     if name in TYPES:
         return name
-    _check_length("type", name, limits.TYPE_CHARACTERS_MAX)
+    _check_length("type", name, TYPE_CHARACTERS_MAX)
     lowered = name.lower()
     lowered = TYPE_ALIASES.get(lowered, lowered)
     return lowered if lowered in TYPES else DEFAULT_TYPE
@@ -134,7 +139,7 @@ def type_of_name(data_id: str) -> str:
 
 _LENGTHS: Final = [(field, each.name, each.characters_max) for field, each in ATTRIBUTES.items()]
 # The first text that is too long decides the error, so the order must stay.
-_LENGTHS.insert(2, ("encrypted_data_key", "encryptedDataKey", limits.ENCRYPTED_DATA_KEY_CHARACTERS_MAX))
+_LENGTHS.insert(2, ("encrypted_data_key", "encryptedDataKey", ENCRYPTED_DATA_KEY_CHARACTERS_MAX))
 
 
 def check_attributes(attributes: "Mapping[str, str | None]") -> None:
@@ -145,8 +150,8 @@ def check_attributes(attributes: "Mapping[str, str | None]") -> None:
     """
     if tags := attributes.get("tags"):
         each_tag = tags.split(",")
-        if len(each_tag) > limits.CONFIG_TAGS_COUNT_MAX:
-            raise ConfigRefused(f"too much config_tags, over {limits.CONFIG_TAGS_COUNT_MAX}")
+        if len(each_tag) > CONFIG_TAGS_COUNT_MAX:
+            raise ConfigRefused(f"too much config_tags, over {CONFIG_TAGS_COUNT_MAX}")
         for tag in each_tag:
             _check_length("tag", tag, limits.CONFIG_TAG_CHARACTERS_MAX)
     for field, name, characters_max in _LENGTHS:

@@ -12,28 +12,40 @@ from typing import TYPE_CHECKING, Final
 
 import msgspec
 
-from nacos_core import limits
 from nacos_core.features.config.rules import ConfigRefused
 from nacos_core.features.config.validation import Strictness
+from nacos_core.limits import CONTENT_CHARACTERS_MAX
 from nacos_core.replication.commands import Command, PromoteGray, PublishConfig, PublishGray, RollbackConfig
 
 if TYPE_CHECKING:
     from nacos_core._core import Hub
 
+CONTENT_BYTES_MAX: Final = 4 * CONTENT_CHARACTERS_MAX
+"""Maximum UTF-8 length of a content with the maximum number of characters."""
+VALIDATION_SLOW_BYTES_MAX: Final = 256 * 1024
+"""Longer YAML and TOML contents are not checked against their type. JSON, XML and properties have no such limit."""
+SCHEMA_FAST_BYTES_MAX: Final = 1024 * 1024
+"""Longer JSON contents are not checked against a JSON Schema."""
+SCHEMA_SLOW_BYTES_MAX: Final = 256 * 1024
+"""Longer YAML and TOML contents are not checked against a JSON Schema."""
+CHECK_SMALL_BYTES: Final = 8 * 1024
+"""Contents up to this size without a JSON Schema are validated in milliseconds. They never wait for slow checks."""
+
+
 _logger = logging.getLogger(__name__)
 
 TYPES: Final = {
-    "json": limits.CONTENT_BYTES_MAX,
-    "properties": limits.CONTENT_BYTES_MAX,
-    "toml": limits.VALIDATION_SLOW_BYTES_MAX,
-    "xml": limits.CONTENT_BYTES_MAX,
-    "yaml": limits.VALIDATION_SLOW_BYTES_MAX,
+    "json": CONTENT_BYTES_MAX,
+    "properties": CONTENT_BYTES_MAX,
+    "toml": VALIDATION_SLOW_BYTES_MAX,
+    "xml": CONTENT_BYTES_MAX,
+    "yaml": VALIDATION_SLOW_BYTES_MAX,
 }
 """Types that can be validated, with the maximum length of the content."""
 DOCUMENT_TYPES: Final = {
-    "json": limits.SCHEMA_FAST_BYTES_MAX,
-    "toml": limits.SCHEMA_SLOW_BYTES_MAX,
-    "yaml": limits.SCHEMA_SLOW_BYTES_MAX,
+    "json": SCHEMA_FAST_BYTES_MAX,
+    "toml": SCHEMA_SLOW_BYTES_MAX,
+    "yaml": SCHEMA_SLOW_BYTES_MAX,
 }
 """Types that can be validated against a JSON Schema, with the maximum length of the content."""
 
@@ -81,7 +93,7 @@ class Subject(msgspec.Struct, frozen=True):
     @property
     def is_small(self) -> bool:
         """Return whether the check is certain to take only milliseconds."""
-        return not self.schema and len(self.content) <= limits.CHECK_SMALL_BYTES
+        return not self.schema and len(self.content) <= CHECK_SMALL_BYTES
 
 
 def find_subject(hub: "Hub", command: Command) -> Subject | None:

@@ -19,7 +19,7 @@ from dns.rdtypes.IN.A import A
 from dns.rdtypes.IN.AAAA import AAAA
 from dns.rdtypes.IN.SRV import SRV
 
-from nacos_core import limits
+from nacos_core.features.dns.limits import DNS_TCP_BYTES_MAX
 from nacos_core.features.dns.names import (
     ZONE,
     Address,
@@ -34,6 +34,19 @@ from nacos_core.features.dns.names import (
     address_label,
     resolve,
 )
+
+DNS_HEADER_BYTES: Final = 12
+DNS_PLAIN_UDP_BYTES_MAX: Final = 512
+"""Maximum response for clients that do not announce a larger size (RFC 1035 section 4.2.1)."""
+DNS_UDP_BYTES_MAX: Final = 1232
+"""Fits into one packet on all networks, as DNS flag day 2020 recommends."""
+DNS_ADDRESSES_COUNT_MAX: Final = 16
+"""Number of addresses selected for a response if a service has more. This many fit into 512 bytes."""
+DNS_TTL_SECONDS: Final = 3
+DNS_NEGATIVE_TTL_SECONDS: Final = 1
+DNS_TOLD_COUNT_MAX: Final = 100
+"""Ambiguous names that are logged."""
+
 
 _logger = logging.getLogger(__name__)
 
@@ -89,12 +102,12 @@ class DnsAnswers:
             return _malformed(query)
         if message.flags & dns.flags.QR:
             return None  # otherwise two servers could answer each other endlessly
-        response = dns.message.make_response(message, our_payload=limits.DNS_UDP_BYTES_MAX)
+        response = dns.message.make_response(message, our_payload=DNS_UDP_BYTES_MAX)
         response.set_rcode(self._fill(message, response))
         if not over_udp:
-            return _to_wire(response, limits.DNS_TCP_BYTES_MAX)
-        asked = message.payload if message.edns >= 0 else limits.DNS_PLAIN_UDP_BYTES_MAX
-        return _fit(response, min(max(asked, limits.DNS_PLAIN_UDP_BYTES_MAX), limits.DNS_UDP_BYTES_MAX))
+            return _to_wire(response, DNS_TCP_BYTES_MAX)
+        asked = message.payload if message.edns >= 0 else DNS_PLAIN_UDP_BYTES_MAX
+        return _fit(response, min(max(asked, DNS_PLAIN_UDP_BYTES_MAX), DNS_UDP_BYTES_MAX))
 
     def _fill(self, query: dns.message.Message, response: dns.message.Message) -> dns.rcode.Rcode:
         """Fill the response and return its code."""
@@ -163,18 +176,18 @@ class DnsAnswers:
             response.answer.append(_start_of_authority())
         elif kind == dns.rdatatype.NS:
             server = str(_SERVER_NAME)
-            response.answer.append(dns.rrset.from_text(_ZONE_NAME, limits.DNS_TTL_SECONDS, _IN, kind, server))
+            response.answer.append(dns.rrset.from_text(_ZONE_NAME, DNS_TTL_SECONDS, _IN, kind, server))
             _add_addresses(response.additional, _SERVER_NAME, self._own_addresses(), dns.rdatatype.ANY)
 
     def _own_addresses(self) -> list[Address]:
         return [] if self.own_address is None else [self.own_address]
 
     def _draw(self, key: Key, version: int | None = None) -> Sequence[Instance]:
-        return self.draw(*key, version, limits.DNS_ADDRESSES_COUNT_MAX, int(self.rng() * _SEEDS_COUNT))
+        return self.draw(*key, version, DNS_ADDRESSES_COUNT_MAX, int(self.rng() * _SEEDS_COUNT))
 
     def _log_once(self, keys: tuple[Key, ...]) -> None:
         # Log each case once: clients must not be able to fill the log.
-        if keys not in self._logged and len(self._logged) < limits.DNS_TOLD_COUNT_MAX:
+        if keys not in self._logged and len(self._logged) < DNS_TOLD_COUNT_MAX:
             self._logged.add(keys)
             alike = ", ".join("{2} in group {1} of namespace {0}".format(*key) for key in keys)
             _logger.warning("DNS cannot distinguish services that differ only in case: services=%s", alike)
@@ -189,7 +202,7 @@ def _add_addresses(
     record = A if kind == dns.rdatatype.A else AAAA
     records = [record(_IN, kind, str(address)) for address in addresses if _kind_of(address) == kind]
     if records:
-        section.append(dns.rrset.from_rdata_list(name, limits.DNS_TTL_SECONDS, records))
+        section.append(dns.rrset.from_rdata_list(name, DNS_TTL_SECONDS, records))
 
 
 def _kind_of(address: Address) -> dns.rdatatype.RdataType:
@@ -211,7 +224,7 @@ def _add_targets(
             _add_addresses(response.additional, target, [address], dns.rdatatype.ANY)
     response.additional[:] = {rrset.name: rrset for rrset in response.additional}.values()
     if records:
-        response.answer.append(dns.rrset.from_rdata_list(name, limits.DNS_TTL_SECONDS, records))
+        response.answer.append(dns.rrset.from_rdata_list(name, DNS_TTL_SECONDS, records))
 
 
 def _target(ip: str, service: dns.name.Name) -> dns.name.Name | None:
@@ -237,7 +250,7 @@ def _address(ip: str) -> Address | None:
 
 def _start_of_authority() -> dns.rrset.RRset:
     """Return the SOA record. Its last number limits how long clients cache that a name does not exist (RFC 2308)."""
-    negative = limits.DNS_NEGATIVE_TTL_SECONDS
+    negative = DNS_NEGATIVE_TTL_SECONDS
     record = f"{_SERVER_NAME} hostmaster.{ZONE}. 1 60 60 60 {negative}"
     return dns.rrset.from_text(_ZONE_NAME, negative, _IN, dns.rdatatype.SOA, record)
 
@@ -269,6 +282,6 @@ def _shrink(response: dns.message.Message) -> Iterator[None]:
 
 def _malformed(query: bytes) -> bytes | None:
     """Return FORMERR with the id of the query, or None if it has no id or is a response."""
-    if len(query) < limits.DNS_HEADER_BYTES or query[2] & 0x80:
+    if len(query) < DNS_HEADER_BYTES or query[2] & 0x80:
         return None
     return query[:2] + bytes([0x80, dns.rcode.FORMERR]) + bytes(8)

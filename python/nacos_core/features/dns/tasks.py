@@ -4,12 +4,13 @@ import ipaddress
 import logging
 import socket
 from collections.abc import Callable
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Final
 
 import trio
 
 from nacos_core import limits
 from nacos_core.errors import StartError
+from nacos_core.features.dns.limits import DNS_TCP_BYTES_MAX
 from nacos_core.system.hosts import resolve
 
 if TYPE_CHECKING:
@@ -18,6 +19,13 @@ if TYPE_CHECKING:
     from nacos_core._core import Hub
     from nacos_core.settings import Settings
     from nacos_core.system.supervision import Supervisor
+
+DNS_CONNECTIONS_COUNT_MAX: Final = 64
+DNS_CONNECTION_SECONDS: Final = 10.0
+"""Timeout for one query of a TCP client."""
+DNS_TURN_SECONDS: Final = 0.001
+"""How long datagrams are processed before other tasks run."""
+
 
 _logger = logging.getLogger(__name__)
 
@@ -78,7 +86,7 @@ class DnsPort:
         self._now = now
         self._datagrams, self._listener = _bind(address, port)
         self.port: int = self._datagrams.getsockname()[1]
-        self._connections = trio.CapacityLimiter(limits.DNS_CONNECTIONS_COUNT_MAX)
+        self._connections = trio.CapacityLimiter(DNS_CONNECTIONS_COUNT_MAX)
 
     def close(self) -> None:
         """Close both sockets."""
@@ -97,11 +105,11 @@ class DnsPort:
     async def _run_datagrams(self) -> None:
         while True:
             await trio.lowlevel.wait_readable(self._datagrams)
-            until = self._now() + limits.DNS_TURN_SECONDS
+            until = self._now() + DNS_TURN_SECONDS
             is_over = False
             while not is_over:
                 try:
-                    query, client = self._datagrams.recvfrom(limits.DNS_TCP_BYTES_MAX)
+                    query, client = self._datagrams.recvfrom(DNS_TCP_BYTES_MAX)
                     if (answer := self._answer(query, over_udp=True)) is not None:
                         self._datagrams.sendto(answer, client)
                 except OSError:
@@ -114,7 +122,7 @@ class DnsPort:
         try:
             async with self._connections, stream:
                 while True:
-                    with trio.fail_after(limits.DNS_CONNECTION_SECONDS):
+                    with trio.fail_after(DNS_CONNECTION_SECONDS):
                         length = int.from_bytes(await _receive(stream, _LENGTH_BYTES))
                         answer = self._answer(await _receive(stream, length), over_udp=False)
                         if answer is None:
@@ -153,7 +161,7 @@ def _bind(address: str, port: int) -> tuple[socket.socket, socket.socket]:
             listener.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
             listener.bind((address, port))
             datagrams.bind((address, listener.getsockname()[1]))
-            listener.listen(limits.DNS_CONNECTIONS_COUNT_MAX)
+            listener.listen(DNS_CONNECTIONS_COUNT_MAX)
         except OSError as error:
             datagrams.close()
             listener.close()

@@ -2,9 +2,14 @@
 
 from typing import Final
 
-from nacos_core import limits
 from nacos_core.errors import InvalidParameter
 from nacos_core.replication.commands import AcquireLock, ReleaseLock
+
+LOCK_MS_DEFAULT: Final = 30_000
+LOCK_MS_MAX: Final = 1_800_000
+LOCK_KEY_CHARACTERS_MAX: Final = 256
+LOCK_OWNER_CHARACTERS_MAX: Final = 128
+
 
 MUTEX: Final = "NACOS_LOCK"
 """The only lock type. It is not re-entrant, and any client of the same user may release it."""
@@ -24,13 +29,12 @@ def acquisition(key: str | None, lock_type: str | None, expires_after_ms: int | 
     """
     checked = _check(key, lock_type)
     if expires_after_ms is None or expires_after_ms < 0:
-        expires_after_ms = limits.LOCK_MS_DEFAULT
+        expires_after_ms = LOCK_MS_DEFAULT
     if expires_after_ms == 0:
         raise LockRefused(
-            f"expiredTime 0 holds a lock for no time: give at least 1 ms, or -1 for the default of "
-            f"{limits.LOCK_MS_DEFAULT} ms"
+            f"expiredTime 0 holds a lock for no time: give at least 1 ms, or -1 for the default of {LOCK_MS_DEFAULT} ms"
         )
-    return AcquireLock(checked, min(expires_after_ms, limits.LOCK_MS_MAX), owner[: limits.LOCK_OWNER_CHARACTERS_MAX])
+    return AcquireLock(checked, min(expires_after_ms, LOCK_MS_MAX), owner[:LOCK_OWNER_CHARACTERS_MAX])
 
 
 def owner_name(user: str, address: str) -> str:
@@ -60,8 +64,8 @@ def _check(key: str | None, lock_type: str | None) -> str:
         raise LockRefused(f"lockType {lock_type!r} is not known: only {MUTEX} is")
     if key is None or not key.strip():
         raise LockRefused("the key of the lock is missing")
-    if len(key) > limits.LOCK_KEY_CHARACTERS_MAX:
+    if len(key) > LOCK_KEY_CHARACTERS_MAX:
         raise LockRefused(
-            f"the key of the lock has {len(key)} characters, at most {limits.LOCK_KEY_CHARACTERS_MAX} are allowed"
+            f"the key of the lock has {len(key)} characters, at most {LOCK_KEY_CHARACTERS_MAX} are allowed"
         )
     return key

@@ -6,11 +6,17 @@ So the result does not depend on any local clock, nor on when expired locks are 
 
 import heapq
 from collections.abc import Iterable, Iterator
+from typing import Final
 
 import msgspec
 
-from nacos_core import limits
 from nacos_core.errors import NacosCoreError
+
+LOCKS_COUNT_MAX: Final = 100_000
+"""Locks held at the same time. All nodes must use the same limit, because it affects the log."""
+LOCKS_RELEASED_COUNT: Final = 1000
+"""Number of outdated expiry entries, left by released locks, above which they are removed."""
+
 
 NOT_ACQUIRED = 0
 """Returned instead of a token. Log indexes begin at 1, so 0 is never a token."""
@@ -61,8 +67,8 @@ class Locks:
         if self.holder(key, now_ms) is not None:
             return NOT_ACQUIRED
         self._by_key.pop(key, None)
-        if len(self._by_key) >= limits.LOCKS_COUNT_MAX and not self.expire(now_ms, 1):
-            raise TooManyLocks(f"{limits.LOCKS_COUNT_MAX} locks are held, and no more than that can be")
+        if len(self._by_key) >= LOCKS_COUNT_MAX and not self.expire(now_ms, 1):
+            raise TooManyLocks(f"{LOCKS_COUNT_MAX} locks are held, and no more than that can be")
         self._hold(Lock(key, token, now_ms + held_ms, owner, now_ms))
         return token
 
@@ -98,7 +104,7 @@ class Locks:
     def _hold(self, lock: Lock) -> None:
         self._by_key[lock.key] = lock
         heapq.heappush(self._by_expiry, (lock.expires_ms, lock.token, lock.key))
-        if len(self._by_expiry) > 2 * len(self._by_key) + limits.LOCKS_RELEASED_COUNT:
+        if len(self._by_expiry) > 2 * len(self._by_key) + LOCKS_RELEASED_COUNT:
             self._by_expiry = [each for each in self._by_expiry if self._is_current(each)]
             heapq.heapify(self._by_expiry)
 

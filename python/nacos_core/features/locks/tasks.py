@@ -2,7 +2,7 @@
 
 import logging
 from collections.abc import Callable
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Final
 
 import trio
 
@@ -15,6 +15,10 @@ if TYPE_CHECKING:
     from nacos_core.node.embedded import Proposer
     from nacos_core.system.clock import WallClock
 
+LOCKS_EXPIRED_COUNT: Final = 1000
+"""Expired locks that one command removes, so that it does not block a node."""
+
+
 _logger = logging.getLogger(__name__)
 
 
@@ -26,7 +30,7 @@ async def run_lock_expiry(
         await trio.sleep(limits.LOCK_EXPIRY_SECONDS)
         while is_leader() and (next_ms := locks.next_expiry_ms()) is not None and next_ms <= wall_clock():
             try:
-                dropped_count = await writes.apply(ExpireLocks(limits.LOCKS_EXPIRED_COUNT))
+                dropped_count = await writes.apply(ExpireLocks(LOCKS_EXPIRED_COUNT))
             except NacosCoreError as error:
                 _logger.debug("cannot delete expired locks now: %s", error)
                 break

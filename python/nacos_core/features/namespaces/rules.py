@@ -3,8 +3,14 @@
 import re
 from typing import Final
 
-from nacos_core import _core, limits
+from nacos_core import _core
 from nacos_core.errors import InvalidParameter
+
+NAMESPACE_ID_CHARACTERS_MAX: Final = _core.NAMESPACE_CHARACTERS_MAX
+"""A namespace with a longer id would be useless: no configuration could be published in it."""
+NAMESPACE_NAME_CHARACTERS_MAX: Final = 256
+NAMESPACE_DESCRIPTION_CHARACTERS_MAX: Final = 256
+
 
 DEFAULT_NAMESPACE: Final = "public"
 DEFAULT_DESCRIPTION: Final = "Default Namespace"
@@ -39,20 +45,20 @@ def absent(namespace: str) -> NamespaceAbsent:
 
 def check_id(namespace: str) -> None:
     """Raise ``NamespaceRefused`` for an id that is too long or has illegal characters."""
-    if _core.find_key_error(namespace[: limits.NAMESPACE_ID_CHARACTERS_MAX], "", ""):
+    if _core.find_key_error(namespace[:NAMESPACE_ID_CHARACTERS_MAX], "", ""):
         raise NamespaceRefused(f"namespaceId [{namespace}] mismatch the pattern")
-    if len(namespace) > limits.NAMESPACE_ID_CHARACTERS_MAX:
-        raise NamespaceRefused(f"too long namespaceId, over {limits.NAMESPACE_ID_CHARACTERS_MAX}")
+    if len(namespace) > NAMESPACE_ID_CHARACTERS_MAX:
+        raise NamespaceRefused(f"too long namespaceId, over {NAMESPACE_ID_CHARACTERS_MAX}")
 
 
 def check_texts(name: str, description: str | None) -> None:
     """Raise ``NamespaceRefused`` for an invalid name, or a description that is too long."""
     if not _is_name(name):
         raise NamespaceRefused(f"namespaceName [{name}] contains illegal char")
-    if len(name) > limits.NAMESPACE_NAME_CHARACTERS_MAX:
-        raise NamespaceRefused(f"too long namespaceName, over {limits.NAMESPACE_NAME_CHARACTERS_MAX}")
-    if description is not None and len(description) > limits.NAMESPACE_DESCRIPTION_CHARACTERS_MAX:
-        raise NamespaceRefused(f"too long namespaceDesc, over {limits.NAMESPACE_DESCRIPTION_CHARACTERS_MAX}")
+    if len(name) > NAMESPACE_NAME_CHARACTERS_MAX:
+        raise NamespaceRefused(f"too long namespaceName, over {NAMESPACE_NAME_CHARACTERS_MAX}")
+    if description is not None and len(description) > NAMESPACE_DESCRIPTION_CHARACTERS_MAX:
+        raise NamespaceRefused(f"too long namespaceDesc, over {NAMESPACE_DESCRIPTION_CHARACTERS_MAX}")
 
 
 def check_not_default(namespace: str) -> None:

@@ -16,8 +16,8 @@ from urllib.parse import quote
 
 import msgspec
 
-from nacos_core import limits
 from nacos_core.features.naming.changes import HealthChecker, InstanceName
+from nacos_core.features.naming.limits import HEALTH_HTTP_HEAD_BYTES_MAX
 from nacos_core.features.naming.switches import IntervalSettings, Switches
 
 Key: TypeAlias = tuple[str, str, str, str, int, str]
@@ -245,4 +245,4 @@ def _is_value(value: str) -> bool:
     return all(character == "\t" or " " <= character <= "~" for character in value)
 
 
-assert len("HTTP/1.1 200 ") < limits.HEALTH_HTTP_HEAD_BYTES_MAX, "a status line fits"
+assert len("HTTP/1.1 200 ") < HEALTH_HTTP_HEAD_BYTES_MAX, "a status line fits"

@@ -9,8 +9,14 @@ from typing import Any, Final
 
 import msgspec
 
-from nacos_core import limits
 from nacos_core.errors import DECODING_ERRORS
+
+HEALTH_INTERVAL_MS_MIN: Final = 100
+HEALTH_INTERVAL_MS_MAX: Final = 3_600_000
+HEALTH_CHECK_TIMES_MAX: Final = 1000
+PUSH_CACHE_MS_MIN: Final = 1000
+BEAT_INTERVAL_MS_MIN: Final = 1000
+SWITCH_MS_MAX: Final = 86_400_000
 
 
 class IntervalSettings(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
@@ -21,7 +27,7 @@ class IntervalSettings(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     factor: float
 
     def __post_init__(self) -> None:
-        lowest, highest = limits.HEALTH_INTERVAL_MS_MIN, limits.HEALTH_INTERVAL_MS_MAX
+        lowest, highest = HEALTH_INTERVAL_MS_MIN, HEALTH_INTERVAL_MS_MAX
         if not lowest <= self.min_ms <= self.max_ms <= highest:
             raise ValueError(f"min and max must be milliseconds from {lowest} to {highest}, and min not above max")
         if not 0.0 <= self.factor <= 1.0:
@@ -113,13 +119,13 @@ _FIELDS: Final = {
 }
 """Field of ``Switches`` by name of the switch."""
 _RANGES: Final[Mapping[str, tuple[float, float]]] = {
-    "default_push_cache_millis": (limits.PUSH_CACHE_MS_MIN, limits.SWITCH_MS_MAX),
-    "client_beat_interval": (limits.BEAT_INTERVAL_MS_MIN, limits.SWITCH_MS_MAX),
-    "default_cache_millis": (limits.BEAT_INTERVAL_MS_MIN, limits.SWITCH_MS_MAX),
-    "server_status_synchronization_period_millis": (2000, limits.SWITCH_MS_MAX),
-    "service_status_synchronization_period_millis": (5000, limits.SWITCH_MS_MAX),
+    "default_push_cache_millis": (PUSH_CACHE_MS_MIN, SWITCH_MS_MAX),
+    "client_beat_interval": (BEAT_INTERVAL_MS_MIN, SWITCH_MS_MAX),
+    "default_cache_millis": (BEAT_INTERVAL_MS_MIN, SWITCH_MS_MAX),
+    "server_status_synchronization_period_millis": (2000, SWITCH_MS_MAX),
+    "service_status_synchronization_period_millis": (5000, SWITCH_MS_MAX),
     "distro_threshold": (0.0, 1.0),
-    "check_times": (1, limits.HEALTH_CHECK_TIMES_MAX),
+    "check_times": (1, HEALTH_CHECK_TIMES_MAX),
 }
 
 

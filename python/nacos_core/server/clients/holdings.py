@@ -10,12 +10,19 @@ from typing import TYPE_CHECKING, Final
 import msgspec
 import trio
 
-from nacos_core import limits
 from nacos_core.errors import DECODING_ERRORS
 
 if TYPE_CHECKING:
     from nacos_core._core import Hub, PushAcknowledged
     from nacos_core.consensus.membership.observations import Row
+
+CLIENT_TELLS_SECONDS: Final = 0.7
+"""Timeout for queries to clients. It is shorter than the timeout between members, which forward such queries."""
+CLIENT_TELLS_BYTES_MAX: Final = 16 * 1024 * 1024
+"""Total size of the responses of all clients. Later responses are ignored."""
+CLIENT_ASKED_COUNT_MAX: Final = 100
+"""Connections that one query is sent to."""
+
 
 _logger = logging.getLogger(__name__)
 
@@ -59,7 +66,7 @@ class ClientConfigQueries:
             keys: configurations whose contents to return, in the format of clients: ``dataId+group+namespace``.
         """
         query = msgspec.json.encode({"metricsKeys": [{"type": kind, "key": key} for key in keys for kind in _KINDS]})
-        responses, received = trio.open_memory_channel[bytes](limits.CLIENT_ASKED_COUNT_MAX)
+        responses, received = trio.open_memory_channel[bytes](CLIENT_ASKED_COUNT_MAX)
         waiting: list[tuple[int, int]] = []
         for connection in await self._find_connections(ip):
             number = self._hub.connections.push(connection, "ClientConfigMetricRequest", "config", query)
@@ -68,9 +75,9 @@ class ClientConfigQueries:
         self._waiting.update(dict.fromkeys(waiting, responses))
         self._process_events()
         rows: list[Row] = []
-        rest_bytes = limits.CLIENT_TELLS_BYTES_MAX
+        rest_bytes = CLIENT_TELLS_BYTES_MAX
         try:
-            with trio.move_on_after(limits.CLIENT_TELLS_SECONDS):
+            with trio.move_on_after(CLIENT_TELLS_SECONDS):
                 for _ in waiting:
                     response = await received.receive()
                     rest_bytes -= len(response)
@@ -97,7 +104,7 @@ class ClientConfigQueries:
                 client = _read_summary(summary)
                 if client.client_ip == ip and (client.version or "").startswith(_SUPPORTED_CLIENT):
                     found.append(connection)
-        return found[: limits.CLIENT_ASKED_COUNT_MAX]
+        return found[:CLIENT_ASKED_COUNT_MAX]
 
 
 def _rows(response: bytes) -> "list[Row]":

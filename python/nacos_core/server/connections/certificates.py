@@ -15,6 +15,13 @@ if TYPE_CHECKING:
     from nacos_core.settings import Settings
     from nacos_core.system.clock import WallClock
 
+TLS_CHECK_SECONDS: Final = 1.0
+"""Interval between two looks for changed certificates."""
+TLS_FILE_BYTES_MAX: Final = 1024 * 1024
+TLS_WARNING_DAYS: Final = 14
+"""Warn daily when the certificate expires sooner."""
+
+
 _logger = logging.getLogger(__name__)
 
 _Stamp = tuple[tuple[int, int, int], ...]
@@ -57,7 +64,7 @@ class Certificates:
         while True:
             self._log_failures()
             self._warn_of_expiry()
-            await trio.sleep(limits.TLS_CHECK_SECONDS)
+            await trio.sleep(TLS_CHECK_SECONDS)
             self._reload()
 
     def _reload(self) -> None:
@@ -95,7 +102,7 @@ class Certificates:
 
     def _warn_of_expiry(self) -> None:
         days = self.days_left
-        if days < limits.TLS_WARNING_DAYS and trio.current_time() >= self._warn_at:
+        if days < TLS_WARNING_DAYS and trio.current_time() >= self._warn_at:
             self._warn_at = trio.current_time() + _DAY_SECONDS
             _logger.warning("the certificate %s: file=%s", _when(days), self._files[0])
 
@@ -116,9 +123,9 @@ def _when(days: float) -> str:
 
 def _read(file: Path) -> bytes:
     with file.open("rb") as opened:
-        data = opened.read(limits.TLS_FILE_BYTES_MAX + 1)
-    if len(data) > limits.TLS_FILE_BYTES_MAX:
-        raise ValueError(f"{file} is longer than {limits.TLS_FILE_BYTES_MAX} bytes")
+        data = opened.read(TLS_FILE_BYTES_MAX + 1)
+    if len(data) > TLS_FILE_BYTES_MAX:
+        raise ValueError(f"{file} is longer than {TLS_FILE_BYTES_MAX} bytes")
     try:
         text = decode_pem(data)
     except NotText:

@@ -6,15 +6,18 @@ not respond within 5 s, its connection is closed, which removes its registration
 
 import logging
 from collections.abc import Callable
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Final
 
 import trio
-
-from nacos_core import limits
 
 if TYPE_CHECKING:
     from nacos_core._core import Hub
     from nacos_core.system.clock import WallClock
+
+DETECTION_INTERVAL_SECONDS: Final = 3.0
+DETECTION_IDLE_MS: Final = 20_000
+DETECTION_ANSWER_SECONDS: Final = 5.0
+
 
 _logger = logging.getLogger(__name__)
 
@@ -23,7 +26,7 @@ async def run_detection(*, hub: "Hub", wall_clock: "WallClock", process_events: 
     """Run until cancelled."""
     probed: dict[int, float] = {}
     while True:
-        wait_seconds = limits.DETECTION_INTERVAL_SECONDS
+        wait_seconds = DETECTION_INTERVAL_SECONDS
         if probed:
             wait_seconds = min(wait_seconds, max(0.0, min(probed.values()) - trio.current_time()))
         await trio.sleep(wait_seconds)
@@ -34,11 +37,11 @@ async def run_detection(*, hub: "Hub", wall_clock: "WallClock", process_events: 
 def detect(hub: "Hub", probed: dict[int, float], now_ms: int, now: float) -> dict[int, float]:
     """Scan once. ``probed`` has the response deadline of each probed connection. Return it for the next scan."""
     still_probed: dict[int, float] = {}
-    for connection in hub.connections.idle(now_ms, limits.DETECTION_IDLE_MS):
+    for connection in hub.connections.idle(now_ms, DETECTION_IDLE_MS):
         deadline = probed.get(connection)
         if deadline is None:
             hub.connections.push(connection, "ClientDetectionRequest", "internal", b"{}")
-            still_probed[connection] = now + limits.DETECTION_ANSWER_SECONDS
+            still_probed[connection] = now + DETECTION_ANSWER_SECONDS
         elif now < deadline:
             still_probed[connection] = deadline
         else:

@@ -1,16 +1,17 @@
 """The pump: the task that runs the core's reactor, which serves thousands of connections, and handles its events."""
 
 from collections.abc import Callable, Sequence
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Final
 
 import trio
-
-from nacos_core import limits
 
 if TYPE_CHECKING:
     from nacos_core._core import Event, Reactor
     from nacos_core.system.clock import WallClock
     from nacos_core.system.supervision import Supervisor
+
+TURN_BUDGET_US: Final = 1000
+"""How long the core may work before other trio tasks run."""
 
 
 async def run_pump(
@@ -24,7 +25,7 @@ async def run_pump(
     """Run until cancelled. Each turn has a time budget, so that timers and elections are not delayed."""
 
     def turn() -> None:
-        events = reactor.turn(wall_clock(), limits.TURN_BUDGET_US)
+        events = reactor.turn(wall_clock(), TURN_BUDGET_US)
         if events or reactor.has_changed:  # after a turn of only reads, Python has nothing to do
             dispatch(events)
             process_events()

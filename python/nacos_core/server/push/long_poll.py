@@ -2,13 +2,16 @@
 
 import heapq
 from collections.abc import Callable, Iterable
-from typing import TypeAlias
+from typing import Final, TypeAlias
 
 import msgspec
 
-from nacos_core import limits
 from nacos_core.features.config.rules import namespace_of
 from nacos_core.server.push.outdated_polls import OutdatedPolls
+
+LONG_POLLS_COUNT_MAX: Final = 100_000
+LONG_POLL_HANG_MS_MAX: Final = 10 * 60 * 1000
+
 
 ListenKey: TypeAlias = tuple[str, str, str | None]
 """Data id, group and tenant, as the client sent them: the response must repeat this form."""
@@ -65,9 +68,9 @@ class LongPolls:
         user: str | None = None,
     ) -> bool:
         """Keep a request until something changes. Return False if too many are waiting: answer this one now."""
-        if self._count >= limits.LONG_POLLS_COUNT_MAX:
+        if self._count >= LONG_POLLS_COUNT_MAX:
             return False
-        hang_seconds = min(hang_ms, limits.LONG_POLL_HANG_MS_MAX) / 1000
+        hang_seconds = min(hang_ms, LONG_POLL_HANG_MS_MAX) / 1000
         request = WaitingRequest(connection, call, list(keys), now + hang_seconds, client_ip, tag, user)
         for key in request.keys:
             store_key = _store_key(key)

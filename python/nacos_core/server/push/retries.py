@@ -2,7 +2,11 @@
 
 from typing import Final, NamedTuple
 
-from nacos_core import limits
+PUSH_ACK_TIMEOUT_SECONDS: Final = 5.0
+PUSH_RETRY_SECONDS: Final = 1.0
+CONFIG_PUSH_ACK_TIMEOUT_SECONDS: Final = 3.0
+CONFIG_PUSH_RETRY_STEP_SECONDS: Final = 2.0
+CONFIG_PUSH_TRIES_MAX: Final = 50
 
 
 class Retries(NamedTuple):
@@ -21,12 +25,10 @@ class Retries(NamedTuple):
         return (self.pause_ms + tries * self.pause_step_ms) / 1000
 
 
-SERVICES: Final = Retries(
-    round(limits.PUSH_ACK_TIMEOUT_SECONDS * 1000), round(limits.PUSH_RETRY_SECONDS * 1000), 0, None
-)
+SERVICES: Final = Retries(round(PUSH_ACK_TIMEOUT_SECONDS * 1000), round(PUSH_RETRY_SECONDS * 1000), 0, None)
 CONFIGS: Final = Retries(
-    round(limits.CONFIG_PUSH_ACK_TIMEOUT_SECONDS * 1000),
+    round(CONFIG_PUSH_ACK_TIMEOUT_SECONDS * 1000),
     0,
-    round(limits.CONFIG_PUSH_RETRY_STEP_SECONDS * 1000),
-    limits.CONFIG_PUSH_TRIES_MAX,
+    round(CONFIG_PUSH_RETRY_STEP_SECONDS * 1000),
+    CONFIG_PUSH_TRIES_MAX,
 )

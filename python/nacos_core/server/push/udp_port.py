@@ -7,12 +7,11 @@ import logging
 import socket
 import zlib
 from collections.abc import Sequence
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Final
 
 import msgspec
 import trio
 
-from nacos_core import limits
 from nacos_core.errors import DECODING_ERRORS
 from nacos_core.settings import is_loopback
 
@@ -20,6 +19,11 @@ if TYPE_CHECKING:
     from collections.abc import Callable
 
     from nacos_core.system.supervision import Supervisor
+
+UDP_DATAGRAM_BYTES_MAX: Final = 65_000
+UDP_PLAIN_BYTES_MAX: Final = 1024
+"""Datagrams of at least this size are compressed."""
+
 
 _logger = logging.getLogger(__name__)
 
@@ -68,10 +72,10 @@ class UdpPort:
         # Nacos uses the time in nanoseconds. Here the stamps only have to be unique.
         self._stamp = max(self._stamp + 1, int(trio.current_time() * 1e9))
         datagram = _to_json(_Push("dom", service.decode(), self._stamp))
-        if len(datagram) >= limits.UDP_PLAIN_BYTES_MAX:
+        if len(datagram) >= UDP_PLAIN_BYTES_MAX:
             compressor = zlib.compressobj(wbits=_GZIP_WINDOW_BITS)
             datagram = compressor.compress(datagram) + compressor.flush()
-        if len(datagram) > limits.UDP_DATAGRAM_BYTES_MAX:
+        if len(datagram) > UDP_DATAGRAM_BYTES_MAX:
             return self._stamp, b""
         self.send(address, datagram)
         return self._stamp, datagram
@@ -91,7 +95,7 @@ class UdpPort:
             while True:
                 await trio.lowlevel.wait_readable(port)
                 try:
-                    data, address = port.recvfrom(limits.UDP_DATAGRAM_BYTES_MAX)
+                    data, address = port.recvfrom(UDP_DATAGRAM_BYTES_MAX)
                 except OSError:
                     continue  # no datagram, or an ICMP error about an earlier one
                 self._supervisor.attempt("datagrams", self._receive, data, address)

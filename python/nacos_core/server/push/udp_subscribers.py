@@ -5,11 +5,14 @@ after ten seconds, and then dropped: these clients poll anyway.
 """
 
 import heapq
-from typing import TypeAlias
+from typing import Final, TypeAlias
 
 import msgspec
 
-from nacos_core import limits
+UDP_ACK_TIMEOUT_SECONDS: Final = 10.0
+UDP_SUBSCRIPTION_SECONDS: Final = 180.0
+UDP_SUBSCRIPTIONS_COUNT_MAX: Final = 50_000
+
 
 ServiceKey: TypeAlias = tuple[str, str, str]
 Address: TypeAlias = tuple[str, int]
@@ -54,10 +57,10 @@ class UdpSubscribers:
         subscribers = self._by_service.setdefault(key, {})
         subscriber = Subscriber(address, clusters, agent, user)
         if subscriber not in subscribers:
-            if self._count >= limits.UDP_SUBSCRIPTIONS_COUNT_MAX:
+            if self._count >= UDP_SUBSCRIPTIONS_COUNT_MAX:
                 return
             self._count += 1
-        subscribers[subscriber] = now + limits.UDP_SUBSCRIPTION_SECONDS
+        subscribers[subscriber] = now + UDP_SUBSCRIPTION_SECONDS
 
     def of(self, key: ServiceKey, now: float) -> list[Subscriber]:
         """Return the subscribers of a service."""
@@ -76,7 +79,7 @@ class UdpSubscribers:
 
     def record_sent(self, address: Address, stamp: int, datagram: bytes, now: float) -> None:
         """Record a datagram that was sent. Its acknowledgement repeats ``stamp``."""
-        self._await(_Sent(address, stamp, datagram, now + limits.UDP_ACK_TIMEOUT_SECONDS, False))
+        self._await(_Sent(address, stamp, datagram, now + UDP_ACK_TIMEOUT_SECONDS, False))
 
     def record_ack(self, address: Address, stamp: int) -> None:
         """Record an acknowledgement."""
@@ -94,7 +97,7 @@ class UdpSubscribers:
             del self._awaited[record_sent.address, record_sent.stamp]
             if not record_sent.is_resend:
                 again.append((record_sent.address, record_sent.datagram))
-                ends_at = now + limits.UDP_ACK_TIMEOUT_SECONDS
+                ends_at = now + UDP_ACK_TIMEOUT_SECONDS
                 self._await(_Sent(record_sent.address, record_sent.stamp, record_sent.datagram, ends_at, True))
         return again
 

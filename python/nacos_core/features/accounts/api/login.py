@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING, Final
 import msgspec
 
 from nacos_core.features.accounts.identity import ADMINISTRATOR, read_login
-from nacos_core.limits import EXTERNAL_TOKEN_TTL_SECONDS, TOKEN_TTL_SECONDS
+from nacos_core.features.accounts.limits import EXTERNAL_TOKEN_TTL_SECONDS, TOKEN_TTL_SECONDS
 from nacos_core.server import responses
 from nacos_core.server.call import DEFERRED, Call, Deferred
 from nacos_core.server.endpoint import CLIENT, POST, endpoint

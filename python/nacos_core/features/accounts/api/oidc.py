@@ -15,8 +15,8 @@ from urllib.parse import urlsplit
 
 import msgspec
 
-from nacos_core import limits
 from nacos_core.features.accounts.api.login import Token
+from nacos_core.features.accounts.limits import EXTERNAL_TOKEN_TTL_SECONDS, OIDC_ERROR_CHARACTERS
 from nacos_core.features.accounts.tasks.oidc import NoRole, Provider, SignInFailed
 from nacos_core.server import responses
 from nacos_core.server.call import Call
@@ -28,6 +28,11 @@ from nacos_core.server.writers import RequestError
 if TYPE_CHECKING:
     from nacos_core.features.accounts.tasks.authentication import Authenticator
     from nacos_core.settings import Settings
+
+OIDC_ATTEMPT_SECONDS: Final = 600
+"""Time that users have at the provider."""
+OIDC_RESULT_SECONDS: Final = 60
+
 
 _PATH: Final = "/nacos/v3/auth/oidc"
 _CONSOLE: Final = "../../../ui/"
@@ -75,14 +80,14 @@ async def start_sign_in(call: Call, asked: StartedSignIn) -> Reply:
     authenticator, provider = _require(call)
     state, nonce, verifier = (authenticator.random_text() for _ in range(3))
     page, callback = locate(call.context.settings, asked.page)
-    until_ms = call.context.wall_clock() + limits.OIDC_ATTEMPT_SECONDS * 1000
+    until_ms = call.context.wall_clock() + OIDC_ATTEMPT_SECONDS * 1000
     try:
         address = await provider.authorization_url(state, nonce, verifier, callback)
     except SignInFailed as error:
         _logger.warning("cannot start a sign-in: %s", error)
         return _redirect(f"{page}#sign-in-failed")
     attempt = msgspec.json.encode(_Attempt(state, nonce, verifier, page, until_ms))
-    cookie = _cookie(call, _ATTEMPT, authenticator.sign(_ATTEMPT, attempt), limits.OIDC_ATTEMPT_SECONDS, "Lax")
+    cookie = _cookie(call, _ATTEMPT, authenticator.sign(_ATTEMPT, attempt), OIDC_ATTEMPT_SECONDS, "Lax")
     return _redirect(address, cookie)
 
 
@@ -110,7 +115,7 @@ async def finish_sign_in(call: Call, asked: FinishedSignIn) -> Reply:
         return _redirect(f"{_CONSOLE}#sign-in-failed", gone)
     try:
         if not asked.code:
-            raise SignInFailed(f"the provider reports {asked.error[: limits.OIDC_ERROR_CHARACTERS]!r}")
+            raise SignInFailed(f"the provider reports {asked.error[:OIDC_ERROR_CHARACTERS]!r}")
         _, callback = locate(call.context.settings, attempt.page)
         user, roles = await provider.redeem(asked.code, attempt.nonce, attempt.verifier, callback, now_ms)
     except SignInFailed as error:
@@ -120,8 +125,8 @@ async def finish_sign_in(call: Call, asked: FinishedSignIn) -> Reply:
         _logger.warning("refused a sign-in from %s: %s", call.request.remote_ip, error)
         return _redirect(f"{attempt.page}#no-access", gone)
     token = authenticator.issue_external(user, roles)
-    result = authenticator.sign(_RESULT, msgspec.json.encode((user, token, now_ms + limits.OIDC_RESULT_SECONDS * 1000)))
-    kept = _cookie(call, _RESULT, result, limits.OIDC_RESULT_SECONDS, "Strict")
+    result = authenticator.sign(_RESULT, msgspec.json.encode((user, token, now_ms + OIDC_RESULT_SECONDS * 1000)))
+    kept = _cookie(call, _RESULT, result, OIDC_RESULT_SECONDS, "Strict")
     return _redirect(f"{attempt.page}#signed-in", gone, kept)
 
 
@@ -138,7 +143,7 @@ def take_token(call: Call, asked: SignedIn) -> Reply:
     if until_ms <= call.context.wall_clock():
         raise RequestError(403, responses.ACCESS_DENIED, "there is no finished sign-in: start again")
     is_administrator = call.context.accounts.known.is_administrator(user)
-    body = responses.to_json(Token(token, limits.EXTERNAL_TOKEN_TTL_SECONDS, is_administrator, user))
+    body = responses.to_json(Token(token, EXTERNAL_TOKEN_TTL_SECONDS, is_administrator, user))
     return Reply(200, (*responses.JSON, _cookie(call, _RESULT, "", 0, "Strict")), body)
 
 

@@ -3,7 +3,7 @@
 import base64
 from collections.abc import Callable
 from contextlib import suppress
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Final
 
 import trio
 
@@ -18,6 +18,9 @@ if TYPE_CHECKING:
     from nacos_core.features.accounts.state import Accounts
     from nacos_core.node.embedded import Proposer
     from nacos_core.system.supervision import Starter
+
+ADMINISTRATOR_INTERVAL_SECONDS: Final = 0.2
+"""Interval at which a member checks whether it leads and has to set the administrator's password."""
 
 
 class AdministratorPassword:
@@ -64,7 +67,7 @@ class AdministratorPassword:
                 with suppress(NotReady, OutcomeUnknown):
                     await self._ensure()
                     done_in_term = term
-            await trio.sleep(limits.ADMINISTRATOR_INTERVAL_SECONDS)
+            await trio.sleep(ADMINISTRATOR_INTERVAL_SECONDS)
 
     async def _ensure(self) -> str | None:
         administrator = self._accounts.administrator

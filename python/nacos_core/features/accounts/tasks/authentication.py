@@ -5,7 +5,7 @@ from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from functools import partial
 from math import ceil
-from typing import TYPE_CHECKING, Protocol
+from typing import TYPE_CHECKING, Final, Protocol
 
 import trio
 
@@ -13,11 +13,12 @@ from nacos_core import _core, limits
 from nacos_core.errors import NotReady
 from nacos_core.features.accounts.attempts import CheckedPasswords, FailedLogins, LoginQueue
 from nacos_core.features.accounts.identity import Identity, Password, Token, read_identity
+from nacos_core.features.accounts.limits import EXTERNAL_TOKEN_TTL_SECONDS
 from nacos_core.features.accounts.tasks.hash_renewal import HashRenewal
 from nacos_core.features.accounts.tasks.logins import Logins
 from nacos_core.features.accounts.tasks.token_expiry import run_token_expiry
 from nacos_core.features.accounts.tokens import TOKEN_EXPIRED, TokenRefused, Tokens
-from nacos_core.limits import EXTERNAL_TOKEN_TTL_SECONDS, KEY_BYTES_MIN, LOGIN_RETRY_SECONDS
+from nacos_core.limits import KEY_BYTES_MIN
 
 if TYPE_CHECKING:
     from nacos_core._core import GrpcRequest, HttpRequest, Hub
@@ -36,6 +37,9 @@ if TYPE_CHECKING:
         """Checks a password in a thread. Returns False, and never calls ``complete``, if too many are waiting."""
 
         def __call__(self, login: Password, complete: Callable[[bool], None]) -> bool: ...
+
+
+LOGIN_RETRY_SECONDS: Final = 1
 
 
 @dataclass(frozen=True, slots=True)

@@ -28,9 +28,16 @@ if TYPE_CHECKING:
     from nacos_core.system.services import RandomBytes
     from nacos_core.system.supervision import Starter
 
+LDAP_SECONDS: Final = 5
+"""Time limit of each request to a directory."""
+LDAP_AT_ONCE_COUNT: Final = 4
+LDAP_ENTRIES_MAX: Final = 1000
+LDAP_REMEMBERED_SECONDS: Final = 60.0
+
+
 _logger = logging.getLogger(__name__)
 
-_LOGIN_SECONDS: Final = 2 * limits.LDAP_SECONDS
+_LOGIN_SECONDS: Final = 2 * LDAP_SECONDS
 """Deadline of a whole login, including its wait for other logins."""
 
 Identity = tuple[str, list[str]]
@@ -73,7 +80,7 @@ class Directory:
         self._digests: Final = CheckedPasswords(random_bytes(limits.KEY_BYTES_MIN))
         self._known: dict[bytes, tuple[float, Identity | None]] = {}
         """End and result of the latest logins by their digests."""
-        self._limiter = trio.CapacityLimiter(limits.LDAP_AT_ONCE_COUNT)
+        self._limiter = trio.CapacityLimiter(LDAP_AT_ONCE_COUNT)
         self._waiting = 0
 
     def recall(self, login: "Password") -> tuple[Identity | None] | None:
@@ -99,7 +106,7 @@ class Directory:
         else:
             if len(self._known) >= limits.PASSWORD_CACHE_COUNT_MAX:
                 del self._known[next(iter(self._known))]
-            until = trio.current_time() + limits.LDAP_REMEMBERED_SECONDS
+            until = trio.current_time() + LDAP_REMEMBERED_SECONDS
             self._known[self._digests.digest(login, LDAP)] = until, result
         finally:
             self._waiting -= 1
@@ -169,7 +176,7 @@ def _build_question(settings: "Settings", login: "Password") -> Question:
         user_base=settings.ldap_user_base,
         user_attribute=settings.ldap_user_attribute,
         group_base=settings.ldap_group_base,
-        entries_count_max=limits.LDAP_ENTRIES_MAX,
-        step_seconds=limits.LDAP_SECONDS,
+        entries_count_max=LDAP_ENTRIES_MAX,
+        step_seconds=LDAP_SECONDS,
         total_seconds=_LOGIN_SECONDS,
     )

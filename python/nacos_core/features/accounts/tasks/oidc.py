@@ -8,9 +8,9 @@ from urllib.parse import quote_plus, urlencode, urlsplit
 import msgspec
 import trio
 
-from nacos_core import limits
 from nacos_core.errors import DECODING_ERRORS, NacosCoreError, SettingsError
 from nacos_core.features.accounts.external import OIDC, roles_for, user_name
+from nacos_core.features.accounts.limits import OIDC_ERROR_CHARACTERS
 from nacos_core.settings import is_loopback
 from nacos_core.system.authorities import trusting
 from nacos_core.text_files import NotText
@@ -19,6 +19,13 @@ if TYPE_CHECKING:
     from collections.abc import Mapping
 
     from nacos_core.settings import Settings
+
+OIDC_METADATA_SECONDS: Final = 3600.0
+"""Time for which the description of an OpenID Connect provider is remembered."""
+OIDC_REQUEST_SECONDS: Final = 10.0
+OIDC_LEEWAY_SECONDS: Final = 60
+"""Accepted difference between the clocks of provider and node."""
+
 
 _ALGORITHMS: Final = ("RS256", "RS384", "RS512", "PS256", "PS384", "PS512", "ES256", "ES384", "ES512", "EdDSA")
 """Signatures with a public key of the provider. ``none`` and those with the client's secret are refused."""
@@ -157,7 +164,7 @@ class Provider:
                 raise SignInFailed(f"the provider calls itself {found.issuer!r} instead of {self._issuer!r}")
             for address in (found.authorization_endpoint, found.token_endpoint, found.jwks_uri):
                 check_address(address)
-            self._metadata, self._known_until = found, trio.current_time() + limits.OIDC_METADATA_SECONDS
+            self._metadata, self._known_until = found, trio.current_time() + OIDC_METADATA_SECONDS
         return self._metadata
 
     async def _request(self, address: str, form: "Mapping[str, str] | None" = None, authorization: str = "") -> bytes:
@@ -165,7 +172,7 @@ class Provider:
         import httpx
 
         try:
-            client = httpx.AsyncClient(verify=self._tls, timeout=limits.OIDC_REQUEST_SECONDS)
+            client = httpx.AsyncClient(verify=self._tls, timeout=OIDC_REQUEST_SECONDS)
         except (httpx.InvalidURL, ValueError, ImportError) as error:  # ImportError: a SOCKS proxy needs a library
             text = f"cannot use the variables HTTP_PROXY, HTTPS_PROXY, ALL_PROXY and NO_PROXY: {error}"
             raise SignInFailed(f"{text}. NO_PROXY takes names and single IPv6 addresses, but no IPv6 ranges") from None
@@ -176,7 +183,7 @@ class Provider:
         except (httpx.HTTPError, httpx.InvalidURL) as error:
             raise SignInFailed(f"{address}: {_explain(error)}") from None
         if response.status_code != 200:
-            text = response.text[: limits.OIDC_ERROR_CHARACTERS]
+            text = response.text[:OIDC_ERROR_CHARACTERS]
             raise SignInFailed(f"{address} answers with status {response.status_code}: {text!r}")
         return response.content
 
@@ -219,7 +226,7 @@ def check_id_token(
     try:
         decoded = jwt.decode(token, KeySet.import_key_set(keys), registry=registry)
         claims = CodeIDToken(decoded.claims, decoded.header, options, parameters)
-        claims.validate(now=now_seconds, leeway=limits.OIDC_LEEWAY_SECONDS)
+        claims.validate(now=now_seconds, leeway=OIDC_LEEWAY_SECONDS)
     except (JoseError, *DECODING_ERRORS, KeyError, TypeError) as error:
         raise SignInFailed(f"the ID token is not valid: {error}") from None
     return dict(claims)

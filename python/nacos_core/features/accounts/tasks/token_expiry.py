@@ -1,19 +1,20 @@
 """Ends access tokens and logins of external users that have expired, on each node for its own connections."""
 
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Final
 
 import trio
-
-from nacos_core import limits
 
 if TYPE_CHECKING:
     from nacos_core.features.accounts.state import Accounts
     from nacos_core.system.clock import WallClock
 
+ACCESS_TOKEN_EXPIRY_SECONDS: Final = 1.0
+"""Interval for detecting expired access tokens, whose connections then get no more pushes."""
+
 
 async def run_token_expiry(*, accounts: "Accounts", wall_clock: "WallClock") -> None:
     """Run until cancelled."""
     while True:
-        await trio.sleep(limits.ACCESS_TOKEN_EXPIRY_SECONDS)
+        await trio.sleep(ACCESS_TOKEN_EXPIRY_SECONDS)
         accounts.tokens.end_expired(wall_clock())
         accounts.external.end_expired(wall_clock())

@@ -1,9 +1,8 @@
 """Changes of MCP servers, for HTTP and gRPC."""
 
 from collections.abc import Callable
-from typing import TYPE_CHECKING, TypeAlias
+from typing import TYPE_CHECKING, Final, TypeAlias
 
-from nacos_core import limits
 from nacos_core.errors import CasMismatch, NacosCoreError, Overloaded
 from nacos_core.features.ai.changes import Author
 from nacos_core.features.config.api.permitted import hide_usage
@@ -21,6 +20,9 @@ if TYPE_CHECKING:
     Build: TypeAlias = Callable[[], tuple[str, Transaction]]
     """Returns the id of the server and the command for its current state."""
 
+MCP_TRIES_COUNT: Final = 10
+"""How often a change is retried if another client has changed the same server in the meantime."""
+
 
 def build_author(context: Context, request: "Request") -> Author:
     """Return the user and the time of a change."""
@@ -33,7 +35,7 @@ def change_server(
     request: "Request",
     build: "Build",
     finish: Callable[[str | Exception], None],
-    tries_count: int = limits.MCP_TRIES_COUNT,
+    tries_count: int = MCP_TRIES_COUNT,
 ) -> None:
     """Append a change to the log, and call ``finish`` with the id of the server or an error.
 

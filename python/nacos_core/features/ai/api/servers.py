@@ -5,7 +5,6 @@ from typing import TYPE_CHECKING, Final
 
 import msgspec
 
-from nacos_core import limits
 from nacos_core.features.ai.api.changes import build_author, change_server
 from nacos_core.features.ai.release import Release, read_release
 from nacos_core.features.ai.rules import McpRefused, Reason, check_name
@@ -25,6 +24,11 @@ if TYPE_CHECKING:
 
     from nacos_core.features.ai.index import Entry
     from nacos_core.replication.commands import Transaction
+
+MCP_PAGE_SIZE_MAX: Final = 1000
+"""Larger page sizes are reduced to this, also for the number of pages."""
+MCP_LOOK_COUNT: Final = 1000
+"""Names that a search compares before other tasks run."""
 
 
 class ServerName(msgspec.Struct, frozen=True):
@@ -205,7 +209,7 @@ class ListedServers(Parameters):
 async def list_servers(call: Call, asked: ListedServers) -> Deferred:
     """Return a page of the MCP servers of a namespace, by name."""
     found = await _search(call, asked.server, is_exact=asked.mode == "accurate")
-    size = min(asked.page_size, limits.MCP_PAGE_SIZE_MAX)
+    size = min(asked.page_size, MCP_PAGE_SIZE_MAX)
     page = cut_page(found, asked.page_no, size)
     chosen, page.page_items = found[(asked.page_no - 1) * size : asked.page_no * size], []
     before, _, after = success(page).partition(b"[]")
@@ -221,13 +225,13 @@ async def _search(call: Call, server: ServerName, *, is_exact: bool) -> "Sequenc
     if not server.name:
         return entries
     found: list[Entry] = []
-    starts = iter(range(0, len(entries), limits.MCP_LOOK_COUNT))
+    starts = iter(range(0, len(entries), MCP_LOOK_COUNT))
 
     def scan() -> bool:
         start = next(starts, None)
         if start is None:
             return True
-        found.extend(each for each in entries[start : start + limits.MCP_LOOK_COUNT] if server.name in each[0])
+        found.extend(each for each in entries[start : start + MCP_LOOK_COUNT] if server.name in each[0])
         return False
 
     await call.context.background.run_in_slices(scan)

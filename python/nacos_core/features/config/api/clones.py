@@ -4,7 +4,6 @@ from typing import TYPE_CHECKING
 
 import msgspec
 
-from nacos_core import limits
 from nacos_core.errors import DECODING_ERRORS
 from nacos_core.features.config.api.copies import (
     NAMESPACE_INPUT,
@@ -19,6 +18,7 @@ from nacos_core.features.config.api.copies import (
 from nacos_core.features.config.api.parameters import read_scope
 from nacos_core.features.config.api.permitted import find_by_ids
 from nacos_core.features.config.copies import BulkResult
+from nacos_core.features.config.limits import CONFIG_IDS_COUNT_MAX
 from nacos_core.server import responses
 from nacos_core.server.call import Call
 from nacos_core.server.endpoint import CONSOLE, POST, Variant, endpoint
@@ -106,8 +106,8 @@ def _decode_chosen(body: bytes) -> dict[int, ChosenConfig]:
         raise RequestError(400, responses.VALIDATION, text) from None
     if not chosen:
         raise NotCopied(responses.NOTHING_CHOSEN)
-    if len(chosen) > limits.CONFIG_IDS_COUNT_MAX or not all(0 <= id < 2**64 for id in chosen):
-        text = f"the body has {len(chosen)} ids, or a negative one; up to {limits.CONFIG_IDS_COUNT_MAX} ids are allowed"
+    if len(chosen) > CONFIG_IDS_COUNT_MAX or not all(0 <= id < 2**64 for id in chosen):
+        text = f"the body has {len(chosen)} ids, or a negative one; up to {CONFIG_IDS_COUNT_MAX} ids are allowed"
         raise RequestError(400, responses.VALIDATION, text)
     return chosen
 

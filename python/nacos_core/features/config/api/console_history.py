@@ -23,6 +23,10 @@ if TYPE_CHECKING:
 
     from nacos_core._core import ConfigView, HistoryEvent
 
+HISTORY_SHOWN_COUNT: Final = 1000
+"""Events of all configurations that the web console shows."""
+
+
 _SCAN_COUNT: Final = 100
 
 
@@ -88,7 +92,7 @@ async def find_changes(call: Call, asked: FindChanges) -> FoundChanges:
             if change.exists or key in removed:
                 return
             removed.add(key)
-        if len(found.changes) < limits.HISTORY_SHOWN_COUNT:
+        if len(found.changes) < HISTORY_SHOWN_COUNT:
             found.changes.append(change)
         else:
             found.has_more = True

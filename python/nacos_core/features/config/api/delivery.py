@@ -16,6 +16,9 @@ from nacos_core.server.call import Call
 from nacos_core.server.endpoint import GET, endpoint
 from nacos_core.server.parameters import Parameters, flag, text
 
+DELIVERY_SHOWN_COUNT: Final = 1000
+"""Configurations with listeners that the web console shows."""
+
 
 class ListeningClient(msgspec.Struct, rename="camel"):
     """A client that listens to a configuration."""
@@ -195,7 +198,7 @@ async def find_deliveries(call: Call, asked: FindDeliveries) -> FoundDeliveries:
     await call.context.background.for_each(rows, add)
     matches = [each for each in found.values() if each.behind_count or not asked.is_behind]
     matches.sort(key=lambda each: (not each.behind_count, each.namespace_id, each.group_name, each.data_id))
-    shown = matches[: limits.DELIVERY_SHOWN_COUNT]
+    shown = matches[:DELIVERY_SHOWN_COUNT]
     for each in shown:
         key = each.namespace_id, each.group_name, each.data_id
         each.gray_count = len(call.context.hub.configs.grays(*key))

@@ -32,6 +32,10 @@ from nacos_core.system import clock
 if TYPE_CHECKING:
     from nacos_core._core import ConfigView, HistoryEvent
 
+CONFIG_LIST_PART_COUNT: Final = 256
+"""Configurations in one part of a complete list."""
+
+
 _OTHER_KEY: Final = "Please check dataId, group or namespaceId."
 _INFO_ORDER: Final = ("type", "config_tags", "effect", "src_user", "c_desc", "c_use", "c_schema", "gray_rule")
 """Order of the further attributes in Nacos. Those that Nacos lacks follow."""
@@ -145,8 +149,8 @@ async def list_configs_of_namespace(call: Call, asked: ConfigsOfNamespace) -> De
 
     async def parts() -> Parts:
         shown = "basic" if call.version == 3 else "without content"
-        for first in range(0, search.found_count, limits.CONFIG_LIST_PART_COUNT):
-            yield search.to_json(shown, first, limits.CONFIG_LIST_PART_COUNT)
+        for first in range(0, search.found_count, CONFIG_LIST_PART_COUNT):
+            yield search.to_json(shown, first, CONFIG_LIST_PART_COUNT)
         await context.background.run_in_thread(search.release)
 
     await context.background.run_in_slices(lambda: context.hub.configs.search(search))

@@ -2,7 +2,7 @@
 
 from typing import Final, TypeAlias, TypeVar
 
-from nacos_core import limits
+from nacos_core.features.config.limits import CONFIG_IDS_COUNT_MAX
 from nacos_core.features.config.rules import check_key, namespace_of
 from nacos_core.server.authorization import ANY, action_of, author_of, check
 from nacos_core.server.call import Call
@@ -79,8 +79,8 @@ def read_namespace(call: Call, text: str | None) -> str:
 def read_ids(name: str, text: str) -> set[int]:
     """Return the ids in a comma list; raise ``RequestError`` if there are too many or one is no number."""
     ids = [id.strip() for id in text.split(",")]
-    if len(ids) > limits.CONFIG_IDS_COUNT_MAX:
-        message = f"Parameter 'ids' names {len(ids)} configurations, over {limits.CONFIG_IDS_COUNT_MAX}"
+    if len(ids) > CONFIG_IDS_COUNT_MAX:
+        message = f"Parameter 'ids' names {len(ids)} configurations, over {CONFIG_IDS_COUNT_MAX}"
         raise RequestError(400, VALIDATION, message)
     return {read_integer("ids", id) for id in ids if id}
 

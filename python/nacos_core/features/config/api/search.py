@@ -26,6 +26,14 @@ from nacos_core.server.writers import MissingParameter, RequestError
 if TYPE_CHECKING:
     from nacos_core._core import ConfigView
 
+CONFIG_SEARCH_TAGS_COUNT_MAX: Final = 20
+"""Tags in one search. Each is compared with the tags of every configuration."""
+CONFIG_PAGE_BYTES_MAX: Final = 32 * 1024 * 1024
+"""Total size of the contents on one page of a search. If it is exceeded, clients have to request a smaller page."""
+CONFIG_PAGE_INLINE_BYTES: Final = 256 * 1024
+"""Larger pages are encoded in a worker thread."""
+
+
 _MODES: Final = ("accurate", "blur")
 _CATALOG: Final = dict.fromkeys(
     (
@@ -71,8 +79,8 @@ def _read_filter(
         raise RequestError(400, VALIDATION, f"unknown search mode {mode!r}: use accurate or blur")
     namespace, data_id, group = read_namespace(call, namespace), data_id or "", group or ""
     wanted_tags = _split(tags)
-    if len(wanted_tags) > limits.CONFIG_SEARCH_TAGS_COUNT_MAX:
-        text = f"{len(wanted_tags)} tags are given, at most {limits.CONFIG_SEARCH_TAGS_COUNT_MAX} are allowed"
+    if len(wanted_tags) > CONFIG_SEARCH_TAGS_COUNT_MAX:
+        text = f"{len(wanted_tags)} tags are given, at most {CONFIG_SEARCH_TAGS_COUNT_MAX} are allowed"
         raise RequestError(400, VALIDATION, text)
     is_exact = mode == "accurate"
     check_key(namespace, group if is_exact else "", data_id if is_exact else "")
@@ -130,13 +138,13 @@ async def search_configs(call: Call, asked: SearchConfigs) -> Page:
 async def _write(call: Call, found: _core.ConfigSearch) -> bytes:
     if call.version == 3:
         return found.to_json("basic")
-    if found.content_bytes > limits.CONFIG_PAGE_BYTES_MAX:
+    if found.content_bytes > CONFIG_PAGE_BYTES_MAX:
         text = (
-            f"the contents of this page take {found.content_bytes} bytes, over {limits.CONFIG_PAGE_BYTES_MAX}: "
+            f"the contents of this page take {found.content_bytes} bytes, over {CONFIG_PAGE_BYTES_MAX}: "
             "ask for a smaller pageSize"
         )
         raise RequestError(400, VALIDATION, text)
-    if found.content_bytes > limits.CONFIG_PAGE_INLINE_BYTES:
+    if found.content_bytes > CONFIG_PAGE_INLINE_BYTES:
         return await call.context.background.run_in_thread(found.to_json, "whole")
     return found.to_json("whole")
 

@@ -2,11 +2,10 @@
 
 import logging
 from collections.abc import Callable
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Final
 
 import trio
 
-from nacos_core import limits
 from nacos_core.errors import NacosCoreError
 from nacos_core.features.config.history import Retention
 
@@ -14,6 +13,9 @@ if TYPE_CHECKING:
     from nacos_core._core import Hub
     from nacos_core.node.embedded import Proposer
     from nacos_core.system.clock import WallClock
+
+HISTORY_CHECK_SECONDS: Final = 5.0
+
 
 _logger = logging.getLogger(__name__)
 
@@ -23,7 +25,7 @@ async def run_retention(
 ) -> None:
     """Run until cancelled."""
     while True:
-        await trio.sleep(limits.HISTORY_CHECK_SECONDS)
+        await trio.sleep(HISTORY_CHECK_SECONDS)
         if not is_leader():
             continue
         before_ms = retention.before_ms(wall_clock())

@@ -2,12 +2,11 @@
 
 import logging
 from contextlib import suppress
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Final
 
 import msgspec
 import trio
 
-from nacos_core import limits
 from nacos_core.errors import DiskFull, NacosCoreError
 from nacos_core.features.config.quotas import QuotaDefaults
 from nacos_core.replication.commands import SetQuotaDefaults
@@ -18,6 +17,10 @@ if TYPE_CHECKING:
     from nacos_core.node.embedded import Proposer
     from nacos_core.settings import Settings
     from nacos_core.system.supervision import Starter
+
+QUOTA_CHECK_SECONDS: Final = 1.0
+"""Interval at which a leader compares its settings with the stored quotas."""
+
 
 _logger = logging.getLogger(__name__)
 
@@ -50,7 +53,7 @@ class QuotaSettings:
                     await self._set()
                 except NacosCoreError as error:
                     _logger.debug("cannot apply the configured quotas yet: %s", error)
-            await trio.sleep(limits.QUOTA_CHECK_SECONDS)
+            await trio.sleep(QUOTA_CHECK_SECONDS)
 
     async def _set(self) -> None:
         if self._quotas.defaults != self._wanted:

@@ -17,7 +17,6 @@ from typing import TYPE_CHECKING, Final
 import msgspec
 import trio
 
-from nacos_core import limits
 from nacos_core.errors import DECODING_ERRORS, NacosCoreError, NotReady, Overloaded
 from nacos_core.features.config.protections import find_lost_protection
 from nacos_core.features.config.rules import ConfigRefused
@@ -29,6 +28,22 @@ if TYPE_CHECKING:
     from nacos_core.replication.commands import Command
     from nacos_core.replication.proposals import Complete, Propose
     from nacos_core.system.services import OpenProcess
+
+SCHEMA_CPU_SECONDS: Final = 1.0
+"""Processor time for one check, including parsing. The validation process is ended after that."""
+SCHEMA_MEMORY_BYTES: Final = 512 * 1024 * 1024
+"""Address space of the validation process."""
+SCHEMA_ANSWER_SECONDS: Final = 15.0
+"""Timeout for a response of the validation process. On a busy machine a check takes longer than its processor time."""
+SCHEMA_LOOKS_COUNT: Final = 256
+"""Configurations of a bulk write that are scanned for schemas before other tasks run."""
+CHECKS_SECONDS: Final = 300.0
+"""Timeout for the validation of all contents of one import or clone."""
+CHECKS_WAITING_COUNT_MAX: Final = 1024
+"""Contents that wait for validation."""
+CHECKS_WAITING_BYTES_MAX: Final = 64 * 1024 * 1024
+"""Total size of contents that wait for validation. A single content may be larger."""
+
 
 _logger = logging.getLogger(__name__)
 
@@ -78,11 +93,11 @@ class SchemaProcess:
             self._process = await self._start()
         is_answered = False
         try:
-            with trio.move_on_after(limits.SCHEMA_ANSWER_SECONDS):
+            with trio.move_on_after(SCHEMA_ANSWER_SECONDS):
                 answer = await _exchange(self._process, request)
                 is_answered = True
                 return answer
-            raise _NoAnswer(f"the validation process did not respond within {limits.SCHEMA_ANSWER_SECONDS:g} s")
+            raise _NoAnswer(f"the validation process did not respond within {SCHEMA_ANSWER_SECONDS:g} s")
         finally:
             if not is_answered:
                 await self.close()
@@ -90,7 +105,7 @@ class SchemaProcess:
     async def _start(self) -> trio.Process:
         if not sys.executable or getattr(sys, "frozen", False):
             raise _NoAnswer("there is no Python interpreter to start the validation process")
-        cost = (f"{limits.SCHEMA_CPU_SECONDS:g}", f"{limits.SCHEMA_MEMORY_BYTES}")
+        cost = (f"{SCHEMA_CPU_SECONDS:g}", f"{SCHEMA_MEMORY_BYTES}")
         command = [sys.executable, "-P", str(_PROGRAM), *cost]
         # With its own session, the process does not get signals such as Ctrl+C from the node's terminal.
         return await self._open_process(command, stdin=PIPE, stdout=PIPE, stderr=DEVNULL, start_new_session=True)
@@ -120,7 +135,7 @@ async def _receive(process: trio.Process, count: int) -> bytes:
 def _reason(code: int) -> str:
     match -code:
         case Signals.SIGPROF:
-            return f"it takes more than {limits.SCHEMA_CPU_SECONDS:g} s of processor time"
+            return f"it takes more than {SCHEMA_CPU_SECONDS:g} s of processor time"
         case Signals.SIGSEGV | Signals.SIGBUS | Signals.SIGABRT:
             return "it is nested too deeply or takes too much memory"
         case _:
@@ -132,7 +147,7 @@ class _Queue:
 
     def __init__(self, process: SchemaProcess) -> None:
         self.process = process
-        self.add, self.waiting = trio.open_memory_channel[tuple["Command", Done]](limits.CHECKS_WAITING_COUNT_MAX)
+        self.add, self.waiting = trio.open_memory_channel[tuple["Command", Done]](CHECKS_WAITING_COUNT_MAX)
         self.waiting_bytes = 0
 
 
@@ -189,7 +204,7 @@ class ContentValidator:
 
         try:
             self._refuse_if_stopped()
-            if queue.waiting_bytes and queue.waiting_bytes + size > limits.CHECKS_WAITING_BYTES_MAX:
+            if queue.waiting_bytes and queue.waiting_bytes + size > CHECKS_WAITING_BYTES_MAX:
                 raise trio.WouldBlock
             queue.add.send_nowait((command, done))
             queue.waiting_bytes += size
@@ -205,15 +220,15 @@ class ContentValidator:
             ConfigRefused: a content is invalid, or the checks take too long.
             NotReady: the node is stopping.
         """
-        with trio.move_on_after(limits.CHECKS_SECONDS):
+        with trio.move_on_after(CHECKS_SECONDS):
             for number, command in enumerate(() if self.is_disabled else commands):
-                if number % limits.SCHEMA_LOOKS_COUNT == 0:
+                if number % SCHEMA_LOOKS_COUNT == 0:
                     await trio.lowlevel.checkpoint()
                 if (subject := find_subject(self._hub, command)) is not None:
                     await self._check(self._queue_of(subject), command)
             return
         count = len(commands)
-        raise ConfigRefused(f"checking {count} configurations takes more than {limits.CHECKS_SECONDS:g} s: use fewer")
+        raise ConfigRefused(f"checking {count} configurations takes more than {CHECKS_SECONDS:g} s: use fewer")
 
     async def _check(self, queue: _Queue, command: "Command") -> None:
         self._refuse_if_stopped()

@@ -1,12 +1,16 @@
 """The distributed locks that are held, and their release by the administrator."""
 
+from typing import Final
+
 import msgspec
 
-from nacos_core import limits
 from nacos_core.features.locks import rules
 from nacos_core.server.call import Call, Deferred
 from nacos_core.server.endpoint import DELETE, GET, endpoint
 from nacos_core.server.parameters import ALWAYS, Parameters, text
+
+LOCKS_SHOWN_COUNT_MAX: Final = 1000
+
 
 _PATH = "/nacos/v3/console/core/lock"
 
@@ -49,7 +53,7 @@ async def list_locks(call: Call, asked: FindLocks) -> FoundLocks:
     found.sort(key=lambda each: each.key)
     shown = [
         HeldLock(each.key, each.owner, each.since_ms, each.expires_ms, each.token)
-        for each in found[: limits.LOCKS_SHOWN_COUNT_MAX]
+        for each in found[:LOCKS_SHOWN_COUNT_MAX]
     ]
     return FoundLocks(len(found), shown)
 

@@ -5,7 +5,7 @@ from typing import TYPE_CHECKING, Final
 
 import msgspec
 
-from nacos_core import _core, limits
+from nacos_core import _core
 from nacos_core.features.naming.api.parameters import GROUP_PART, PAGE_NO, PAGE_SIZE, SERVICE_PART, SERVICES_NAMESPACE
 from nacos_core.server.call import Call
 from nacos_core.server.endpoint import GET, endpoint
@@ -13,6 +13,10 @@ from nacos_core.server.parameters import Parameters, flag
 
 if TYPE_CHECKING:
     from nacos_core.server.context import Context
+
+NAMESPACE_LOOK_COUNT: Final = 256
+"""Services that are counted by namespace before other tasks run."""
+
 
 _PAGE_SIZE_MAX: Final = 500
 
@@ -73,7 +77,7 @@ async def count_services(context: "Context") -> Counter[str]:
 
     def scan() -> bool:
         nonlocal place
-        keys, place = context.hub.naming.service_keys(place or 0, limits.NAMESPACE_LOOK_COUNT)
+        keys, place = context.hub.naming.service_keys(place or 0, NAMESPACE_LOOK_COUNT)
         counts.update(namespace for namespace, _, _ in keys)
         return place is None
 

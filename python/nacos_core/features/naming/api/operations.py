@@ -18,6 +18,9 @@ from nacos_core.server.parameters import ALWAYS, Parameters, flag, lenient_flag,
 from nacos_core.server.responses import VALIDATION
 from nacos_core.server.writers import RequestError
 
+SILENCE_SHOWN_COUNT_MAX: Final = 1000
+
+
 _logger = logging.getLogger(__name__)
 
 _CHECKERS: Final = {
@@ -116,7 +119,7 @@ class MissedBeats(Parameters):
 @endpoint(GET("/nacos/v3/admin/ns/ops/silence"), access="reader")
 def list_missed_beats(call: Call, asked: MissedBeats) -> msgspec.Raw:
     """Return the addresses whose next beat is late, and when they become unhealthy or are removed."""
-    count = min(asked.count, limits.SILENCE_SHOWN_COUNT_MAX)
+    count = min(asked.count, SILENCE_SHOWN_COUNT_MAX)
     return msgspec.Raw(call.context.hub.naming.missed_beats(call.context.wall_clock(), asked.within_ms, count))
 
 

@@ -6,10 +6,10 @@ so that ``__metrics_path__`` in the metadata sets the path. This server adds nam
 
 import re
 from collections.abc import Callable
+from typing import Final
 
 import msgspec
 
-from nacos_core import limits
 from nacos_core.features.naming.api.parameters import ServiceKey, check_services
 from nacos_core.server.call import Call
 from nacos_core.server.context import Context
@@ -17,6 +17,11 @@ from nacos_core.server.endpoint import GET, endpoint
 from nacos_core.server.parameters import ALWAYS, Parameters, text
 from nacos_core.server.responses import VALIDATION, Reply, to_json
 from nacos_core.server.writers import RequestError
+
+TARGETS_BYTES_MAX: Final = 48 * 1024 * 1024
+TARGETS_LOOK_COUNT: Final = 20
+"""Services whose instances are converted to Prometheus targets before other tasks run."""
+
 
 _find_foreign = re.compile(r"[^a-zA-Z0-9_]")
 
@@ -84,15 +89,15 @@ async def _targets(call: Call, includes: Callable[[ServiceKey], bool]) -> Reply:
 
     def scan() -> bool:
         nonlocal place, size
-        keys, place = call.context.hub.naming.service_keys(place or 0, limits.TARGETS_LOOK_COUNT)
+        keys, place = call.context.hub.naming.service_keys(place or 0, TARGETS_LOOK_COUNT)
         for key in filter(includes, keys):
             found.append((key, _targets_of(call.context, key)))
             size += len(found[-1][1])
-        return place is None or size > limits.TARGETS_BYTES_MAX
+        return place is None or size > TARGETS_BYTES_MAX
 
     await call.context.background.run_in_slices(scan)
-    if size > limits.TARGETS_BYTES_MAX:
-        text = f"the response would exceed {limits.TARGETS_BYTES_MAX} bytes: request one namespace or service"
+    if size > TARGETS_BYTES_MAX:
+        text = f"the response would exceed {TARGETS_BYTES_MAX} bytes: request one namespace or service"
         raise RequestError(400, VALIDATION, text)
     targets = b",".join(part for _, part in sorted(found) if part)
     return call.writer.success(msgspec.Raw(b"[" + targets + b"]"))

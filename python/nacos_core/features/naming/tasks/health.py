@@ -7,15 +7,15 @@ the log. All nodes therefore show the same health, and a new leader knows the cu
 import logging
 import random
 from collections.abc import Callable
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Final
 
 import trio
 
-from nacos_core import limits
 from nacos_core.errors import NacosCoreError
 from nacos_core.features.naming.changes import SetHealth, write_change
 from nacos_core.features.naming.health import HealthSchedule, Verdict, Watched, http_request, http_verdict, read_targets
 from nacos_core.features.naming.health_targets import Networks, NotAllowed
+from nacos_core.features.naming.limits import HEALTH_HTTP_HEAD_BYTES_MAX
 from nacos_core.features.naming.tasks.health_mysql import check_mysql, is_available
 from nacos_core.replication.commands import ChangeMetadata
 from nacos_core.system.resources import SHORTAGE, is_shortage
@@ -28,6 +28,18 @@ if TYPE_CHECKING:
     from nacos_core.replication.proposals import Propose, Result
     from nacos_core.system.services import ThreadRunner
     from nacos_core.system.supervision import Supervisor
+
+HEALTH_LOOK_SECONDS: Final = 2.0
+"""Interval between scans for instances to check."""
+HEALTH_LOOK_COUNT: Final = 1000
+"""Publishers scanned before other tasks run."""
+HEALTH_CHECKS_COUNT_MAX: Final = 256
+"""Checks that run in parallel."""
+HEALTH_CONNECT_SECONDS: Final = 0.5
+HEALTH_ANSWER_SECONDS: Final = 0.5
+HEALTH_MYSQL_COUNT_MAX: Final = 8
+"""MySQL checks that run in parallel. Each needs a worker thread."""
+
 
 _logger = logging.getLogger(__name__)
 
@@ -64,8 +76,8 @@ class HealthChecks:
         self._propose = propose
         self._process_events = process_events
         self._schedule = HealthSchedule(rng.random)
-        self._slots = trio.Semaphore(limits.HEALTH_CHECKS_COUNT_MAX)
-        self._mysql_slots = trio.Semaphore(limits.HEALTH_MYSQL_COUNT_MAX)
+        self._slots = trio.Semaphore(HEALTH_CHECKS_COUNT_MAX)
+        self._mysql_slots = trio.Semaphore(HEALTH_MYSQL_COUNT_MAX)
         self._updated = trio.Event()
         self._logged: set[str] = set()
         self.checks_count = 0
@@ -83,7 +95,7 @@ class HealthChecks:
             nursery.start_soon(self._supervisor.keep_running, "health checks", self._scan)
             checks = self._supervisor.tasks(nursery, "health checks")
             while True:
-                for watched in self._schedule.take_due(trio.current_time(), limits.HEALTH_CHECKS_COUNT_MAX):
+                for watched in self._schedule.take_due(trio.current_time(), HEALTH_CHECKS_COUNT_MAX):
                     await self._slots.acquire()
                     checks.start_soon(self._check, watched)
                 self._updated = trio.Event()
@@ -95,12 +107,12 @@ class HealthChecks:
         while True:
             place: int | None = 0
             while place is not None:
-                targets, place = self._hub.naming.checked_instances(place, limits.HEALTH_LOOK_COUNT)
+                targets, place = self._hub.naming.checked_instances(place, HEALTH_LOOK_COUNT)
                 self._schedule.update(read_targets(targets), trio.current_time())
                 self._updated.set()
                 await trio.lowlevel.checkpoint()
             self._schedule.finish_scan()
-            await trio.sleep(limits.HEALTH_LOOK_SECONDS)
+            await trio.sleep(HEALTH_LOOK_SECONDS)
 
     async def _check(self, watched: Watched) -> None:
         try:
@@ -140,7 +152,7 @@ class HealthChecks:
             async with self._mysql_slots:
                 return await check_mysql(self._run_in_thread, checker, str(address), port)
         verdict = Verdict.FAILED  # result after a timeout
-        with trio.move_on_after(limits.HEALTH_CONNECT_SECONDS) as connecting:
+        with trio.move_on_after(HEALTH_CONNECT_SECONDS) as connecting:
             try:
                 stream = await self._dial(address, port)
             except ConnectionRefusedError:
@@ -153,7 +165,7 @@ class HealthChecks:
             if checker.type == "TCP":
                 return Verdict.PASSED
             host = f"[{address}]:{port}" if address.version == 6 else f"{address}:{port}"
-            with trio.move_on_after(limits.HEALTH_ANSWER_SECONDS):
+            with trio.move_on_after(HEALTH_ANSWER_SECONDS):
                 verdict = await _check_http(stream, http_request(checker, host))
         return verdict
 
@@ -185,8 +197,8 @@ async def _check_http(stream: trio.abc.Stream, request: bytes) -> Verdict:
     received = b""
     try:
         await stream.send_all(request)
-        while b"\n" not in received and len(received) < limits.HEALTH_HTTP_HEAD_BYTES_MAX:
-            more = await stream.receive_some(limits.HEALTH_HTTP_HEAD_BYTES_MAX - len(received))
+        while b"\n" not in received and len(received) < HEALTH_HTTP_HEAD_BYTES_MAX:
+            more = await stream.receive_some(HEALTH_HTTP_HEAD_BYTES_MAX - len(received))
             if not more:
                 break
             received += more

@@ -2,9 +2,8 @@
 
 import logging
 from importlib.util import find_spec
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Final
 
-from nacos_core import limits
 from nacos_core.features.naming.health import Verdict
 from nacos_core.features.naming.health_targets import NotAllowed
 from nacos_core.system.resources import SHORTAGE, is_shortage
@@ -12,6 +11,12 @@ from nacos_core.system.resources import SHORTAGE, is_shortage
 if TYPE_CHECKING:
     from nacos_core.features.naming.changes import HealthChecker
     from nacos_core.system.services import ThreadRunner
+
+HEALTH_MYSQL_SECONDS: Final = 1
+HEALTH_MYSQL_ROWS_MAX: Final = 100
+HEALTH_REASONS_COUNT_MAX: Final = 1000
+"""Addresses whose last failure is remembered, so that each reason is logged once."""
+
 
 _logger = logging.getLogger(__name__)
 
@@ -46,15 +51,15 @@ def _ask(checker: "HealthChecker", host: str, port: int) -> Verdict | NotAllowed
                 port=port,
                 user=checker.user or "",
                 password=checker.pwd or "",
-                connect_timeout=limits.HEALTH_MYSQL_SECONDS,
-                read_timeout=limits.HEALTH_MYSQL_SECONDS,
-                write_timeout=limits.HEALTH_MYSQL_SECONDS,
+                connect_timeout=HEALTH_MYSQL_SECONDS,
+                read_timeout=HEALTH_MYSQL_SECONDS,
+                write_timeout=HEALTH_MYSQL_SECONDS,
                 local_infile=False,
             ) as connection,
             connection.cursor() as cursor,
         ):
             cursor.execute(checker.cmd or "select 1")
-            rows = cursor.fetchmany(limits.HEALTH_MYSQL_ROWS_MAX)
+            rows = cursor.fetchmany(HEALTH_MYSQL_ROWS_MAX)
     except Exception as error:  # an invalid response can make pymysql raise any exception
         if isinstance(error, RuntimeError) and find_spec("cryptography") is None:
             return NotAllowed("cryptography is not installed: install nacos-core[mysql]")
@@ -71,7 +76,7 @@ def _ask(checker: "HealthChecker", host: str, port: int) -> Verdict | NotAllowed
 def _report(host: str, port: int, reason: str) -> None:
     """Log why a check failed, unless the reason is the same as last time."""
     if _reasons.get((host, port)) != reason:
-        if len(_reasons) >= limits.HEALTH_REASONS_COUNT_MAX:
+        if len(_reasons) >= HEALTH_REASONS_COUNT_MAX:
             _reasons.clear()
         _reasons[host, port] = reason
         _logger.info("MySQL health check failed: %s instance=%s:%d", reason, host, port)

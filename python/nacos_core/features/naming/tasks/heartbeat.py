@@ -2,7 +2,7 @@
 
 import logging
 from collections.abc import Callable
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Final
 
 import trio
 
@@ -12,6 +12,12 @@ if TYPE_CHECKING:
     from nacos_core._core import Hub
     from nacos_core.server.push.driver import Pushes
     from nacos_core.system.clock import WallClock
+
+EMPTY_SERVICE_FIRST_SCAN_SECONDS: Final = 30.0
+EMPTY_SERVICE_SCAN_SECONDS: Final = 60.0
+QUIET_CONNECTION_MS: Final = 90_000
+"""Idle timeout of HTTP connections, and setup timeout of gRPC connections."""
+
 
 _logger = logging.getLogger(__name__)
 
@@ -25,8 +31,8 @@ async def run_heartbeats(
     empty_service_ms: int = limits.EMPTY_SERVICE_UNCHANGED_MS,
 ) -> None:
     """Run until cancelled. A service without instances is deleted after ``empty_service_ms``."""
-    clean_seconds = min(limits.EMPTY_SERVICE_SCAN_SECONDS, empty_service_ms / 1000)
-    clean_at = trio.current_time() + min(limits.EMPTY_SERVICE_FIRST_SCAN_SECONDS, clean_seconds)
+    clean_seconds = min(EMPTY_SERVICE_SCAN_SECONDS, empty_service_ms / 1000)
+    clean_at = trio.current_time() + min(EMPTY_SERVICE_FIRST_SCAN_SECONDS, clean_seconds)
     while True:
         await trio.sleep(limits.EXPIRY_INTERVAL_SECONDS)
         more = True
@@ -40,7 +46,7 @@ async def run_heartbeats(
             _logger.warning(
                 "dropped publications of redirected clients, because they did not reconnect elsewhere: count=%d", lost
             )
-        hub.connections.close_inactive(wall_clock(), limits.QUIET_CONNECTION_MS)
+        hub.connections.close_inactive(wall_clock(), QUIET_CONNECTION_MS)
         hub.connections.drop_stalled(wall_clock())
         if (address := hub.connections.take_unregistered()) is not None:
             _logger.warning(

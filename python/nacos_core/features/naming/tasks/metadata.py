@@ -1,11 +1,10 @@
 """Deletion of unused service metadata. It is proposed to the log every few seconds."""
 
 from collections.abc import Callable
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Final
 
 import trio
 
-from nacos_core import limits
 from nacos_core.features.naming.changes import Expire, write_change
 from nacos_core.replication.commands import ChangeMetadata
 
@@ -13,6 +12,10 @@ if TYPE_CHECKING:
     from nacos_core._core import Hub
     from nacos_core.replication.proposals import Propose
     from nacos_core.system.clock import WallClock
+
+METADATA_SCAN_SECONDS: Final = 5.0
+METADATA_KEPT_MS: Final = 60_000
+"""How long metadata is kept after its instance or service is gone (protocol/semantics.md section 1)."""
 
 
 async def run_metadata_expiry(
@@ -25,8 +28,8 @@ async def run_metadata_expiry(
 ) -> None:
     """Run until cancelled. ``sees_all`` returns whether instances unknown to this node certainly exist nowhere."""
     while True:
-        await trio.sleep(limits.METADATA_SCAN_SECONDS)
-        expired = hub.naming.expired_metadata(wall_clock(), limits.METADATA_KEPT_MS, sees_all())
+        await trio.sleep(METADATA_SCAN_SECONDS)
+        expired = hub.naming.expired_metadata(wall_clock(), METADATA_KEPT_MS, sees_all())
         for key, service, instances in expired:
             # The outcome does not matter: metadata that is not deleted now is found again by the next scan.
             propose(ChangeMetadata(*key, write_change(Expire(service, instances))), lambda result: None)

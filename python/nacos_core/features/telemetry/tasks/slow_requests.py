@@ -1,15 +1,17 @@
 """Log lines for slow requests, with their probable cause."""
 
 import logging
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Final
 
 import trio
-
-from nacos_core import limits
 
 if TYPE_CHECKING:
     from nacos_core._core import Hub
     from nacos_core.system.stalls import Stalls
+
+SLOW_REQUESTS_INTERVAL_SECONDS: Final = 1
+"""Interval at which slow requests are logged."""
+
 
 _logger = logging.getLogger(__name__)
 
@@ -18,7 +20,7 @@ async def run_slow_requests(*, hub: "Hub", stalls: "Stalls", slow_ms: int) -> No
     """Log requests that took at least ``slow_ms``, until cancelled."""
     hub.connections.measure([], slow_seconds=slow_ms / 1000)
     while True:
-        await trio.sleep(limits.SLOW_REQUESTS_INTERVAL_SECONDS)
+        await trio.sleep(SLOW_REQUESTS_INTERVAL_SECONDS)
         now = trio.current_time()
         for method, route, status, seconds, age_seconds in hub.connections.take_slow_requests():
             ended = now - age_seconds

@@ -37,6 +37,12 @@ if TYPE_CHECKING:
     from nacos_core.replication.proposals import Complete, Propose, Result
     from nacos_core.server.context import Context
 
+TRACED_PUSH_SECONDS: Final = 5.0
+"""Pushes that are sent later do not belong to the trace of the change."""
+TRACES_EXPORT_SECONDS: Final = 5.0
+TRACES_CLOSE_SECONDS: Final = 0.3
+
+
 Handlers: TypeAlias = MutableMapping[type, Callable[[Any], None]]
 Id: TypeAlias = tuple[int, int]
 """Numbers of a connection, and of a request or push on it."""
@@ -54,7 +60,7 @@ def trace_requests(context: "Context", handlers: Handlers, raft: "RaftDriver", r
     # Arguments override the variables of OpenTelemetry, but these values are only defaults.
     resource = Resource.create(names).merge(OTELResourceDetector().detect())
     has_timeout = any(os.environ.get(f"OTEL_EXPORTER_OTLP_{part}TIMEOUT") for part in ("", "TRACES_"))
-    timeout = None if has_timeout else limits.TRACES_EXPORT_SECONDS
+    timeout = None if has_timeout else TRACES_EXPORT_SECONDS
     provider = TracerProvider(resource=resource, shutdown_on_exit=False)
     exporter = OTLPSpanExporter(f"{settings.otlp_endpoint}/v1/traces", timeout=timeout)
     provider.add_span_processor(BatchSpanProcessor(exporter))
@@ -66,7 +72,7 @@ def _close(provider: TracerProvider) -> None:
     """Send the last spans, but do not wait long for a collector that does not answer."""
     closing = threading.Thread(target=provider.shutdown, daemon=True)
     closing.start()
-    closing.join(limits.TRACES_CLOSE_SECONDS)
+    closing.join(TRACES_CLOSE_SECONDS)
 
 
 class Traces:
@@ -172,7 +178,7 @@ class Traces:
         if data_id is not None:
             key = (command.namespace, command.group, data_id)  # type: ignore[union-attr]
             self._changes.pop(key, None)
-            self._changes[key] = (trio.current_time() + limits.TRACED_PUSH_SECONDS, parent)
+            self._changes[key] = (trio.current_time() + TRACED_PUSH_SECONDS, parent)
             if len(self._changes) > limits.TRACED_COUNT_MAX:
                 self._changes.popitem(last=False)
 
