@@ -17,6 +17,7 @@ from cluster_report import Row
 from nacos_core._core import Log
 from nacos_core.consensus.raft import entries
 from nacos_core.consensus.raft.entries import Entry
+from nacos_core.features.config.commands import PublishConfig
 from nacos_core.replication import commands
 
 if TYPE_CHECKING:
@@ -109,6 +110,6 @@ def _extend_logs(nodes: list[Node], origin: str, count: int) -> None:
 
 def _payload(origin: str, incarnation: int, number: int) -> bytes:
     content = f"{number:08}".encode().ljust(CONTENT_BYTES, b".")
-    command = commands.PublishConfig("public", "DEFAULT_GROUP", f"catch-up-{number % KEYS}", content, "text")
+    command = PublishConfig("public", "DEFAULT_GROUP", f"catch-up-{number % KEYS}", content, "text")
     stamped_ms = 1_700_000_000_000 + number
     return entries.encode(Entry(origin, incarnation, number, number, stamped_ms, msgspec.Raw(commands.encode(command))))

@@ -1429,7 +1429,7 @@ class Synced:
 
 @final
 class EntryRun(Sequence[tuple[int, int, bytes]]):
-    """Consecutive entries of the log: writes of one incarnation of a node (`consensus/raft/entries.py`), or other entries.
+    """Consecutive entries of the log: writes of one incarnation of a node, or other entries.
 
     It is the sequence of the writes: log index, time and command of each. Their sequence numbers increase, their times
     never decrease, and the node waited for each of them when it sent it. Without writes it is empty. Slices are not

@@ -45,6 +45,30 @@ class InvalidParameter(NacosCoreError, ValueError):
     """A name or value is invalid. The message is the one that clients of the protocol know."""
 
 
+class ParameterRefused(InvalidParameter):
+    """The parameter filter, which runs before any handler, refuses a name.
+
+    ``detail`` has the wrong value and the allowed ones, which the text of the protocol does not mention.
+    """
+
+    def __init__(self, text: str, detail: str = "") -> None:
+        super().__init__(text)
+        self.detail = detail
+
+
+class ConfigRefused(InvalidParameter):
+    """The handler refuses a publication."""
+
+
+class Coded(Exception):
+    """An error for which the protocol has a result code of its own. Features derive such errors from it."""
+
+    status: int
+    """HTTP status. It is also the error code over gRPC."""
+    code: tuple[int, str]
+    """Number and text in the results of versions 2 and 3."""
+
+
 class Denied(NacosCoreError):
     """The user lacks a permission. The message names it."""
 

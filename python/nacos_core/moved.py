@@ -10,6 +10,8 @@ _MODULES: Final = {
     "embedded": "node.embedded",
     "embedded_cluster": "node.embedded_cluster",
     "runtime": "node.runtime",
+    "config": "features.config",
+    "config.validation": "options",
     "naming": "features.naming",
     "naming.model": "features.naming.model",
     "locks": "features.locks",

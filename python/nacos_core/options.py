@@ -6,11 +6,12 @@ import re
 from collections.abc import Callable
 from dataclasses import dataclass
 from datetime import timedelta
+from enum import Enum
 from pathlib import Path
 from typing import Any, Final, Literal, TypeAlias
 
 from nacos_core import _core, limits
-from nacos_core.features.config.validation import Strictness
+from nacos_core.system.networks import parse_networks
 
 THREADS_COUNT_MAX: Final = _core.THREADS_COUNT_MAX
 """Threads that serve clients."""
@@ -34,6 +35,17 @@ _UNITS: Final = {
 }
 _NAME_COMPONENT: Final = re.compile(r"\s*(cn|ou|dc|o|c|l|st|uid)=[^=]*", re.IGNORECASE)
 """A part of a distinguished name (RFC 4514)."""
+
+
+class Strictness(Enum):
+    """Reaction to a content that does not match its type or its JSON Schema."""
+
+    OFF = "off"
+    """Do not validate."""
+    WARN = "warn"
+    """Publish the content, and log a warning."""
+    ERROR = "error"
+    """Refuse the content."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -199,8 +211,6 @@ def _strictness(value: object) -> Strictness:
 
 
 def _networks(value: object) -> str:
-    from nacos_core.features.naming.health_targets import parse_networks
-
     text = _list(value)
     parse_networks(text)
     return text

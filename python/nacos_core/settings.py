@@ -9,17 +9,16 @@ from pathlib import Path
 from typing import Any, Final
 
 from nacos_core import limits
-from nacos_core.consensus.peers.secret import load_secret
 from nacos_core.errors import SettingsError
-from nacos_core.features.config.validation import Strictness
 from nacos_core.options import LOG_FORMATS as LOG_FORMATS
 from nacos_core.options import LOG_LEVELS as LOG_LEVELS
 from nacos_core.options import OPTIONS as OPTIONS
 from nacos_core.options import PORT_MAX as PORT_MAX
 from nacos_core.options import Auth as Auth
 from nacos_core.options import Option as Option
-from nacos_core.options import parse_path, parse_switch
+from nacos_core.options import Strictness, parse_path, parse_switch
 from nacos_core.system.processors import usable_processors
+from nacos_core.system.secret import load_secret
 from nacos_core.text_files import NotText, decode
 
 THREADS_COUNT_DEFAULT_MAX: Final = 8

@@ -26,8 +26,8 @@ from nacos_core.features.accounts.attempts import (
     LOGIN_FAILURES_MAX,
     LOGIN_TURNS_COUNT_MAX,
 )
-from nacos_core.replication import commands
-from nacos_core.replication.commands import SetAdministrator
+from nacos_core.features.accounts.commands import SetAdministrator
+from nacos_core.node.features import decode_command
 from support.accounts import SCRYPT_WITHIN_S, Accounts
 from support.fork_server import FULL_COST
 from support.node_process import NodeProcess
@@ -403,7 +403,7 @@ def token_key(node: NodeProcess) -> bytes:
         payloads = [payload for _, _, payload in log.slice(2, log.last_index, 1 << 20) if payload]
     finally:
         log.close()
-    found = [commands.decode(entries.decode(payload).command) for payload in payloads]
+    found = [decode_command(entries.decode(payload).command) for payload in payloads]
     (key,) = [command.token_key for command in found if isinstance(command, SetAdministrator)]
     return key
 

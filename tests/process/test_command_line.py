@@ -18,6 +18,7 @@ import pytest
 from nacos_core._core import Log
 from nacos_core.consensus.raft import entries
 from nacos_core.consensus.raft.entries import Entry
+from nacos_core.features.config.commands import PublishConfig
 from nacos_core.replication import commands
 from support.cluster_process import wait_until
 from support.node_process import NodeProcess, clean_environment, log_lines
@@ -197,7 +198,7 @@ def test_signal_interrupts_the_replay_of_a_long_log(tmp_path: Path, by: signal.S
     node.end(signal.SIGTERM)
     node_id = msgspec.json.decode((node.data / "node.json").read_bytes())["node_id"]
     log = Log.open(node.data / "log")
-    command = msgspec.Raw(commands.encode(commands.PublishConfig("public", "G", "a", b"1", "text")))
+    command = msgspec.Raw(commands.encode(PublishConfig("public", "G", "a", b"1", "text")))
     log.append(log.term, [entries.encode(Entry(node_id, 2, number, 1, 1, command)) for number in range(1, 100_001)])
     log.close()
     node.launch()

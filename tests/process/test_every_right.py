@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from nacos_core.server.routes import RESPONSE_TYPES
+from nacos_core.node.features import ROUTES as NODE_ROUTES
 from support import api
 from support.accounts import ADMINISTRATOR_PASSWORD, Accounts, log_in
 from support.node_process import NodeProcess
@@ -198,7 +198,7 @@ def test_user_without_permissions_can_only_use_locks_over_grpc(node: NodeProcess
     released = {"namespaceId": "dev", "mcpName": "a", "serverSpecification": specification}
     with GrpcConnection(node.grpc_port) as connection:
         connection.set_up()
-        for kind, answers in RESPONSE_TYPES.items():
+        for kind, answers in NODE_ROUTES.response_types.items():
             kind_of_change = {"type": kinds.get(kind, "batchRegisterInstance"), "instance": phrases.instance()}
             body = key | watch | listened | released | kind_of_change | {"content": "x", "subscribe": True}
             answer = connection.call(kind, body, token)

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from nacos_core.server.routes import RESPONSE_TYPES
+from nacos_core.node.features import ROUTES as NODE_ROUTES
 from support import api
 from support.node_process import NodeProcess
 from support.patience import PATIENCE_S
@@ -185,7 +185,7 @@ def test_no_response_can_be_interpreted_as_html(guarded: NodeProcess, token: str
 def test_every_grpc_request_refuses_missing_identity(guarded: NodeProcess, headers: dict[str, str]) -> None:
     with GrpcConnection(guarded.grpc_port) as connection:
         connection.set_up()
-        for kind in [*RESPONSE_TYPES, *OTHER_TYPES]:
+        for kind in [*NODE_ROUTES.response_types, *OTHER_TYPES]:
             answer = connection.call(kind, {}, headers)
-            assert answer.kind == RESPONSE_TYPES.get(kind, "ErrorResponse")
+            assert answer.kind == NODE_ROUTES.response_types.get(kind, "ErrorResponse")
             assert (answer.body["resultCode"], answer.body["errorCode"]) == (500, 403), kind

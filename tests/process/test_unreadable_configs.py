@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 import pytest
 
-from nacos_core.server.routes import OPERATIONS
+from nacos_core.node.features import ROUTES
 from support import api
 from support.accounts import ADMINISTRATOR_PASSWORD, Accounts
 from support.node_process import NodeProcess
@@ -79,7 +79,7 @@ def requests_for(place: tuple[str, str, str]) -> Iterator[Request]:
     namespace, group, data_id = place
     names = dict.fromkeys(("namespaceId", "tenant", "customNamespaceId"), namespace)
     names |= {"group": group, "groupName": group, "dataId": data_id}
-    for (method, path), (default, variants) in OPERATIONS.items():
+    for (method, path), (default, variants) in ROUTES.operations.items():
         if not re.search("/cs/|/namespace|/lock|/session/contents", path) or "prometheus" in path:
             continue
         known = api.parameters(method, path)

@@ -9,9 +9,10 @@ from hypothesis import settings
 from hypothesis import strategies as st
 from hypothesis.stateful import RuleBasedStateMachine, invariant, rule
 
+from nacos_core.features.config.commands import PublishConfig, RemoveConfig, TrimHistory
+from nacos_core.node.features import make_state_machine
 from nacos_core.replication import commands
-from nacos_core.replication.commands import Command, PublishConfig, RemoveConfig, TrimHistory
-from nacos_core.replication.state_machine import StateMachine, read_outcome
+from nacos_core.replication.commands import Command, read_outcome
 from property.sessions import new_hub
 
 Key = tuple[str, str, str]
@@ -86,7 +87,7 @@ class History(RuleBasedStateMachine):
     def __init__(self) -> None:
         super().__init__()
         self.hub = new_hub()
-        self.machine = StateMachine(self.hub, lambda: 1)
+        self.machine = make_state_machine(self.hub, lambda: 1)
         self.model = Model()
         self.now_ms = 0
 
@@ -123,7 +124,7 @@ class History(RuleBasedStateMachine):
     def restore_own_snapshot(self) -> None:
         data = self.machine.freeze().encode()
         self.hub = new_hub()
-        self.machine = StateMachine(self.hub, lambda: 1)
+        self.machine = make_state_machine(self.hub, lambda: 1)
         self.machine.restore(data)
         assert self.machine.freeze().encode() == data
 

@@ -11,22 +11,24 @@ from hypothesis import settings
 from hypothesis import strategies as st
 from hypothesis.stateful import RuleBasedStateMachine, invariant, rule
 
+from nacos_core.features.locks.commands import AcquireLock, ExpireLocks, ReleaseLock
+from nacos_core.features.locks.state import Locks
+from nacos_core.node.features import make_state_machine
 from nacos_core.replication import commands
-from nacos_core.replication.commands import AcquireLock, Command, ExpireLocks, ReleaseLock
-from nacos_core.replication.state_machine import StateMachine, read_outcome
+from nacos_core.replication.commands import Command, read_outcome
 from property.sessions import new_hub
 
 keys = st.sampled_from(["a", "b", "c"])
 times_ms = st.integers(1, 20)
 
 
-class Locks(RuleBasedStateMachine):
+class TwoNodes(RuleBasedStateMachine):
     """Two nodes that apply the same log. The second one applies it in batches and through snapshots."""
 
     def __init__(self) -> None:
         super().__init__()
-        self.first = StateMachine(new_hub(), lambda: 1)
-        self.second = StateMachine(new_hub(), lambda: 1)
+        self.first = make_state_machine(new_hub(), lambda: 1)
+        self.second = make_state_machine(new_hub(), lambda: 1)
         self.unapplied: list[tuple[int, int, msgspec.Raw]] = []
         self.index = 0
         self.now_ms = 0
@@ -72,20 +74,20 @@ class Locks(RuleBasedStateMachine):
         self.second.apply(self.unapplied)
         self.unapplied = []
         if through_snapshot:
-            self.second = StateMachine(new_hub(), lambda: 1)
+            self.second = make_state_machine(new_hub(), lambda: 1)
             self.second.restore(self.first.freeze().encode())
-        assert list(self.second.locks) == list(self.first.locks)
-        assert self.second.locks.next_expiry_ms() == self.first.locks.next_expiry_ms()
+        assert list(self.second[Locks]) == list(self.first[Locks])
+        assert self.second[Locks].next_expiry_ms() == self.first[Locks].next_expiry_ms()
 
     @invariant()
     def locks_match_model(self) -> None:
-        keys = [lock.key for lock in self.first.locks]
+        keys = [lock.key for lock in self.first[Locks]]
         assert len(keys) == len(set(keys))
         for key in ("a", "b", "c"):
-            owner = self.first.locks.holder(key, self.now_ms)
+            owner = self.first[Locks].holder(key, self.now_ms)
             assert (owner is not None) == self.is_held(key)
             assert owner is None or (owner.token, owner.expires_ms) == self.held[key]
 
 
-TestLocks = Locks.TestCase
+TestLocks = TwoNodes.TestCase
 TestLocks.settings = settings(max_examples=100, stateful_step_count=40, deadline=None)

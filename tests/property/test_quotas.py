@@ -12,10 +12,11 @@ from hypothesis.stateful import RuleBasedStateMachine, invariant, rule
 
 from nacos_core.errors import AlreadyExists, OverQuota, QuotaLevel
 from nacos_core.features.config import copies
+from nacos_core.features.config.commands import PublishConfig, RemoveConfig, SetConfigQuota, SetQuotaDefaults
 from nacos_core.features.config.copies import Policy
+from nacos_core.node.features import make_state_machine
 from nacos_core.replication import commands
-from nacos_core.replication.commands import Command, PublishConfig, RemoveConfig, SetConfigQuota, SetQuotaDefaults
-from nacos_core.replication.state_machine import Outcome, StateMachine, read_outcome
+from nacos_core.replication.commands import Command, Outcome, read_outcome
 from property.sessions import NOW_MS, new_hub
 from support.pieces import ImmediateRunner
 
@@ -34,7 +35,7 @@ class Quotas(RuleBasedStateMachine):
     def __init__(self) -> None:
         super().__init__()
         self.hub = new_hub()
-        self.machine = StateMachine(self.hub, lambda: NOW_MS)
+        self.machine = make_state_machine(self.hub, lambda: NOW_MS)
         self.configs: dict[Key, bytes] = {}
         self.quotas_set: dict[tuple[str, str], tuple[int, int]] = {}
         self.defaults = (False, 100_000, 200, 100 * 1024)
@@ -126,7 +127,7 @@ class Quotas(RuleBasedStateMachine):
     def restore_own_snapshot(self) -> None:
         data = self.machine.freeze().encode()
         self.hub = new_hub()
-        self.machine = StateMachine(self.hub, lambda: NOW_MS)
+        self.machine = make_state_machine(self.hub, lambda: NOW_MS)
         self.machine.restore(data)
 
     @invariant()

@@ -15,12 +15,14 @@ from nacos_core.consensus.raft.replica import Replica
 from nacos_core.consensus.raft.sessions import Sessions
 from nacos_core.consensus.raft.writes import Writes
 from nacos_core.features.config import gray
+from nacos_core.features.config.commands import PromoteGray, PublishGray, RemoveGray
 from nacos_core.features.config.quotas import Quotas
+from nacos_core.features.locks.commands import AcquireLock
 from nacos_core.features.locks.state import Locks
 from nacos_core.features.locks.tasks import LOCKS_EXPIRED_COUNT, run_lock_expiry
-from nacos_core.replication.commands import AcquireLock, PromoteGray, PublishGray, RemoveGray
-from nacos_core.replication.commands import decode as decode_command
-from nacos_core.replication.state_machine import StateMachine, read_outcome
+from nacos_core.node.features import decode_command
+from nacos_core.replication.commands import read_outcome
+from nacos_core.replication.state_machine import StateMachine
 from nacos_core.simulation.clients import ClientProfile
 from nacos_core.simulation.disks import DiskProfile
 from nacos_core.simulation.faults import FaultProfile
@@ -180,18 +182,18 @@ def expire_by_the_own_clock(patch: pytest.MonkeyPatch) -> None:
                 await trio.sleep(limits.LOCK_EXPIRY_SECONDS)
                 locks.expire(wall_clock(), LOCKS_EXPIRED_COUNT)
 
-    patch.setattr("nacos_core.node.upkeep.run_lock_expiry", run)
+    patch.setattr("nacos_core.features.locks.feature.run_lock_expiry", run)
 
 
 def hold_by_the_own_clock(patch: pytest.MonkeyPatch) -> None:
     """Check whether a lock is free by the clock of each node, not by the time in the log."""
-    original = StateMachine._apply
+    original = StateMachine.apply_command
 
-    def apply(self: StateMachine, index: int, stamped_ms: int, command: Any) -> Any:
+    def apply(self: StateMachine, command: Any, index: int, stamped_ms: int) -> Any:
         now_ms = self._wall_clock() if isinstance(command, AcquireLock) else stamped_ms
-        return original(self, index, now_ms, command)
+        return original(self, command, index, now_ms)
 
-    patch.setattr(StateMachine, "_apply", apply)
+    patch.setattr(StateMachine, "apply_command", apply)
 
 
 def never_expire(patch: pytest.MonkeyPatch) -> None:
@@ -212,7 +214,7 @@ def acknowledge_locks_before_they_are_committed(patch: pytest.MonkeyPatch) -> No
     def hasty(self: Replica, now: float) -> None:
         unsent, index = list(self._writes._unsent), self._log.last_index
         original(self, now)
-        locks = self._state_machine._state_machine.locks  # type: ignore[attr-defined]
+        locks = self._state_machine._state_machine[Locks]  # type: ignore[attr-defined]
         for position, sequence in enumerate(unsent, start=1):
             write = self._writes._open.get(sequence)
             command = None if write is None else decode_command(write.command)

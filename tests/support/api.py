@@ -6,16 +6,16 @@ from typing import Any
 
 import msgspec
 
+from nacos_core.node.features import ROUTES as NODE_ROUTES
 from nacos_core.server.openapi import document
-from nacos_core.server.routes import OPERATIONS
 
 Route = tuple[str, str]
 """Method and path."""
 
-DOCUMENT: dict[str, Any] = msgspec.to_builtins(document(OPERATIONS, "1.2.3"))
-ROUTES = sorted(OPERATIONS)
-ACCESS = {route: operations.default.endpoint.access for route, operations in OPERATIONS.items()}
-AUDIENCES = {route: operations.default.route.audience for route, operations in OPERATIONS.items()}
+DOCUMENT: dict[str, Any] = msgspec.to_builtins(document(NODE_ROUTES.operations, "1.2.3"))
+ROUTES = sorted(NODE_ROUTES.operations)
+ACCESS = {route: operations.default.endpoint.access for route, operations in NODE_ROUTES.operations.items()}
+AUDIENCES = {route: operations.default.route.audience for route, operations in NODE_ROUTES.operations.items()}
 OPEN = {route for route, access in ACCESS.items() if access == "open"}
 
 

@@ -9,8 +9,8 @@ from nacos_core.errors import NacosCoreError
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Sequence
 
-    from nacos_core.replication.commands import PublishConfig
-    from nacos_core.replication.state_machine import Outcome
+    from nacos_core.features.config.commands import PublishConfig
+    from nacos_core.replication.commands import Outcome
 
 
 class ImmediateRunner:

@@ -12,11 +12,11 @@ from nacos_core.consensus.membership.loads import ClientCount, MemberReport
 from nacos_core.errors import CommandRefused
 from nacos_core.features.accounts.access_tokens import ACCESS_TOKENS_COUNT_MAX, AccessToken, create_secret, digest_of
 from nacos_core.features.accounts.api.access_tokens import check_members
+from nacos_core.features.accounts.commands import AddToken, RemoveToken
 from nacos_core.features.accounts.rules import AccountRefused, check_new_token
 from nacos_core.features.accounts.state import Accounts, AccountsRecord, Permission
+from nacos_core.node.features import make_state_machine
 from nacos_core.replication import commands
-from nacos_core.replication.commands import AddToken, RemoveToken
-from nacos_core.replication.state_machine import StateMachine
 
 READ_DEV = Permission("dev", "dev:*:*", "r")
 DAY_MS = 86_400_000
@@ -130,18 +130,18 @@ def test_invalid_token_is_refused_before_the_log(name: str, role: str, days: int
 
 def test_snapshot_restores_tokens(hub: _core.Hub) -> None:
     secret = create_secret(bytes)
-    machine = StateMachine(hub, lambda: 0)
+    machine = make_state_machine(hub, lambda: 0)
     applied = [AddToken("ci", "dev", digest_of(secret), 100), AddToken("gone", "", b"2", 100), RemoveToken("gone")]
     encoded = [(index, 7, msgspec.Raw(commands.encode(each))) for index, each in enumerate(applied)]
     assert machine.apply(encoded) == [None, None, True]
-    machine.accounts.permit(READ_DEV)
+    machine[Accounts].permit(READ_DEV)
     snapshot = machine.freeze().encode()
     assert secret.encode() not in snapshot
     other_hub = _core.Hub(digest_key=bytes(16), abilities={}, require_tokens=True)
-    other = StateMachine(other_hub, lambda: 0)
-    other.accounts.add_token(token("old"))
+    other = make_state_machine(other_hub, lambda: 0)
+    other[Accounts].add_token(token("old"))
     other.restore(snapshot)
-    assert list(other.accounts.tokens) == [AccessToken("ci", "dev", digest_of(secret), 7, 100)]
+    assert list(other[Accounts].tokens) == [AccessToken("ci", "dev", digest_of(secret), 7, 100)]
     assert (may(other_hub, "ci"), may(other_hub, "old")) == (True, False)
 
 

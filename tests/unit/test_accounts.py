@@ -15,6 +15,15 @@ from hypothesis import strategies as st
 
 from nacos_core import _core
 from nacos_core.errors import CommandRefused, Overloaded
+from nacos_core.features.accounts.commands import (
+    BindRole,
+    CreateUser,
+    PermitRole,
+    RemoveUser,
+    SetAdministrator,
+    SetPassword,
+    UnbindRole,
+)
 from nacos_core.features.accounts.listing import matches_pattern
 from nacos_core.features.accounts.rules import AccountRefused
 from nacos_core.features.accounts.service import AccountService
@@ -25,18 +34,10 @@ from nacos_core.features.accounts.state import (
     AccountsRecord,
     Administrator,
     Permission,
+    SavedAccounts,
 )
+from nacos_core.node.features import make_state_machine
 from nacos_core.replication import commands
-from nacos_core.replication.commands import (
-    BindRole,
-    CreateUser,
-    PermitRole,
-    RemoveUser,
-    SetAdministrator,
-    SetPassword,
-    UnbindRole,
-)
-from nacos_core.replication.state_machine import StateMachine
 from nacos_core.system.services import SerialRunner
 
 if TYPE_CHECKING:
@@ -97,7 +98,7 @@ def test_further_administrators_have_all_permissions(hub: _core.Hub, accounts: A
     accounts.bind("ROLE_ADMIN", "ann")
     assert may(hub, "ann", "w", "anywhere")
     assert (accounts.is_administrator("ann"), accounts.is_first_administrator("ann")) == (True, False)
-    accounts.replace(NACOS, accounts.record())
+    accounts.restore(SavedAccounts(NACOS, accounts.record()))
     assert may(hub, "ann", "w", "anywhere")
     accounts.unbind("ROLE_ADMIN", "ann")
     assert (may(hub, "ann"), may(hub, "ann", "w"), accounts.is_administrator("ann")) == (True, False, False)
@@ -109,7 +110,7 @@ def test_reader_role_reads_everything_and_stays_built_in(hub: _core.Hub, account
         lambda: None,
         lambda: accounts.unbind("ROLE_READ_ALL", ""),
         lambda: accounts.permit(Permission("ROLE_READ_ALL", "*:*", "rw")),  # the log may hold such a command
-        lambda: accounts.replace(NACOS, accounts.record()),
+        lambda: accounts.restore(SavedAccounts(NACOS, accounts.record())),
     ):
         change()
         if not accounts.may_read_all("eve"):
@@ -121,8 +122,8 @@ def test_reader_role_reads_everything_and_stays_built_in(hub: _core.Hub, account
 
 
 def test_upgrade_keeps_rights_of_a_role_named_like_the_reader_role(hub: _core.Hub) -> None:
-    machine = StateMachine(hub, lambda: 0)
-    accounts = machine.accounts
+    machine = make_state_machine(hub, lambda: 0)
+    accounts = machine[Accounts]
     for user in ("old", "new"):
         accounts.create_user(user, "hash")
     released = [["role.bind", "ROLE_READ_ALL", "old"], ["permission.add", "ROLE_READ_ALL", "dev:*:*", "rw"]]
@@ -187,7 +188,7 @@ def test_roles_and_permissions_per_user_are_limited(accounts: Accounts) -> None:
 
 
 def test_snapshot_replaces_all_accounts(hub: _core.Hub) -> None:
-    machine = StateMachine(hub, lambda: 0)
+    machine = make_state_machine(hub, lambda: 0)
 
     def apply(*applied: commands.Command) -> list[object]:
         encoded = [(index + 1, 1_000, msgspec.Raw(commands.encode(each))) for index, each in enumerate(applied)]
@@ -204,11 +205,11 @@ def test_snapshot_replaces_all_accounts(hub: _core.Hub) -> None:
     assert outcomes == [None, None, None, None, ["refused", "user 'ann' already exist!"], None]
     snapshot = machine.freeze().encode()
     other_hub = _core.Hub(digest_key=bytes(16), abilities={}, require_tokens=True)
-    other = StateMachine(other_hub, lambda: 0)
-    other.accounts.create_user("old", "hash")
+    other = make_state_machine(other_hub, lambda: 0)
+    other[Accounts].create_user("old", "hash")
     other.restore(snapshot)
-    assert other.accounts.record() == machine.accounts.record()
-    assert other.accounts.users() == ["ann", "nacos"]
+    assert other[Accounts].record() == machine[Accounts].record()
+    assert other[Accounts].users() == ["ann", "nacos"]
     assert (may(other_hub, "ann"), may(other_hub, "nacos", "w"), may(other_hub, "old")) == (True, True, False)
     apply(RemoveUser("ann"))
     assert not may(hub, "ann")
@@ -226,7 +227,7 @@ def test_restored_snapshot_invalidates_tokens_of_changed_users() -> None:
     for user in ("same", "changed", "gone"):
         accounts.create_user(user, "hash")
     told.clear()
-    accounts.replace(NACOS, AccountsRecord({"same": "hash", "changed": "another", "new": "hash"}))
+    accounts.restore(SavedAccounts(NACOS, AccountsRecord({"same": "hash", "changed": "another", "new": "hash"})))
     ended = [(name, user) for name, user in told if name in ("end_tokens", "remove_user")]
     assert ended == [("end_tokens", "changed"), ("remove_user", "gone"), ("end_tokens", None)]
     told.clear()
@@ -235,10 +236,10 @@ def test_restored_snapshot_invalidates_tokens_of_changed_users() -> None:
 
 
 def test_snapshot_without_accounts_is_readable(hub: _core.Hub) -> None:
-    machine = StateMachine(hub, lambda: 0)
+    machine = make_state_machine(hub, lambda: 0)
     whole = msgspec.msgpack.decode(machine.freeze().encode())
     machine.restore(msgspec.msgpack.encode(whole[:-1]))
-    assert machine.accounts.users() == []
+    assert machine[Accounts].users() == []
 
 
 async def _run_in_thread(call: object, *arguments: object, abandon_on_cancel: bool = False) -> str:

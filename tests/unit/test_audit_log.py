@@ -9,14 +9,18 @@ from typing import TYPE_CHECKING
 import pytest
 import trio
 
-from nacos_core.features.audit.entries import AuditEntry, AuditQuery, describe
+from nacos_core.features.accounts.commands import AddToken, CreateUser, SetAdministrator, SetPassword
+from nacos_core.features.audit.entries import AuditEntry, AuditQuery
 from nacos_core.features.audit.tasks import AuditLog
+from nacos_core.features.config.commands import PublishConfig, PublishGray
 from nacos_core.features.naming import changes
-from nacos_core.replication import commands
+from nacos_core.features.naming.commands import ChangeMetadata
 from nacos_core.system.storage import Folder
 
 if TYPE_CHECKING:
     from pathlib import Path
+
+    from nacos_core.replication import commands
 
 LAST = 2**63
 
@@ -85,20 +89,19 @@ async def test_entries_survive_a_full_disk_and_an_incomplete_line(
 @pytest.mark.parametrize(
     "command",
     [
-        commands.CreateUser("ann", "secret"),
-        commands.SetPassword("ann", "secret", "secret"),
-        commands.SetAdministrator("nacos", "secret", b"secret"),
-        commands.AddToken("ci", "deploys", b"secret", 1),
-        commands.ChangeMetadata("dev", "G", "orders", b'{"change":"cluster.update","cluster":{"pwd":"secret"}}'),
-        commands.PublishConfig("dev", "G", "a", b"secret", "text"),
-        commands.PublishGray("dev", "G", "a", "beta", 1, "beta", "10.0.0.1", b"secret", "text"),
+        CreateUser("ann", "secret"),
+        SetPassword("ann", "secret", "secret"),
+        SetAdministrator("nacos", "secret", b"secret"),
+        AddToken("ci", "deploys", b"secret", 1),
+        ChangeMetadata("dev", "G", "orders", b'{"change":"cluster.update","cluster":{"pwd":"secret"}}'),
+        PublishConfig("dev", "G", "a", b"secret", "text"),
+        PublishGray("dev", "G", "a", "beta", 1, "beta", "10.0.0.1", b"secret", "text"),
     ],
 )
 def test_description_of_a_change_has_no_secret(command: commands.Command) -> None:
-    action, object, detail = describe(command)
-    assert action
+    object, detail = command.describe()
     assert object
-    assert "secret" not in f"{action}{object}{detail}"
+    assert "secret" not in f"{object}{detail}"
 
 
 INSTANCE = changes.InstanceName("10.0.0.7", 8080, "DEFAULT")
@@ -134,8 +137,8 @@ CHECKED = changes.Cluster(changes.HealthChecker("MYSQL", pwd="secret"), 81, Fals
     ],
 )
 def test_change_of_a_service_names_its_target_and_values(change: changes.Change, detail: str) -> None:
-    command = commands.ChangeMetadata("dev", "G", "orders", changes.write_change(change))
-    assert describe(command) == ("metadata.change", "dev:G:naming/orders", detail)
+    command = ChangeMetadata("dev", "G", "orders", changes.write_change(change))
+    assert command.describe() == ("dev:G:naming/orders", detail)
 
 
 async def test_entry_is_one_line_for_every_reader(tmp_path: Path) -> None:

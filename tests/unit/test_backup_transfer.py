@@ -21,7 +21,7 @@ from nacos_core.errors import NotReady
 from nacos_core.features.backup import file_format, folder, restoration
 from nacos_core.features.backup.file_format import BackupRefused, Description
 from nacos_core.features.backup.restoration import RestorationFailed, restore
-from nacos_core.features.backup.tasks import BACKUPS_OPEN_COUNT_MAX
+from nacos_core.features.backup.tasks import BACKUPS_OPEN_COUNT_MAX, Backups
 from nacos_core.node.backup_content import BackupContent
 from support.patience import PATIENCE_S
 
@@ -175,7 +175,7 @@ def test_new_backup_stays_after_the_clock_was_set_back(tmp_path: Path) -> None:
 async def test_too_many_backups_at_once_are_refused() -> None:
     """Each is in memory until its client has received it."""
     async with nacos_core.open_node(port=None) as node, AsyncExitStack() as opened:
-        backups = node._backups
+        backups = node._context.own(Backups)
         for _ in range(BACKUPS_OPEN_COUNT_MAX):
             assert (await opened.enter_async_context(backups.open()))[0].startswith(file_format.MAGIC)
         with pytest.raises(NotReady, match="try again later"):
@@ -201,5 +201,5 @@ async def test_node_accepts_writes_while_it_encodes_a_backup(monkeypatch: pytest
     monkeypatch.setattr(snapshots, "encode", encode_after_a_publication)
     async with nacos_core.open_node(port=None) as node, trio.open_nursery() as nursery:
         nursery.start_soon(publish)
-        async with node._backups.open():
+        async with node._context.own(Backups).open():
             assert published.is_set()

@@ -15,9 +15,9 @@ from nacos_core import _core, limits
 from nacos_core.errors import AlreadyExists
 from nacos_core.features.config import copies
 from nacos_core.features.config.api import archives
+from nacos_core.node.features import ROUTES
 from nacos_core.server.background import BACKGROUND_COUNT_MAX, BACKGROUND_TURN_SECONDS, Background
 from nacos_core.server.call import Call
-from nacos_core.server.routes import OPERATIONS
 from nacos_core.server.writers import writer_of
 
 if TYPE_CHECKING:
@@ -26,13 +26,13 @@ if TYPE_CHECKING:
     from trio.testing import MockClock
 
     from nacos_core._core import HttpRequest
-    from nacos_core.node.embedded import Proposer
     from nacos_core.replication.commands import Command
+    from nacos_core.replication.proposals import Proposer
     from nacos_core.server.context import Context
 
 COUNT = 100_000
 SEARCH, EXPORT, IMPORT = (
-    OPERATIONS[method, f"/nacos/v3/admin/cs/config/{name}"].default.handle
+    ROUTES.operations[method, f"/nacos/v3/admin/cs/config/{name}"].default.handle
     for method, name in (("GET", "list"), ("GET", "export"), ("POST", "import"))
 )
 

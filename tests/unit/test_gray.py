@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import msgspec
 import pytest
 
 from nacos_core import _core
 from nacos_core.errors import CasMismatch, CommandRefused, GrayAbsent, TooManyGrays
+from nacos_core.features.config.commands import PromoteGray, PublishConfig, PublishGray, RemoveGray, RollbackConfig
 from nacos_core.features.config.gray import (
     GRAY_NAME_CHARACTERS_MAX,
     GrayNameRefused,
@@ -20,9 +21,12 @@ from nacos_core.features.config.gray import (
     rule_text,
     tag_name,
 )
+from nacos_core.node.features import make_state_machine
 from nacos_core.replication import commands
-from nacos_core.replication.commands import PromoteGray, PublishConfig, PublishGray, RemoveGray, RollbackConfig
-from nacos_core.replication.state_machine import Outcome, StateMachine, read_outcome
+from nacos_core.replication.commands import Outcome, read_outcome
+
+if TYPE_CHECKING:
+    from nacos_core.replication.state_machine import StateMachine
 
 KEY = ("public", "G", "a.yaml")
 BETA = ("beta", 2147483647, "beta", "10.0.0.1")
@@ -103,7 +107,7 @@ def hub() -> _core.Hub:
 
 @pytest.fixture
 def machine(hub: _core.Hub) -> StateMachine:
-    return StateMachine(hub, lambda: 1000)
+    return make_state_machine(hub, lambda: 1000)
 
 
 def apply(machine: StateMachine, command: commands.Command, stamped_ms: int = 1000) -> Outcome:
@@ -176,7 +180,7 @@ def test_history_shows_a_release_but_cannot_roll_it_back(machine: StateMachine, 
 def test_snapshot_contains_releases(machine: StateMachine, hub: _core.Hub) -> None:
     apply(machine, release("2"))
     other = _core.Hub(digest_key=bytes(16), abilities={}, require_tokens=False)
-    restored = StateMachine(other, lambda: 1000)
+    restored = make_state_machine(other, lambda: 1000)
     data = machine.freeze().encode()
     restored.restore(data)
     assert restored.take_changed_configs() == [KEY]

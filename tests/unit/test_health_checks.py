@@ -15,19 +15,20 @@ import trio.testing
 from nacos_core import _core
 from nacos_core.errors import NotReady
 from nacos_core.features.naming.health import Verdict
-from nacos_core.features.naming.health_targets import NotAllowed, parse_networks
-from nacos_core.features.naming.switches import Switches
+from nacos_core.features.naming.switches import ClusterSwitches, Switches
 from nacos_core.features.naming.tasks import health
 from nacos_core.features.naming.tasks.health import HEALTH_CONNECT_SECONDS, HEALTH_LOOK_SECONDS, HealthChecks
+from nacos_core.node.features import make_state_machine
 from nacos_core.replication import commands
-from nacos_core.replication.state_machine import StateMachine, read_outcome
+from nacos_core.replication.commands import read_outcome
+from nacos_core.system.networks import NotAllowed, parse_networks
 from nacos_core.system.supervision import Supervisor
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Callable
 
-    from nacos_core.features.naming.health_targets import Address
     from nacos_core.replication.commands import Command
+    from nacos_core.system.networks import Address
 
 SERVICE = ("public", "DEFAULT_GROUP", "orders")
 
@@ -68,7 +69,7 @@ class World:
 
     def __init__(self, networks: str = "10.0.0.0/8") -> None:
         self.hub = _core.Hub(digest_key=bytes(16), abilities={}, require_tokens=False)
-        self.machine = StateMachine(self.hub, lambda: 1)
+        self.machine = make_state_machine(self.hub, lambda: 1)
         self.hosts = Hosts()
         self.has_leader = True
         self.proposals = 0
@@ -79,7 +80,7 @@ class World:
             dial=self.hosts.dial,
             run_in_thread=trio.to_thread.run_sync,
             rng=random.Random(1),
-            switches=lambda: self.machine.switches,
+            switches=lambda: self.machine[ClusterSwitches].current,
             propose=self.propose,
             process_events=self.process_events,
             supervisor=Supervisor(is_strict=True),
@@ -333,7 +334,7 @@ def test_checks_can_be_switched_off(switches: Switches) -> None:
         world = World()
         world.register(1)
         world.hosts.answers[1] = ConnectionRefusedError
-        world.machine.switches = switches
+        world.machine[ClusterSwitches].current = switches
         async with world.running():
             await trio.sleep(30)
             assert world.health() == {1: True}

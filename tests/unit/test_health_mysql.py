@@ -12,9 +12,9 @@ import pytest
 
 from nacos_core.features.naming.changes import HealthChecker
 from nacos_core.features.naming.health import Verdict
-from nacos_core.features.naming.health_targets import NotAllowed
 from nacos_core.features.naming.tasks import health_mysql
 from nacos_core.features.naming.tasks.health_mysql import check_mysql
+from nacos_core.system.networks import NotAllowed
 from support.patience import PATIENCE_S
 
 if TYPE_CHECKING:

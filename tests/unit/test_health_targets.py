@@ -6,7 +6,7 @@ from ipaddress import ip_address
 
 import pytest
 
-from nacos_core.features.naming.health_targets import Networks, NotAllowed, parse_networks
+from nacos_core.system.networks import Networks, NotAllowed, parse_networks
 
 EVERYWHERE = parse_networks("any")
 

@@ -11,14 +11,14 @@ import trio
 
 from nacos_core import _core, limits
 from nacos_core.errors import NotReady
+from nacos_core.features.config.commands import PublishConfig, RemoveConfig, TrimHistory
 from nacos_core.features.config.history import HISTORY_TRIM_MS, Retention
 from nacos_core.features.config.tasks.history import run_retention
 from nacos_core.node import run_node
+from nacos_core.node.features import ROUTES, make_state_machine
 from nacos_core.node.runtime import Runtime
 from nacos_core.replication import commands
-from nacos_core.replication.commands import PublishConfig, RemoveConfig, TrimHistory
-from nacos_core.replication.state_machine import Outcome, StateMachine, read_outcome
-from nacos_core.server.routes import OPERATIONS
+from nacos_core.replication.commands import Outcome, read_outcome
 from nacos_core.settings import Settings, load
 from nacos_core.system.clock import system_wall_clock
 from support.patience import PATIENCE_S
@@ -36,7 +36,7 @@ class World:
 
     def __init__(self) -> None:
         self.hub = _core.Hub(digest_key=bytes(16), abilities={}, require_tokens=False)
-        self.machine = StateMachine(self.hub, lambda: 1000)
+        self.machine = make_state_machine(self.hub, lambda: 1000)
         self.now_ms = 0
 
     def apply(self, command: Command) -> Outcome:
@@ -176,7 +176,7 @@ def test_page_size_is_limited(world: World, monkeypatch: pytest.MonkeyPatch) -> 
     parameters = {"dataId": KEY[2], "groupName": KEY[1], "pageSize": "500", "pageNo": "2"}
     request: Any = SimpleNamespace(connection=1, call=1, method="GET", headers={}, parameters=parameters)
     context: Any = SimpleNamespace(hub=hub, authenticator=None)
-    OPERATIONS["GET", "/nacos/v3/admin/cs/history/list"].default.handle(context, request)
+    ROUTES.operations["GET", "/nacos/v3/admin/cs/history/list"].default.handle(context, request)
     page = msgspec.json.decode(bodies[0])["data"]
     assert [item["id"] for item in page["pageItems"]] == ["3", "2"]
     assert page["pagesAvailable"] == 3

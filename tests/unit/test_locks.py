@@ -12,12 +12,13 @@ import trio.testing
 from nacos_core import _core
 from nacos_core.errors import CommandRefused, NotReady
 from nacos_core.features.locks import rules
+from nacos_core.features.locks.commands import AcquireLock, ExpireLocks, ReleaseLock
 from nacos_core.features.locks.rules import MUTEX, LockRefused
-from nacos_core.features.locks.state import LOCKS_RELEASED_COUNT
+from nacos_core.features.locks.state import LOCKS_RELEASED_COUNT, Locks
 from nacos_core.features.locks.tasks import LOCKS_EXPIRED_COUNT, run_lock_expiry
+from nacos_core.node.features import make_state_machine
 from nacos_core.replication import commands
-from nacos_core.replication.commands import AcquireLock, Command, ExpireLocks, ReleaseLock
-from nacos_core.replication.state_machine import Outcome, StateMachine, read_outcome
+from nacos_core.replication.commands import Command, Outcome, read_outcome
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator
@@ -30,7 +31,7 @@ class Log:
 
     def __init__(self) -> None:
         hub = _core.Hub(digest_key=bytes(16), abilities={}, require_tokens=False)
-        self.machine = StateMachine(hub, lambda: 1000)
+        self.machine = make_state_machine(hub, lambda: 1000)
         self.index = 0
 
     def apply(self, command: Command, stamped_ms: int) -> Outcome:
@@ -77,10 +78,10 @@ def test_expired_locks_are_deleted_earliest_first(log: Log) -> None:
     for number, held_ms in enumerate((300, 100, 200, 900)):
         log.acquire(f"lock-{number}", 1000, held_ms)
     assert log.apply(ExpireLocks(2), 1300) == 2
-    assert [lock.key for lock in log.machine.locks] == ["lock-0", "lock-3"]
+    assert [lock.key for lock in log.machine[Locks]] == ["lock-0", "lock-3"]
     assert log.apply(ExpireLocks(2), 1300) == 1
     assert log.apply(ExpireLocks(2), 1300) == 0
-    assert log.machine.locks.next_expiry_ms() == 1900
+    assert log.machine[Locks].next_expiry_ms() == 1900
 
 
 def test_reacquired_lock_has_a_new_expiry_time(log: Log) -> None:
@@ -95,7 +96,7 @@ def test_released_locks_do_not_accumulate(log: Log) -> None:
     for number in range(3 * LOCKS_RELEASED_COUNT):
         log.acquire("a", 1000 + number)
         log.release("a", 1000 + number)
-    assert len(log.machine.locks._by_expiry) <= LOCKS_RELEASED_COUNT + 1
+    assert len(log.machine[Locks]._by_expiry) <= LOCKS_RELEASED_COUNT + 1
 
 
 def test_locks_are_limited_and_expired_ones_replaced(log: Log, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -107,7 +108,7 @@ def test_locks_are_limited_and_expired_ones_replaced(log: Log, monkeypatch: pyte
     assert str(refused) == "2 locks are held, and no more than that can be"
     assert log.acquire("a", 1050) == 0, "an existing lock does not count against the limit"
     assert log.acquire("c", 1100) == 5
-    assert len(log.machine.locks) == 2
+    assert len(log.machine[Locks]) == 2
 
 
 def test_snapshot_contains_locks(log: Log) -> None:
@@ -116,7 +117,7 @@ def test_snapshot_contains_locks(log: Log) -> None:
     other = Log()
     other.machine.restore(log.machine.freeze().encode())
     other.index = log.index
-    assert list(other.machine.locks) == list(log.machine.locks)
+    assert list(other.machine[Locks]) == list(log.machine[Locks])
     assert other.acquire("b", 1899) == 0
     assert other.apply(ExpireLocks(10), 1100) == 1
     assert other.acquire("b", 1900) == 5
@@ -126,8 +127,8 @@ def test_snapshot_without_locks_is_restored(log: Log) -> None:
     log.acquire("a", 1000)
     parts = msgspec.msgpack.decode(Log().machine.freeze().encode())
     log.machine.restore(msgspec.msgpack.encode(parts[:4]))
-    assert len(log.machine.locks) == 0
-    assert log.machine.locks.next_expiry_ms() is None
+    assert len(log.machine[Locks]) == 0
+    assert log.machine[Locks].next_expiry_ms() is None
 
 
 # --- requests --------------------------------------------------------------------------------------------------------
@@ -194,7 +195,7 @@ async def leader(log: Log, autojump_clock: trio.testing.MockClock) -> AsyncItera
 
         async def run() -> None:
             await run_lock_expiry(
-                locks=log.machine.locks,
+                locks=log.machine[Locks],
                 writes=writes,  # type: ignore[arg-type]
                 is_leader=lambda: writes.is_leader,
                 wall_clock=lambda: writes.now_ms,
@@ -218,7 +219,7 @@ async def test_leader_proposes_to_delete_expired_locks(leader: Writes) -> None:
     assert leader.proposed_count == 0, "only the leader proposes it"
     leader.is_leader = True
     await trio.sleep(5)
-    assert (len(log.machine.locks), leader.proposed_count) == (0, 2)
+    assert (len(log.machine[Locks]), leader.proposed_count) == (0, 2)
 
 
 async def test_failed_proposal_is_repeated_later(leader: Writes) -> None:
@@ -229,4 +230,4 @@ async def test_failed_proposal_is_repeated_later(leader: Writes) -> None:
     assert leader.proposed_count == 3
     leader.takes_writes = True
     await trio.sleep(1)
-    assert len(leader.log.machine.locks) == 0
+    assert len(leader.log.machine[Locks]) == 0

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from functools import partial
+from typing import TYPE_CHECKING
 
 import msgspec
 import pytest
@@ -12,21 +13,26 @@ import nacos_core
 from nacos_core import _core
 from nacos_core.errors import CasMismatch, OverQuota
 from nacos_core.features.ai.changes import Author
+from nacos_core.features.ai.index import McpIndex
 from nacos_core.features.ai.release import Release, address_of, read_release, select_tools
 from nacos_core.features.ai.rules import McpRefused, Reason, derive_id
 from nacos_core.features.ai.servers import McpServers
+from nacos_core.features.config.commands import PublishConfig, RemoveConfig, SetQuotaDefaults, Transaction
+from nacos_core.node.features import make_state_machine
 from nacos_core.replication import commands
-from nacos_core.replication.commands import PublishConfig, RemoveConfig, SetQuotaDefaults, Transaction
-from nacos_core.replication.state_machine import Outcome, StateMachine, read_outcome
+from nacos_core.replication.commands import Outcome, read_outcome
 from support.patience import PATIENCE_S
 from wire.client import HttpAnswer, call_http
+
+if TYPE_CHECKING:
+    from nacos_core.replication.state_machine import StateMachine
 
 AUTHOR = Author("ann", "10.0.0.1", "2026-12-18T01:34:51Z")
 
 
 def a_machine() -> tuple[StateMachine, _core.Hub]:
     hub = _core.Hub(digest_key=bytes(16), abilities={}, require_tokens=False)
-    return StateMachine(hub, lambda: 1000), hub
+    return make_state_machine(hub, lambda: 1000), hub
 
 
 class Registry:
@@ -34,7 +40,7 @@ class Registry:
 
     def __init__(self) -> None:
         self.machine, self.hub = a_machine()
-        self.servers = McpServers(self.hub, self.machine.mcp_servers)
+        self.servers = McpServers(self.hub, self.machine[McpIndex])
 
     def apply(self, command: commands.Command) -> Outcome:
         (raw,) = self.machine.apply([(1, 1000, msgspec.Raw(commands.encode(command)))])

@@ -11,7 +11,7 @@ import trio.testing
 
 from nacos_core.features.ai.conversation import ConversationFailed, Event, EventStream, read_result
 from nacos_core.features.ai.tasks import MCP_IMPORT_SECONDS, SSE, STREAMABLE, ServerNotAllowed, ToolServer, list_tools
-from nacos_core.features.naming.health_targets import parse_networks
+from nacos_core.system.networks import parse_networks
 from support.mcp_server import McpServer
 
 if TYPE_CHECKING:

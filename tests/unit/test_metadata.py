@@ -29,10 +29,11 @@ from nacos_core.features.naming.changes import (
     UpdateService,
     write_change,
 )
+from nacos_core.features.naming.commands import ChangeMetadata, DeregisterPersistent, RegisterPersistent
 from nacos_core.features.naming.tasks.metadata import METADATA_KEPT_MS, METADATA_SCAN_SECONDS, run_metadata_expiry
+from nacos_core.node.features import make_state_machine
 from nacos_core.replication import commands
-from nacos_core.replication.commands import ChangeMetadata, DeregisterPersistent, RegisterPersistent
-from nacos_core.replication.state_machine import Outcome, StateMachine, read_outcome
+from nacos_core.replication.commands import Outcome, read_outcome
 
 if TYPE_CHECKING:
     from trio.testing import MockClock
@@ -61,7 +62,7 @@ class Replica:
 
     def __init__(self) -> None:
         self.hub = _core.Hub(digest_key=bytes(16), abilities={}, require_tokens=False)
-        self.machine = StateMachine(self.hub, lambda: 1000)
+        self.machine = make_state_machine(self.hub, lambda: 1000)
 
     def apply(self, command: Command, stamped_ms: int = 1000) -> Outcome:
         (raw,) = self.machine.apply([(1, stamped_ms, msgspec.Raw(commands.encode(command)))])

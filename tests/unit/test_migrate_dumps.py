@@ -11,6 +11,7 @@ import pytest
 
 import nacos_core
 from nacos_core.errors import SettingsError
+from nacos_core.features.accounts.state import Accounts
 from nacos_core.migration.database import TABLES, Database
 from nacos_core.migration.model import Config, Gray, Quota
 from nacos_core.migration.sql_text import read_rows
@@ -175,7 +176,7 @@ async def test_first_login_replaces_the_hash_of_nacos() -> None:
             assert (await http.post("/user", data=form, headers=headers)).status_code == 400
         form = {"username": "ann", "passwordHash": hash}
         assert (await http.post("/user", data=form, headers=headers)).json()["code"] == 0
-        accounts = node._state_machine.accounts
+        accounts = node._state_machine[Accounts]
         assert (await log_in("ann", "wrong")).status_code == 403
         assert accounts.password_hash("ann") == hash
         token = (await log_in("ann", "anns-own")).json()["accessToken"]

@@ -3,23 +3,28 @@
 from __future__ import annotations
 
 import re
+from typing import TYPE_CHECKING
 
 import msgspec
 import pytest
 
 from nacos_core import _core
 from nacos_core.errors import InvalidParameter
+from nacos_core.features.namespaces.commands import CreateNamespace, RemoveNamespace, UpdateNamespace
 from nacos_core.features.namespaces.rules import NamespaceAbsent, NamespaceExists, NamespaceRefused
 from nacos_core.features.namespaces.service import NamespaceService
-from nacos_core.features.namespaces.state import Namespace
+from nacos_core.features.namespaces.state import Namespace, Namespaces
+from nacos_core.node.features import make_state_machine
 from nacos_core.replication import commands
-from nacos_core.replication.commands import Command, CreateNamespace, RemoveNamespace, UpdateNamespace
-from nacos_core.replication.state_machine import Outcome, StateMachine, read_outcome
+from nacos_core.replication.commands import Command, Outcome, read_outcome
+
+if TYPE_CHECKING:
+    from nacos_core.replication.state_machine import StateMachine
 
 
 def a_machine() -> StateMachine:
     hub = _core.Hub(digest_key=bytes(16), abilities={}, require_tokens=False)
-    return StateMachine(hub, lambda: 1000)
+    return make_state_machine(hub, lambda: 1000)
 
 
 @pytest.fixture
@@ -29,7 +34,7 @@ def machine() -> StateMachine:
 
 @pytest.fixture
 def service(machine: StateMachine) -> NamespaceService:
-    return NamespaceService(machine.namespaces, lambda count: bytes([0xFF] * count))
+    return NamespaceService(machine[Namespaces], lambda count: bytes([0xFF] * count))
 
 
 def apply(machine: StateMachine, command: Command) -> Outcome:
@@ -40,24 +45,24 @@ def apply(machine: StateMachine, command: Command) -> Outcome:
 def test_namespace_is_created_updated_and_removed(machine: StateMachine) -> None:
     assert apply(machine, CreateNamespace("dev", "Development", "for all")) is True
     assert apply(machine, CreateNamespace("prod", "Production")) is True
-    assert list(machine.namespaces) == [
+    assert list(machine[Namespaces]) == [
         Namespace("dev", "Development", "for all"),
         Namespace("prod", "Production", None),
     ]
     assert apply(machine, UpdateNamespace("dev", "Dev", None)) is True
-    assert machine.namespaces.get("dev") == Namespace("dev", "Dev", None)
-    assert [each.namespace for each in machine.namespaces] == ["dev", "prod"], "an update keeps the order"
+    assert machine[Namespaces].get("dev") == Namespace("dev", "Dev", None)
+    assert [each.namespace for each in machine[Namespaces]] == ["dev", "prod"], "an update keeps the order"
     assert apply(machine, RemoveNamespace("dev")) is True
     assert apply(machine, RemoveNamespace("dev")) is False
     assert apply(machine, UpdateNamespace("dev", "Dev", None)) is False
-    assert [each.namespace for each in machine.namespaces] == ["prod"]
+    assert [each.namespace for each in machine[Namespaces]] == ["prod"]
 
 
 def test_second_creation_with_the_same_id_is_refused(machine: StateMachine) -> None:
     assert apply(machine, CreateNamespace("dev", "first")) is True
     assert apply(machine, CreateNamespace("dev", "second")) is False
     assert apply(machine, CreateNamespace("public", "mine")) is False
-    assert [each.name for each in machine.namespaces] == ["first"]
+    assert [each.name for each in machine[Namespaces]] == ["first"]
 
 
 def test_snapshot_keeps_the_order(machine: StateMachine) -> None:
@@ -67,7 +72,7 @@ def test_snapshot_keeps_the_order(machine: StateMachine) -> None:
     apply(machine, RemoveNamespace("a"))
     other = a_machine()
     apply(other, CreateNamespace("stale", "stale"))
-    restored_into = other.namespaces
+    restored_into = other[Namespaces]
     other.restore(frozen.encode())
     assert [each.namespace for each in restored_into] == ["b", "a", "c"], "the same object is updated"
     assert other.freeze().encode() == frozen.encode() != machine.freeze().encode()

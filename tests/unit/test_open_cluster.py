@@ -11,10 +11,9 @@ import pytest
 import trio
 
 import nacos_core
-from nacos_core.errors import OverQuota
-from nacos_core.features.config.rules import ConfigRefused
-from nacos_core.features.config.validation import Strictness
+from nacos_core.errors import ConfigRefused, OverQuota
 from nacos_core.node.embedded_cluster import EmbeddedCluster, _free_ports
+from nacos_core.options import Strictness
 from nacos_core.settings import Settings
 from support.patience import PATIENCE_S
 from wire.client import HttpAnswer, call_http

@@ -12,9 +12,9 @@ import pytest
 from openapi_spec_validator import OpenAPIV31SpecValidator
 
 from nacos_core import _core
+from nacos_core.node.features import ROUTES
 from nacos_core.server.openapi import document
 from nacos_core.server.parameters import ALWAYS, Input, Parameters, composed, flag, plan, text
-from nacos_core.server.routes import OPERATIONS
 from nacos_core.server.writers import InvalidFlag, MissingParameter
 from support import api
 from support.api import DOCUMENT, operation
@@ -115,7 +115,7 @@ def test_only_open_routes_need_no_security() -> None:
 
 
 def test_version_omits_the_patch_release() -> None:
-    assert document(OPERATIONS, "1.2.3")["info"]["version"] == "1.2"
+    assert document(ROUTES.operations, "1.2.3")["info"]["version"] == "1.2"
 
 
 def test_old_routes_are_deprecated_and_may_be_gone() -> None:
@@ -128,7 +128,7 @@ def test_old_routes_are_deprecated_and_may_be_gone() -> None:
 
 # --- parameters of the endpoints that the core answers itself
 
-CORE_ROUTES = [route for route, operations in OPERATIONS.items() if operations.default.endpoint.handler is None]
+CORE_ROUTES = [route for route, operations in ROUTES.operations.items() if operations.default.endpoint.handler is None]
 VALID = {
     **dict.fromkeys(("pageNo", "pageSize"), "1"),
     "serviceName": "orders",

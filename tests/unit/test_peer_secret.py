@@ -6,9 +6,10 @@ from typing import TYPE_CHECKING
 
 import pytest
 
+from nacos_core.consensus.membership.settings import check_secret
 from nacos_core.consensus.peers.addresses import parse_members
-from nacos_core.consensus.peers.secret import SECRET_VARIABLE, check_secret, load_secret, parse_secret
 from nacos_core.errors import SettingsError
+from nacos_core.system.secret import SECRET_VARIABLE, load_secret, parse_secret
 
 if TYPE_CHECKING:
     from pathlib import Path

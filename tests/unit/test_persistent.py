@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from types import SimpleNamespace
 from typing import TYPE_CHECKING, Any
 
 import msgspec
@@ -9,14 +10,11 @@ import pytest
 
 from nacos_core import _core
 from nacos_core.errors import CommandRefused, NacosCoreError, NotReady, OutcomeUnknown
-from nacos_core.features.ai.servers import McpServers
-from nacos_core.features.config.service import ConfigCommands
-from nacos_core.features.namespaces.service import NamespaceService
 from nacos_core.features.naming.api import persistent
+from nacos_core.features.naming.commands import DeregisterPersistent
+from nacos_core.node.features import make_state_machine
 from nacos_core.replication import commands
-from nacos_core.replication.state_machine import StateMachine, read_outcome
-from nacos_core.server.context import Context
-from nacos_core.settings import Settings
+from nacos_core.replication.commands import read_outcome
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -44,7 +42,7 @@ class Log:
     """A log with one voter and no disk. It applies each proposal at once."""
 
     def __init__(self, hub: _core.Hub) -> None:
-        self.machine = StateMachine(hub, lambda: 1)
+        self.machine = make_state_machine(hub, lambda: 1)
         self.commands: list[Command] = []
 
     def propose(self, command: Command, complete: Callable[[Any], None]) -> None:
@@ -59,36 +57,7 @@ class World:
     def __init__(self) -> None:
         self.hub = a_hub()
         self.log = Log(self.hub)
-        self.context = Context(
-            settings=Settings(),
-            version="0",
-            hub=self.hub,
-            wall_clock=lambda: 1,
-            config=ConfigCommands(),
-            schemas=None,  # type: ignore[arg-type]
-            namespaces=NamespaceService(self.log.machine.namespaces, bytes),
-            mcp=McpServers(self.hub, self.log.machine.mcp_servers),
-            accounts=None,  # type: ignore[arg-type]
-            propose=self.log.propose,
-            confirm=lambda confirmed: confirmed(None),
-            background=None,  # type: ignore[arg-type]
-            cluster=None,  # type: ignore[arg-type]
-            data_folder=None,  # type: ignore[arg-type]
-            audit=None,  # type: ignore[arg-type]
-            backups=None,  # type: ignore[arg-type]
-            authenticator=None,
-            is_ready=lambda: True,
-            why_not_ready=lambda: "",
-            distro=None,  # type: ignore[arg-type]
-            failures={},
-            switches=lambda: self.log.machine.switches,
-            quotas=self.log.machine.quotas,
-            locks=self.log.machine.locks,
-            cluster_query=None,  # type: ignore[arg-type]
-            loads=None,  # type: ignore[arg-type]
-            health=None,
-            pushes=None,  # type: ignore[arg-type]
-        )
+        self.context = SimpleNamespace(hub=self.hub, propose=self.log.propose)
         self.connection = self.hub.connections.open("127.0.0.1", 1, grpc=False, now_ms=1)
         (event,) = self.hub.connections.feed(self.connection, REGISTER, 1)
         assert isinstance(event, _core.PersistentInstance), "the core must delegate the request"
@@ -100,7 +69,7 @@ class World:
 
     def after_a_restart(self) -> list[Any]:
         hub = a_hub()
-        machine = StateMachine(hub, lambda: 1)
+        machine = make_state_machine(hub, lambda: 1)
         machine.apply(
             [(at, 1, msgspec.Raw(commands.encode(command))) for at, command in enumerate(self.log.commands, 1)]
         )
@@ -137,7 +106,7 @@ def test_persistent_service_refuses_new_ephemeral_instances() -> None:
     world.answer()
     with pytest.raises(_core.KindConflict, match="is persistent service, can't register ephemeral instance"):
         world.hub.naming.register(world.hub.naming.open_publisher(), *SERVICE, EPHEMERAL, 1)
-    world.log.propose(commands.DeregisterPersistent(*SERVICE, world.event.instance), lambda result: None)
+    world.log.propose(DeregisterPersistent(*SERVICE, world.event.instance), lambda result: None)
     world.hub.naming.register(publisher, *SERVICE, EPHEMERAL, 1)
     assert [host["ip"] for host in hosts(world.hub)] == ["10.0.0.2"]
 

@@ -14,11 +14,7 @@ import trio.testing
 from nacos_core import _core, limits
 from nacos_core.errors import CommandRefused, NotReady, OverQuota, QuotaLevel
 from nacos_core.features.config import copies
-from nacos_core.features.config.copies import Policy
-from nacos_core.features.config.quotas import Quota, QuotaDefaults
-from nacos_core.features.config.tasks.quotas import QUOTA_CHECK_SECONDS, QuotaSettings
-from nacos_core.replication import commands
-from nacos_core.replication.commands import (
+from nacos_core.features.config.commands import (
     DescribeConfig,
     PromoteGray,
     PublishConfig,
@@ -28,7 +24,12 @@ from nacos_core.replication.commands import (
     SetConfigQuota,
     SetQuotaDefaults,
 )
-from nacos_core.replication.state_machine import Outcome, StateMachine, read_outcome
+from nacos_core.features.config.copies import Policy
+from nacos_core.features.config.quotas import Quota, QuotaDefaults, Quotas
+from nacos_core.features.config.tasks.quotas import QUOTA_CHECK_SECONDS, QuotaSettings
+from nacos_core.node.features import make_state_machine
+from nacos_core.replication import commands
+from nacos_core.replication.commands import Outcome, read_outcome
 from nacos_core.settings import Settings
 from support.pieces import ImmediateRunner
 
@@ -43,7 +44,7 @@ class World:
 
     def __init__(self, *first: Command) -> None:
         self.hub = _core.Hub(digest_key=bytes(16), abilities={}, require_tokens=False)
-        self.machine = StateMachine(self.hub, lambda: 1000)
+        self.machine = make_state_machine(self.hub, lambda: 1000)
         self.apply(*first)
 
     def apply(self, *run: Command) -> list[Outcome]:
@@ -106,11 +107,11 @@ def test_own_quota_is_kept_until_it_is_set_to_zero(world: World) -> None:
     assert world.hub.configs.quota("a") == (0, 5, 20)
     assert world.hub.configs.quota("a", "H") == (0, 1, 20)
     assert world.hub.configs.quota("b") == (0, 3, 10)
-    assert list(world.machine.quotas) == [Quota("a", "", 5, 20), Quota("a", "H", 1)]
+    assert list(world.machine[Quotas]) == [Quota("a", "", 5, 20), Quota("a", "H", 1)]
     world.apply(SetConfigQuota("a", "", 0, None))
     assert world.hub.configs.quota("a") == (0, 3, 20)
     world.apply(SetConfigQuota("a", "", None, 0), SetConfigQuota("a", "H", 0, None))
-    assert list(world.machine.quotas) == []
+    assert list(world.machine[Quotas]) == []
     assert world.hub.configs.quota("a", "H") == (0, 3, 10)
 
 
@@ -129,7 +130,7 @@ def test_snapshot_contains_quotas(world: World) -> None:
     world.apply(SetConfigQuota("a", "G", 0, 0), SetQuotaDefaults(False, 60, 30, 100))
     other = World(SetConfigQuota("b", "", 1, None))
     other.machine.restore(frozen.encode())
-    assert (other.machine.quotas.defaults, list(other.machine.quotas)) == (
+    assert (other.machine[Quotas].defaults, list(other.machine[Quotas])) == (
         QuotaDefaults(True, 6, 3, 10),
         [Quota("a", "G", 1, 7)],
     )
@@ -142,8 +143,8 @@ def test_snapshot_without_quotas_enforces_none() -> None:
     raw: list[Any] = msgspec.msgpack.decode(before.machine.freeze().encode())
     world = World(ENFORCED)
     world.machine.restore(msgspec.msgpack.encode(raw[:-2]))
-    assert world.machine.quotas.defaults == QuotaDefaults()
-    assert not world.machine.quotas.defaults.is_enforced
+    assert world.machine[Quotas].defaults == QuotaDefaults()
+    assert not world.machine[Quotas].defaults.is_enforced
     assert world.hub.configs.quota("a") == (0, limits.QUOTA_NAMESPACE_COUNT, limits.QUOTA_CONTENT_BYTES)
 
 
@@ -208,7 +209,7 @@ SETTINGS = Settings(config_quota=True, config_quota_cluster=6, config_quota_name
 
 
 def settings_of(raft: Raft, settings: Settings = SETTINGS) -> QuotaSettings:
-    return QuotaSettings(settings, raft.world.machine.quotas, raft, raft)  # type: ignore[arg-type]
+    return QuotaSettings(settings, raft.world.machine[Quotas], raft, raft)  # type: ignore[arg-type]
 
 
 async def test_single_node_applies_its_settings_before_it_is_ready(

@@ -15,15 +15,14 @@ import pytest
 import trio
 
 from nacos_core import _core
-from nacos_core.errors import NacosCoreError, NotReady, Overloaded
+from nacos_core.errors import ConfigRefused, NacosCoreError, NotReady, Overloaded
 from nacos_core.features.config.attributes import ATTRIBUTES
-from nacos_core.features.config.rules import ConfigRefused
+from nacos_core.features.config.commands import PublishConfig, RemoveConfig
 from nacos_core.features.config.schema import SCHEMA_FAST_BYTES_MAX, SCHEMA_SLOW_BYTES_MAX, Subject, Verdict
 from nacos_core.features.config.tasks.schemas import CHECKS_WAITING_COUNT_MAX, ContentValidator, SchemaProcess
-from nacos_core.features.config.validation import Strictness
 from nacos_core.node import Node, run_node
 from nacos_core.node.runtime import Runtime
-from nacos_core.replication.commands import PublishConfig, RemoveConfig
+from nacos_core.options import Strictness
 from nacos_core.settings import Settings
 
 if TYPE_CHECKING:
@@ -325,7 +324,7 @@ async def no_process(*_: object, **__: object) -> trio.Process:
 async def test_process_ends_with_the_node() -> None:
     async with a_node() as node:
         await node.config.publish("a", "{}", type="json", schema="{}")
-        pid = pid_of(node._schemas._large.process)
+        pid = pid_of(node._context.own(ContentValidator)._large.process)
     with pytest.raises(ProcessLookupError):
         os.kill(pid, 0)
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import hashlib
+from typing import TYPE_CHECKING
 from uuid import UUID
 
 import msgspec
@@ -12,18 +13,20 @@ from nacos_core import _core
 from nacos_core.consensus.raft import entries
 from nacos_core.consensus.raft.entries import Entry
 from nacos_core.errors import AlreadyExists, CasMismatch, CommandRefused
+from nacos_core.features.accounts.commands import SetAdministrator
+from nacos_core.features.accounts.state import Accounts, Administrator
+from nacos_core.features.ai.index import McpIndex
 from nacos_core.features.ai.rules import VERSIONS_GROUP
+from nacos_core.features.config.commands import Omitted, PublishConfig, RemoveConfig, RollbackConfig
+from nacos_core.features.namespaces.commands import RemoveNamespace
+from nacos_core.features.namespaces.state import Namespaces
+from nacos_core.features.naming.commands import DeregisterPersistent, RegisterPersistent
+from nacos_core.node.features import decode_command, make_state_machine
 from nacos_core.replication import commands
-from nacos_core.replication.commands import (
-    DeregisterPersistent,
-    PublishConfig,
-    RegisterPersistent,
-    RemoveConfig,
-    RemoveNamespace,
-    RollbackConfig,
-    SetAdministrator,
-)
-from nacos_core.replication.state_machine import Administrator, Outcome, StateMachine, read_outcome
+from nacos_core.replication.commands import Outcome, read_outcome
+
+if TYPE_CHECKING:
+    from nacos_core.replication.state_machine import StateMachine
 
 KEY = ("public", "DEFAULT_GROUP", "a.yaml")
 MD5_OF_A1 = "270f9e65a80226eccd82c99cdd0dd2fb"  # protocol/answers, "cs get"
@@ -40,7 +43,7 @@ def hub() -> _core.Hub:
 
 @pytest.fixture
 def machine(hub: _core.Hub) -> StateMachine:
-    return StateMachine(hub, lambda: 1000)
+    return make_state_machine(hub, lambda: 1000)
 
 
 def publication(content: str = "a: 1", **more: object) -> PublishConfig:
@@ -129,7 +132,7 @@ def test_run_of_the_log_is_applied_like_single_commands() -> None:
         schema="{}",
         source_user="user",
         source_ip="10.0.0.9",
-        omitted=commands.Omitted.EFFECT,
+        omitted=Omitted.EFFECT,
     )
     newer = [*msgspec.to_builtins(full, builtin_types=(bytes,)), "a field of a newer version"]
     encoded = [
@@ -140,7 +143,7 @@ def test_run_of_the_log_is_applied_like_single_commands() -> None:
     ]
     run = as_run(encoded)
     assert (len(run), run.origin, run.last_index) == (len(encoded), ("a", 1, 1), len(encoded))
-    at_once, one_by_one = StateMachine(a_hub(), lambda: 1000), StateMachine(a_hub(), lambda: 1000)
+    at_once, one_by_one = make_state_machine(a_hub(), lambda: 1000), make_state_machine(a_hub(), lambda: 1000)
     outcomes = at_once.apply(run)
     assert outcomes == [one_by_one.apply([each])[0] for each in run]
     assert [type(outcome) for outcome in outcomes] == [str, str, list, bool, str, str, list, list, str]
@@ -189,14 +192,14 @@ def test_frozen_state_does_not_change(machine: StateMachine, hub: _core.Hub) -> 
     apply(machine, DeregisterPersistent("public", "g", "orders", instance()))
     apply(machine, SetAdministrator("other", "hash", b"key"))
     other_hub = a_hub()
-    other = StateMachine(other_hub, lambda: 1000)
+    other = make_state_machine(other_hub, lambda: 1000)
     other.restore(frozen.encode())
     view = other_hub.configs.get(*KEY)
     assert view is not None
     assert (view.content, other_hub.configs.count()) == (b"old", 2)
     assert other_hub.configs.md5("public", "g", "gone")
     assert other_hub.counts()["persistent_publishers"] == 1
-    assert other.accounts.administrator == Administrator("nacos", "hash", b"key")
+    assert other[Accounts].administrator == Administrator("nacos", "hash", b"key")
     assert other.freeze().encode() == frozen.encode() != machine.freeze().encode()
 
 
@@ -257,7 +260,7 @@ def test_unexpected_error_refuses_only_one_command(
     def fail(namespace: str) -> None:
         raise TypeError(f"broken store for {namespace}")
 
-    monkeypatch.setattr(machine.namespaces, "remove", fail)
+    monkeypatch.setattr(machine[Namespaces], "remove", fail)
     outcome = apply(machine, RemoveNamespace("dev"))
     assert isinstance(outcome, CommandRefused)
     assert "broken store for dev" in str(outcome)
@@ -287,12 +290,12 @@ def test_commands_survive_encoding() -> None:
         DeregisterPersistent("n", "g", "s", instance()),
         SetAdministrator("nacos", "hash", b"key"),
     ):
-        assert commands.decode(commands.encode(command)) == command
+        assert decode_command(commands.encode(command)) == command
 
 
 def test_command_without_newer_fields_is_decoded() -> None:
     old = msgspec.msgpack.encode(["config.publish", "n", "g", "d", b"x", "text"])
-    assert commands.decode(old) == PublishConfig("n", "g", "d", b"x", "text")
+    assert decode_command(old) == PublishConfig("n", "g", "d", b"x", "text")
 
 
 def test_snapshot_contains_all_state(machine: StateMachine) -> None:
@@ -300,9 +303,9 @@ def test_snapshot_contains_all_state(machine: StateMachine) -> None:
     apply(machine, RegisterPersistent("public", "DEFAULT_GROUP", "orders", instance()))
     apply(machine, SetAdministrator("nacos", "hash", b"key"))
     hub = a_hub()
-    restored = StateMachine(hub, lambda: 2000)
+    restored = make_state_machine(hub, lambda: 2000)
     restored.restore(machine.freeze().encode())
-    assert restored.accounts.administrator == Administrator("nacos", "hash", b"key")
+    assert restored[Accounts].administrator == Administrator("nacos", "hash", b"key")
     view = hub.configs.get(*KEY)
     assert view is not None
     assert (view.content, view.md5, view.description) == (b"a: 1", MD5_OF_A1, "d")
@@ -320,7 +323,7 @@ def test_restored_snapshot_reports_changed_configurations(machine: StateMachine)
     for name, content in (("same", "1"), ("other", "1"), ("gone", "1")):
         apply(machine, PublishConfig("public", "G", name, content.encode(), "text"))
     machine.take_changed_configs()
-    leader = StateMachine(a_hub(), lambda: 2000)
+    leader = make_state_machine(a_hub(), lambda: 2000)
     for name, content in (("same", "1"), ("other", "2"), ("new", "1")):
         apply(leader, PublishConfig("public", "G", name, content.encode(), "text"))
     machine.restore(leader.freeze().encode())
@@ -329,15 +332,19 @@ def test_restored_snapshot_reports_changed_configurations(machine: StateMachine)
 
 
 def test_restore_without_listeners_still_indexes_mcp_servers() -> None:
-    leader, machine, server_id = StateMachine(a_hub(), lambda: 1), StateMachine(a_hub(), lambda: 1), str(UUID(int=1))
+    leader, machine, server_id = (
+        make_state_machine(a_hub(), lambda: 1),
+        make_state_machine(a_hub(), lambda: 1),
+        str(UUID(int=1)),
+    )
     apply(leader, PublishConfig("public", "G", "other", b"1", "text"))
     apply(leader, PublishConfig("public", VERSIONS_GROUP, f"{server_id}-mcp-versions.json", b'{"name":"a"}', "json"))
     data = leader.freeze().encode()
     with machine.without_listeners():
         machine.restore(data)
-    assert machine.mcp_servers.find("public", "a") == server_id
+    assert machine[McpIndex].find("public", "a") == server_id
     assert machine.take_changed_configs() == []
-    machine.restore(StateMachine(a_hub(), lambda: 1).freeze().encode())
+    machine.restore(make_state_machine(a_hub(), lambda: 1).freeze().encode())
     assert len(machine.take_changed_configs()) == 2
 
 
@@ -350,7 +357,7 @@ def test_replay_without_listeners_lists_only_mcp_servers(machine: StateMachine) 
     with machine.without_listeners():
         machine.apply(run)
         assert machine.take_changed_configs() == [server]
-    assert machine.mcp_servers.find("public", "a") == server_id
+    assert machine[McpIndex].find("public", "a") == server_id
 
 
 def test_core_returns_only_changed_keys_of_a_given_group() -> None:

@@ -6,10 +6,11 @@ import msgspec
 import pytest
 
 from nacos_core import _core
-from nacos_core.features.naming.switches import Switches, with_switch
+from nacos_core.features.naming.commands import SetSwitch
+from nacos_core.features.naming.switches import ClusterSwitches, Switches, with_switch
+from nacos_core.node.features import make_state_machine
 from nacos_core.replication import commands
-from nacos_core.replication.commands import SetSwitch
-from nacos_core.replication.state_machine import StateMachine, read_outcome
+from nacos_core.replication.commands import read_outcome
 
 BEAT = b"PUT /nacos/v1/ns/instance/beat?serviceName=a&ip=10.0.0.1&port=80 HTTP/1.1\r\nHost: a\r\n\r\n"
 
@@ -67,7 +68,7 @@ class Node:
     def __init__(self) -> None:
         self.hub = _core.Hub(digest_key=bytes(16), abilities={}, require_tokens=False)
         self.hub.set_ready(True)
-        self.machine = StateMachine(self.hub, lambda: 1)
+        self.machine = make_state_machine(self.hub, lambda: 1)
 
     def set(self, entry: str, value: str) -> object:
         (raw,) = self.machine.apply([(1, 1, msgspec.Raw(commands.encode(SetSwitch(entry, value))))])
@@ -126,7 +127,7 @@ def test_default_type_of_instances_is_configurable() -> None:
 def test_unknown_switch_is_refused_and_changes_nothing() -> None:
     node = Node()
     assert "unheard" in str(node.set("unheard", "1"))
-    assert node.machine.switches == Switches()
+    assert node.machine[ClusterSwitches].current == Switches()
 
 
 def test_snapshot_contains_the_switches() -> None:
@@ -134,5 +135,5 @@ def test_snapshot_contains_the_switches() -> None:
     node.set("lightBeatEnabled", "false")
     node.set("healthCheckTimes", "7")
     other.machine.restore(node.machine.freeze().encode())
-    assert other.machine.switches == node.machine.switches
+    assert other.machine[ClusterSwitches].current == node.machine[ClusterSwitches].current
     assert other.beat()["lightBeatEnabled"] is False

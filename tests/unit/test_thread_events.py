@@ -6,8 +6,9 @@ import select
 import socket
 
 from nacos_core import _core
+from nacos_core.features.config.commands import DescribeConfig, PublishConfig
+from nacos_core.node.features import make_state_machine
 from nacos_core.replication import commands
-from nacos_core.replication.state_machine import StateMachine
 from nacos_core.server.push.driver import Pushes
 from support.patience import PATIENCE_S
 
@@ -39,7 +40,7 @@ def test_only_a_turn_returns_events_of_other_threads() -> None:
 
 async def test_member_hides_a_change_from_the_moment_it_is_applied() -> None:
     hub, visible_index = ready_hub(), 0
-    machine = StateMachine(hub, lambda: 1)
+    machine = make_state_machine(hub, lambda: 1)
     pushes = Pushes(
         hub=hub,
         state_machine=machine,
@@ -57,14 +58,14 @@ async def test_member_hides_a_change_from_the_moment_it_is_applied() -> None:
         hub.connections.feed(connection, LISTEN, 1)
         return hub.connections.take_output(connection).endswith(b"a%02G%01\n")
 
-    machine.apply([(1, 1, commands.encode(commands.PublishConfig("public", "G", "a", b"new", "text")))])
+    machine.apply([(1, 1, commands.encode(PublishConfig("public", "G", "a", b"new", "text")))])
     assert not is_shown()
     pushes.process_events()
     assert not is_shown()
     visible_index = 1
     pushes.process_events()
     assert is_shown()
-    machine.apply([(2, 2, commands.encode(commands.DescribeConfig("public", "G", "a", "text", None)))])
+    machine.apply([(2, 2, commands.encode(DescribeConfig("public", "G", "a", "text", None)))])
     assert is_shown(), "no notification follows a new description"
 
 

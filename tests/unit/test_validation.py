@@ -12,13 +12,12 @@ import trio
 from hypothesis import given
 from hypothesis import strategies as st
 
-from nacos_core.errors import Overloaded, SettingsError
-from nacos_core.features.config.rules import ConfigRefused
+from nacos_core.errors import ConfigRefused, Overloaded, SettingsError
 from nacos_core.features.config.schema import TYPES
 from nacos_core.features.config.tasks import schema_process
-from nacos_core.features.config.validation import Strictness
 from nacos_core.node import Node, run_node
 from nacos_core.node.runtime import Runtime
+from nacos_core.options import Strictness
 from nacos_core.settings import Settings, load
 
 if TYPE_CHECKING:

@@ -15,9 +15,10 @@ from nacos_core.client.errors import ClientError, Unreachable
 from nacos_core.client.session import GrpcResponse, Session
 from nacos_core.errors import AlreadyExists, CasMismatch, InvalidParameter, NacosCoreError, SettingsError
 from nacos_core.features.config.contents import read_content
-from nacos_core.features.config.rules import DEFAULT_NAMESPACE, NO_CONTENT_MD5
-from nacos_core.features.naming.model import DEFAULT_GROUP, short_repr
+from nacos_core.features.config.rules import NO_CONTENT_MD5
+from nacos_core.features.naming.model import short_repr
 from nacos_core.latest_value import LatestValue
+from nacos_core.names import DEFAULT_GROUP, DEFAULT_NAMESPACE
 
 _logger = logging.getLogger(__name__)
 

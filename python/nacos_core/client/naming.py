@@ -16,8 +16,9 @@ from nacos_core.client.services import ServiceName, ServiceWatches
 from nacos_core.client.session import Connected, GrpcResponse, Session
 from nacos_core.errors import NacosCoreError, SettingsError
 from nacos_core.features.naming.local import LocalPublications, ServiceKey
-from nacos_core.features.naming.model import DEFAULT_CLUSTER, DEFAULT_GROUP, Instance, Service, ServicePage
+from nacos_core.features.naming.model import DEFAULT_CLUSTER, Instance, Service, ServicePage
 from nacos_core.latest_value import LatestValue
+from nacos_core.names import DEFAULT_GROUP
 
 _logger = logging.getLogger(__name__)
 

@@ -18,7 +18,7 @@ from nacos_core.client.servers import ServerAddress, parse_servers
 from nacos_core.client.session import Session
 from nacos_core.client.tls import Tls, tls_for
 from nacos_core.errors import SettingsError
-from nacos_core.features.config.rules import namespace_of
+from nacos_core.names import namespace_of
 
 
 class Client:

@@ -7,12 +7,13 @@ from typing import Final, TypeAlias
 
 from nacos_core.client.errors import NotFound, ServerRefused
 from nacos_core.features.accounts.identity import ADMINISTRATOR
-from nacos_core.features.accounts.rules import ADMINISTRATOR_ROLE, READER_ROLE
+from nacos_core.features.accounts.rules import ADMINISTRATOR_ROLE
 from nacos_core.migration import accounts
 from nacos_core.migration.model import Accounts
 from nacos_core.migration.report import Report
 from nacos_core.migration.server import Server
 from nacos_core.migration.source import Source
+from nacos_core.names import READER_ROLE
 
 Attempt: TypeAlias = Callable[[str, Callable[[], Awaitable[None]]], Awaitable[tuple[str, str]]]
 """Makes a change unless the run is dry. Returns the given result, or "refused" and the reason."""

@@ -12,7 +12,7 @@ from typing import Any, Final, Self
 
 import anyio.to_thread
 
-from nacos_core.features.config.rules import DEFAULT_NAMESPACE, DEFAULT_TYPE
+from nacos_core.features.config.rules import DEFAULT_TYPE
 from nacos_core.migration.accounts import normalize_resource
 from nacos_core.migration.configs import read_gray
 from nacos_core.migration.default_namespace import join_tenants
@@ -30,6 +30,7 @@ from nacos_core.migration.model import (
     Row,
     Service,
 )
+from nacos_core.names import DEFAULT_NAMESPACE
 
 _KEY: Final = ("tenant_id", "group_id", "data_id")
 _CONTENT: Final = ("content", "encrypted_data_key", "src_user")

@@ -8,7 +8,6 @@ import anyio
 
 from nacos_core.client.errors import AccessDenied, ServerRefused
 from nacos_core.errors import NacosCoreError
-from nacos_core.features.config.rules import DEFAULT_NAMESPACE
 from nacos_core.migration.copying import ConfigCopier, Options
 from nacos_core.migration.model import Key, Listed, Namespace
 from nacos_core.migration.registry_bridge import BEAT_SECONDS, Change, RegistryBridge
@@ -16,6 +15,7 @@ from nacos_core.migration.report import Report
 from nacos_core.migration.server import Server, run_all
 from nacos_core.migration.source import RunningServer
 from nacos_core.migration.state import State
+from nacos_core.names import DEFAULT_NAMESPACE
 
 INTERVAL_SECONDS: Final = 0.5
 _REGISTRY_INTERVAL_SECONDS: Final = 0.25

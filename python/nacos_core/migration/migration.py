@@ -5,7 +5,6 @@ from functools import partial
 from typing import TYPE_CHECKING, Final
 
 from nacos_core.client.errors import AccessDenied, ServerRefused
-from nacos_core.features.config.rules import DEFAULT_NAMESPACE
 from nacos_core.migration import configs, services
 from nacos_core.migration.account_copying import AccountCopier
 from nacos_core.migration.copying import ConfigCopier, Options
@@ -13,6 +12,7 @@ from nacos_core.migration.model import Gray, Instance, Key, Namespace, Quota, Se
 from nacos_core.migration.registry_bridge import is_copy
 from nacos_core.migration.server import run_all
 from nacos_core.migration.source import RunningServer
+from nacos_core.names import DEFAULT_NAMESPACE
 
 if TYPE_CHECKING:
     from nacos_core.migration.report import Report

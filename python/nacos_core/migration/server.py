@@ -12,8 +12,8 @@ import anyio
 from nacos_core.client.admin import V1, V3, Admin
 from nacos_core.client.errors import NotFound, ServerRefused
 from nacos_core.client.servers import DEFAULT_CONTEXT_PATH
-from nacos_core.features.config.rules import DEFAULT_NAMESPACE, namespace_of
 from nacos_core.migration.model import Namespace
+from nacos_core.names import DEFAULT_NAMESPACE, namespace_of
 
 Item = TypeVar("Item")
 Result = TypeVar("Result")

@@ -7,10 +7,16 @@ from typing import IO, Final
 from nacos_core._core import ConfigSearch, ConfigView, Hub
 from nacos_core.consensus.raft import snapshots
 from nacos_core.errors import DECODING_ERRORS
+from nacos_core.features.accounts.state import Accounts
+from nacos_core.features.ai.index import McpIndex
 from nacos_core.features.backup import file_format
 from nacos_core.features.backup.file_format import BackupRefused
+from nacos_core.features.config.quotas import Quotas
+from nacos_core.features.locks.state import Locks
+from nacos_core.features.namespaces.state import Namespaces
 from nacos_core.limits import FOUND_AT_ONCE_COUNT
-from nacos_core.replication.state_machine import ConfigKey, StateMachine
+from nacos_core.node.features import make_state_machine
+from nacos_core.replication.state_machine import ConfigKey
 
 KINDS: Final = (
     *("configurations", "gray-releases", "namespaces", "quotas"),
@@ -32,7 +38,7 @@ class BackupContent:
         self.description, state = file_format.read(file)
         self._created_ms = int(self.description.created.timestamp() * 1000)
         self._hub = Hub(digest_key=bytes(16), abilities={}, require_tokens=False)
-        self._state = StateMachine(self._hub, lambda: self._created_ms)
+        self._state = make_state_machine(self._hub, lambda: self._created_ms)
         try:
             self.snapshot = snapshots.decode(state)
             self._state.restore(self.snapshot.state)
@@ -55,19 +61,19 @@ class BackupContent:
             case "mcp-servers":
                 yield from self._mcp_servers()
             case "namespaces":
-                yield from (each.namespace for each in state.namespaces)
+                yield from (each.namespace for each in state[Namespaces])
             case "quotas":
-                yield from ("/".join(filter(None, (each.namespace, each.group))) for each in state.quotas)
+                yield from ("/".join(filter(None, (each.namespace, each.group))) for each in state[Quotas])
             case "users":
-                yield from state.accounts.users()
+                yield from state[Accounts].users()
             case "roles":
-                yield from sorted({role for role, _ in state.accounts.bindings()})
+                yield from sorted({role for role, _ in state[Accounts].bindings()})
             case "permissions":
-                yield from (f"{each.role} {each.resource} {each.action}" for each in state.accounts.permissions())
+                yield from (f"{each.role} {each.resource} {each.action}" for each in state[Accounts].permissions())
             case "access-tokens":
-                yield from (each.name for each in state.accounts.tokens)
+                yield from (each.name for each in state[Accounts].tokens)
             case "locks":
-                yield from (each.key for each in state.locks if each.expires_ms > self._created_ms)
+                yield from (each.key for each in state[Locks] if each.expires_ms > self._created_ms)
             case _:
                 raise ValueError(f"unknown kind {kind!r}")
 
@@ -112,5 +118,5 @@ class BackupContent:
                 yield f"{'/'.join(key)} {each['ip']}:{each['port']}"
 
     def _mcp_servers(self) -> Iterator[str]:
-        for namespace in ("public", *(each.namespace for each in self._state.namespaces)):
-            yield from (f"{namespace}/{name}" for name, _ in self._state.mcp_servers.entries(namespace))
+        for namespace in ("public", *(each.namespace for each in self._state[Namespaces])):
+            yield from (f"{namespace}/{name}" for name, _ in self._state[McpIndex].entries(namespace))

@@ -8,15 +8,13 @@ from typing import TYPE_CHECKING, Final, TypeAlias
 
 import trio
 
-from nacos_core.errors import InvalidParameter, NacosCoreError
+from nacos_core.errors import InvalidParameter
 from nacos_core.features.config.contents import read_content
-from nacos_core.features.config.rules import namespace_of
 from nacos_core.features.locks import rules
+from nacos_core.features.naming.commands import DeregisterPersistent, RegisterPersistent
 from nacos_core.features.naming.local import LocalPublications
 from nacos_core.features.naming.model import (
     DEFAULT_CLUSTER,
-    DEFAULT_GROUP,
-    DEFAULT_NAMESPACE,
     Instance,
     Service,
     ServicePage,
@@ -24,78 +22,21 @@ from nacos_core.features.naming.model import (
     write_instances,
 )
 from nacos_core.latest_value import LatestValue
-from nacos_core.replication.commands import DeregisterPersistent, RegisterPersistent
+from nacos_core.names import DEFAULT_GROUP, DEFAULT_NAMESPACE, namespace_of
+from nacos_core.replication.proposals import Proposer
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
     from nacos_core._core import ConfigView, Hub
-    from nacos_core.consensus.raft.driver import RaftDriver
     from nacos_core.features.config.service import ConfigCommands
     from nacos_core.features.locks.state import Lock, Locks
-    from nacos_core.replication.commands import Command
-    from nacos_core.replication.proposals import Propose
-    from nacos_core.replication.state_machine import Outcome
     from nacos_core.server.push.driver import Pushes
     from nacos_core.system.clock import WallClock
 
 Key: TypeAlias = tuple[str, str, str]
 _EMBEDDED: Final = "(embedded)"
 """Owner of the locks that the program of a node acquires. No user has this name."""
-
-
-class Proposer:
-    """Proposes commands to the log and waits for their results.
-
-    Args:
-        propose: alternative to ``RaftDriver.propose``, for example with validation.
-    """
-
-    def __init__(self, raft: "RaftDriver", propose: "Propose | None" = None) -> None:
-        self._raft = raft
-        self._propose = propose or raft.propose
-
-    async def apply(self, command: "Command") -> "Outcome":
-        """Wait until the command is durable and applied. Cancellation ends the wait, but not the command.
-
-        Raises:
-            CommandRefused: the command was applied and refused. Nothing has changed.
-            NotReady, Overloaded: the command was not written.
-            OutcomeUnknown: the node stopped before the result was known.
-        """
-        done = trio.Event()
-        results: list[Outcome | NacosCoreError] = []
-
-        def complete(result: "Outcome | NacosCoreError") -> None:
-            results.append(result)
-            done.set()
-
-        self._propose(command, complete)
-        self._raft.flush()
-        await done.wait()
-        result = results[0]
-        if isinstance(result, NacosCoreError):
-            raise result
-        return result
-
-    async def confirm(self) -> None:
-        """Wait until this node has applied everything that was committed before this call.
-
-        Raises:
-            NotReady: no leader could confirm it.
-        """
-        done = trio.Event()
-        results: list[NacosCoreError | None] = []
-
-        def confirmed(error: NacosCoreError | None) -> None:
-            results.append(error)
-            done.set()
-
-        self._raft.read(confirmed)
-        self._raft.flush()
-        await done.wait()
-        if results[0] is not None:
-            raise results[0]
 
 
 class Naming:
@@ -389,15 +330,20 @@ class LockService:
         assert isinstance(token, int), "the result of an acquisition is its token"
         return token or None
 
-    async def release(self, key: str) -> bool:
-        """Release a lock, no matter who acquired it. Return False if it was free.
+    async def release(self, key: str, *, token: int | None = None) -> bool:
+        """Release a lock. Return False if it was free, or if it has another token.
+
+        Args:
+            token: the fencing token of the acquisition. None: release the lock no matter who acquired it.
 
         Raises:
             InvalidParameter: a value is invalid.
             NotReady, Overloaded: nothing was written.
             OutcomeUnknown: the node stopped before the result was known.
         """
-        return bool(await self._proposer.apply(rules.release(key, rules.MUTEX)))
+        if token is not None and (isinstance(token, bool) or not isinstance(token, int) or token < 1):
+            raise InvalidParameter(f"token must be the result of `acquire`, got {token!r}")
+        return bool(await self._proposer.apply(rules.release(key, rules.MUTEX, token or 0)))
 
     def holder(self, key: str) -> "Lock | None":
         """Return the current lock as this node knows it, or None if it is free or expired by the local clock."""

@@ -3,7 +3,7 @@
 import logging
 import os
 import random
-from collections.abc import AsyncIterator, Awaitable, Callable
+from collections.abc import AsyncIterator, Callable
 from contextlib import ExitStack, asynccontextmanager, nullcontext
 from dataclasses import replace
 from functools import partial
@@ -28,40 +28,38 @@ from nacos_core.consensus.raft.driver import RaftDriver
 from nacos_core.consensus.raft.machine import bootstrap
 from nacos_core.consensus.raft.replica import Replica
 from nacos_core.errors import StartError
-from nacos_core.features.accounts.service import AccountService
-from nacos_core.features.ai.servers import McpServers
+from nacos_core.features.accounts.tasks.administrator import AdministratorPassword
 from nacos_core.features.audit.tasks import AuditLog
-from nacos_core.features.backup.tasks import make_backups
 from nacos_core.features.config.service import ConfigCommands
-from nacos_core.features.config.tasks.quotas import QuotaSettings
 from nacos_core.features.config.tasks.schemas import ContentValidator
+from nacos_core.features.locks.state import Locks
 from nacos_core.features.members.api.health import explain_start
-from nacos_core.features.members.tasks.loads import Loads
-from nacos_core.features.namespaces.service import NamespaceService
-from nacos_core.node.embedded import ConfigService, LockService, Naming, Proposer
+from nacos_core.node.embedded import ConfigService, LockService, Naming
+from nacos_core.node.features import find_routes, make_state_machine
 from nacos_core.node.runtime import Runtime, check_runs_on_trio
-from nacos_core.node.upkeep import upkeep_tasks
+from nacos_core.replication.proposals import Proposer
 from nacos_core.replication.state_machine import StateMachine
 from nacos_core.server.background import Background
 from nacos_core.server.clients.queries import ClusterQuery
 from nacos_core.server.compatibility import Compatibility
+from nacos_core.server.connections.budgets import log_excesses
 from nacos_core.server.connections.certificates import load_certificates
+from nacos_core.server.connections.detection import run_detection
 from nacos_core.server.connections.hub import make_hub
 from nacos_core.server.connections.ports import Listeners, bind_pair, make_reactor
 from nacos_core.server.connections.pump import run_pump
 from nacos_core.server.connections.streams import Streams
 from nacos_core.server.context import Context
 from nacos_core.server.dispatcher import Dispatcher
+from nacos_core.server.feature import Host
 from nacos_core.server.push.driver import Pushes
 from nacos_core.server.push.udp_port import UdpPort
-from nacos_core.server.routes import all_routes
 from nacos_core.server.samples import Samples
 from nacos_core.settings import Settings, check
 from nacos_core.system.clock import SteppingClock
 from nacos_core.system.hosts import resolve
 from nacos_core.system.identity import check_log_is_there, load_identity, remember_cluster, remember_joining
 from nacos_core.system.keys import load_digest_key
-from nacos_core.system.services import SerialRunner
 from nacos_core.system.stalls import Stalls
 from nacos_core.system.storage import open_folder
 from nacos_core.system.supervision import Starter, Supervisor, only_error
@@ -70,8 +68,6 @@ if TYPE_CHECKING:
     from nacos_core.consensus.distro.forwarding_driver import Forwarding
     from nacos_core.consensus.membership.driver import ClusterDriver
     from nacos_core.consensus.peers.network import Listener
-    from nacos_core.features.accounts.tasks.authentication import Authenticator
-    from nacos_core.features.naming.tasks.health import HealthChecks
 
 CLOSE_SECONDS: Final = 0.8
 """Keeps the total time of a clean stop below 1 s."""
@@ -176,16 +172,17 @@ class Node:
         if self._log.recovery_report:
             _logger.warning("recovery of the log: %s", self._log.recovery_report)
 
-        compatibility = Compatibility(settings, all_routes())
+        routes = find_routes(runtime.features)
+        compatibility = Compatibility(settings, routes)
         digest_key = load_digest_key(
             self._storage, settings.cluster_secret, random_bytes, is_alone=self._cluster_settings is None
         )
-        self._hub = make_hub(settings, compatibility, digest_key, shows_traffic=runtime.traffic is not None)
+        self._hub = make_hub(settings, routes, compatibility, digest_key, shows_traffic=runtime.traffic is not None)
         self._wall_clock = wall_clock = SteppingClock(
             runtime.wall_clock, runtime.steady_seconds, self._hub.naming.clock_stepped
         )
         self._certificates = load_certificates(settings, self._hub, wall_clock)
-        self._state_machine = StateMachine(self._hub, wall_clock)
+        self._state_machine = make_state_machine(self._hub, wall_clock, runtime.features)
         self.identity = load_identity(self._storage, random_bytes, is_log_empty=self._is_log_empty())
         self._cluster, self._peer_listener = self._make_cluster(resources)
         self._distro = self._make_distro()
@@ -216,29 +213,18 @@ class Node:
             visible_index=lambda: self._raft.visible_index,
             is_threaded_member=self._cluster is not None and settings.threads > 1,
         )
-        self._audit = AuditLog(storage=self._storage, wall_clock=wall_clock, run_in_thread=runtime.run_in_thread)
         self._samples = Samples(self._hub, self._pushes, wall_clock, runtime.cpu_seconds, self._raft)
         self._proposer = Proposer(self._raft)
-        self._backups = make_backups(settings, self.raft, self._proposer, wall_clock, runtime.run_in_thread)
-        self._health = self._make_health() if settings.health_check_networks else None
-        config_service = ConfigCommands(self._hub.configs.get)
-        strictness, start = settings.config_validation, runtime.open_process
-        self._schemas = ContentValidator(strictness, self._hub, self._raft.propose, self._process_events, start)
-        context = self._make_context(config_service)
-        dispatcher = Dispatcher(context, compatibility, self._make_forwarding(), self._stalls)
+        self._context = context = self._make_context()
+        dispatcher = Dispatcher(context, routes, compatibility, self._make_forwarding(), self._stalls)
+        self._dispatch = dispatcher.dispatch
+        self._host = self._make_host(dispatcher, resources)
+        for feature in runtime.features:
+            if feature.open is not None:
+                feature.open(self._host)
+        context.propose = self._samples.timed(context.propose)
         if runtime.traffic is not None:
             runtime.traffic.attach(context, dispatcher.handlers, self._tasks("traffic"), self._process_events)
-        if settings.otlp_endpoint:
-            from nacos_core.features.telemetry.tasks.traces import trace_requests
-
-            trace_requests(context, dispatcher.handlers, self._raft, resources)
-        self._dispatch = dispatcher.dispatch
-        self._dns = None
-        if settings.dns_port is not None:
-            from nacos_core.features.dns.tasks import open_dns_port
-
-            rng = random.Random(random_bytes(8)).random
-            self._dns = open_dns_port(settings, self._hub, lambda: self._is_ready, rng, self._supervisor, resources)
         self._streams = Streams(
             hub=self._hub, wall_clock=wall_clock, dispatch=dispatcher.dispatch, process_events=self._process_events
         )
@@ -250,9 +236,11 @@ class Node:
             wall_clock=wall_clock,
             process_events=self._process_events,
         )
-        checked = Proposer(self._raft, self._schemas.propose)
-        self.config = ConfigService(hub=self._hub, proposer=checked, pushes=self._pushes, commands=config_service)
-        self.locks = LockService(locks=self._state_machine.locks, proposer=self._proposer, wall_clock=wall_clock)
+        checked = Proposer(self._raft, context.own(ContentValidator).propose)
+        self.config = ConfigService(
+            hub=self._hub, proposer=checked, pushes=self._pushes, commands=context.own(ConfigCommands)
+        )
+        self.locks = LockService(locks=self._state_machine[Locks], proposer=self._proposer, wall_clock=wall_clock)
 
     def __repr__(self) -> str:
         place = "without sockets" if self.http_port is None else self.address
@@ -281,7 +269,11 @@ class Node:
     @property
     def dns_port(self) -> int | None:
         """Return the port for DNS queries, or None if DNS is off."""
-        return None if self._dns is None else self._dns.port
+        if self.settings.dns_port is None:
+            return None
+        from nacos_core.features.dns.tasks import DnsPort
+
+        return self._context.own(DnsPort).port
 
     @property
     def raft(self) -> Replica:
@@ -307,7 +299,7 @@ class Node:
         self._is_abandoned = True
         self._raft.mute()
         self._distro.mute()
-        self._audit.abandon()
+        self._context.own(AuditLog).abandon()
 
     @property
     def cluster(self) -> "ClusterDriver | None":
@@ -333,10 +325,8 @@ class Node:
     async def _start(self, announce: Callable[["Node"], None]) -> None:
         announce(self)
         self._remember_cluster()
-        start = self._keep_running
+        start = self._host.keep_running
         self._nursery.start_soon(self._raft.run)
-        start("schemas", self._schemas.run)
-        start("audit log", self._audit.run)
         if self._cluster is not None and self._peer_listener is not None:
             self._cluster.attach(self._raft)
             self._nursery.start_soon(self._cluster.run, self._peer_listener)
@@ -351,33 +341,19 @@ class Node:
             start("samples", self._samples.run)
         if self._certificates is not None:
             start("certificates", self._certificates.run)
-        if self._dns is not None:
-            start("dns", self._dns.run)
         # A member needs the changed keys: it hides them from listeners until the other members have them.
         with self._state_machine.without_listeners() if self._cluster is None else nullcontext():
             await self._raft.wait_applied(self._raft.replica.is_caught_up)
         await self._distro.wait_serving()
-        for name, task in upkeep_tasks(
-            hub=self._hub,
-            pushes=self._pushes,
-            locks=self._state_machine.locks,
-            writes=self._proposer,
-            propose=self._raft.propose,
-            settings=self.settings,
-            is_leader=lambda: self.raft.is_leader,
-            sees_all=lambda: self._distro.sees_all,
-            wall_clock=self._wall_clock,
-            process_events=self._process_events,
-            stalls=self._stalls,
-        ).items():
-            start(name, task)
-        start("backups", self._backups.run)
-        if self._health is not None:
-            start("health checks", self._health.run)
-        quotas = QuotaSettings(self.settings, self._state_machine.quotas, self._proposer, self.raft)
-        await quotas.start(self._tasks("quotas", restarts=True))
-        if self.settings.auth:
-            self.generated_password = await self._start_administrator()
+        start("budgets", partial(log_excesses, self._hub))
+        start(
+            "detection",
+            partial(run_detection, hub=self._hub, wall_clock=self._wall_clock, process_events=self._process_events),
+        )
+        for feature in self._runtime.features:
+            if feature.start is not None:
+                await feature.start(self._host)
+        self.generated_password = self._context.own(AdministratorPassword).generated
         self._is_ready = True
         self._hub.set_ready(True)
         self._process_events()
@@ -433,7 +409,6 @@ class Node:
         self._flush()
         if self._reactor is not None:
             self._reactor.close(self._wall_clock())
-        self._audit.close()
         if self._is_abandoned:
             return
         # The next start then knows the committed entries even without a leader.
@@ -474,11 +449,8 @@ class Node:
             had_events = True
         return had_events
 
-    def _keep_running(self, name: str, work: Callable[[], Awaitable[None]]) -> None:
-        self._tasks(name, restarts=True).start_soon(work)
-
-    def _tasks(self, name: str, *, restarts: bool = False) -> Starter:
-        return self._supervisor.tasks(self._nursery, name, restarts=restarts)
+    def _tasks(self, name: str) -> Starter:
+        return self._supervisor.tasks(self._nursery, name)
 
     def _flush(self) -> None:
         self._streams.flush()
@@ -579,37 +551,15 @@ class Node:
         self._cluster.answer(Forward, forwarding.answer)
         return forwarding
 
-    def _make_health(self) -> "HealthChecks":
-        from nacos_core.features.naming.health_targets import parse_networks
-        from nacos_core.features.naming.tasks.health import HealthChecks, dial_tcp
-
-        return HealthChecks(
-            hub=self._hub,
-            networks=parse_networks(self.settings.health_check_networks),
-            dial=self._runtime.dial or dial_tcp,
-            run_in_thread=self._runtime.run_in_thread,
-            rng=random.Random(self._random_bytes(8)),
-            switches=lambda: self._state_machine.switches,
-            propose=self._raft.propose,
-            process_events=self._process_events,
-            supervisor=self._supervisor,
-        )
-
-    def _make_context(self, config_service: ConfigCommands) -> Context:
+    def _make_context(self) -> Context:
         settings = self.settings
         return Context(
             settings=settings if settings.port is None else replace(settings, port=self.http_port),
             version=_core.__version__,
             hub=self._hub,
             wall_clock=self._wall_clock,
-            config=config_service,
-            schemas=self._schemas,
-            namespaces=NamespaceService(self._state_machine.namespaces, self._random_bytes),
-            mcp=McpServers(self._hub, self._state_machine.mcp_servers),
-            accounts=AccountService(
-                self._state_machine.accounts, self._random_bytes, SerialRunner(self._runtime.run_in_thread)
-            ),
-            propose=self._samples.timed(self._schemas.propose),
+            state=self._state_machine,
+            propose=self._raft.propose,
             confirm=self._raft.read,
             background=Background(
                 nursery=self._tasks("long requests"),
@@ -617,8 +567,6 @@ class Node:
                 run_in_thread=self._runtime.run_in_thread,
                 process_events=self._process_events,
             ),
-            backups=self._backups,
-            certificates=self._certificates,
             cluster=ClusterView(
                 raft=self._raft,
                 address="" if self._listeners is None else self.address,
@@ -630,13 +578,8 @@ class Node:
                 process_events=self._process_events,
             ),
             distro=self._distro,
-            switches=lambda: self._state_machine.switches,
-            quotas=self._state_machine.quotas,
-            locks=self._state_machine.locks,
-            audit=self._audit,
             cluster_query=ClusterQuery(
                 hub=self._hub,
-                audit=self._audit,
                 pushes=self._pushes,
                 samples=self._samples,
                 cluster=self._cluster,
@@ -644,22 +587,35 @@ class Node:
                 nursery=self._tasks("client queries"),
                 process_events=self._process_events,
             ),
-            loads=Loads(
-                hub=self._hub,
-                replica=self._raft.replica,
-                cluster=self._cluster,
-                others=self._distro.live_members,
-                is_ready=lambda: self._is_ready,
-                samples=self._samples,
-            ),
-            health=self._health,
             pushes=self._pushes,
             samples=self._samples.kept,
-            authenticator=self._build_authenticator() if settings.auth else None,
             is_ready=lambda: self._is_ready,
             why_not_ready=self._not_ready_reason,
-            failures=self._supervisor.failures,
-            data_folder=self._storage.place,
+        )
+
+    def _make_host(self, dispatcher: Dispatcher, resources: ExitStack) -> Host:
+        runtime = self._runtime
+        return Host(
+            context=self._context,
+            features=runtime.features,
+            settings=self.settings,
+            hub=self._hub,
+            raft=self._raft,
+            proposer=self._proposer,
+            cluster=self._cluster,
+            storage=self._storage,
+            certificates=self._certificates,
+            samples=self._samples,
+            stalls=self._stalls,
+            handlers=dispatcher.handlers,
+            process_events=self._process_events,
+            resources=resources,
+            nursery=self._nursery,
+            supervisor=self._supervisor,
+            random_bytes=runtime.random_bytes,
+            run_in_thread=runtime.run_in_thread,
+            open_process=runtime.open_process,
+            dial=runtime.dial,
         )
 
     def _make_replica(self) -> Replica:
@@ -679,30 +635,3 @@ class Node:
                 )
         except ValueError as error:
             raise StartError(f"the snapshot in {self.data} cannot be read: {error}") from None
-
-    def _build_authenticator(self) -> "Authenticator":
-        from nacos_core.features.accounts.tasks.authentication import build_authenticator
-
-        return build_authenticator(
-            settings=self.settings,
-            hub=self._hub,
-            nursery=self._tasks("logins"),
-            accounts=self._state_machine.accounts,
-            random_bytes=self._random_bytes,
-            wall_clock=self._wall_clock,
-            process_events=self._process_events,
-            proposer=self._proposer,
-        )
-
-    async def _start_administrator(self) -> str | None:
-        from nacos_core.features.accounts.tasks.administrator import AdministratorPassword
-
-        given = self.settings.admin_password
-        password = AdministratorPassword(
-            given,
-            accounts=self._state_machine.accounts,
-            proposer=self._proposer,
-            replica=self.raft,
-            random_bytes=self._random_bytes,
-        )
-        return await password.start(self._tasks("administrator", restarts=True))

@@ -1,24 +1,21 @@
 """External dependencies of a node: storage, network, clocks, randomness, worker threads."""
 
 import os
-from collections.abc import Awaitable, Callable
+from collections.abc import Callable
 from typing import TYPE_CHECKING, Any, Protocol
 
 import msgspec
 import trio
 
+from nacos_core.node.features import FEATURES
+from nacos_core.server.feature import Feature
 from nacos_core.system.clock import WallClock, process_cpu_seconds, system_wall_clock
-from nacos_core.system.services import OpenProcess, RandomBytes, ThreadRunner
+from nacos_core.system.services import Dial, OpenProcess, RandomBytes, ThreadRunner
 
 if TYPE_CHECKING:
     from nacos_core.consensus.peers.network import Network
     from nacos_core.consensus.raft.replica import StateMachine
-    from nacos_core.features.naming.health_targets import Address
     from nacos_core.system.storage import Storage
-
-
-Dial = Callable[["Address", int], Awaitable[trio.abc.Stream]]
-"""Connects to an address and a port; raises ``OSError``."""
 
 
 class Traffic(Protocol):
@@ -53,6 +50,7 @@ class Runtime(msgspec.Struct, frozen=True, kw_only=True):
     open_process: OpenProcess = trio.lowlevel.open_process
     traffic: Traffic | None = None
     """Only for tests. None: the core answers most requests without Python."""
+    features: tuple[Feature, ...] = FEATURES
     is_strict: bool = False
     """End the node on unexpected errors instead of logging them, so that simulations detect them."""
     shown: "Callable[[StateMachine], StateMachine]" = lambda state_machine: state_machine

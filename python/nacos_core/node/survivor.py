@@ -11,7 +11,7 @@ from nacos_core.consensus.raft import snapshots
 from nacos_core.consensus.raft.replica import Replica
 from nacos_core.consensus.raft.snapshots import Snapshot
 from nacos_core.errors import DECODING_ERRORS, NacosCoreError
-from nacos_core.replication.state_machine import StateMachine
+from nacos_core.node.features import make_state_machine
 from nacos_core.system.identity import IDENTITY_FILE, Identity
 from nacos_core.system.storage import LOG_FOLDER
 
@@ -86,7 +86,7 @@ def read_survivor(folder: Path) -> Survivor:
 
 
 def _apply_all(log: Log, identity: Identity) -> Survivor:
-    state = StateMachine(Hub(digest_key=bytes(16), abilities={}, require_tokens=False), lambda: 0)
+    state = make_state_machine(Hub(digest_key=bytes(16), abilities={}, require_tokens=False), lambda: 0)
     replica = Replica(
         node_id=identity.node_id,
         incarnation=identity.incarnation,

@@ -5,7 +5,8 @@ would block all requests.
 """
 
 import io
-from typing import Final
+from collections.abc import Sequence
+from typing import Any, Final
 
 import msgspec
 
@@ -22,8 +23,11 @@ _encode = msgspec.msgpack.Encoder().encode
 
 def encode(whole: msgspec.Struct, name: str) -> bytes:
     """Encode an array-like struct so that ``msgspec`` can decode it. ``name`` is the field with the long bytes."""
-    fields = msgspec.structs.astuple(whole)
-    at = whole.__struct_fields__.index(name)
+    return encode_array(msgspec.structs.astuple(whole), whole.__struct_fields__.index(name))
+
+
+def encode_array(fields: Sequence[Any], at: int) -> bytes:
+    """Encode values as an array. The one at index ``at`` has the long bytes."""
     long = fields[at]
     assert len(fields) <= _ARRAY_LENGTH_MAX, "longer arrays need another type byte"
     written = io.BytesIO()

@@ -1,17 +1,83 @@
-"""Types for proposing commands to the log and receiving their outcomes."""
+"""Proposals of commands to the log, and their outcomes."""
 
 from collections.abc import Callable
-from typing import TYPE_CHECKING, TypeAlias
+from typing import Protocol, TypeAlias
+
+import trio
 
 from nacos_core.errors import NacosCoreError
-from nacos_core.replication.state_machine import Outcome
-
-if TYPE_CHECKING:
-    from nacos_core.replication.commands import Command
+from nacos_core.replication.commands import Command, Outcome
 
 Result: TypeAlias = Outcome | NacosCoreError
 """The outcome of a command, or the error if it was not applied."""
 
 Complete: TypeAlias = Callable[[Result], None]
-Propose: TypeAlias = Callable[["Command", Complete], None]
+Propose: TypeAlias = Callable[[Command, Complete], None]
 Confirm: TypeAlias = Callable[[Callable[[NacosCoreError | None], None]], None]
+
+
+class Consensus(Protocol):
+    """The driver of the log."""
+
+    def propose(self, command: Command, complete: Complete) -> None:
+        """Queue a command. ``complete`` receives its outcome or an error."""
+
+    def read(self, confirmed: Callable[[NacosCoreError | None], None]) -> None:
+        """Queue a linearizable read."""
+
+    def flush(self) -> None:
+        """Send what is queued."""
+
+
+class Proposer:
+    """Proposes commands to the log and waits for their results.
+
+    Args:
+        propose: alternative to ``raft.propose``, for example with validation.
+    """
+
+    def __init__(self, raft: Consensus, propose: Propose | None = None) -> None:
+        self._raft = raft
+        self._propose = propose or raft.propose
+
+    async def apply(self, command: Command) -> Outcome:
+        """Wait until the command is durable and applied. Cancellation ends the wait, but not the command.
+
+        Raises:
+            CommandRefused: the command was applied and refused. Nothing has changed.
+            NotReady, Overloaded: the command was not written.
+            OutcomeUnknown: the node stopped before the result was known.
+        """
+        done = trio.Event()
+        results: list[Outcome | NacosCoreError] = []
+
+        def complete(result: Result) -> None:
+            results.append(result)
+            done.set()
+
+        self._propose(command, complete)
+        self._raft.flush()
+        await done.wait()
+        result = results[0]
+        if isinstance(result, NacosCoreError):
+            raise result
+        return result
+
+    async def confirm(self) -> None:
+        """Wait until this node has applied everything that was committed before this call.
+
+        Raises:
+            NotReady: no leader could confirm it.
+        """
+        done = trio.Event()
+        results: list[NacosCoreError | None] = []
+
+        def confirmed(error: NacosCoreError | None) -> None:
+            results.append(error)
+            done.set()
+
+        self._raft.read(confirmed)
+        self._raft.flush()
+        await done.wait()
+        if results[0] is not None:
+            raise results[0]

@@ -4,16 +4,17 @@ Endpoints declare who may call them (``endpoint.Access``). For those with ``acce
 where the name of the resource is read, so that the checked name is the one that is used.
 """
 
+from collections.abc import Callable
 from typing import TYPE_CHECKING, Final, Literal, TypeAlias
 
 from nacos_core.errors import Denied
-from nacos_core.features.accounts.rules import READER_ROLE
-from nacos_core.features.config.rules import namespace_of
+from nacos_core.names import READER_ROLE, namespace_of
+from nacos_core.server import responses
 from nacos_core.server.applications import needs_no_login
 
 if TYPE_CHECKING:
     from nacos_core._core import GrpcRequest, HttpRequest
-    from nacos_core.server.context import Context
+    from nacos_core.server.context import Context, Roles
 
     Request: TypeAlias = HttpRequest | GrpcRequest
 
@@ -53,6 +54,11 @@ def may(context: "Context", request: "Request", action: Action, kind: Kind, key:
     return context.hub.access.denial_reason(request.user or "", action, kind, *key) is None
 
 
+def config_reader(context: "Context", request: "Request") -> Callable[[Key], bool]:
+    """Return a function that tells whether the user may read a configuration."""
+    return lambda key: may(context, request, "r", "config", key)
+
+
 def check_whole(context: "Context", request: "Request", action: Action, namespace: str) -> None:
     """Raise ``Denied`` unless the user may do this with everything in a namespace."""
     for kind in ("config", "naming"):
@@ -61,27 +67,27 @@ def check_whole(context: "Context", request: "Request", action: Action, namespac
 
 def check_administrator(context: "Context", request: "Request", name: str) -> None:
     """Raise ``Denied`` unless an administrator calls. ``name``: of the endpoint, for the message."""
-    if not needs_no_login(context, request) and not _is_administrator(context, request):
+    if not needs_no_login(context, request) and not is_administrator(context, request):
         raise Denied(f"{REFUSED} {name} is for the administrator.")
 
 
 def check_reader(context: "Context", request: "Request", name: str) -> None:
     """Raise ``Denied`` unless an administrator or a user who may read everything calls. ``name``: of the endpoint."""
-    if needs_no_login(context, request) or _is_administrator(context, request):
+    if needs_no_login(context, request) or is_administrator(context, request):
         return
-    if not context.accounts.known.may_read_all(request.user or ""):
+    if not _roles(context).may_read_all(request.user or ""):
         raise Denied(f"{REFUSED} {name} is for the administrator, or needs the role {READER_ROLE}.")
 
 
 def check_not_read_only(context: "Context", request: "Request") -> None:
     """Raise ``Denied`` for users who may only read. For changes that need no permission."""
-    if not needs_no_login(context, request) and context.accounts.known.is_read_only(request.user or ""):
+    if not needs_no_login(context, request) and _roles(context).is_read_only(request.user or ""):
         raise Denied(f"{REFUSED} User '{request.user}' may only read.")
 
 
 def check_user(context: "Context", request: "HttpRequest", user: str) -> None:
     """Raise ``Denied`` unless this user or an administrator calls."""
-    if not needs_no_login(context, request) and request.user != user and not _is_administrator(context, request):
+    if not needs_no_login(context, request) and request.user != user and not is_administrator(context, request):
         raise Denied(f"{REFUSED} Another user's password is changed by the administrator.")
 
 
@@ -105,5 +111,20 @@ def author_of(context: "Context", request: "Request", named: str | None) -> str 
     return request.user
 
 
-def _is_administrator(context: "Context", request: "Request") -> bool:
-    return request.user is not None and context.accounts.known.is_administrator(request.user)
+def is_administrator(context: "Context", request: "Request") -> bool:
+    """Return whether an authenticated administrator calls."""
+    return request.user is not None and _roles(context).is_administrator(request.user)
+
+
+def refuse_busy(context: "Context", request: "HttpRequest", retry_seconds: int) -> None:
+    """Answer that there are too many logins to check, or too many wrong ones from this address."""
+    page = responses.error_page(
+        429, "Too many logins, try again later.", request.path, context.wall_clock(), responses.JSON
+    )
+    headers = (*page.headers, ("Retry-After", str(retry_seconds)))
+    context.hub.connections.reply_http(request.connection, request.call, 429, headers, page.body)
+
+
+def _roles(context: "Context") -> "Roles":
+    assert context.authenticator is not None, "requests have a user only with authentication"
+    return context.authenticator.accounts

@@ -8,9 +8,8 @@ import trio
 from nacos_core.errors import NacosCoreError
 
 if TYPE_CHECKING:
-    from nacos_core.node.embedded import Proposer
     from nacos_core.replication.commands import Command
-    from nacos_core.replication.proposals import Result
+    from nacos_core.replication.proposals import Proposer, Result
     from nacos_core.system.services import ThreadRunner
     from nacos_core.system.supervision import Starter
 
@@ -97,7 +96,7 @@ class Background:
         at_once_count: int,
         *,
         until_failure: bool = False,
-        watch: "Callable[[Command], Callable[[Result], None]] | None" = None,
+        watch: "Callable[[Command], Callable[[Result], None] | None] | None" = None,
     ) -> "list[Result]":
         """Apply commands, up to ``at_once_count`` at a time, and return their results.
 

@@ -1,80 +1,98 @@
-"""The parts of a node that request handlers use."""
+"""The parts of a node that the request handlers of all features share."""
 
 from collections.abc import Callable, Iterable, Mapping
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Protocol, TypeAlias, TypeVar, cast
 
 import msgspec
 
-from nacos_core.system.process import Processors
+from nacos_core._core import GrpcRequest, HttpRequest
 
 if TYPE_CHECKING:
-    from pathlib import Path
-
     from nacos_core._core import Hub
     from nacos_core.consensus.distro.driver import DistroDriver
     from nacos_core.consensus.membership.view import ClusterView
-    from nacos_core.features.accounts.service import AccountService
-    from nacos_core.features.accounts.tasks.authentication import Authenticator
-    from nacos_core.features.ai.servers import McpServers
-    from nacos_core.features.audit.tasks import AuditLog
-    from nacos_core.features.backup.tasks import Backups
-    from nacos_core.features.config.quotas import Quotas
-    from nacos_core.features.config.service import ConfigCommands
-    from nacos_core.features.config.tasks.schemas import ContentValidator
-    from nacos_core.features.locks.state import Locks
-    from nacos_core.features.members.tasks.loads import Loads
-    from nacos_core.features.namespaces.service import NamespaceService
-    from nacos_core.features.naming.switches import Switches
-    from nacos_core.features.naming.tasks.health import HealthChecks
-    from nacos_core.replication.proposals import Confirm, Propose
+    from nacos_core.replication.commands import Command
+    from nacos_core.replication.proposals import Complete, Confirm, Propose
+    from nacos_core.replication.state_machine import StateMachine
     from nacos_core.server.background import Background
     from nacos_core.server.clients.queries import ClusterQuery
-    from nacos_core.server.connections.certificates import Certificates
     from nacos_core.server.push.driver import Pushes
     from nacos_core.server.samples import Sample
     from nacos_core.settings import Settings
     from nacos_core.system.clock import WallClock
 
+T = TypeVar("T")
+Request: TypeAlias = HttpRequest | GrpcRequest
+
+
+class Roles(Protocol):
+    """The rights of users beyond their permissions, which the core matches."""
+
+    def is_administrator(self, user: str) -> bool:
+        """Return whether a user may do everything."""
+
+    def may_read_all(self, user: str) -> bool:
+        """Return whether a user may read everything except secrets."""
+
+    def is_read_only(self, user: str) -> bool:
+        """Return whether a user may change nothing."""
+
+
+class Guard(Protocol):
+    """Authenticates the requests whose credentials the core has not seen before."""
+
+    @property
+    def accounts(self) -> Roles:
+        """The known users."""
+
+    def admit(
+        self,
+        request: Request,
+        *,
+        parameters: Mapping[str, str],
+        refuse: Callable[[str], None],
+        busy: Callable[[int], None],
+    ) -> None:
+        """Hand the request back to the core with its user, now or later, or refuse it."""
+
+
+class Auditor(Protocol):
+    """Records what authenticated users do."""
+
+    def watch(self, request: Request, command: "Command") -> "Complete | None":
+        """Return a function that records the command, to be called with its result. None: it is not recorded."""
+
+    def note(self, request: Request, action: str, object: str, detail: str = "") -> None:
+        """Record an operation that is no command."""
+
 
 class Context(msgspec.Struct, kw_only=True):
-    """The parts of a node that request handlers use."""
+    """The parts of a node that the request handlers of all features share."""
 
     settings: "Settings"
     version: str
     hub: "Hub"
     wall_clock: "WallClock"
-    config: "ConfigCommands"
-    schemas: "ContentValidator"
-    namespaces: "NamespaceService"
-    mcp: "McpServers"
-    accounts: "AccountService"
+    state: "StateMachine"
     propose: "Propose"
-    """Appends a command to the log, after ``schemas`` has checked it, and calls back with its outcome or an error."""
+    """Validates a command, appends it to the log, and calls back with its outcome or an error."""
     confirm: "Confirm"
     """Calls back once the stores hold everything that was committed before the call, or with an error."""
     background: "Background"
-    backups: "Backups"
     cluster: "ClusterView"
-    audit: "AuditLog"
-    authenticator: "Authenticator | None"
-    """None: authentication is off."""
+    distro: "DistroDriver"
+    cluster_query: "ClusterQuery"
+    pushes: "Pushes"
     is_ready: Callable[[], bool]
     why_not_ready: Callable[[], str]
-    failures: Mapping[str, int]
-    """Number of unexpected errors by the name of the part that failed."""
-    distro: "DistroDriver"
-    switches: "Callable[[], Switches]"
-    """Returns the current switches of the cluster."""
-    quotas: "Quotas"
-    locks: "Locks"
-    cluster_query: "ClusterQuery"
-    loads: "Loads"
-    health: "HealthChecks | None"
-    """None: persistent instances are not checked."""
-    pushes: "Pushes"
-    processors: Processors = msgspec.field(default_factory=Processors)
-    data_folder: "Path"
-    certificates: "Certificates | None" = None
-    """None: clients cannot use TLS."""
     samples: "Iterable[Sample]" = ()
     """The last hour of this node, the oldest first."""
+    authenticator: Guard | None = None
+    """None: authentication is off."""
+    auditor: Auditor | None = None
+    objects: dict[type, object] = {}
+    """The objects that features keep for their handlers, by class."""
+
+    def own(self, kind: type[T]) -> T:
+        """Return the object of this class that the caller's feature keeps (``Host.keep``)."""
+        return cast("T", self.objects[kind])

@@ -7,13 +7,11 @@ from typing import TYPE_CHECKING, Any
 import trio
 
 from nacos_core import _core, limits
-from nacos_core.features.naming.api import persistent
 from nacos_core.server import grpc_dispatcher
-from nacos_core.server.audit import note_instance
 from nacos_core.server.compatibility import Compatibility
 from nacos_core.server.context import Context
 from nacos_core.server.http_dispatcher import HttpDispatcher
-from nacos_core.server.routes import measured_routes
+from nacos_core.server.routes import Routes
 from nacos_core.system.clock import elapsed_seconds
 
 if TYPE_CHECKING:
@@ -34,17 +32,20 @@ class Dispatcher:
     """
 
     def __init__(
-        self, context: Context, compatibility: Compatibility, forwarding: "Forwarding | None", stalls: "Stalls"
+        self,
+        context: Context,
+        routes: Routes,
+        compatibility: Compatibility,
+        forwarding: "Forwarding | None",
+        stalls: "Stalls",
     ) -> None:
         self._context = context
         self._stalls = stalls
-        context.hub.connections.measure(measured_routes())
+        context.hub.connections.measure(routes.measured())
         pushes = context.pushes
         self.handlers: dict[type, Callable[[Any], None]] = {
-            _core.HttpRequest: HttpDispatcher(context, compatibility).handle,
-            _core.GrpcRequest: partial(grpc_dispatcher.handle, context),
-            _core.PersistentInstance: partial(persistent.handle, context),
-            _core.InstanceChanged: lambda event: note_instance(context, event.request),
+            _core.HttpRequest: HttpDispatcher(context, routes, compatibility).handle,
+            _core.GrpcRequest: partial(grpc_dispatcher.handle, context, routes),
             _core.LongPoll: pushes.add_long_poll,
             _core.OutdatedPoll: pushes.note_outdated_poll,
             _core.UdpSubscribed: pushes.add_udp_subscription,

@@ -14,7 +14,7 @@ response. Dispatch, permission checks, compatibility switches and the API docume
     )
     def find_users(call: Call, asked: FindUsers) -> list[str]:
         \"\"\"Return the names of the users that contain a text.\"\"\"
-        return [user for user in call.context.accounts.known.users() if asked.part in user]
+        return [user for user in call.context.state[Accounts].users() if asked.part in user]
 
 A handler returns the data of its response, a ``Reply`` or ``DEFERRED``, or raises an error. An ``async`` handler runs
 in the background. The writer of the route turns data and errors into the response of its API version (writers.py), so

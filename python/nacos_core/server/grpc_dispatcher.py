@@ -17,7 +17,7 @@ from nacos_core.server.grpc_responses import (
     SERVER_ERROR,
     fail,
 )
-from nacos_core.server.routes import GRPC_ENDPOINTS, RESPONSE_TYPES
+from nacos_core.server.routes import Routes
 
 if TYPE_CHECKING:
     from nacos_core._core import GrpcRequest
@@ -31,12 +31,12 @@ _BETWEEN_NODES: Final = frozenset(
 """Requests that Nacos servers send each other, and refuse from clients (docs/protocol/grpc.md section 3)."""
 
 
-def handle(context: Context, request: "GrpcRequest") -> None:
+def handle(context: Context, routes: Routes, request: "GrpcRequest") -> None:
     """Answer a request, now or once its work is done. An unexpected error becomes the failure of the request."""
     try:
-        _route(context, request)
+        _route(context, routes, request)
     except Denied as error:
-        fail(context, request, RESPONSE_TYPES.get(request.type, ERROR_RESPONSE), NO_RIGHT, str(error))
+        fail(context, request, routes.response_types.get(request.type, ERROR_RESPONSE), NO_RIGHT, str(error))
     except DECODING_ERRORS:
         fail(context, request, ERROR_RESPONSE, BAD_PAYLOAD, "errCode: 101, errMsg: Nacos deserialize failed.  ")
     except Exception:
@@ -44,11 +44,11 @@ def handle(context: Context, request: "GrpcRequest") -> None:
         fail(context, request, ERROR_RESPONSE, SERVER_ERROR, INTERNAL_ERROR)
 
 
-def _route(context: Context, request: "GrpcRequest") -> None:
-    endpoint = GRPC_ENDPOINTS.get(request.type)
+def _route(context: Context, routes: Routes, request: "GrpcRequest") -> None:
+    endpoint = routes.grpc_endpoints.get(request.type)
     if not request.authorized:
         assert context.authenticator is not None, "without authentication the core authorizes everything"
-        response_type = RESPONSE_TYPES.get(request.type, ERROR_RESPONSE)
+        response_type = routes.response_types.get(request.type, ERROR_RESPONSE)
         context.authenticator.admit(
             request,
             parameters={},

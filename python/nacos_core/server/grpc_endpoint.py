@@ -15,15 +15,16 @@ import msgspec
 
 from nacos_core.errors import (
     AlreadyExists,
+    Coded,
     CommandRefused,
+    ConfigRefused,
     Denied,
     InvalidParameter,
     NacosCoreError,
     OutcomeUnknown,
     OverQuota,
+    ParameterRefused,
 )
-from nacos_core.features.ai.rules import McpRefused, Unreadable
-from nacos_core.features.config.rules import ConfigRefused, ParameterRefused
 from nacos_core.server import audit
 from nacos_core.server.endpoint import Access
 from nacos_core.server.grpc_responses import (
@@ -36,7 +37,7 @@ from nacos_core.server.grpc_responses import (
     succeed,
 )
 from nacos_core.server.responses import OVER_QUOTA
-from nacos_core.server.writers import EXPECTED_ERRORS, InvalidFlag, RequestError, status_and_code
+from nacos_core.server.writers import EXPECTED_ERRORS, InvalidFlag
 
 if TYPE_CHECKING:
     from nacos_core._core import GrpcRequest
@@ -104,8 +105,8 @@ class GrpcCall(msgspec.Struct, eq=False):
         match error:
             case GrpcError():
                 return error.code
-            case RequestError() | McpRefused() | Unreadable():
-                return status_and_code(error)[0]
+            case Coded():
+                return error.status
             case CommandRefused() | ConfigRefused() if self.refused_code is not None:
                 return self.refused_code
             case OverQuota():

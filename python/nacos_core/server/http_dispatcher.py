@@ -6,23 +6,21 @@ absent.
 """
 
 import logging
-from collections import defaultdict
 from collections.abc import Iterable
 from functools import cache, partial
 from typing import TYPE_CHECKING, Final
 from urllib.parse import unquote
 
 from nacos_core.errors import Denied
-from nacos_core.features.accounts.api.login import refuse_busy
 from nacos_core.server import responses
 from nacos_core.server.applications import is_for_applications
-from nacos_core.server.authorization import check_administrator, check_reader
+from nacos_core.server.authorization import check_administrator, check_reader, refuse_busy
 from nacos_core.server.call import INTERNAL_ERROR
 from nacos_core.server.compatibility import Compatibility
 from nacos_core.server.context import Context
 from nacos_core.server.endpoint import Operation, PathOperations
 from nacos_core.server.responses import Reply
-from nacos_core.server.routes import OPERATIONS
+from nacos_core.server.routes import Routes
 
 if TYPE_CHECKING:
     from nacos_core._core import HttpRequest
@@ -37,22 +35,11 @@ _SHOWN_CHARACTERS_MAX: Final = 40
 _CREDENTIALS: Final = ("accessToken", "Authorization", "username", "password")
 
 
-def _methods_by_path() -> dict[str, tuple[str, ...]]:
-    methods: defaultdict[str, tuple[str, ...]] = defaultdict(tuple)
-    # The endpoints of the core come first in Allow headers.
-    for method, path in sorted(OPERATIONS, key=lambda each: OPERATIONS[each].default.endpoint.handler is not None):
-        methods[path] += (method,)
-    return dict(methods)
-
-
-_METHODS: Final = _methods_by_path()
-_TEMPLATES: Final = [(path, path.split("/")) for path in _METHODS if "{" in path]
-
-
 class HttpDispatcher:
     """Answers the HTTP requests of one node."""
 
-    def __init__(self, context: Context, compatibility: Compatibility) -> None:
+    def __init__(self, context: Context, routes: Routes, compatibility: Compatibility) -> None:
+        self._routes = routes
         self._context = context
         self._compatibility = compatibility
 
@@ -67,15 +54,15 @@ class HttpDispatcher:
             self._refuse(request, 500, INTERNAL_ERROR)
 
     def _route(self, request: "HttpRequest") -> None:
-        context = self._context
-        path, operations = _find(request)
+        context, routes = self._context, self._routes
+        path, operations = _find(routes, request)
         operation = None if operations is None else operations.select(request.parameters)
         reason = None if operation is None else self._compatibility.retired_reason(operation.route)
         if reason is not None:
             self._refuse(request, 410, reason)
         elif operation is not None and operation.endpoint.access == "open":
             operation.handle(context, request)
-        elif request.method == "OPTIONS" and _is_open(path):
+        elif request.method == "OPTIONS" and _is_open(routes, path):
             self._answer_options(request, path)
         elif not context.is_ready():
             # Data that is not loaded yet must not look like data that does not exist.
@@ -92,11 +79,11 @@ class HttpDispatcher:
             raise Denied(request.denied)
         elif operation is not None and operations is not None and operation.endpoint.handler is not None:
             self._run(request, operations, operation)
-        elif request.method == "OPTIONS" and path in _METHODS:
+        elif request.method == "OPTIONS" and path in routes.methods:
             self._answer_options(request, path)
-        elif path in _METHODS:
+        elif path in routes.methods:
             text = f"Method '{request.method}' is not supported."
-            self._refuse(request, 405, text, ("Allow", _allow(_METHODS[path])))
+            self._refuse(request, 405, text, ("Allow", _allow(routes.methods[path])))
         else:
             self._refuse(request, 404, f"No endpoint {request.method} {request.path}.")
 
@@ -120,7 +107,7 @@ class HttpDispatcher:
     def _answer_options(self, request: "HttpRequest", path: str) -> None:
         """Return the methods of a path. Load balancers check health with it, so the status says if the node serves."""
         is_well = self._context.is_ready() or path.endswith("/liveness")
-        headers = (*responses.TEXT, ("Allow", _allow(_METHODS[path])))
+        headers = (*responses.TEXT, ("Allow", _allow(self._routes.methods[path])))
         self._send(request, Reply(200 if is_well else 503, headers, b""))
 
     def _refuse(self, request: "HttpRequest", status: int, message: str, *more_headers: tuple[str, str]) -> None:
@@ -131,24 +118,24 @@ class HttpDispatcher:
         self._context.hub.connections.reply_http(request.connection, request.call, *reply)
 
 
-def _find(request: "HttpRequest") -> tuple[str, PathOperations | None]:
+def _find(routes: Routes, request: "HttpRequest") -> tuple[str, PathOperations | None]:
     """Return the path as endpoints declare it, and its endpoints. Add the parameters in the path to the request."""
     path = request.path
-    found = OPERATIONS.get((request.method, path))
+    found = routes.operations.get((request.method, path))
     if found is not None:
         return path, found
     parts = path.split("/")
-    for template, names in _TEMPLATES:
+    for template, names in routes.templates:
         pairs = list(zip(names, parts, strict=False))
         if len(names) == len(parts) and all(part if name.startswith("{") else part == name for name, part in pairs):
             request.parameters.update({name[1:-1]: unquote(part) for name, part in pairs if name.startswith("{")})
-            return template, OPERATIONS.get((request.method, template))
+            return template, routes.operations.get((request.method, template))
     return path, None
 
 
-def _is_open(path: str) -> bool:
-    routes = (OPERATIONS[method, path] for method in _METHODS.get(path, ()))
-    return any(each.default.endpoint.access == "open" for each in routes)
+def _is_open(routes: Routes, path: str) -> bool:
+    found = (routes.operations[method, path] for method in routes.methods.get(path, ()))
+    return any(each.default.endpoint.access == "open" for each in found)
 
 
 def _allow(methods: Iterable[str]) -> str:

@@ -311,3 +311,8 @@ def read_flag(name: str, text: str) -> bool:
     if value is None:
         raise InvalidFlag(name)
     return value
+
+
+OTHER_NAMESPACE_NAMES: Final = ("tenant", "namespace")
+"""Names in the API of configurations and in clients. If they were ignored, a write would go to ``public``."""
+NAMESPACE_ID_INPUT: Final = Input("namespaceId", "Namespace id (default: public).", also=OTHER_NAMESPACE_NAMES)

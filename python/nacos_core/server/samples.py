@@ -1,6 +1,6 @@
 """The last hour of a node in numbers, for the charts of the web console, and its heaviest clients.
 
-A task reads the counters of the metrics (features/telemetry/api/metrics.py) every few seconds. Requests pay nothing for them.
+A task reads the counters of the metrics every few seconds. Requests pay nothing for them.
 """
 
 from collections import deque

@@ -10,6 +10,7 @@ from nacos_core.errors import (
     AlreadyExists,
     CallRefused,
     CasMismatch,
+    Coded,
     CommandRefused,
     Denied,
     GrayAbsent,
@@ -19,17 +20,14 @@ from nacos_core.errors import (
     NacosCoreError,
     OutcomeUnknown,
     OverQuota,
+    ParameterRefused,
     TooManyGrays,
 )
-from nacos_core.features.ai.rules import McpRefused, Reason, Unreadable
-from nacos_core.features.config.gray import GrayNameRefused, GrayRefused
-from nacos_core.features.config.rules import ParameterRefused
-from nacos_core.features.namespaces.rules import NamespaceAbsent, NamespaceExists, NamespaceRefused
 from nacos_core.server import responses
 from nacos_core.server.responses import Code, Headers, Reply, RestResult, to_json
 
 
-class RequestError(Exception):
+class RequestError(Coded):
     """A request that cannot be answered, with the status and code of its response."""
 
     def __init__(self, status: int, code: Code, text: str) -> None:
@@ -62,7 +60,7 @@ class InvalidInstanceMetadata(RequestError):
         super().__init__(400, (21002, "instance metadata error"), text)
 
 
-EXPECTED_ERRORS: Final = (RequestError, NacosCoreError, Unreadable)
+EXPECTED_ERRORS: Final = (NacosCoreError, Coded)
 """Errors that are answered. All others are logged as bugs."""
 
 _ERRORS: Final[dict[type[Exception], tuple[int, Code]]] = {
@@ -71,41 +69,24 @@ _ERRORS: Final[dict[type[Exception], tuple[int, Code]]] = {
     TooManyGrays: (400, responses.GRAY_COUNT),
     GrayAbsent: (404, responses.NOT_FOUND),
     CommandRefused: (400, responses.VALIDATION),
-    GrayRefused: (400, responses.GRAY_RULE),
-    GrayNameRefused: (400, responses.GRAY_NAME),
-    NamespaceAbsent: (404, responses.NAMESPACE_ABSENT),
-    NamespaceExists: (400, responses.NAMESPACE_EXISTS),
-    NamespaceRefused: (400, responses.NAMESPACE_ILLEGAL),
     InvalidParameter: (400, responses.VALIDATION),
     MembershipRefused: (400, responses.VALIDATION),
     CallRefused: (400, responses.VALIDATION),
     HandshakeRefused: (400, responses.VALIDATION),
-    Unreadable: (500, responses.SERVER_ERROR),
     OutcomeUnknown: (504, responses.SERVER_ERROR),
     NacosCoreError: (503, responses.SERVER_ERROR),
     Exception: (500, responses.SERVER_ERROR),
 }
 """Status and code by type; the entry of the closest base class counts."""
-_MCP_ERRORS: Final[dict[Reason, tuple[int, Code]]] = {
-    Reason.MISSING: (400, responses.PARAMETER_MISSING),
-    Reason.INVALID: (400, responses.VALIDATION),
-    Reason.EXISTS: (409, responses.CONFLICT),
-    Reason.ABSENT: (404, (50000, "MCP server not found")),
-    Reason.VERSION_ABSENT: (404, (50001, "MCP server version not found")),
-    Reason.VERSION_EXISTS: (409, (50002, "MCP server version has existed")),
-    Reason.SERVICE_ABSENT: (404, (50003, "MCP server ref endpoint service not found")),
-}
 
 
 def status_and_code(error: Exception) -> tuple[int, Code]:
     """Return the HTTP status and the result code of an error."""
     match error:
-        case RequestError():
+        case Coded():
             return error.status, error.code
         case OverQuota():
             return 400, responses.OVER_QUOTA[error.level]
-        case McpRefused():
-            return _MCP_ERRORS[error.reason]
         case _:
             return next(_ERRORS[base] for base in type(error).__mro__ if base in _ERRORS)
 

@@ -4,6 +4,7 @@ from collections.abc import Callable
 from typing import TYPE_CHECKING, Final
 
 from nacos_core.errors import StartError
+from nacos_core.system.secret import digest_key
 
 if TYPE_CHECKING:
     from nacos_core.system.storage import Storage
@@ -38,6 +39,4 @@ def load_digest_key(
     """Return the key for the core's digests: the node's own, or the same on all members of a cluster."""
     if is_alone:
         return load_or_create(storage, _DIGEST_KEY_FILE, _DIGEST_KEY_BYTES, random_bytes)
-    from nacos_core.consensus.peers.secret import digest_key
-
     return digest_key(cluster_secret, _DIGEST_KEY_BYTES)

@@ -1,9 +1,11 @@
-"""Services of the operating system that simulations replace: worker threads, processes, random bytes."""
+"""Services of the operating system that simulations replace: worker threads, processes, connections, random bytes."""
 
 from collections.abc import Awaitable, Callable
 from typing import Protocol, TypeVar, TypeVarTuple
 
 import trio
+
+from nacos_core.system.networks import Address
 
 Arguments = TypeVarTuple("Arguments")
 Result = TypeVar("Result")
@@ -11,6 +13,8 @@ Result = TypeVar("Result")
 
 RandomBytes = Callable[[int], bytes]
 """Returns the given number of unpredictable bytes."""
+Dial = Callable[[Address, int], Awaitable[trio.abc.Stream]]
+"""Connects to an address and a port; raises ``OSError``."""
 OpenProcess = Callable[..., Awaitable[trio.Process]]
 """Starts a program like ``trio.lowlevel.open_process``; raises ``OSError``."""
 

@@ -9,10 +9,10 @@ import msgspec
 from nacos_core import _core
 from nacos_core.features.accounts.api import login
 from nacos_core.features.config.api import changes, listeners, queries, search
-from nacos_core.features.config.rules import namespace_of
 from nacos_core.features.naming.api import catalog, instances, registration
-from nacos_core.features.naming.model import DEFAULT_GROUP, Instance
-from nacos_core.server.routes import OPERATIONS
+from nacos_core.features.naming.model import Instance
+from nacos_core.names import DEFAULT_GROUP, namespace_of
+from nacos_core.node.features import ROUTES
 
 if TYPE_CHECKING:
     from nacos_core._core import GrpcRequest, HttpRequest
@@ -144,7 +144,7 @@ class Arrival(msgspec.Struct, frozen=True):
 def read_http(sent: "HttpRequest", arrival: Arrival) -> Request:
     """Return an HTTP request in the form for tests."""
     given = sent.parameters
-    found = OPERATIONS.get((sent.method, sent.path))
+    found = ROUTES.operations.get((sent.method, sent.path))
     kind = OTHER if found is None else _HTTP_KINDS.get(found.select(given).endpoint, OTHER)
     if kind == "naming.register" and _core.read_flag(given.get("heartBeat", "")):
         kind = "naming.beat"

@@ -19,12 +19,14 @@ from nacos_core.errors import SettingsError
 from nacos_core.features.config import archive
 from nacos_core.features.config.archive import ArchivedConfig
 from nacos_core.features.config.metadata_yaml import MetadataIllegal
-from nacos_core.features.naming.model import DEFAULT_GROUP, DEFAULT_NAMESPACE, Instance
+from nacos_core.names import DEFAULT_GROUP, DEFAULT_NAMESPACE
 from nacos_core.testing.seeds import Key, Seeds, check_config, check_namespace, describe, located, read_services
 from nacos_core.text_files import NotText, decode
 
 if TYPE_CHECKING:
     import yaml
+
+    from nacos_core.features.naming.model import Instance
 
 _logger = logging.getLogger(__name__)
 

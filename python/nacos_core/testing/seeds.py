@@ -28,10 +28,11 @@ from nacos_core.features.config import rules
 from nacos_core.features.config.archive import ArchivedConfig
 from nacos_core.features.config.contents import read_content
 from nacos_core.features.config.service import ConfigCommands
+from nacos_core.features.namespaces.commands import CreateNamespace, RemoveNamespace
 from nacos_core.features.namespaces.rules import check_id
-from nacos_core.features.naming.model import DEFAULT_GROUP, DEFAULT_NAMESPACE, Instance, write_instances
+from nacos_core.features.naming.model import Instance, write_instances
+from nacos_core.names import DEFAULT_GROUP, DEFAULT_NAMESPACE
 from nacos_core.node.embedded import check_address
-from nacos_core.replication.commands import CreateNamespace, RemoveNamespace
 
 if TYPE_CHECKING:
     import os

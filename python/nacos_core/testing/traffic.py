@@ -11,11 +11,12 @@ import trio
 
 from nacos_core import _core, limits
 from nacos_core.errors import DECODING_ERRORS, NotReady
-from nacos_core.replication.commands import SetAdministrator
+from nacos_core.features.accounts.commands import SetAdministrator
+from nacos_core.features.accounts.state import Accounts
+from nacos_core.node.features import ROUTES
 from nacos_core.server import responses
 from nacos_core.server.grpc_endpoint import GrpcParameters
 from nacos_core.server.grpc_responses import ERROR_RESPONSE, SERVER_ERROR, fail
-from nacos_core.server.routes import RESPONSE_TYPES
 from nacos_core.server.writers import RequestError, writer_of
 from nacos_core.testing.faults import REQUEST_EFFECTS, Effect, Fault, Faults
 from nacos_core.testing.requests import OTHER, Arrival, Request, check_selection, read_grpc, read_http
@@ -171,7 +172,7 @@ class _Interceptor:
 
     def expire_tokens(self) -> None:
         """Change the key of the tokens. Later requests are answered only when that is done."""
-        administrator = self._context.accounts.known.administrator
+        administrator = self._context.state[Accounts].administrator
         if self._context.authenticator is None or administrator is None:
             raise ValueError(
                 "the server runs without authentication, so it has issued no tokens: start it with auth=True"
@@ -244,7 +245,7 @@ class _Interceptor:
             reply = writer_of(sent.path).failure(error, sent.path, self._context.wall_clock())
             self._connections.reply_http(sent.connection, sent.call, *reply)
             return
-        response_type = RESPONSE_TYPES.get(sent.type, ERROR_RESPONSE)
+        response_type = ROUTES.response_types.get(sent.type, ERROR_RESPONSE)
         fail(self._context, sent, response_type, SERVER_ERROR, message, _request_id(sent.body))
 
     # --- pushes

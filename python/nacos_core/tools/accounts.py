@@ -6,7 +6,7 @@ from functools import partial
 from typing import TYPE_CHECKING, Any, Final, TypeAlias
 
 from nacos_core import limits
-from nacos_core.features.config.rules import DEFAULT_NAMESPACE
+from nacos_core.names import DEFAULT_NAMESPACE
 from nacos_core.tools import remote
 from nacos_core.tools.parser import Parser
 

@@ -5,7 +5,7 @@ from functools import partial
 from typing import TYPE_CHECKING, Any
 
 from nacos_core.client.errors import ServerRefused
-from nacos_core.features.config.rules import DEFAULT_NAMESPACE
+from nacos_core.names import DEFAULT_NAMESPACE
 from nacos_core.tools import recover, remote
 from nacos_core.tools.parser import Parser
 from nacos_core.tools.remote import DONE, administer, print_json, print_line, print_table

@@ -13,7 +13,7 @@ import msgspec
 from nacos_core.client.errors import ServerRefused
 from nacos_core.errors import NacosCoreError
 from nacos_core.features.config.rules import known_type
-from nacos_core.features.naming.model import DEFAULT_GROUP
+from nacos_core.names import DEFAULT_GROUP
 from nacos_core.system.atomic_file import replace_atomically
 from nacos_core.tools import config_content, config_gray, remote
 from nacos_core.tools.config_gray import format_time, key_of

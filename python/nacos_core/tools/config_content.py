@@ -5,8 +5,8 @@ import json
 import sys
 from pathlib import Path
 
-from nacos_core.errors import SettingsError
-from nacos_core.features.config.rules import TYPE_ALIASES, TYPES, ConfigRefused
+from nacos_core.errors import ConfigRefused, SettingsError
+from nacos_core.features.config.rules import TYPE_ALIASES, TYPES
 from nacos_core.tools import remote
 
 

@@ -21,9 +21,9 @@ import anyio
 from nacos_core import limits
 from nacos_core.cli import INTERRUPTED
 from nacos_core.client.errors import AccessDenied, ServerRefused, Unreachable
-from nacos_core.errors import NacosCoreError, OutcomeUnknown, SettingsError
+from nacos_core.errors import NacosCoreError, OutcomeUnknown, ParameterRefused, SettingsError
 from nacos_core.features.config import rules
-from nacos_core.features.naming.model import DEFAULT_GROUP
+from nacos_core.names import DEFAULT_GROUP, DEFAULT_NAMESPACE, namespace_of
 from nacos_core.printable import escape_json, to_line
 from nacos_core.text_files import NotText, decode
 from nacos_core.tools import credentials
@@ -206,8 +206,8 @@ def _explain_names(key: Key | None) -> str:
     """Return the reason why servers refuse these names; empty if the names are valid."""
     try:
         if key is not None:
-            rules.check_key(rules.namespace_of(key[0]), key[1], key[2])
-    except rules.ParameterRefused as error:
+            rules.check_key(namespace_of(key[0]), key[1], key[2])
+    except ParameterRefused as error:
         return error.detail
     return ""
 
@@ -238,11 +238,11 @@ async def _until_signalled(work: Callable[[], Awaitable[int]], code: int) -> int
 
 async def find_missing_namespace(args: argparse.Namespace) -> str:
     """Return an error text if the namespace of the options does not exist; empty if it exists or this is unknown."""
-    namespace = rules.namespace_of(args.namespace)
-    if namespace == rules.DEFAULT_NAMESPACE:
+    namespace = namespace_of(args.namespace)
+    if namespace == DEFAULT_NAMESPACE:
         return ""
     try:
-        async with administer(args, rules.DEFAULT_NAMESPACE) as admin:
+        async with administer(args, DEFAULT_NAMESPACE) as admin:
             known = [str(each["namespace"]) for each in await admin.request("GET", NAMESPACES_PATH, {})]
     except (NacosCoreError, KeyError, TypeError):  # the text only explains a response that was already received
         return ""

@@ -1,13 +1,14 @@
 """Cluster settings, derived from the user's settings and validated."""
 
+from collections.abc import Iterable
 from typing import TYPE_CHECKING
 
 import msgspec
 
-from nacos_core.consensus.peers.addresses import Member, find_self, join, parse_member, parse_members
-from nacos_core.consensus.peers.secret import check_secret
+from nacos_core.consensus.peers.addresses import Member, find_self, is_loopback_host, join, parse_member, parse_members
 from nacos_core.consensus.raft.state import Timing
 from nacos_core.errors import SettingsError, StartError
+from nacos_core.system.secret import SECRET_VARIABLE
 
 if TYPE_CHECKING:
     from nacos_core.consensus.raft.configuration import Configuration
@@ -104,3 +105,17 @@ def _own(settings: "Settings") -> Member:
     if settings.peer_port is None or "@" in named:
         return member
     return Member(member.host, member.port, settings.peer_port)
+
+
+def check_secret(members: Iterable[Member], secret: bytes | None) -> None:
+    """Require a secret unless all members are on this machine.
+
+    Raises:
+        SettingsError: there is no secret, and a member is not on a loopback address.
+    """
+    exposed = [member for member in members if not is_loopback_host(member.host)]
+    if secret is None and exposed:
+        raise SettingsError(
+            f"the member {exposed[0].name} is not on a loopback address and there is no cluster secret: any host could "
+            f"join. Give every member the same --cluster-secret-file (or {SECRET_VARIABLE})."
+        )

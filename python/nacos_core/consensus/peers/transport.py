@@ -50,7 +50,7 @@ class Peers:
 
     Args:
         identity: called for each handshake, because cluster id and address may be set later.
-        secret: the cluster secret (see ``peers.secret``), or None.
+        secret: the cluster secret (see ``system.secret``), or None.
         random_bytes: returns the given number of unpredictable bytes.
         rng: source of randomness for back-off delays.
         callbacks: handlers of incoming data; may be changed at any time.

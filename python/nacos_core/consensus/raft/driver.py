@@ -16,7 +16,7 @@ from nacos_core.consensus.raft.replica import Replica
 from nacos_core.consensus.raft.visibility import Visibility
 from nacos_core.errors import ApplyFailed, DiskFull, NacosCoreError, NotReady
 from nacos_core.replication import commands
-from nacos_core.replication.state_machine import Outcome, read_outcome
+from nacos_core.replication.commands import Outcome, read_outcome
 from nacos_core.system.stalls import NO_LEADER
 
 if TYPE_CHECKING:

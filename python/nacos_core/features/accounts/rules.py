@@ -7,6 +7,7 @@ from nacos_core import _core, limits
 from nacos_core.errors import InvalidParameter
 from nacos_core.features.accounts.identity import ADMINISTRATOR
 from nacos_core.features.accounts.limits import ACCOUNT_NAME_CHARACTERS_MAX
+from nacos_core.names import READER_ROLE
 
 PERMISSION_CHARACTERS_MAX: Final = 1024
 """Maximum length of the resource of a permission: namespace, group and name with their separators."""
@@ -14,8 +15,6 @@ PERMISSION_CHARACTERS_MAX: Final = 1024
 
 ADMINISTRATOR_ROLE: Final = "ROLE_ADMIN"
 """Role of administrators. The first one, ``nacos``, always has it."""
-READER_ROLE: Final = "ROLE_READ_ALL"
-"""Role of users who may read everything, also what only administrators can read otherwise, and change nothing."""
 BUILT_IN_PERMISSIONS: Final = {READER_ROLE: ("r", "*:*")}
 """Action and resource by role. They cannot be changed."""
 

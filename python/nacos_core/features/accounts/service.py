@@ -9,11 +9,7 @@ from nacos_core.errors import Overloaded
 from nacos_core.features.accounts import rules
 from nacos_core.features.accounts.access_tokens import create_secret, digest_of
 from nacos_core.features.accounts.bcrypt_hashes import check_bcrypt
-from nacos_core.features.accounts.identity import ADMINISTRATOR
-from nacos_core.features.accounts.passwords import SALT_BYTES, hash_password
-from nacos_core.features.accounts.rules import AccountRefused
-from nacos_core.features.accounts.state import ADMINISTRATOR_EXISTS, Accounts
-from nacos_core.replication.commands import (
+from nacos_core.features.accounts.commands import (
     AddToken,
     BindRole,
     CreateUser,
@@ -25,6 +21,11 @@ from nacos_core.replication.commands import (
     SetPassword,
     UnbindRole,
 )
+from nacos_core.features.accounts.identity import ADMINISTRATOR
+from nacos_core.features.accounts.passwords import SALT_BYTES, hash_password
+from nacos_core.features.accounts.rules import AccountRefused
+from nacos_core.features.accounts.state import ADMINISTRATOR_EXISTS, Accounts
+from nacos_core.names import READER_ROLE
 
 if TYPE_CHECKING:
     from nacos_core.system.services import ThreadRunner
@@ -111,7 +112,7 @@ class AccountService:
     def build_bind_role(self, role: str, user: str) -> BindRole:
         """Build the command that gives a user a role."""
         rules.check_new_role(role)
-        return BindRole(role, user, is_built_in=role == rules.READER_ROLE)
+        return BindRole(role, user, is_built_in=role == READER_ROLE)
 
     def build_unbind_role(self, role: str, user: str) -> UnbindRole:
         """Build the command that takes a role from a user. An empty ``user`` removes the role from all users."""

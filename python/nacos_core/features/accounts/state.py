@@ -8,7 +8,8 @@ import msgspec
 from nacos_core.errors import CommandRefused
 from nacos_core.features.accounts.access_tokens import AccessToken, AccessTokens
 from nacos_core.features.accounts.external import ExternalUsers
-from nacos_core.features.accounts.rules import ADMINISTRATOR_ROLE, BUILT_IN_PERMISSIONS, READER_ROLE
+from nacos_core.features.accounts.rules import ADMINISTRATOR_ROLE, BUILT_IN_PERMISSIONS
+from nacos_core.names import READER_ROLE
 
 if TYPE_CHECKING:
     from nacos_core._core import Hub
@@ -81,11 +82,20 @@ class _Role(msgspec.Struct):
     permissions: set[Permission] = msgspec.field(default_factory=set)
 
 
+class SavedAccounts(msgspec.Struct):
+    """The pieces of a snapshot."""
+
+    administrator: Administrator | None = None
+    accounts: AccountsRecord = AccountsRecord()
+
+
 class Accounts:
     """The administrator, all users with their roles, and access tokens.
 
     Each change is passed to the core and takes effect at once.
     """
+
+    saved_type = SavedAccounts
 
     def __init__(self, hub: "Hub") -> None:
         self._hub = hub
@@ -288,38 +298,42 @@ class Accounts:
         readers = [name for name, user in self._users.items() if READER_ROLE in user.effective_roles()]
         return AccountsRecord(password_hashes, self._bindings(), self.permissions(), list(self.tokens), readers)
 
-    def replace(self, administrator: Administrator | None, record: AccountsRecord) -> None:
-        """Replace all accounts by those of a snapshot."""
+    def save(self) -> SavedAccounts:
+        """Return the state for a snapshot."""
+        return SavedAccounts(self.administrator, self.record())
+
+    def restore(self, saved: SavedAccounts) -> None:
+        """Replace the state by that of a snapshot."""
         for name, before in self._users.items():
-            password_hash = record.password_hashes.get(name)
+            password_hash = saved.accounts.password_hashes.get(name)
             if password_hash is None:
                 self._hub.access.remove_user(name)
             elif password_hash != before.password_hash:
                 self._hub.access.end_tokens(name)
-        if administrator is None and self.administrator is not None:
+        if saved.administrator is None and self.administrator is not None:
             self._hub.access.remove_user(self.administrator.user)
             self.administrator = None
         for name in self._roles:
             self._set_permissions(name, ())
-        self._users = {name: _User(password_hash) for name, password_hash in record.password_hashes.items()}
+        self._users = {name: _User(password_hash) for name, password_hash in saved.accounts.password_hashes.items()}
         self._roles = {}
-        for role, user in record.bindings:
+        for role, user in saved.accounts.bindings:
             self._users[user].roles.add(role)
             self._roles.setdefault(role, _Role()).users.add(user)
-        for user in record.readers:
+        for user in saved.accounts.readers:
             self._users[user].is_reader = True
-        for permission in record.permissions:
+        for permission in saved.accounts.permissions:
             self._roles.setdefault(permission.role, _Role()).permissions.add(permission)
-        for token in record.tokens:
+        for token in saved.accounts.tokens:
             if token.role:
                 self._roles.setdefault(token.role, _Role())
         for role in self._roles:
             self._sync_role(role)
-        self.tokens.replace(record.tokens)
+        self.tokens.replace(saved.accounts.tokens)
         for user in self._users:
             self._sync_user(user)
-        if administrator is not None:
-            self.set_administrator(administrator)
+        if saved.administrator is not None:
+            self.set_administrator(saved.administrator)
 
     # --- helpers
 

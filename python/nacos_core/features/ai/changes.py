@@ -32,6 +32,7 @@ from nacos_core.features.ai.rules import (
     tools_data_id,
     versions_data_id,
 )
+from nacos_core.features.config.commands import PublishConfig, RemoveConfig, Transaction
 from nacos_core.features.naming.changes import (
     Cluster,
     CreateService,
@@ -41,15 +42,8 @@ from nacos_core.features.naming.changes import (
     UpdateCluster,
     write_change,
 )
+from nacos_core.features.naming.commands import ChangeMetadata, DeregisterPersistent, RegisterPersistent
 from nacos_core.features.naming.model import DEFAULT_CLUSTER, Instance, write_instances
-from nacos_core.replication.commands import (
-    ChangeMetadata,
-    DeregisterPersistent,
-    PublishConfig,
-    RegisterPersistent,
-    RemoveConfig,
-    Transaction,
-)
 
 if TYPE_CHECKING:
     from nacos_core._core import Hub

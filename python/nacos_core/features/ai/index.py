@@ -1,7 +1,7 @@
 """Index of MCP servers by name. It is built from the stored configurations and never stored itself."""
 
 from bisect import bisect_left, insort
-from collections.abc import Iterable, Sequence
+from collections.abc import Sequence
 from typing import TYPE_CHECKING, TypeAlias
 
 import msgspec
@@ -50,12 +50,6 @@ class McpIndex:
             insort(entries, (name, server_id))
         if not entries:
             del self._entries[namespace]
-
-    def note_all(self, keys: Iterable[tuple[str, str, str]]) -> None:
-        """Do the same for many configurations, most of which describe no server."""
-        for namespace, group, data_id in keys:
-            if group == VERSIONS_GROUP:
-                self.note(namespace, group, data_id)
 
     def find(self, namespace: str, name: str) -> str | None:
         """Return the id of the server with this name, or None."""

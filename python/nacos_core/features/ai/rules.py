@@ -8,8 +8,7 @@ import re
 from enum import Enum
 from typing import Final
 
-from nacos_core.errors import InvalidParameter
-from nacos_core.features.config.rules import ParameterRefused
+from nacos_core.errors import Coded, InvalidParameter, ParameterRefused
 
 MCP_NAME_CHARACTERS_MAX: Final = 128
 MCP_VERSION_CHARACTERS_MAX: Final = 128
@@ -48,16 +47,30 @@ class Reason(Enum):
     """The server has no service for registering endpoints."""
 
 
-class McpRefused(InvalidParameter):
+_CODES: Final = {
+    Reason.MISSING: (400, (10000, "parameter missing")),
+    Reason.INVALID: (400, (20002, "parameter validate error")),
+    Reason.EXISTS: (409, (20005, "resource conflict")),
+    Reason.ABSENT: (404, (50000, "MCP server not found")),
+    Reason.VERSION_ABSENT: (404, (50001, "MCP server version not found")),
+    Reason.VERSION_EXISTS: (409, (50002, "MCP server version has existed")),
+    Reason.SERVICE_ABSENT: (404, (50003, "MCP server ref endpoint service not found")),
+}
+
+
+class McpRefused(InvalidParameter, Coded):
     """A request about an MCP server is invalid. The message says why."""
 
     def __init__(self, reason: Reason, text: str) -> None:
         super().__init__(text)
         self.reason = reason
+        self.status, self.code = _CODES[reason]
 
 
-class Unreadable(Exception):
+class Unreadable(Coded):
     """The stored data of a server is invalid. Another client has published it."""
+
+    status, code = 500, (30000, "server error")
 
 
 def versions_data_id(server_id: str) -> str:

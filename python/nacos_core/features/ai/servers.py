@@ -12,7 +12,7 @@ from nacos_core.features.ai.rules import McpRefused, Reason
 if TYPE_CHECKING:
     from nacos_core._core import Hub
     from nacos_core.features.ai.index import McpIndex
-    from nacos_core.replication.commands import Transaction
+    from nacos_core.features.config.commands import Transaction
 
 
 class McpServers:

@@ -15,14 +15,14 @@ import trio
 
 from nacos_core.features.ai import conversation
 from nacos_core.features.ai.conversation import ConversationFailed, Event, EventStream, RequestRefused
-from nacos_core.features.naming.health_targets import Networks, NotAllowed
+from nacos_core.system.networks import Networks, NotAllowed
 
 if TYPE_CHECKING:
     import httpx
     import msgspec
 
-    from nacos_core.features.naming.health_targets import Address
     from nacos_core.server.background import Background
+    from nacos_core.system.networks import Address
 
 MCP_IMPORT_SECONDS: Final = 10.0
 """Timeout for listing the tools of an MCP server, including name resolution and connections."""

@@ -18,7 +18,8 @@ from nacos_core.features.ai.documents import (
 )
 from nacos_core.features.ai.release import STDIO, address_of
 from nacos_core.features.ai.rules import McpRefused
-from nacos_core.features.naming.model import DEFAULT_GROUP, read_service
+from nacos_core.features.naming.model import read_service
+from nacos_core.names import DEFAULT_GROUP
 
 if TYPE_CHECKING:
     from nacos_core._core import Hub

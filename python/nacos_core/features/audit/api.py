@@ -4,17 +4,18 @@ from typing import Final
 
 import msgspec
 
-from nacos_core.consensus.membership.observations import ClientQuery
+from nacos_core.consensus.membership.observations import ClientQuery, Row
 from nacos_core.features.audit.entries import AuditEntry, AuditQuery
-from nacos_core.features.config.api.parameters import PAGE_SIZE, integer
+from nacos_core.features.audit.tasks import AuditLog
 from nacos_core.server.call import Call
-from nacos_core.server.clients.queries import AUDIT
 from nacos_core.server.endpoint import GET, endpoint
+from nacos_core.server.numbers import PAGE_SIZE, integer
 from nacos_core.server.parameters import Parameters, text
 
 AUDIT_PAGE_SIZE_MAX: Final = 500
 
 
+TOPIC: Final = "audit"
 _LAST_ID: Final = 2**63 - 1
 _decode: Final = msgspec.json.Decoder(AuditEntry).decode
 
@@ -40,6 +41,13 @@ async def search_audit_log(call: Call, asked: AuditSearch) -> AuditPage:
     """Return changes by authenticated users, the newest first, from all members that respond."""
     count = min(max(asked.page_size, 1), AUDIT_PAGE_SIZE_MAX)
     query = AuditQuery(asked.before, count + 1, asked.user, asked.action, asked.object)
-    rows = await call.context.cluster_query.gather(ClientQuery("clients", (AUDIT, msgspec.json.encode(query).decode())))
+    rows = await call.context.cluster_query.gather(ClientQuery("clients", (TOPIC, msgspec.json.encode(query).decode())))
     found = sorted((_decode(line) for (line,) in rows), key=lambda each: each.id, reverse=True)
     return AuditPage(found[:count], found[count - 1].id if len(found) > count else None)
+
+
+async def find_own(log: AuditLog, query: str) -> list[Row]:
+    """Return the entries of this member for a search of any member."""
+    return [
+        (msgspec.json.encode(each).decode(),) for each in await log.find(msgspec.json.decode(query, type=AuditQuery))
+    ]

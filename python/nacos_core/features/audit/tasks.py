@@ -14,7 +14,7 @@ import msgspec
 import trio
 
 from nacos_core.errors import DECODING_ERRORS
-from nacos_core.features.audit.entries import AuditEntry, AuditQuery, Publication
+from nacos_core.features.audit.entries import AuditEntry, AuditQuery, time_of
 from nacos_core.printable import escape_json
 
 if TYPE_CHECKING:
@@ -46,7 +46,7 @@ class AuditLog:
         self._storage = storage
         self._wall_clock = wall_clock
         self._run_in_thread = run_in_thread
-        self._pending: deque[AuditEntry | Publication] = deque()
+        self._pending: deque[AuditEntry] = deque()
         """Appended by the event loop, and emptied by a thread."""
         self._has_work = trio.Event()
         self._writing = threading.Lock()
@@ -62,7 +62,7 @@ class AuditLog:
         self._last_id = max(self._last_id + 1, self._wall_clock() * 1000)
         return self._last_id
 
-    def add(self, entry: AuditEntry | Publication) -> None:
+    def add(self, entry: AuditEntry) -> None:
         """Write an entry soon. Drop it if too many are waiting."""
         if len(self._pending) >= AUDIT_WAITING_COUNT_MAX:
             self.lost_count += 1
@@ -114,7 +114,9 @@ class AuditLog:
             if not entries:
                 return
             try:
-                self._append(_to_lines([each if isinstance(each, AuditEntry) else each.entry() for each in entries]))
+                self._append(
+                    _to_lines([msgspec.structs.replace(each, time=each.time or time_of(each.id)) for each in entries])
+                )
             except OSError:
                 self._pending.extendleft(reversed(entries))
                 self._size_bytes = None  # a part of the lines may be in the file

@@ -2,6 +2,7 @@
 
 from collections.abc import Sequence
 
+from nacos_core.features.backup.tasks import Backups
 from nacos_core.server import responses
 from nacos_core.server.call import Call, Deferred
 from nacos_core.server.endpoint import GET, endpoint
@@ -20,7 +21,7 @@ async def get_backup(call: Call) -> Deferred:
         ("Content-Type", "application/octet-stream"),
         ("Content-Disposition", "attachment;filename=nacos-core.backup"),
     )
-    async with call.context.backups.open() as parts:
+    async with call.context.own(Backups).open() as parts:
         call.note("backup.read", "cluster")  # it contains password hashes and keys
         return await call.stream(headers, _each(parts))
 

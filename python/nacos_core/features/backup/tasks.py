@@ -17,7 +17,7 @@ from nacos_core.features.backup.file_format import Description, pack
 
 if TYPE_CHECKING:
     from nacos_core.consensus.raft.replica import Replica
-    from nacos_core.node.embedded import Proposer
+    from nacos_core.replication.proposals import Proposer
     from nacos_core.settings import Settings
     from nacos_core.system.clock import WallClock
     from nacos_core.system.services import ThreadRunner

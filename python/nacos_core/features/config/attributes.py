@@ -9,8 +9,8 @@ from typing import Final, Literal
 import msgspec
 
 from nacos_core import limits
+from nacos_core.features.config.commands import Omitted
 from nacos_core.features.config.limits import CONFIG_TAGS_COUNT_MAX
-from nacos_core.replication.commands import Omitted
 
 
 class Attribute(msgspec.Struct, frozen=True):

@@ -9,14 +9,12 @@ from typing import TYPE_CHECKING, Final, TypeAlias
 import msgspec
 
 from nacos_core import _core
-from nacos_core.errors import InvalidParameter
+from nacos_core.errors import Coded, InvalidParameter
+from nacos_core.features.config.commands import Omitted, PublishConfig, PublishGray
 from nacos_core.features.config.rules import DEFAULT_TYPE
-from nacos_core.replication.commands import Omitted, PromoteGray, PublishConfig, PublishGray, RemoveGray
 
 if TYPE_CHECKING:
     from collections.abc import Callable
-
-    from nacos_core._core import Hub
 
     Get: TypeAlias = Callable[[str], str | None]
 
@@ -40,12 +38,16 @@ _NAME_MISSING: Final = "Parameter 'grayName' is missing."
 _is_name = re.compile(r"[\w\-:.]+").fullmatch
 
 
-class GrayRefused(InvalidParameter):
+class GrayRefused(InvalidParameter, Coded):
     """The rule of a gray release is invalid. The message says why."""
 
+    status, code = 400, (20011, "gray rule is invalid")
 
-class GrayNameRefused(InvalidParameter):
+
+class GrayNameRefused(InvalidParameter, Coded):
     """The name of a gray release is invalid. The message says why."""
+
+    status, code = 400, (20013, "gray name is invalid")
 
 
 class Terms(msgspec.Struct, frozen=True):
@@ -150,46 +152,6 @@ def build_publish_gray(command: PublishConfig, terms: Terms) -> PublishGray:
         command.source_user,
         command.source_ip,
     )
-
-
-def apply(hub: "Hub", now_ms: int, command: PublishGray | RemoveGray | PromoteGray) -> str | bool | list[str]:
-    """Apply a command of the log. Return the md5, whether a release was removed, or why the core refuses the command.
-
-    Raises:
-        ValueError: the rule is invalid.
-    """
-    key = (command.namespace, command.group, command.data_id)
-    source_user, source_ip = command.source_user, command.source_ip
-    match command:
-        case PublishGray():
-            return hub.configs.publish_gray(
-                *key,
-                command.name,
-                command.priority,
-                command.kind,
-                command.rule,
-                command.content,
-                command.type,
-                now_ms=now_ms,
-                cas_md5=command.cas_md5,
-                encrypted_data_key=command.encrypted_data_key,
-                application=command.application,
-                source_user=source_user,
-                source_ip=source_ip,
-            )
-        case RemoveGray():
-            return hub.configs.remove_gray(
-                *key, command.name, now_ms=now_ms, source_user=source_user, source_ip=source_ip
-            )
-        case PromoteGray():
-            return hub.configs.promote_gray(
-                *key,
-                command.name,
-                now_ms=now_ms,
-                cas_md5=command.cas_md5,
-                source_user=source_user,
-                source_ip=source_ip,
-            )
 
 
 def rule_text(terms: tuple[str, int, str, str]) -> str:

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 from nacos_core import limits
 from nacos_core.features.config.attributes import ATTRIBUTES
-from nacos_core.replication.commands import PublishConfig, RollbackConfig, TrimHistory
+from nacos_core.features.config.commands import PublishConfig, RollbackConfig, TrimHistory
 
 if TYPE_CHECKING:
     from nacos_core._core import ConfigView, HistoryEvent

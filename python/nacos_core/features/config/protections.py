@@ -6,8 +6,8 @@ The member that receives a write checks it before it goes into the log, whatever
 import re
 from typing import TYPE_CHECKING, Final
 
-from nacos_core.features.config.rules import ConfigRefused
-from nacos_core.replication.commands import PromoteGray, PublishConfig, PublishGray, RollbackConfig
+from nacos_core.errors import ConfigRefused
+from nacos_core.features.config.commands import PromoteGray, PublishConfig, PublishGray, RollbackConfig
 
 if TYPE_CHECKING:
     from nacos_core._core import ConfigView, Hub

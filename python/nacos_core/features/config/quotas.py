@@ -3,7 +3,7 @@
 The commands of the log change the quotas. The core counts the configurations and enforces the quotas.
 """
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterator
 from typing import TYPE_CHECKING, Final
 
 import msgspec
@@ -13,7 +13,6 @@ from nacos_core.errors import CommandRefused
 
 if TYPE_CHECKING:
     from nacos_core._core import Hub
-    from nacos_core.replication.commands import SetConfigQuota
 
 QUOTAS_COUNT_MAX: Final = 10_000
 """Namespaces and groups with their own quota. All nodes must use the same limit, because it affects the log."""
@@ -38,8 +37,17 @@ class Quota(msgspec.Struct, frozen=True, array_like=True):
     content_bytes_max: int = 0
 
 
+class SavedQuotas(msgspec.Struct):
+    """The pieces of a snapshot."""
+
+    quota_defaults: QuotaDefaults = QuotaDefaults()
+    quotas: list[Quota] = []
+
+
 class Quotas:
     """All quotas, in the order in which they were created. Each change is passed to the core."""
+
+    saved_type = SavedQuotas
 
     def __init__(self, hub: "Hub") -> None:
         self._hub = hub
@@ -50,16 +58,16 @@ class Quotas:
     def __iter__(self) -> Iterator[Quota]:
         return iter(self._own.values())
 
-    def set(self, command: "SetConfigQuota") -> None:
-        """Change the quota of a namespace or a group.
+    def set(self, namespace: str, group: str, count_max: int | None, bytes_max: int | None) -> None:
+        """Change the quota of a namespace or a group. None keeps a value.
 
         Raises:
             CommandRefused: too many namespaces and groups have their own quota.
         """
-        key = (command.namespace, command.group)
+        key = (namespace, group)
         before = self._own.get(key) or Quota(*key)
-        count_max = before.count_max if command.count_max is None else command.count_max
-        bytes_max = before.content_bytes_max if command.content_bytes_max is None else command.content_bytes_max
+        count_max = before.count_max if count_max is None else count_max
+        bytes_max = before.content_bytes_max if bytes_max is None else bytes_max
         if not count_max and not bytes_max:
             self._own.pop(key, None)
         elif key not in self._own and len(self._own) >= QUOTAS_COUNT_MAX:
@@ -74,10 +82,14 @@ class Quotas:
         self.defaults = defaults
         self._update_core()
 
-    def replace(self, defaults: QuotaDefaults, quotas: Iterable[Quota]) -> None:
-        """Replace all quotas by those of a snapshot."""
-        self.defaults = defaults
-        self._own = {(quota.namespace, quota.group): quota for quota in quotas}
+    def save(self) -> SavedQuotas:
+        """Return the state for a snapshot."""
+        return SavedQuotas(self.defaults, list(self))
+
+    def restore(self, saved: SavedQuotas) -> None:
+        """Replace the state by that of a snapshot."""
+        self.defaults = saved.quota_defaults
+        self._own = {(quota.namespace, quota.group): quota for quota in saved.quotas}
         self._update_core()
 
     def _update_core(self) -> None:

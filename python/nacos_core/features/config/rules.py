@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Final
 import msgspec
 
 from nacos_core import _core, limits
-from nacos_core.errors import InvalidParameter
+from nacos_core.errors import ConfigRefused, ParameterRefused
 from nacos_core.features.config.attributes import ATTRIBUTES
 from nacos_core.features.config.limits import CONFIG_TAGS_COUNT_MAX
 
@@ -21,7 +21,6 @@ ENCRYPTED_DATA_KEY_CHARACTERS_MAX: Final = 1024
 TYPE_CHARACTERS_MAX: Final = 32
 
 
-DEFAULT_NAMESPACE: Final = "public"
 DEFAULT_TYPE: Final = "text"
 NO_CONTENT_MD5: Final = "0" * 32
 """MD5 that matches no content. As ``casMd5`` it means: only if the configuration does not exist."""
@@ -30,26 +29,6 @@ TYPE_ALIASES: Final = {"yml": "yaml", "htm": "html", "txt": "text"}
 CONTENT_JSON_BYTES_MAX: Final = 10 * 1024 * 1024 - 8 * 1024
 """Size of a content as a JSON string. Clients accept gRPC messages of 10 MiB; the rest is for the other fields."""
 _ESCAPE_BYTES_MAX: Final = len(r"\u0001")
-
-
-class ParameterRefused(InvalidParameter):
-    """The parameter filter, which runs before any handler, refuses a name.
-
-    ``detail`` has the wrong value and the allowed ones, which the text of the protocol does not mention.
-    """
-
-    def __init__(self, text: str, detail: str = "") -> None:
-        super().__init__(text)
-        self.detail = detail
-
-
-class ConfigRefused(InvalidParameter):
-    """The handler refuses a publication."""
-
-
-def namespace_of(tenant: str | None) -> str:
-    """Return the namespace of a tenant. None, blank and ``public`` are the same namespace (section 1)."""
-    return (tenant or "").strip() or DEFAULT_NAMESPACE
 
 
 def group_key(data_id: str, group: str, namespace: str) -> str:

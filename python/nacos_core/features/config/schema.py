@@ -12,10 +12,11 @@ from typing import TYPE_CHECKING, Final
 
 import msgspec
 
-from nacos_core.features.config.rules import ConfigRefused
-from nacos_core.features.config.validation import Strictness
+from nacos_core.errors import ConfigRefused
+from nacos_core.features.config.commands import PromoteGray, PublishConfig, PublishGray, RollbackConfig
 from nacos_core.limits import CONTENT_CHARACTERS_MAX
-from nacos_core.replication.commands import Command, PromoteGray, PublishConfig, PublishGray, RollbackConfig
+from nacos_core.options import Strictness
+from nacos_core.replication.commands import Command
 
 if TYPE_CHECKING:
     from nacos_core._core import Hub

@@ -2,9 +2,11 @@
 
 from typing import TYPE_CHECKING, Any, Final, TypeAlias, TypedDict, Unpack
 
+from nacos_core.errors import ConfigRefused
 from nacos_core.features.config import rules
 from nacos_core.features.config.attributes import ATTRIBUTES
-from nacos_core.replication.commands import DescribeConfig, Omitted, PublishConfig, RemoveConfig
+from nacos_core.features.config.commands import DescribeConfig, Omitted, PublishConfig, RemoveConfig
+from nacos_core.names import namespace_of
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
@@ -56,7 +58,7 @@ class ConfigCommands:
             ParameterRefused: a name is invalid.
             ConfigRefused: a name or the content is blank, or something is too long.
         """
-        namespace = rules.namespace_of(tenant)
+        namespace = namespace_of(tenant)
         rules.check_key(namespace, group, data_id)
         rules.check_key_present(group, data_id)
         rules.check_new_key(group, data_id)
@@ -96,12 +98,12 @@ class ConfigCommands:
             ParameterRefused: a name is invalid.
             ConfigRefused: a name is blank, something is too long, or both values are None.
         """
-        namespace = rules.namespace_of(tenant)
+        namespace = namespace_of(tenant)
         rules.check_key(namespace, group, data_id)
         rules.check_key_present(group, data_id)
         rules.check_attributes({"description": description, "tags": tags})
         if description is None and tags is None:
-            raise rules.ConfigRefused("neither description nor tags are given: there is nothing to change")
+            raise ConfigRefused("neither description nor tags are given: there is nothing to change")
         return DescribeConfig(namespace, group, data_id, description, tags, source_user, source_ip)
 
     def build_remove(
@@ -119,7 +121,7 @@ class ConfigCommands:
             ParameterRefused: a name is invalid.
             ConfigRefused: a name is blank.
         """
-        namespace = rules.namespace_of(tenant)
+        namespace = namespace_of(tenant)
         rules.check_key(namespace, group, data_id)
         rules.check_key_present(group, data_id)
         return RemoveConfig(namespace, group, data_id, source_user, source_ip)

@@ -3,7 +3,7 @@
 from typing import Final
 
 from nacos_core.errors import InvalidParameter
-from nacos_core.replication.commands import AcquireLock, ReleaseLock
+from nacos_core.features.locks.commands import AcquireLock, ReleaseLock
 
 LOCK_MS_DEFAULT: Final = 30_000
 LOCK_MS_MAX: Final = 1_800_000
@@ -12,7 +12,7 @@ LOCK_OWNER_CHARACTERS_MAX: Final = 128
 
 
 MUTEX: Final = "NACOS_LOCK"
-"""The only lock type. It is not re-entrant, and any client of the same user may release it."""
+"""The only lock type. It is not re-entrant."""
 
 
 class LockRefused(InvalidParameter):
@@ -50,13 +50,13 @@ def belongs_to(owner: str, user: str) -> bool:
     return not owner or owner.startswith(f"{user} (")
 
 
-def release(key: str | None, lock_type: str | None) -> ReleaseLock:
-    """Return the command that releases a lock, regardless of its owner.
+def release(key: str | None, lock_type: str | None, token: int = 0) -> ReleaseLock:
+    """Return the command that releases a lock. Without a token it does so regardless of the owner.
 
     Raises:
         LockRefused: a parameter is invalid.
     """
-    return ReleaseLock(_check(key, lock_type))
+    return ReleaseLock(_check(key, lock_type), token)
 
 
 def _check(key: str | None, lock_type: str | None) -> str:

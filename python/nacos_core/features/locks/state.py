@@ -5,7 +5,7 @@ So the result does not depend on any local clock, nor on when expired locks are 
 """
 
 import heapq
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterator
 from typing import Final
 
 import msgspec
@@ -38,8 +38,16 @@ class Lock(msgspec.Struct, frozen=True, array_like=True):
     since_ms: int = 0
 
 
+class SavedLocks(msgspec.Struct):
+    """The pieces of a snapshot."""
+
+    locks: list[Lock] = []
+
+
 class Locks:
     """All locks, by key."""
+
+    saved_type = SavedLocks
 
     def __init__(self) -> None:
         self._by_key: dict[str, Lock] = {}
@@ -57,6 +65,11 @@ class Locks:
         """Return the lock if it is held now, or None if it is free."""
         lock = self._by_key.get(key)
         return lock if lock is not None and now_ms < lock.expires_ms else None
+
+    def has(self, key: str, token: int) -> bool:
+        """Return whether this acquisition was neither released nor replaced, nor deleted after it expired."""
+        lock = self._by_key.get(key)
+        return lock is not None and lock.token == token
 
     def acquire(self, key: str, token: int, now_ms: int, held_ms: int, owner: str = "") -> int:
         """Acquire a lock and return its token, or ``NOT_ACQUIRED`` if it is held. Locks are not re-entrant.
@@ -95,10 +108,14 @@ class Locks:
             heapq.heappop(self._by_expiry)
         return self._by_expiry[0][0] if self._by_expiry else None
 
-    def replace(self, locks: Iterable[Lock]) -> None:
-        """Replace all locks."""
+    def save(self) -> SavedLocks:
+        """Return the state for a snapshot."""
+        return SavedLocks(list(self))
+
+    def restore(self, saved: SavedLocks) -> None:
+        """Replace the state by that of a snapshot."""
         self._by_key, self._by_expiry = {}, []
-        for lock in locks:
+        for lock in saved.locks:
             self._hold(lock)
 
     def _hold(self, lock: Lock) -> None:
@@ -109,5 +126,4 @@ class Locks:
             heapq.heapify(self._by_expiry)
 
     def _is_current(self, entry: tuple[int, int, str]) -> bool:
-        lock = self._by_key.get(entry[2])
-        return lock is not None and lock.token == entry[1]
+        return self.has(entry[2], entry[1])

@@ -2,18 +2,16 @@
 
 import logging
 from collections.abc import Callable
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 import trio
 
 from nacos_core import limits
 from nacos_core.errors import NacosCoreError
-from nacos_core.replication.commands import ExpireLocks
-
-if TYPE_CHECKING:
-    from nacos_core.features.locks.state import Locks
-    from nacos_core.node.embedded import Proposer
-    from nacos_core.system.clock import WallClock
+from nacos_core.features.locks.commands import ExpireLocks
+from nacos_core.features.locks.state import Locks
+from nacos_core.replication.proposals import Proposer
+from nacos_core.system.clock import WallClock
 
 LOCKS_EXPIRED_COUNT: Final = 1000
 """Expired locks that one command removes, so that it does not block a node."""
@@ -23,7 +21,7 @@ _logger = logging.getLogger(__name__)
 
 
 async def run_lock_expiry(
-    *, locks: "Locks", writes: "Proposer", is_leader: Callable[[], bool], wall_clock: "WallClock"
+    *, locks: Locks, writes: Proposer, is_leader: Callable[[], bool], wall_clock: WallClock
 ) -> None:
     """Run until cancelled. The interval is not critical: an expired lock can be acquired at once."""
     while True:

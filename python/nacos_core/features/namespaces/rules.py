@@ -4,7 +4,8 @@ import re
 from typing import Final
 
 from nacos_core import _core
-from nacos_core.errors import InvalidParameter
+from nacos_core.errors import Coded, InvalidParameter
+from nacos_core.names import DEFAULT_NAMESPACE
 
 NAMESPACE_ID_CHARACTERS_MAX: Final = _core.NAMESPACE_CHARACTERS_MAX
 """A namespace with a longer id would be useless: no configuration could be published in it."""
@@ -12,20 +13,25 @@ NAMESPACE_NAME_CHARACTERS_MAX: Final = 256
 NAMESPACE_DESCRIPTION_CHARACTERS_MAX: Final = 256
 
 
-DEFAULT_NAMESPACE: Final = "public"
 DEFAULT_DESCRIPTION: Final = "Default Namespace"
 
 
-class NamespaceRefused(InvalidParameter):
+class NamespaceRefused(InvalidParameter, Coded):
     """An id, name or description is invalid, or the namespace is protected."""
 
+    status, code = 400, (22000, "illegal namespace")
 
-class NamespaceExists(InvalidParameter):
+
+class NamespaceExists(InvalidParameter, Coded):
     """The id of a new namespace is taken."""
 
+    status, code = 400, (22002, "namespace already exist")
 
-class NamespaceAbsent(InvalidParameter):
+
+class NamespaceAbsent(InvalidParameter, Coded):
     """There is no namespace with this id."""
+
+    status, code = 404, (22001, "namespace not exist")
 
 
 _is_name = re.compile(r"[^@#$%^&*]+").fullmatch

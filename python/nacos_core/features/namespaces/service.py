@@ -3,9 +3,10 @@
 from collections.abc import Callable
 
 from nacos_core.features.namespaces import rules
-from nacos_core.features.namespaces.rules import DEFAULT_DESCRIPTION, DEFAULT_NAMESPACE
+from nacos_core.features.namespaces.commands import CreateNamespace, RemoveNamespace, UpdateNamespace
+from nacos_core.features.namespaces.rules import DEFAULT_DESCRIPTION
 from nacos_core.features.namespaces.state import Namespace, Namespaces
-from nacos_core.replication.commands import CreateNamespace, RemoveNamespace, UpdateNamespace
+from nacos_core.names import DEFAULT_NAMESPACE
 
 UUID_BYTES = 16
 

@@ -1,10 +1,10 @@
 """The list of namespaces, as the commands of the log define it."""
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterator
 
 import msgspec
 
-from nacos_core.features.namespaces.rules import DEFAULT_NAMESPACE
+from nacos_core.names import DEFAULT_NAMESPACE
 
 
 class Namespace(msgspec.Struct, frozen=True, array_like=True):
@@ -15,8 +15,16 @@ class Namespace(msgspec.Struct, frozen=True, array_like=True):
     description: str | None
 
 
+class SavedNamespaces(msgspec.Struct):
+    """The pieces of a snapshot."""
+
+    namespaces: list[Namespace] = []
+
+
 class Namespaces:
     """All namespaces except the default one, in order of creation."""
+
+    saved_type = SavedNamespaces
 
     def __init__(self) -> None:
         self._all: dict[str, Namespace] = {}
@@ -46,6 +54,10 @@ class Namespaces:
         """Remove a namespace. Return False if there is none with this id."""
         return self._all.pop(namespace, None) is not None
 
-    def replace(self, namespaces: Iterable[Namespace]) -> None:
-        """Replace all namespaces by those of a snapshot."""
-        self._all = {namespace.namespace: namespace for namespace in namespaces}
+    def save(self) -> SavedNamespaces:
+        """Return the state for a snapshot."""
+        return SavedNamespaces(list(self))
+
+    def restore(self, saved: SavedNamespaces) -> None:
+        """Replace the state by that of a snapshot."""
+        self._all = {namespace.namespace: namespace for namespace in saved.namespaces}

@@ -2,8 +2,6 @@
 
 import msgspec
 
-DEFAULT_NAMESPACE = "public"
-DEFAULT_GROUP = "DEFAULT_GROUP"
 DEFAULT_CLUSTER = "DEFAULT"
 
 

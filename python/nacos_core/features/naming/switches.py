@@ -9,6 +9,7 @@ from typing import Any, Final
 
 import msgspec
 
+from nacos_core._core import Hub
 from nacos_core.errors import DECODING_ERRORS
 
 HEALTH_INTERVAL_MS_MIN: Final = 100
@@ -169,3 +170,37 @@ def _url_map(value: str) -> dict[str, int]:
     if not all(path and status.strip().isdigit() for path, _, status in pairs):
         raise ValueError("must be paths with a status, such as /a:404,/b:503")
     return {path.strip(): int(status) for path, _, status in pairs}
+
+
+class SavedSwitches(msgspec.Struct):
+    """The pieces of a snapshot."""
+
+    switches: Switches = Switches()
+
+
+class ClusterSwitches:
+    """The replicated switches. Each change is passed to the core."""
+
+    saved_type = SavedSwitches
+
+    def __init__(self, hub: Hub) -> None:
+        self._hub = hub
+        self.current = Switches()
+
+    def set(self, entry: str, value: str) -> None:
+        """Change one switch; see ``with_switch``."""
+        self.restore(SavedSwitches(with_switch(self.current, entry, value)))
+
+    def save(self) -> SavedSwitches:
+        """Return the state for a snapshot."""
+        return SavedSwitches(self.current)
+
+    def restore(self, saved: SavedSwitches) -> None:
+        """Replace the state by that of a snapshot."""
+        self.current = switches = saved.switches
+        self._hub.naming.set_client_timing(
+            light_beat=switches.light_beat_enabled,
+            ephemeral_default=switches.default_instance_ephemeral,
+            beat_interval_ms=switches.client_beat_interval,
+            cache_ms=switches.default_push_cache_millis,
+        )

@@ -1,7 +1,7 @@
 """Queries about clients, such as subscribers and listeners, on this node or on all members."""
 
 import logging
-from collections.abc import Callable
+from collections.abc import Awaitable, Callable
 from typing import TYPE_CHECKING, TypeAlias
 
 import msgspec
@@ -10,7 +10,6 @@ import trio
 from nacos_core import limits
 from nacos_core.consensus.membership.observations import ClientQuery, ClientQueryResult, Row
 from nacos_core.errors import NacosCoreError
-from nacos_core.features.audit.entries import AuditQuery
 from nacos_core.server.clients import delivery as config_delivery
 from nacos_core.server.clients.details import describe_client, describe_own_registrations, list_connected
 from nacos_core.server.clients.holdings import ClientConfigQueries
@@ -19,7 +18,6 @@ if TYPE_CHECKING:
     from nacos_core._core import Hub
     from nacos_core.consensus.membership.driver import ClusterDriver
     from nacos_core.consensus.peers.handshake import Identity
-    from nacos_core.features.audit.tasks import AuditLog
     from nacos_core.server.push.driver import Pushes
     from nacos_core.server.samples import Samples
     from nacos_core.system.supervision import Starter
@@ -31,8 +29,6 @@ UDP_CLIENT_END = "#true"
 """Suffix of client ids that consist of an address."""
 ALL_CLIENTS = ClientQuery("clients", ("details",))
 HEAVIEST_CLIENTS = ClientQuery("clients", ("load",))
-AUDIT = "audit"
-"""Subject of queries of kind ``clients`` that search the audit log. Older members return no rows for them."""
 Done: TypeAlias = Callable[[list[Row]], None]
 
 
@@ -49,7 +45,6 @@ class ClusterQuery:
         self,
         *,
         hub: "Hub",
-        audit: "AuditLog",
         pushes: "Pushes",
         samples: "Samples",
         cluster: "ClusterDriver | None",
@@ -58,7 +53,7 @@ class ClusterQuery:
         process_events: Callable[[], None],
     ) -> None:
         self._hub = hub
-        self._audit = audit
+        self._answers: dict[str, Callable[[str], Awaitable[list[Row]]]] = {}
         self._pushes = pushes
         self._samples = samples
         self._cluster = cluster
@@ -68,6 +63,10 @@ class ClusterQuery:
         self.holdings = ClientConfigQueries(hub, process_events)
         if cluster is not None:
             cluster.answer(ClientQuery, self._handle_query)
+
+    def answer(self, topic: str, find: Callable[[str], Awaitable[list[Row]]]) -> None:
+        """Answer the queries ``ClientQuery("clients", (topic, text))``. Members without the topic return no rows."""
+        self._answers[topic] = find
 
     def local(self, query: ClientQuery) -> list[Row]:
         """Return the result of this node."""
@@ -104,9 +103,8 @@ class ClusterQuery:
         """Return the result of this node, including those that take long and data that only its clients know."""
         if query == ALL_CLIENTS:
             return await list_connected(self._hub)
-        if query.kind == "clients" and query.subject[:1] == (AUDIT,):
-            asked = msgspec.json.decode(query.subject[1], type=AuditQuery)
-            return [(msgspec.json.encode(entry).decode(),) for entry in await self._audit.find(asked)]
+        if query.kind == "clients" and len(query.subject) == 2 and query.subject[0] in self._answers:
+            return await self._answers[query.subject[0]](query.subject[1])
         if query.kind == "config-listeners" and len(query.subject) == 1:
             return await config_delivery.count_listeners(self._hub, self._pushes.long_polls, *query.subject)
         if query.kind != "config-held":

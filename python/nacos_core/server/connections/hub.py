@@ -5,11 +5,11 @@ from typing import TYPE_CHECKING, Final
 from nacos_core import _core
 from nacos_core.server.applications import application_routes
 from nacos_core.server.connections.budgets import set_budgets
-from nacos_core.server.routes import all_routes
 from nacos_core.system.resources import client_connections_max, memory_bytes_max, unfinished_requests_bytes_max
 
 if TYPE_CHECKING:
     from nacos_core.server.compatibility import Compatibility
+    from nacos_core.server.routes import Routes
     from nacos_core.settings import Settings
 
 ABILITIES: Final = {"supportPersistentInstanceByGrpc": True, "fuzzyWatch": True, "lock": True, "mcp": True}
@@ -17,14 +17,14 @@ ABILITIES: Final = {"supportPersistentInstanceByGrpc": True, "fuzzyWatch": True,
 
 
 def make_hub(
-    settings: "Settings", compatibility: "Compatibility", digest_key: bytes, *, shows_traffic: bool
+    settings: "Settings", routes: "Routes", compatibility: "Compatibility", digest_key: bytes, *, shows_traffic: bool
 ) -> _core.Hub:
     """Return the hub for these settings, with limits that follow those of the process."""
     hub = _core.Hub(
         digest_key=digest_key,
         abilities=ABILITIES,
         require_tokens=bool(settings.auth),
-        application_routes=application_routes(settings, all_routes()),
+        application_routes=application_routes(settings, routes),
         retired=sorted(compatibility.retired),
         allowed_origins=settings.allowed_origins.split(",") if settings.allowed_origins else (),
         context_path=settings.context_path,

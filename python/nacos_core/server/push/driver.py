@@ -88,6 +88,8 @@ class Pushes:
         self._udp = UdpSubscribers()
         self._udp_port = udp_port
         self._is_ready = is_ready
+        self.is_enabled: Callable[[], bool] = lambda: True
+        """Returns whether changes of services are pushed."""
         self._applied_index = applied_index
         self._visible_index = visible_index
         self._changed_configs: deque[tuple[int, list[Key], list[Key]]] = deque()
@@ -254,7 +256,7 @@ class Pushes:
                 self._config_watches.notify_watchers(key, now)
 
     def _services_changed(self, now: float) -> None:
-        if not self._state_machine.switches.push_enabled:
+        if not self.is_enabled():
             self._hub.naming.forget_new_subscribers()  # the response already contained the list
             return  # the registry collects changes until pushes are enabled again
         pushed_count = 0

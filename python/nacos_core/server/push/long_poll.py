@@ -6,7 +6,7 @@ from typing import Final, TypeAlias
 
 import msgspec
 
-from nacos_core.features.config.rules import namespace_of
+from nacos_core.names import namespace_of
 from nacos_core.server.push.outdated_polls import OutdatedPolls
 
 LONG_POLLS_COUNT_MAX: Final = 100_000

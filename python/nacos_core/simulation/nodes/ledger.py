@@ -11,9 +11,10 @@ from typing import TYPE_CHECKING, NoReturn
 
 from nacos_core.consensus.raft import entries
 from nacos_core.consensus.raft.configuration import CONFIGURATION_BYTE, Configuration
-from nacos_core.replication.commands import AcquireLock, Command, ExpireLocks, PublishConfig, PublishGray, ReleaseLock
-from nacos_core.replication.commands import decode as decode_command
-from nacos_core.replication.state_machine import RawOutcome
+from nacos_core.features.config.commands import PublishConfig, PublishGray
+from nacos_core.features.locks.commands import AcquireLock, ExpireLocks, ReleaseLock
+from nacos_core.node.features import decode_command
+from nacos_core.replication.commands import Command, RawOutcome
 from nacos_core.simulation.invariants import Invariants, Violation
 from nacos_core.simulation.nodes.recorder import RESTORED, Applied
 from nacos_core.simulation.nodes.reference_model import REFUSED, UNPREDICTED, Expected, State, apply

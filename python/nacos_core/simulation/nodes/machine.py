@@ -11,7 +11,7 @@ import trio
 from nacos_core._core import Log, LogError, LogFailed, LogFull
 from nacos_core.errors import NacosCoreError
 from nacos_core.node import Node, run_node
-from nacos_core.node.runtime import Arguments, Result, Runtime
+from nacos_core.node.runtime import Runtime
 from nacos_core.settings import Settings
 from nacos_core.simulation.disks import Disk
 from nacos_core.simulation.node import EPOCH_MS, JOB_SECONDS_MAX, NodeProfile
@@ -19,6 +19,7 @@ from nacos_core.simulation.nodes.network import SimulatedNetwork, Wiring
 from nacos_core.simulation.nodes.recorder import StateMachineRecorder
 from nacos_core.simulation.nodes.storage import SimulatedStorage
 from nacos_core.system.identity import IDENTITY_FILE, Identity
+from nacos_core.system.services import Arguments, Result
 
 if TYPE_CHECKING:
     from nacos_core.consensus.raft.replica import Replica, StateMachine

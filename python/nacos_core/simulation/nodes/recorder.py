@@ -3,7 +3,7 @@
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Final
 
-from nacos_core.replication.state_machine import RawOutcome
+from nacos_core.replication.commands import RawOutcome
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

@@ -4,20 +4,17 @@ import hashlib
 from collections.abc import Mapping
 from typing import Final, NamedTuple, TypeVar
 
-from nacos_core.replication.commands import (
-    AcquireLock,
-    Command,
-    ExpireLocks,
+from nacos_core.features.config.commands import (
     PromoteGray,
     PublishConfig,
     PublishGray,
-    ReleaseLock,
     RemoveConfig,
     RemoveGray,
     SetConfigQuota,
     SetQuotaDefaults,
 )
-from nacos_core.replication.state_machine import RawOutcome
+from nacos_core.features.locks.commands import AcquireLock, ExpireLocks, ReleaseLock
+from nacos_core.replication.commands import Command, RawOutcome
 
 Key = TypeVar("Key")
 Thing = TypeVar("Thing")

@@ -7,9 +7,12 @@ import msgspec
 from nacos_core.features.accounts.access_tokens import AccessToken
 from nacos_core.features.accounts.api.parameters import List, apply
 from nacos_core.features.accounts.rules import AccountRefused
-from nacos_core.features.config.api.parameters import integer
+from nacos_core.features.accounts.service import AccountService
+from nacos_core.features.accounts.state import Accounts
+from nacos_core.features.members.tasks.loads import Loads
 from nacos_core.server.call import Call
 from nacos_core.server.endpoint import DELETE, GET, POST, endpoint
+from nacos_core.server.numbers import integer
 from nacos_core.server.parameters import ALWAYS, Parameters, text
 from nacos_core.server.responses import Page, RestResult
 
@@ -53,8 +56,10 @@ class NewToken(Parameters):
 async def create_token(call: Call, asked: NewToken) -> CreatedToken:
     """Create an access token and return its secret, which is not stored."""
     context = call.context
-    command, secret = context.accounts.build_add_token(asked.name, asked.role, asked.expires, context.wall_clock())
-    check_members(await context.loads.everywhere())
+    command, secret = context.own(AccountService).build_add_token(
+        asked.name, asked.role, asked.expires, context.wall_clock()
+    )
+    check_members(await context.own(Loads).everywhere())
     await apply(call, command, "")
     return CreatedToken(asked.name, asked.role, asked.expires, secret)
 
@@ -77,7 +82,7 @@ class OneToken(Parameters):
 @endpoint(DELETE(_PATH), access="administrator", response=str)
 async def remove_token(call: Call, asked: OneToken) -> RestResult[str]:
     """Remove an access token and close its connections. This also succeeds if the token does not exist."""
-    return await apply(call, call.context.accounts.build_remove_token(asked.name), "delete token ok!")
+    return await apply(call, call.context.own(AccountService).build_remove_token(asked.name), "delete token ok!")
 
 
 class ListedTokens(List):
@@ -87,7 +92,7 @@ class ListedTokens(List):
 @endpoint(GET(f"{_PATH}/list"), access="reader", response=Page)
 def list_tokens(call: Call, asked: ListedTokens) -> Page:
     """Return a page of the access tokens, without their secrets."""
-    tokens = call.context.accounts.known.tokens
+    tokens = call.context.state[Accounts].tokens
     return asked.cut([_describe(each) for each in tokens if asked.includes(each.name, asked.name)])
 
 

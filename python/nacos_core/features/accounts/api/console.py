@@ -4,6 +4,7 @@ from collections import defaultdict
 
 import msgspec
 
+from nacos_core.features.accounts.state import Accounts
 from nacos_core.server.call import Call
 from nacos_core.server.endpoint import GET, endpoint
 
@@ -41,7 +42,7 @@ class AccountsOverview(msgspec.Struct):
 @endpoint(GET("/nacos/v3/console/accounts"), access="reader", response=AccountsOverview)
 def get_accounts(call: Call) -> AccountsOverview:
     """Return all users with their roles, and all roles with their permissions."""
-    known = call.context.accounts.known
+    known = call.context.state[Accounts]
     roles_of: defaultdict[str, list[str]] = defaultdict(list)
     permissions_of: defaultdict[str, list[GrantedPermission]] = defaultdict(list)
     for role, user in known.bindings():

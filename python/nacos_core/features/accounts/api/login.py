@@ -1,21 +1,20 @@
 """Endpoints to log in (docs/protocol/http.md section 4). Unknown users and wrong passwords get the same response."""
 
 from functools import partial
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 import msgspec
 
 from nacos_core.features.accounts.identity import ADMINISTRATOR, read_login
 from nacos_core.features.accounts.limits import EXTERNAL_TOKEN_TTL_SECONDS, TOKEN_TTL_SECONDS
+from nacos_core.features.accounts.state import Accounts
+from nacos_core.features.accounts.tasks.authentication import Authenticator
 from nacos_core.server import responses
+from nacos_core.server.authorization import refuse_busy
 from nacos_core.server.call import DEFERRED, Call, Deferred
 from nacos_core.server.endpoint import CLIENT, POST, endpoint
 from nacos_core.server.parameters import Input, Parameters, optional_text
 from nacos_core.server.responses import Reply
-
-if TYPE_CHECKING:
-    from nacos_core._core import HttpRequest
-    from nacos_core.server.context import Context
 
 TOKEN_WITHOUT_AUTHENTICATION: Final = "AUTH_DISABLED"
 _WRONG: Final = "User not found! Please check user exist or password is right!"
@@ -53,15 +52,6 @@ def log_in(call: Call, asked: Login) -> Reply | Deferred:
     return _log_in(call, asked, Reply(403, responses.JSON, responses.failure(responses.ACCESS_DENIED, _WRONG)))
 
 
-def refuse_busy(context: "Context", request: "HttpRequest", retry_seconds: int) -> None:
-    """Answer that there are too many logins to check, or too many wrong ones from this address."""
-    page = responses.error_page(
-        429, "Too many logins, try again later.", request.path, context.wall_clock(), responses.JSON
-    )
-    headers = (*page.headers, ("Retry-After", str(retry_seconds)))
-    context.hub.connections.reply_http(request.connection, request.call, 429, headers, page.body)
-
-
 def _log_in(call: Call, asked: Login, refusal: Reply) -> Reply | Deferred:
     context = call.context
     if context.authenticator is None:
@@ -71,12 +61,12 @@ def _log_in(call: Call, asked: Login, refusal: Reply) -> Reply | Deferred:
     if login is None:
         return refusal
     now_ms = context.wall_clock()
-    access_token = context.accounts.known.tokens.find(login.password)
+    access_token = context.state[Accounts].tokens.find(login.password)
     if access_token is not None and not access_token.is_expired(now_ms):
         # Clients that can only log in with a password use the token as their password.
         ttl_seconds = min(TOKEN_TTL_SECONDS, (access_token.expires_ms - now_ms) // 1000)
         return _welcome(call, access_token.user, login.password, ttl_seconds)
-    context.authenticator.login(
+    context.own(Authenticator).login(
         login,
         call.request.remote_ip,
         welcome=lambda user, token: call.answer(_welcome(call, user, token, _ttl_seconds(user, login.user))),
@@ -93,6 +83,6 @@ def _ttl_seconds(user: str, named: str) -> int:
 
 def _welcome(call: Call, user: str, token: str, ttl_seconds: int = TOKEN_TTL_SECONDS) -> Reply:
     context = call.context
-    is_administrator = context.authenticator is None or context.accounts.known.is_administrator(user)
+    is_administrator = context.authenticator is None or context.state[Accounts].is_administrator(user)
     body = responses.to_json(Token(token, ttl_seconds, is_administrator, user))
     return Reply(200, (*responses.JSON, ("Authorization", f"Bearer {token}")), body)

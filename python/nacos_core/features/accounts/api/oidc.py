@@ -17,6 +17,8 @@ import msgspec
 
 from nacos_core.features.accounts.api.login import Token
 from nacos_core.features.accounts.limits import EXTERNAL_TOKEN_TTL_SECONDS, OIDC_ERROR_CHARACTERS
+from nacos_core.features.accounts.state import Accounts
+from nacos_core.features.accounts.tasks.authentication import Authenticator
 from nacos_core.features.accounts.tasks.oidc import NoRole, Provider, SignInFailed
 from nacos_core.server import responses
 from nacos_core.server.call import Call
@@ -26,7 +28,6 @@ from nacos_core.server.responses import NOT_FOUND, Reply
 from nacos_core.server.writers import RequestError
 
 if TYPE_CHECKING:
-    from nacos_core.features.accounts.tasks.authentication import Authenticator
     from nacos_core.settings import Settings
 
 OIDC_ATTEMPT_SECONDS: Final = 600
@@ -66,7 +67,7 @@ class SignInOptions(msgspec.Struct):
 @endpoint(GET(f"{_PATH}/config"), access="open", response=SignInOptions)
 def get_sign_in_options(call: Call) -> SignInOptions:
     """Return whether users can sign in with an OpenID Connect provider."""
-    authenticator = call.context.authenticator
+    authenticator = call.context.own(Authenticator) if call.context.authenticator else None
     return SignInOptions(authenticator is not None and authenticator.provider is not None)
 
 
@@ -142,7 +143,7 @@ def take_token(call: Call, asked: SignedIn) -> Reply:
     user, token, until_ms = ("", "", 0) if signed is None else msgspec.json.decode(signed, type=tuple[str, str, int])
     if until_ms <= call.context.wall_clock():
         raise RequestError(403, responses.ACCESS_DENIED, "there is no finished sign-in: start again")
-    is_administrator = call.context.accounts.known.is_administrator(user)
+    is_administrator = call.context.state[Accounts].is_administrator(user)
     body = responses.to_json(Token(token, EXTERNAL_TOKEN_TTL_SECONDS, is_administrator, user))
     return Reply(200, (*responses.JSON, _cookie(call, _RESULT, "", 0, "Strict")), body)
 
@@ -164,7 +165,7 @@ def locate(settings: "Settings", page: str) -> tuple[str, str]:
 
 
 def _require(call: Call) -> "tuple[Authenticator, Provider]":
-    authenticator = call.context.authenticator
+    authenticator = call.context.own(Authenticator) if call.context.authenticator else None
     if authenticator is None or authenticator.provider is None:
         raise RequestError(404, NOT_FOUND, "this node has no OpenID Connect provider (--oidc-issuer)")
     return authenticator, authenticator.provider

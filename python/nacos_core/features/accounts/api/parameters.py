@@ -6,9 +6,9 @@ from typing import TYPE_CHECKING, Final
 from nacos_core import limits
 from nacos_core.errors import NacosCoreError
 from nacos_core.features.accounts.listing import matches_pattern
-from nacos_core.features.config.api.parameters import PAGE_NO, PAGE_SIZE
 from nacos_core.server.audit import Writes
 from nacos_core.server.call import Call
+from nacos_core.server.numbers import PAGE_NO, PAGE_SIZE
 from nacos_core.server.parameters import ALWAYS, Parameters, text
 from nacos_core.server.responses import Page, RestResult, cut_page, rest_result
 

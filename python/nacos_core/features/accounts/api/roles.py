@@ -5,7 +5,8 @@ from typing import Final
 import msgspec
 
 from nacos_core.features.accounts.api.parameters import OPTIONAL_ROLE, OPTIONAL_USER, ROLE, USER, List, apply
-from nacos_core.features.accounts.state import Permission
+from nacos_core.features.accounts.service import AccountService
+from nacos_core.features.accounts.state import Accounts, Permission
 from nacos_core.server import responses
 from nacos_core.server.call import Call
 from nacos_core.server.endpoint import CONSOLE, DELETE, GET, POST, Variant, endpoint
@@ -41,7 +42,7 @@ class GrantedRole(Parameters):
 )
 async def grant_role(call: Call, asked: GrantedRole) -> RestResult[str]:
     """Grant a role to a user. A role exists while a user has it."""
-    return await apply(call, call.context.accounts.build_bind_role(asked.role, asked.user), "add role ok!")
+    return await apply(call, call.context.own(AccountService).build_bind_role(asked.role, asked.user), "add role ok!")
 
 
 class RevokedRole(Parameters):
@@ -57,7 +58,7 @@ class RevokedRole(Parameters):
 )
 async def revoke_role(call: Call, asked: RevokedRole) -> RestResult[str]:
     """Revoke a role of a user, or delete the role with its permissions."""
-    command = call.context.accounts.build_unbind_role(asked.role, asked.user)
+    command = call.context.own(AccountService).build_unbind_role(asked.role, asked.user)
     return await apply(call, command, f"delete role of user {asked.user} ok!")
 
 
@@ -77,7 +78,7 @@ def list_roles(call: Call, asked: ListedRoles) -> Page:
     return asked.cut(
         [
             RoleOfUser(role, user)
-            for role, user in call.context.accounts.known.bindings()
+            for role, user in call.context.state[Accounts].bindings()
             if asked.includes(role, asked.role) and asked.includes(user, asked.user)
         ]
     )
@@ -95,7 +96,7 @@ class FoundRoles(Parameters):
 )
 def find_roles(call: Call, asked: FoundRoles) -> list[str]:
     """Return the names of the roles that contain a text."""
-    return list(dict.fromkeys(role for role, _ in call.context.accounts.known.bindings() if asked.part in role))
+    return list(dict.fromkeys(role for role, _ in call.context.state[Accounts].bindings() if asked.part in role))
 
 
 _RESOURCE: Final = "`namespace:group:type/name` with the type config or naming. `*` stands for any text, as in dev:*:*."
@@ -117,7 +118,7 @@ async def grant_permission(call: Call, asked: OnePermission) -> RestResult[str]:
     """Grant a permission to a role."""
     # The role of a group needs no stored user, so its first permission creates it.
     is_of_group = any(role == asked.role for _, role in call.context.settings.group_roles)
-    command = call.context.accounts.build_grant_permission(
+    command = call.context.own(AccountService).build_grant_permission(
         asked.role, asked.resource, asked.action, creates_role=is_of_group
     )
     return await apply(call, command, "add permission ok!")
@@ -131,7 +132,7 @@ async def grant_permission(call: Call, asked: OnePermission) -> RestResult[str]:
 )
 async def revoke_permission(call: Call, asked: OnePermission) -> RestResult[str]:
     """Revoke exactly this permission of a role."""
-    command = call.context.accounts.build_revoke_permission(asked.role, asked.resource, asked.action)
+    command = call.context.own(AccountService).build_revoke_permission(asked.role, asked.resource, asked.action)
     return await apply(call, command, "delete permission ok!")
 
 
@@ -147,7 +148,7 @@ class ListedPermissions(List):
 )
 def list_permissions(call: Call, asked: ListedPermissions) -> Page:
     """Return a page of the permissions of roles."""
-    found = [each for each in call.context.accounts.known.permissions() if asked.includes(each.role, asked.role)]
+    found = [each for each in call.context.state[Accounts].permissions() if asked.includes(each.role, asked.role)]
     return asked.cut([PermissionOfRole(each.role, each.resource, each.action) for each in found])
 
 
@@ -159,7 +160,7 @@ def list_permissions(call: Call, asked: ListedPermissions) -> Page:
 )
 def has_permission(call: Call, asked: OnePermission) -> Reply:
     """Return whether a role has a permission, alone or as a part of `rw`."""
-    has = call.context.accounts.known.has_permission
+    has = call.context.state[Accounts].has_permission
     is_granted = any(has(Permission(asked.role, asked.resource, action)) for action in (asked.action, "rw"))
     # As in Nacos, this is a result in v1, too.
     return Reply(200, responses.JSON, responses.success(is_granted))

@@ -8,7 +8,8 @@ from nacos_core.errors import CommandRefused
 from nacos_core.features.accounts.api.parameters import OPTIONAL_USER, USER, List, apply
 from nacos_core.features.accounts.identity import ADMINISTRATOR
 from nacos_core.features.accounts.rules import AccountRefused
-from nacos_core.features.accounts.state import ADMINISTRATOR_EXISTS
+from nacos_core.features.accounts.service import AccountService
+from nacos_core.features.accounts.state import ADMINISTRATOR_EXISTS, Accounts
 from nacos_core.server import responses
 from nacos_core.server.authorization import check_user
 from nacos_core.server.call import Call
@@ -52,7 +53,7 @@ class NewUser(Parameters):
 async def create_user(call: Call, asked: NewUser) -> RestResult[str]:
     """Create a user. Without a role the user has no permissions."""
     password, password_hash = asked.secret
-    accounts = call.context.accounts
+    accounts = call.context.own(AccountService)
     if password_hash:
         command = accounts.build_import_user(asked.user, password_hash)
     else:
@@ -73,7 +74,7 @@ class NewAdministrator(Parameters):
 )
 async def create_administrator(call: Call, asked: NewAdministrator) -> Login | Reply:
     """Create the administrator if there is none, and return name and password."""
-    accounts = call.context.accounts
+    accounts = call.context.own(AccountService)
     if call.context.settings.admin_password is not None:
         return _EXISTS  # the leader of a new cluster is about to create it
     password = asked.password or accounts.generate_password()
@@ -103,7 +104,9 @@ async def change_password(call: Call, asked: NewPassword) -> RestResult[str]:
         text = f"the password of {ADMINISTRATOR} is given by NACOS_CORE_ADMIN_PASSWORD: change it there"
         raise AccountRefused(text)
     is_own = user == call.request.user and user != ADMINISTRATOR
-    build = context.accounts.build_set_own_password if is_own else context.accounts.build_set_password
+    build = (
+        context.own(AccountService).build_set_own_password if is_own else context.own(AccountService).build_set_password
+    )
     return await apply(call, await build(user, asked.password), "update user ok!")
 
 
@@ -119,7 +122,7 @@ class OneUser(Parameters):
 )
 async def remove_user(call: Call, asked: OneUser) -> RestResult[str]:
     """Remove a user. The tokens of the user become invalid. This also succeeds if the user does not exist."""
-    return await apply(call, call.context.accounts.build_remove_user(asked.user), "delete user ok!")
+    return await apply(call, call.context.own(AccountService).build_remove_user(asked.user), "delete user ok!")
 
 
 class ListedUsers(List):
@@ -134,7 +137,7 @@ class ListedUsers(List):
 )
 def list_users(call: Call, asked: ListedUsers) -> Page:
     """Return a page of users. Their passwords are empty."""
-    users = call.context.accounts.known.users()
+    users = call.context.state[Accounts].users()
     return asked.cut([Login(user, "") for user in users if asked.includes(user, asked.user)])
 
 
@@ -150,4 +153,4 @@ class FoundUsers(Parameters):
 )
 def find_users(call: Call, asked: FoundUsers) -> list[str]:
     """Return the names of the users that contain a text."""
-    return [user for user in call.context.accounts.known.users() if asked.part in user]
+    return [user for user in call.context.state[Accounts].users() if asked.part in user]

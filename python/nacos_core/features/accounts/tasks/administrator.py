@@ -9,14 +9,14 @@ import trio
 
 from nacos_core import limits
 from nacos_core.errors import NotReady, OutcomeUnknown
+from nacos_core.features.accounts.commands import SetAdministrator
 from nacos_core.features.accounts.identity import ADMINISTRATOR
 from nacos_core.features.accounts.passwords import SALT_BYTES, hash_password, verify_password
-from nacos_core.replication.commands import SetAdministrator
 
 if TYPE_CHECKING:
     from nacos_core.consensus.raft.replica import Replica
     from nacos_core.features.accounts.state import Accounts
-    from nacos_core.node.embedded import Proposer
+    from nacos_core.replication.proposals import Proposer
     from nacos_core.system.supervision import Starter
 
 ADMINISTRATOR_INTERVAL_SECONDS: Final = 0.2
@@ -40,23 +40,20 @@ class AdministratorPassword:
         replica: "Replica",
         random_bytes: Callable[[int], bytes],
     ) -> None:
+        self.generated: str | None = None
+        """The password, if this start has generated it."""
         self._given = given
         self._accounts = accounts
         self._proposer = proposer
         self._replica = replica
         self._random_bytes = random_bytes
 
-    async def start(self, nursery: "Starter") -> str | None:
-        """Set the password. A single node must have it before it serves clients. A member of a cluster does not wait.
-
-        Returns:
-            The password, if this node generated it.
-        """
+    async def start(self, nursery: "Starter") -> None:
+        """Set the password. A single node must have it before it serves clients. A member does not wait."""
         if self._replica.machine.is_alone:
-            return await self._ensure()
-        if self._given is not None:
+            self.generated = await self._ensure()
+        elif self._given is not None:
             nursery.start_soon(self._run)
-        return None
 
     async def _run(self) -> None:
         """Set the password on the leader, once per term."""

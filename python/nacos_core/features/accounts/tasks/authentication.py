@@ -7,16 +7,11 @@ from functools import partial
 from math import ceil
 from typing import TYPE_CHECKING, Final, Protocol
 
-import trio
-
-from nacos_core import _core, limits
+from nacos_core import _core
 from nacos_core.errors import NotReady
 from nacos_core.features.accounts.attempts import CheckedPasswords, FailedLogins, LoginQueue
 from nacos_core.features.accounts.identity import Identity, Password, Token, read_identity
 from nacos_core.features.accounts.limits import EXTERNAL_TOKEN_TTL_SECONDS
-from nacos_core.features.accounts.tasks.hash_renewal import HashRenewal
-from nacos_core.features.accounts.tasks.logins import Logins
-from nacos_core.features.accounts.tasks.token_expiry import run_token_expiry
 from nacos_core.features.accounts.tokens import TOKEN_EXPIRED, TokenRefused, Tokens
 from nacos_core.limits import KEY_BYTES_MIN
 
@@ -27,11 +22,8 @@ if TYPE_CHECKING:
     from nacos_core.features.accounts.tasks.ldap import Directory, Unavailable
     from nacos_core.features.accounts.tasks.ldap import Identity as ExternalIdentity
     from nacos_core.features.accounts.tasks.oidc import Provider
-    from nacos_core.node.embedded import Proposer
-    from nacos_core.settings import Settings
     from nacos_core.system.clock import WallClock
     from nacos_core.system.services import RandomBytes
-    from nacos_core.system.supervision import Starter
 
     class CheckPassword(Protocol):
         """Checks a password in a thread. Returns False, and never calls ``complete``, if too many are waiting."""
@@ -84,7 +76,7 @@ class Authenticator:
         self._tokens = tokens
         self._checked_passwords = checked_passwords
         self._check_password = check_password
-        self._accounts = accounts
+        self.accounts = accounts
         self._wall_clock = wall_clock
         self._now = now
         self._random_bytes = random_bytes
@@ -127,7 +119,7 @@ class Authenticator:
                     refuse(str(refusal))
                     return
                 if claims.roles is not None:
-                    if not self._accounts.external.admit(claims.sub, claims.roles, claims.exp * 1000):
+                    if not self.accounts.external.admit(claims.sub, claims.roles, claims.exp * 1000):
                         refuse(TOKEN_EXPIRED)
                         return
                 else:
@@ -165,7 +157,7 @@ class Authenticator:
             if user == login.user:
                 welcome(user, tokens.issue(user, self._wall_clock(), self._sealed_by(user) or ""))
             else:
-                welcome(user, self.issue_external(user, sorted(self._accounts.external.roles_of(user))))
+                welcome(user, self.issue_external(user, sorted(self.accounts.external.roles_of(user))))
 
         self._check(login, address, right=issue, wrong=refuse, busy=busy)
 
@@ -173,7 +165,7 @@ class Authenticator:
         """Return a token for a user of the provider or the directory."""
         tokens, now_ms = self._tokens(), self._wall_clock()
         assert tokens is not None, "nobody can sign in before the administrator is known"
-        self._accounts.external.admit(user, roles, now_ms + EXTERNAL_TOKEN_TTL_SECONDS * 1000)
+        self.accounts.external.admit(user, roles, now_ms + EXTERNAL_TOKEN_TTL_SECONDS * 1000)
         return tokens.issue_external(user, now_ms, roles)
 
     def random_text(self) -> str:
@@ -203,7 +195,7 @@ class Authenticator:
     ) -> None:
         """Check a password. One that was checked before costs no hash and is not limited."""
         waiter = _Waiter(right, wrong, busy)
-        password_hash = self._accounts.password_hash(login.user) or ""
+        password_hash = self.accounts.password_hash(login.user) or ""
         directory = None if password_hash else self._directory
         if directory is not None:
             remembered = directory.recall(login)
@@ -245,7 +237,7 @@ class Authenticator:
 
     def _checked(self, login: Password, address: str, is_right: bool) -> None:
         self._count(login, address, is_right)
-        password_hash = self._accounts.password_hash(login.user) or ""
+        password_hash = self.accounts.password_hash(login.user) or ""
         self._checked_passwords.remember(login, password_hash, is_right=is_right)
         self._answer(self._being_checked.pop(login), login.user if is_right else None)
 
@@ -263,7 +255,7 @@ class Authenticator:
             self._answer(waiters, None)
             return
         user, roles = result
-        self._accounts.external.admit(user, roles, self._wall_clock() + EXTERNAL_TOKEN_TTL_SECONDS * 1000)
+        self.accounts.external.admit(user, roles, self._wall_clock() + EXTERNAL_TOKEN_TTL_SECONDS * 1000)
         self._answer(waiters, user)
 
     def _answer(self, waiters: list[_Waiter], user: str | None) -> None:
@@ -277,7 +269,7 @@ class Authenticator:
         """Return the access token that a request carries, as a token or as the password of any user."""
         match identity:
             case Token(secret) | Password(_, secret):
-                return self._accounts.tokens.find(secret)
+                return self.accounts.tokens.find(secret)
             case None:
                 return None
 
@@ -286,7 +278,7 @@ class Authenticator:
 
         The first administrator needs none: a new password comes with a new key, which ends all tokens.
         """
-        return "" if self._accounts.is_first_administrator(user) else self._accounts.password_hash(user)
+        return "" if self.accounts.is_first_administrator(user) else self.accounts.password_hash(user)
 
     def _proceed(self, request: "HttpRequest | GrpcRequest", user: str) -> None:
         self._hub.connections.proceed(request.connection, request.call, user, self._wall_clock())
@@ -295,41 +287,3 @@ class Authenticator:
 def _identity(request: "HttpRequest | GrpcRequest", parameters: Mapping[str, str]) -> Identity:
     headers = {name.lower(): value for name, value in request.headers.items()}
     return read_identity(headers, parameters, request.path if isinstance(request, _core.HttpRequest) else "")
-
-
-def build_authenticator(
-    *,
-    settings: "Settings",
-    hub: "Hub",
-    nursery: "Starter",
-    accounts: "Accounts",
-    random_bytes: "RandomBytes",
-    wall_clock: "WallClock",
-    process_events: Callable[[], None],
-    proposer: "Proposer",
-) -> Authenticator:
-    """Return the authenticator of a node."""
-    renew = HashRenewal(proposer, random_bytes).renew
-    logins = Logins(nursery=nursery, accounts=accounts, process_events=process_events, renew=renew)
-    nursery.start_soon(partial(run_token_expiry, accounts=accounts, wall_clock=wall_clock))
-    provider = directory = None
-    if settings.oidc_issuer:
-        from nacos_core.features.accounts.tasks.oidc import Provider
-
-        provider = Provider(settings)
-    if settings.ldap_url:
-        from nacos_core.features.accounts.tasks.ldap import Directory
-
-        directory = Directory(settings, nursery=nursery, random_bytes=random_bytes, process_events=process_events)
-    return Authenticator(
-        hub=hub,
-        tokens=logins.tokens,
-        checked_passwords=CheckedPasswords(random_bytes(limits.KEY_BYTES_MIN)),
-        check_password=logins.check,
-        accounts=accounts,
-        wall_clock=wall_clock,
-        now=trio.current_time,
-        random_bytes=random_bytes,
-        provider=provider,
-        directory=directory,
-    )

@@ -7,12 +7,12 @@ import trio
 
 from nacos_core import limits
 from nacos_core.errors import NacosCoreError
+from nacos_core.features.accounts.commands import SetPassword
 from nacos_core.features.accounts.passwords import SALT_BYTES, hash_password
-from nacos_core.replication.commands import SetPassword
 
 if TYPE_CHECKING:
     from nacos_core.features.accounts.identity import Password
-    from nacos_core.node.embedded import Proposer
+    from nacos_core.replication.proposals import Proposer
     from nacos_core.system.services import RandomBytes
 
 _logger = logging.getLogger("nacos_core")

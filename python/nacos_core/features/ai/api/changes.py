@@ -5,15 +5,15 @@ from typing import TYPE_CHECKING, Final, TypeAlias
 
 from nacos_core.errors import CasMismatch, NacosCoreError, Overloaded
 from nacos_core.features.ai.changes import Author
-from nacos_core.features.config.api.permitted import hide_usage
+from nacos_core.features.config.discretion import hide_usage
 from nacos_core.server import audit
-from nacos_core.server.authorization import author_of
+from nacos_core.server.authorization import author_of, config_reader
 from nacos_core.server.context import Context
 from nacos_core.server.writers import EXPECTED_ERRORS
 from nacos_core.system.clock import timestamp
 
 if TYPE_CHECKING:
-    from nacos_core.replication.commands import Transaction
+    from nacos_core.features.config.commands import Transaction
     from nacos_core.replication.proposals import Result
     from nacos_core.server.authorization import Request
 
@@ -56,7 +56,7 @@ def change_server(
             case CasMismatch():
                 finish(Overloaded("this MCP server is being changed by other requests, try again later"))
             case NacosCoreError():
-                finish(hide_usage(context, request, command.namespace, result))
+                finish(hide_usage(config_reader(context, request), command.namespace, result))
             case _:
                 finish(server_id)
 

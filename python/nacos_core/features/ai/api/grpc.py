@@ -8,8 +8,10 @@ from nacos_core.errors import NacosCoreError
 from nacos_core.features.ai.api.changes import build_author, change_server
 from nacos_core.features.ai.release import default_endpoint, read_release
 from nacos_core.features.ai.rules import McpRefused, Reason, check_name
-from nacos_core.features.config.rules import check_key, namespace_of
-from nacos_core.features.naming.model import DEFAULT_GROUP, Instance, write_instances
+from nacos_core.features.ai.servers import McpServers
+from nacos_core.features.config.rules import check_key
+from nacos_core.features.naming.model import Instance, write_instances
+from nacos_core.names import DEFAULT_GROUP, namespace_of
 from nacos_core.server.authorization import Action, check_whole
 from nacos_core.server.grpc_endpoint import GrpcCall, GrpcError, GrpcParameters, grpc_endpoint
 from nacos_core.server.grpc_responses import INVALID_PARAMETER, SERVER_ERROR
@@ -56,7 +58,7 @@ def get_server(call: GrpcCall, asked: OneVersion) -> None:
     """Return a version of an MCP server with its tools and current endpoints, by default the latest."""
     namespace, name = _read_name(call, "r", asked)
     now_ms = call.context.wall_clock()
-    found = call.context.mcp.detail(namespace, "", name, asked.version or "", now_ms=now_ms)
+    found = call.context.own(McpServers).detail(namespace, "", name, asked.version or "", now_ms=now_ms)
     call.answer(mcpServerDetailInfo=found)
 
 
@@ -81,7 +83,9 @@ def release_server(call: GrpcCall, asked: ReleasedVersion) -> None:
         else:
             call.answer(mcpId=result)
 
-    change_server(call.context, call.request, lambda: call.context.mcp.release(namespace, release, author), finish)
+    change_server(
+        call.context, call.request, lambda: call.context.own(McpServers).release(namespace, release, author), finish
+    )
 
 
 @grpc_endpoint("McpServerEndpointRequest", "McpServerEndpointResponse", access="permission")
@@ -115,7 +119,7 @@ def _register(call: GrpcCall, namespace: str, name: str, asked: ChangedEndpoint)
 def _deregister(call: GrpcCall, namespace: str, name: str, asked: ChangedEndpoint) -> None:
     """Deregister the endpoint. Clients do not send its version, so it is searched in the services of all versions."""
     context, request = call.context, call.request
-    server = context.mcp.find(namespace, "", name)
+    server = context.own(McpServers).find(namespace, "", name)
     published = context.hub.naming.client_published(request.connection_id) or ()
     address = (namespace, asked.address, asked.port)
     own = {(group, service) for of, group, service, ip, port, _ in published if (of, ip, port) == address}
@@ -132,5 +136,5 @@ def _deregister(call: GrpcCall, namespace: str, name: str, asked: ChangedEndpoin
 
 def _service(call: GrpcCall, namespace: str, name: str, version: str) -> tuple[str, str]:
     """Return group and name of the service at which the endpoints of a version register."""
-    ref = call.context.mcp.endpoint_service(namespace, name, version)
+    ref = call.context.own(McpServers).endpoint_service(namespace, name, version)
     return ref.group_name or DEFAULT_GROUP, ref.service_name or ""

@@ -8,14 +8,15 @@ import msgspec
 from nacos_core.features.ai.api.changes import build_author, change_server
 from nacos_core.features.ai.release import Release, read_release
 from nacos_core.features.ai.rules import McpRefused, Reason, check_name
+from nacos_core.features.ai.servers import McpServers
 from nacos_core.features.ai.view import add_nulls
-from nacos_core.features.config.api.parameters import PAGE_NO, PAGE_SIZE
-from nacos_core.features.config.rules import check_key, namespace_of
-from nacos_core.features.naming.api.parameters import NAMESPACE_INPUT
+from nacos_core.features.config.rules import check_key
+from nacos_core.names import namespace_of
 from nacos_core.server.authorization import action_of, check_whole
 from nacos_core.server.call import DEFERRED, Call, Deferred
 from nacos_core.server.endpoint import DELETE, GET, POST, PUT, endpoint
-from nacos_core.server.parameters import ALWAYS, Input, Parameters, composed, flag, text
+from nacos_core.server.numbers import PAGE_NO, PAGE_SIZE
+from nacos_core.server.parameters import ALWAYS, NAMESPACE_ID_INPUT, Input, Parameters, composed, flag, text
 from nacos_core.server.responses import VALIDATION, Page, cut_page, success, to_json
 from nacos_core.server.writers import MissingParameter, RequestError
 
@@ -23,7 +24,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
     from nacos_core.features.ai.index import Entry
-    from nacos_core.replication.commands import Transaction
+    from nacos_core.features.config.commands import Transaction
 
 MCP_PAGE_SIZE_MAX: Final = 1000
 """Larger page sizes are reduced to this, also for the number of pages."""
@@ -47,7 +48,7 @@ def _read_name(call: Call, namespace: str | None, server_id: str | None, name: s
     check_whole(call.context, call.request, action_of(call.request), namespace)
     server_id = (server_id or "").strip()
     # An id stands for the name that its server has now.
-    return ServerName(namespace, server_id, call.context.mcp.index.name_of(namespace, server_id) or name)
+    return ServerName(namespace, server_id, call.context.own(McpServers).index.name_of(namespace, server_id) or name)
 
 
 def _read_required_name(call: Call, namespace: str | None, server_id: str | None, name: str | None) -> ServerName:
@@ -59,7 +60,7 @@ def _read_required_name(call: Call, namespace: str | None, server_id: str | None
 
 
 _INPUTS: Final = (
-    NAMESPACE_INPUT,
+    NAMESPACE_ID_INPUT,
     Input("mcpId", "Id of the MCP server. Without it, the name counts."),
     Input("mcpName", "Name of the MCP server; in a search a part of it."),
 )
@@ -82,7 +83,9 @@ def get_server(call: Call, asked: OneVersion) -> dict[str, object]:
     """Return a version of an MCP server with its tools and current endpoints, by default the latest."""
     server = asked.server
     now_ms = call.context.wall_clock()
-    return add_nulls(call.context.mcp.detail(server.namespace, server.id, server.name, asked.version, now_ms=now_ms))
+    return add_nulls(
+        call.context.own(McpServers).detail(server.namespace, server.id, server.name, asked.version, now_ms=now_ms)
+    )
 
 
 def _read_release(
@@ -139,7 +142,7 @@ def create_server(call: Call, asked: ReleasedVersion) -> Deferred:
     """Create an MCP server with its first version, and return its id."""
     server, release = asked.release
     author = build_author(call.context, call.request)
-    return _change(call, lambda: call.context.mcp.create(server.namespace, release, author))
+    return _change(call, lambda: call.context.own(McpServers).create(server.namespace, release, author))
 
 
 class UpdatedVersion(ReleasedVersion):
@@ -159,7 +162,7 @@ def update_server(call: Call, asked: UpdatedVersion) -> Deferred:
         raise McpRefused(Reason.INVALID, f"`mcpId` is {server.id}, but `serverSpecification.id` is {release.id}")
     release = msgspec.structs.replace(release, id=release.id or server.id)
     author = build_author(call.context, call.request)
-    mcp, is_latest = call.context.mcp, asked.is_latest
+    mcp, is_latest = call.context.own(McpServers), asked.is_latest
     return _change(call, lambda: mcp.update(server.namespace, release, author, is_latest=is_latest), data="ok")
 
 
@@ -174,7 +177,7 @@ def delete_server(call: Call, asked: OneVersion) -> Deferred:
     server, author = asked.server, build_author(call.context, call.request)
 
     def build() -> "tuple[str, Transaction]":
-        command = call.context.mcp.delete(server.namespace, server.id, server.name, asked.version, author)
+        command = call.context.own(McpServers).delete(server.namespace, server.id, server.name, asked.version, author)
         return server.id, command
 
     return _change(call, build, data="ok")
@@ -217,7 +220,7 @@ async def list_servers(call: Call, asked: ListedServers) -> Deferred:
 
 
 async def _search(call: Call, server: ServerName, *, is_exact: bool) -> "Sequence[Entry]":
-    index = call.context.mcp.index
+    index = call.context.own(McpServers).index
     if server.name and is_exact:
         server_id = index.find(server.namespace, server.name)
         return [] if server_id is None else [(server.name, server_id)]
@@ -240,6 +243,6 @@ async def _search(call: Call, server: ServerName, *, is_exact: bool) -> "Sequenc
 
 async def _entries(call: Call, namespace: str, chosen: "Sequence[Entry]") -> AsyncGenerator[bytes, None]:
     for _, server_id in chosen:
-        shown = call.context.mcp.entry(namespace, server_id)
+        shown = call.context.own(McpServers).entry(namespace, server_id)
         if shown is not None:
             yield to_json([shown])

@@ -2,12 +2,12 @@
 
 import msgspec
 
-from nacos_core.features.naming.health_targets import parse_networks
 from nacos_core.server.call import Call
 from nacos_core.server.endpoint import GET, endpoint
 from nacos_core.server.parameters import ALWAYS, Input, Parameters, converted, text
 from nacos_core.server.responses import ACCESS_DENIED, SERVER_ERROR, VALIDATION
 from nacos_core.server.writers import RequestError
+from nacos_core.system.networks import parse_networks
 
 
 def _read_transport(name: str, transport: str) -> str:

@@ -7,7 +7,7 @@ import re
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from nacos_core import _core
-from nacos_core.errors import InvalidParameter
+from nacos_core.errors import ConfigRefused, InvalidParameter, ParameterRefused
 from nacos_core.features.config import copies
 from nacos_core.features.config.api.copies import CopyTarget, NotCopied, check_target, check_write, refuse, write_copies
 from nacos_core.features.config.api.multipart import parts as parts_of
@@ -21,7 +21,8 @@ from nacos_core.features.config.api.parameters import (
 )
 from nacos_core.features.config.api.permitted import find_by_ids
 from nacos_core.features.config.copies import BulkResult, Name, Policy
-from nacos_core.features.config.rules import ConfigRefused, ParameterRefused, check_key
+from nacos_core.features.config.rules import check_key
+from nacos_core.features.config.service import ConfigCommands
 from nacos_core.server import responses
 from nacos_core.server.authorization import ANY, check
 from nacos_core.server.call import Call, Deferred
@@ -34,7 +35,7 @@ from nacos_core.system import clock
 
 if TYPE_CHECKING:
     from nacos_core.features.config.archive import ArchivedConfig
-    from nacos_core.replication.commands import PublishConfig
+    from nacos_core.features.config.commands import PublishConfig
 
 _ZIP_SIGNATURE: Final = b"PK"
 
@@ -186,7 +187,7 @@ def build_import(call: Call, asked: Import, each: "ArchivedConfig") -> "PublishC
     Raises:
         InvalidParameter: the configuration is not valid.
     """
-    return call.context.config.build_publish(
+    return call.context.own(ConfigCommands).build_publish(
         asked.namespace,
         each.group,
         each.data_id,

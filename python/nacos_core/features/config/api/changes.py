@@ -15,11 +15,14 @@ from nacos_core.features.config.api.parameters import (
     check_same_namespace,
     read_scope,
 )
-from nacos_core.features.config.api.permitted import find_by_ids, hide_usage
+from nacos_core.features.config.api.permitted import find_by_ids
 from nacos_core.features.config.api.requests import build_publish_command, build_remove_command
 from nacos_core.features.config.attributes import ATTRIBUTES
-from nacos_core.replication.commands import RemoveConfig
+from nacos_core.features.config.commands import RemoveConfig
+from nacos_core.features.config.discretion import hide_usage
+from nacos_core.features.config.service import ConfigCommands
 from nacos_core.server.audit import Writes
+from nacos_core.server.authorization import config_reader
 from nacos_core.server.call import Call, Deferred
 from nacos_core.server.endpoint import ADMIN, CLIENT, CONSOLE, DELETE, POST, PUT, Variant, endpoint
 from nacos_core.server.parameters import ALWAYS, Input, Parameters, composed, flag, optional_text, text
@@ -123,7 +126,9 @@ def publish_config(call: Call, asked: PublishedConfig) -> Deferred:
         source_user=asked.author,
         source_ip=call.request.client_ip,
     )
-    return call.propose(command, explain=partial(hide_usage, call.context, call.request, command.namespace))
+    return call.propose(
+        command, explain=partial(hide_usage, config_reader(call.context, call.request), command.namespace)
+    )
 
 
 def _refuse_gray_removal(call: Call) -> None:
@@ -203,7 +208,7 @@ def describe_config(call: Call, asked: DescribedConfig) -> Deferred:
 
     Content and MD5 stay the same, so listeners are not notified.
     """
-    command = call.context.config.build_describe(
+    command = call.context.own(ConfigCommands).build_describe(
         *asked.key,
         asked.description,
         asked.tags,

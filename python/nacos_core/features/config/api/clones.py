@@ -19,6 +19,7 @@ from nacos_core.features.config.api.parameters import read_scope
 from nacos_core.features.config.api.permitted import find_by_ids
 from nacos_core.features.config.copies import BulkResult
 from nacos_core.features.config.limits import CONFIG_IDS_COUNT_MAX
+from nacos_core.features.config.service import ConfigCommands
 from nacos_core.server import responses
 from nacos_core.server.call import Call
 from nacos_core.server.endpoint import CONSOLE, POST, Variant, endpoint
@@ -29,7 +30,7 @@ from nacos_core.server.writers import RequestError
 
 if TYPE_CHECKING:
     from nacos_core._core import ConfigView
-    from nacos_core.replication.commands import PublishConfig
+    from nacos_core.features.config.commands import PublishConfig
 
 
 class ChosenConfig(msgspec.Struct):
@@ -119,7 +120,7 @@ def _build_clone(
     # Its schema stays, because the request does not name the removal of that protection.
     attributes: dict[str, str | None] = {name: value or "" for name, value in config.attributes().items()}
     attributes["schema"] = config.schema or None
-    return call.context.config.build_publish(
+    return call.context.own(ConfigCommands).build_publish(
         asked.namespace,
         chosen.target_group or chosen.group or group,
         chosen.target_data_id or chosen.data_id or data_id,

@@ -7,7 +7,8 @@ import msgspec
 from nacos_core import limits
 from nacos_core.features.config.api.contents import ConfigVersion, describe_version
 from nacos_core.features.config.api.parameters import ConfigKey, OneConfig, check_same_namespace
-from nacos_core.features.config.rules import check_key, namespace_of
+from nacos_core.features.config.rules import check_key
+from nacos_core.names import namespace_of
 from nacos_core.server.authorization import ANY, may
 from nacos_core.server.call import Call
 from nacos_core.server.endpoint import GET, endpoint

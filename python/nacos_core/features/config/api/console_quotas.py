@@ -2,6 +2,8 @@
 
 import msgspec
 
+from nacos_core.features.config.quotas import Quotas
+from nacos_core.features.namespaces.service import NamespaceService
 from nacos_core.server.call import Call
 from nacos_core.server.endpoint import GET, endpoint
 
@@ -33,12 +35,12 @@ class QuotasOverview(msgspec.Struct, rename="camel"):
 def list_quotas(call: Call) -> QuotasOverview:
     """Return the usage of all namespaces, and of the groups that have a quota of their own."""
     context, configs = call.context, call.context.hub.configs
-    own = {(each.namespace, each.group): (each.count_max, each.content_bytes_max) for each in context.quotas}
-    places = own.keys() | {(each.namespace, "") for each in context.namespaces.all()}
+    own = {(each.namespace, each.group): (each.count_max, each.content_bytes_max) for each in context.state[Quotas]}
+    places = own.keys() | {(each.namespace, "") for each in context.own(NamespaceService).all()}
     return QuotasOverview(
-        context.quotas.defaults.is_enforced,
+        context.state[Quotas].defaults.is_enforced,
         configs.count(),
-        context.quotas.defaults.cluster_count_max,
+        context.state[Quotas].defaults.cluster_count_max,
         [
             QuotaUsage(*place, *configs.quota(place[0], place[1] or None), *own.get(place, (0, 0)))
             for place in sorted(places)

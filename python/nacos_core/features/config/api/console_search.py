@@ -9,14 +9,16 @@ from typing import TYPE_CHECKING, Final
 import msgspec
 
 from nacos_core import _core, limits
-from nacos_core.features.config.api.parameters import PAGE_NO, PAGE_SIZE, check_same_namespace
-from nacos_core.features.config.api.permitted import find_readable_ids
-from nacos_core.features.config.rules import check_key, namespace_of
+from nacos_core.features.config.api.parameters import check_same_namespace
+from nacos_core.features.config.rules import check_key
+from nacos_core.names import namespace_of
 from nacos_core.server.authorization import ANY
 from nacos_core.server.call import Call
 from nacos_core.server.endpoint import GET, endpoint
+from nacos_core.server.numbers import PAGE_NO, PAGE_SIZE
 from nacos_core.server.parameters import Parameters, flag, text
 from nacos_core.server.responses import VALIDATION
+from nacos_core.server.scans import find_readable_ids
 from nacos_core.server.writers import RequestError
 
 if TYPE_CHECKING:

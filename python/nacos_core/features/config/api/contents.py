@@ -7,15 +7,17 @@ import msgspec
 from nacos_core import _core
 from nacos_core.features.config.api.changes import ABSENT
 from nacos_core.features.config.api.console_search import containing
-from nacos_core.features.config.api.parameters import OneConfig, check_same_namespace, integer
-from nacos_core.features.config.api.permitted import find_readable_ids
+from nacos_core.features.config.api.parameters import OneConfig, check_same_namespace
 from nacos_core.features.config.attributes import ATTRIBUTES
-from nacos_core.features.config.rules import check_key, namespace_of
+from nacos_core.features.config.rules import check_key
+from nacos_core.names import namespace_of
 from nacos_core.server.authorization import ANY
 from nacos_core.server.call import Call
 from nacos_core.server.endpoint import GET, endpoint
+from nacos_core.server.numbers import integer
 from nacos_core.server.parameters import Parameters, text
 from nacos_core.server.responses import NOT_FOUND
+from nacos_core.server.scans import find_readable_ids
 from nacos_core.server.writers import RequestError
 
 if TYPE_CHECKING:

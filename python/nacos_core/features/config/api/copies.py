@@ -6,20 +6,25 @@ As in Nacos, a copy that cannot be made has status 200, and the code says why.
 from functools import partial
 from typing import TYPE_CHECKING, Final
 
+from nacos_core.errors import ConfigRefused
 from nacos_core.features.config import copies
-from nacos_core.features.config.api.permitted import hide_usage
 from nacos_core.features.config.copies import BulkResult, Name, Policy
+from nacos_core.features.config.discretion import hide_usage
 from nacos_core.features.config.protections import find_lost_protection
-from nacos_core.features.config.rules import DEFAULT_NAMESPACE, ConfigRefused, check_key, namespace_of
+from nacos_core.features.config.rules import check_key
+from nacos_core.features.config.tasks.schemas import ContentValidator
+from nacos_core.features.namespaces.rules import NamespaceAbsent
+from nacos_core.features.namespaces.service import NamespaceService
+from nacos_core.names import DEFAULT_NAMESPACE, namespace_of
 from nacos_core.server import responses
 from nacos_core.server.audit import Writes
-from nacos_core.server.authorization import author_of, check, check_namespace
+from nacos_core.server.authorization import author_of, check, check_namespace, config_reader
 from nacos_core.server.call import Call
 from nacos_core.server.parameters import Input, Parameters, composed
 from nacos_core.server.responses import Code, Reply
 
 if TYPE_CHECKING:
-    from nacos_core.replication.commands import PublishConfig
+    from nacos_core.features.config.commands import PublishConfig
 
 
 class NotCopied(Exception):
@@ -82,8 +87,8 @@ def check_target(call: Call, asked: CopyTarget) -> Policy:
     check_key(namespace, "", "")
     # Users without permission must not find out which namespaces exist.
     check_namespace(call.context, call.request, namespace)
-    if namespace != DEFAULT_NAMESPACE and not call.context.namespaces.is_created(namespace):
-        raise NotCopied(responses.NAMESPACE_ABSENT, namespace)
+    if namespace != DEFAULT_NAMESPACE and not call.context.own(NamespaceService).is_created(namespace):
+        raise NotCopied(NamespaceAbsent.code, namespace)
     return policy
 
 
@@ -109,9 +114,9 @@ async def write_copies(call: Call, asked: CopyTarget, commands: "list[PublishCon
             accepted.append(command)
 
     await context.background.for_each(copies.taken_from(commands), add)
-    explain = partial(hide_usage, context, request, asked.namespace)
+    explain = partial(hide_usage, config_reader(context, request), asked.namespace)
     try:
-        await context.schemas.check_all(accepted)
+        await context.own(ContentValidator).check_all(accepted)
     except ConfigRefused as error:
         raise explain(error) from None
     copied = await copies.write(accepted, policy, Writes(context, request), explain)

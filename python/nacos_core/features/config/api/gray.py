@@ -6,7 +6,7 @@ from nacos_core.features.config import gray
 from nacos_core.features.config.api.parameters import AUTHOR, CAS_MD5, KEY, ConfigChange, ConfigKey, OneConfig
 from nacos_core.features.config.api.permitted import propose_stored
 from nacos_core.features.config.api.search import describe
-from nacos_core.replication.commands import PromoteGray, RemoveGray
+from nacos_core.features.config.commands import PromoteGray, RemoveGray
 from nacos_core.server.authorization import check
 from nacos_core.server.call import Call, Deferred
 from nacos_core.server.endpoint import CONSOLE, DELETE, GET, POST, Variant, endpoint

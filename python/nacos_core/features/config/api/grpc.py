@@ -3,13 +3,14 @@
 from typing import TYPE_CHECKING, Final
 
 from nacos_core.errors import NacosCoreError
-from nacos_core.features.config.api.permitted import hide_usage
 from nacos_core.features.config.api.requests import build_publish_command, build_remove_command
 from nacos_core.features.config.attributes import ATTRIBUTES
+from nacos_core.features.config.discretion import hide_usage
 from nacos_core.features.config.gray import parse_terms, refuse_own_rules, refuse_unused
-from nacos_core.features.config.rules import DEFAULT_TYPE, check_key, namespace_of
+from nacos_core.features.config.rules import DEFAULT_TYPE, check_key
+from nacos_core.names import namespace_of
 from nacos_core.server import audit
-from nacos_core.server.authorization import author_of, check
+from nacos_core.server.authorization import author_of, check, config_reader
 from nacos_core.server.grpc_endpoint import GrpcCall, GrpcError, GrpcParameters, grpc_endpoint
 from nacos_core.server.grpc_responses import CONFIG_ABSENT
 from nacos_core.server.parameters import read_flag
@@ -69,7 +70,7 @@ def publish_config(call: GrpcCall, asked: PublishedConfig) -> None:
 
     def finish(result: "Result") -> None:
         if isinstance(result, NacosCoreError):
-            call.fail(hide_usage(call.context, call.request, command.namespace, result))
+            call.fail(hide_usage(config_reader(call.context, call.request), command.namespace, result))
         else:
             call.answer()
 

@@ -5,24 +5,18 @@ from typing import TYPE_CHECKING, Final
 from nacos_core import _core, limits
 from nacos_core.errors import CommandRefused, NacosCoreError
 from nacos_core.features.config import gray
-from nacos_core.features.config.api.parameters import (
-    AUTHOR,
-    KEY,
-    PAGE_NO,
-    PAGE_SIZE,
-    ConfigKey,
-    check_same_namespace,
-    integer,
-)
+from nacos_core.features.config.api.parameters import AUTHOR, KEY, ConfigKey, check_same_namespace
 from nacos_core.features.config.api.permitted import propose_stored
 from nacos_core.features.config.attributes import ATTRIBUTES
 from nacos_core.features.config.difference import content_name, unified
 from nacos_core.features.config.history import build_rollback
-from nacos_core.features.config.rules import check_key, namespace_of
+from nacos_core.features.config.rules import check_key
+from nacos_core.names import namespace_of
 from nacos_core.server import responses
 from nacos_core.server.authorization import ANY, check, may
 from nacos_core.server.call import Call, Deferred
 from nacos_core.server.endpoint import CONSOLE, GET, POST, Variant, endpoint
+from nacos_core.server.numbers import PAGE_NO, PAGE_SIZE, integer
 from nacos_core.server.parameters import ALWAYS, Input, Parameters, composed
 from nacos_core.server.responses import Page, page
 from nacos_core.server.streaming import Parts

@@ -1,53 +1,19 @@
 """Parameters that several endpoints of configuration share."""
 
-from typing import Final, TypeAlias, TypeVar
+from typing import Final, TypeAlias
 
 from nacos_core.features.config.limits import CONFIG_IDS_COUNT_MAX
-from nacos_core.features.config.rules import check_key, namespace_of
+from nacos_core.features.config.rules import check_key
+from nacos_core.names import namespace_of
 from nacos_core.server.authorization import ANY, action_of, author_of, check
 from nacos_core.server.call import Call
+from nacos_core.server.numbers import read_integer
 from nacos_core.server.parameters import ALWAYS, Input, Parameters, composed, converted, flag, optional_text, text
 from nacos_core.server.responses import VALIDATION
 from nacos_core.server.writers import MissingParameter, RequestError
 
-T = TypeVar("T", int, "int | None")
-
 ConfigKey: TypeAlias = tuple[str, str, str]
 """Namespace, group and data id."""
-
-INTEGER_MAX: Final = 2**31 - 1
-LONG_MAX: Final = 2**63 - 1
-PAGE_SIZE_DEFAULT: Final = 100
-
-
-def read_integer(name: str, text: str, maximum: int = LONG_MAX) -> int:
-    """Return the number; raise ``RequestError`` unless it is one from 0 to ``maximum``."""
-    # No number of more digits is in range, and Python refuses to read very long ones.
-    value = int(text) if text.isascii() and text.isdigit() and len(text) <= len(str(maximum)) else -1
-    if not 0 <= value <= maximum:
-        raise RequestError(400, VALIDATION, f"Failed to convert '{name}' with value: '{text}'")
-    return value
-
-
-def integer(name: str, meaning: str, *, default: T = 0, maximum: int = LONG_MAX, required: tuple[int, ...] = ()) -> T:
-    """Declare a number from 0 to ``maximum``."""
-    input = Input(name, meaning, "integer", required=required)
-    return converted(input, lambda name, text: read_integer(name, text, maximum), default)
-
-
-def positive(name: str, meaning: str, *, default: int, required: tuple[int, ...] = ()) -> int:
-    """Declare a number from 1. An empty text is refused like a missing one."""
-
-    def read(call: Call, text: str | None) -> int:
-        if not text:
-            raise MissingParameter(name)
-        value = read_integer(name, text, INTEGER_MAX)
-        if value < 1:
-            text = f"Required parameter '{name}' should be positive integer, current is {value}"
-            raise RequestError(400, VALIDATION, text)
-        return value
-
-    return composed(read, Input(name, meaning, "integer", required=required), default=default)
 
 
 def _read_key(call: Call, data_id: str | None, group: str | None, namespace: str | None) -> ConfigKey:
@@ -114,8 +80,6 @@ CLIENT_TAG: Final[str | None] = optional_text(
     Input("", "Tag of the client, for gray releases by tag.", header="Vipserver-Tag")
 )
 IS_LINEARIZABLE: Final = flag("linearizable", "Let the leader confirm that the response is up to date.")
-PAGE_NO: Final = positive("pageNo", "Page number, from 1.", default=1)
-PAGE_SIZE: Final = positive("pageSize", "Items per page (default: 100).", default=PAGE_SIZE_DEFAULT)
 
 
 class OneConfig(Parameters):

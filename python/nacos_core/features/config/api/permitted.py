@@ -1,54 +1,20 @@
 """Searches and errors that reveal nothing about configurations that the user may not read (docs/users.md)."""
 
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING
 
 from nacos_core import _core
-from nacos_core.errors import Denied, NacosCoreError, OverQuota, QuotaLevel
-from nacos_core.features.config.rules import ConfigRefused
-from nacos_core.features.config.schema import StoredSchemaRefused
-from nacos_core.features.config.validation import Strictness
-from nacos_core.server.authorization import ANY, REFUSED, Action, check, may
+from nacos_core.errors import ConfigRefused, Denied, NacosCoreError, OverQuota, QuotaLevel
+from nacos_core.features.config.discretion import NO_DETAILS, hide_usage
+from nacos_core.options import Strictness
+from nacos_core.server.authorization import ANY, REFUSED, Action, check, config_reader, may
 from nacos_core.server.streaming import each_found
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
     from nacos_core._core import ConfigView
-    from nacos_core.replication.commands import PromoteGray, PublishConfig, RollbackConfig
-    from nacos_core.server.authorization import Request
+    from nacos_core.features.config.commands import PromoteGray, PublishConfig, RollbackConfig
     from nacos_core.server.call import Call, Deferred
-    from nacos_core.server.context import Context
-
-_NO_DETAILS: Final = "the details need the permission to read it"
-
-
-async def find_readable_ids(
-    call: "Call", namespace: str | None, *, data_id: str = "", group: str = ""
-) -> set[int] | None:
-    """Return the ids of the configurations with matching names that the user may read; None if it may read all.
-
-    A search that gets them as ``ids`` never compares other contents. Filtering its results instead would let the count,
-    the pages and the duration depend on those contents.
-
-    Args:
-        namespace: None: all namespaces.
-        data_id, group: patterns with ``*``; empty: any.
-    """
-    context, request = call.context, call.request
-    if may(context, request, "r", "config", (namespace or ANY, group or ANY, data_id or ANY)):
-        return None
-    ids: set[int] = set()
-
-    def add(each: "tuple[str, str, str, ConfigView]") -> None:
-        if may(context, request, "r", "config", each[:3]):
-            ids.add(each[3].id)
-
-    search = _core.ConfigSearch(namespace, data_id=data_id, group=group)
-    await context.background.run_in_slices(lambda: context.hub.configs.search(search))
-    await context.background.for_each(each_found(search), add)
-    if search.found_count:
-        await context.background.run_in_thread(search.release)
-    return ids
 
 
 async def find_by_ids(call: "Call", action: Action, namespace: str | None, ids: set[int]) -> _core.ConfigSearch:
@@ -78,19 +44,6 @@ async def find_by_ids(call: "Call", action: Action, namespace: str | None, ids: 
     return search
 
 
-def hide_usage(context: "Context", request: "Request", namespace: str, error: NacosCoreError) -> NacosCoreError:
-    """Return the error of a write, without the schema or the number of configurations if the user may not read them."""
-    if isinstance(error, StoredSchemaRefused) and not may(context, request, "r", "config", error.key):
-        name = "/".join(error.key[1:])
-        return ConfigRefused(f"the content of {name} does not pass the check against its schema: {_NO_DETAILS}")
-    if not isinstance(error, OverQuota) or error.level is QuotaLevel.SIZE:
-        return error
-    counted = ANY if error.level is QuotaLevel.CLUSTER else namespace
-    if may(context, request, "r", "config", (counted, ANY, ANY)):
-        return error
-    return OverQuota(error.level, f"the {error.level.value} has as many configurations as its quota allows")
-
-
 def propose_stored(
     call: "Call",
     command: "PromoteGray | PublishConfig | RollbackConfig",
@@ -112,7 +65,7 @@ def propose_stored(
     def hide(error: NacosCoreError) -> Exception:
         is_too_large = isinstance(error, OverQuota) and error.level is QuotaLevel.SIZE
         if not may_read and (is_too_large or isinstance(error, ConfigRefused)):
-            return ConfigRefused(f"this version of {key[1]}/{key[2]} cannot be published: {_NO_DETAILS}")
-        return explain(hide_usage(context, request, command.namespace, error))
+            return ConfigRefused(f"this version of {key[1]}/{key[2]} cannot be published: {NO_DETAILS}")
+        return explain(hide_usage(config_reader(context, request), command.namespace, error))
 
     return call.propose(command, lambda md5: {"md5": md5 if may_read else ""}, hide)

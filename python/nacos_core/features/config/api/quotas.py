@@ -7,14 +7,15 @@ from nacos_core.features.config.api.parameters import (
     NAMESPACE_INPUT,
     OPTIONAL_GROUP_INPUT,
     check_same_namespace,
-    integer,
     read_namespace,
 )
+from nacos_core.features.config.commands import SetConfigQuota
+from nacos_core.features.config.quotas import Quotas
 from nacos_core.features.config.rules import check_key
-from nacos_core.replication.commands import SetConfigQuota
 from nacos_core.server import responses
 from nacos_core.server.call import Call, Deferred
 from nacos_core.server.endpoint import ADMIN, GET, POST, endpoint
+from nacos_core.server.numbers import integer
 from nacos_core.server.parameters import Parameters, composed
 from nacos_core.server.responses import RestResult, rest_result
 from nacos_core.server.writers import RequestError
@@ -47,7 +48,7 @@ class QuotaPlace(Parameters):
 def get_quota(call: Call, asked: QuotaPlace) -> RestResult[dict[str, object]]:
     """Return quota and usage of a group, of a namespace, or of the cluster if neither is given."""
     namespace, group = asked.place
-    defaults, configs = call.context.quotas.defaults, call.context.hub.configs
+    defaults, configs = call.context.state[Quotas].defaults, call.context.hub.configs
     if namespace is None:
         usage, count_max, bytes_max = configs.count(), defaults.cluster_count_max, defaults.content_bytes_max
     else:

@@ -9,8 +9,9 @@ from typing import TYPE_CHECKING, Unpack
 import msgspec
 
 from nacos_core.features.config import gray
+from nacos_core.features.config.commands import PublishConfig, PublishGray, RemoveConfig, RemoveGray
 from nacos_core.features.config.rules import NO_CONTENT_MD5
-from nacos_core.replication.commands import PublishConfig, PublishGray, RemoveConfig, RemoveGray
+from nacos_core.features.config.service import ConfigCommands
 from nacos_core.server.authorization import check
 from nacos_core.server.context import Context
 
@@ -43,7 +44,7 @@ def build_publish_command(
         ParameterRefused, ConfigRefused, GrayRefused: the publication is not valid.
         Denied: the user lacks the permission.
     """
-    command = context.config.build_publish(*key, content, type, attributes, **options)
+    command = context.own(ConfigCommands).build_publish(*key, content, type, attributes, **options)
     own_key = command.namespace, command.group, command.data_id
     check(context, request, "w", "config", own_key)
     if command.cas_md5 and command.cas_md5 != NO_CONTENT_MD5:
@@ -65,7 +66,7 @@ def build_remove_command(
         ParameterRefused, ConfigRefused: a name is not valid.
         Denied: the user lacks the permission.
     """
-    command = context.config.build_remove(*key, source_user=user, source_ip=request.client_ip)
+    command = context.own(ConfigCommands).build_remove(*key, source_user=user, source_ip=request.client_ip)
     own_key = command.namespace, command.group, command.data_id
     check(context, request, "w", "config", own_key)
     return RemoveGray(*own_key, gray.tag_name(tag), user, request.client_ip) if tag else command

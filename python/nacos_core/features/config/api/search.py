@@ -6,19 +6,13 @@ import msgspec
 
 from nacos_core import _core, limits
 from nacos_core.features.config.api.changes import ABSENT
-from nacos_core.features.config.api.parameters import (
-    NAMESPACE_INPUT,
-    PAGE_SIZE_DEFAULT,
-    ConfigKey,
-    OneConfig,
-    positive,
-    read_namespace,
-)
+from nacos_core.features.config.api.parameters import NAMESPACE_INPUT, ConfigKey, OneConfig, read_namespace
 from nacos_core.features.config.attributes import ATTRIBUTES
 from nacos_core.features.config.rules import check_key
 from nacos_core.server.authorization import ANY, check
 from nacos_core.server.call import Call
 from nacos_core.server.endpoint import CONSOLE, GET, Variant, endpoint
+from nacos_core.server.numbers import PAGE_SIZE_DEFAULT, positive
 from nacos_core.server.parameters import Input, Parameters, composed
 from nacos_core.server.responses import NOT_FOUND, VALIDATION, Page, RestResult, page, rest_result
 from nacos_core.server.writers import MissingParameter, RequestError

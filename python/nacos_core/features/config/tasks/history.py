@@ -11,7 +11,7 @@ from nacos_core.features.config.history import Retention
 
 if TYPE_CHECKING:
     from nacos_core._core import Hub
-    from nacos_core.node.embedded import Proposer
+    from nacos_core.replication.proposals import Proposer
     from nacos_core.system.clock import WallClock
 
 HISTORY_CHECK_SECONDS: Final = 5.0

@@ -8,13 +8,13 @@ import msgspec
 import trio
 
 from nacos_core.errors import DiskFull, NacosCoreError
+from nacos_core.features.config.commands import SetQuotaDefaults
 from nacos_core.features.config.quotas import QuotaDefaults
-from nacos_core.replication.commands import SetQuotaDefaults
 
 if TYPE_CHECKING:
     from nacos_core.consensus.raft.replica import Replica
     from nacos_core.features.config.quotas import Quotas
-    from nacos_core.node.embedded import Proposer
+    from nacos_core.replication.proposals import Proposer
     from nacos_core.settings import Settings
     from nacos_core.system.supervision import Starter
 

@@ -17,11 +17,10 @@ from typing import TYPE_CHECKING, Final
 import msgspec
 import trio
 
-from nacos_core.errors import DECODING_ERRORS, NacosCoreError, NotReady, Overloaded
+from nacos_core.errors import DECODING_ERRORS, ConfigRefused, NacosCoreError, NotReady, Overloaded
 from nacos_core.features.config.protections import find_lost_protection
-from nacos_core.features.config.rules import ConfigRefused
 from nacos_core.features.config.schema import DOCUMENT_TYPES, Subject, Verdict, build_refusal, find_subject
-from nacos_core.features.config.validation import Strictness
+from nacos_core.options import Strictness
 
 if TYPE_CHECKING:
     from nacos_core._core import Hub

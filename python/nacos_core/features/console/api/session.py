@@ -4,12 +4,14 @@ from typing import Final, Literal
 
 import msgspec
 
-from nacos_core.features.naming.api.console import count_services
+from nacos_core.features.accounts.state import Accounts
+from nacos_core.features.namespaces.service import NamespaceService
 from nacos_core.server.authorization import ANY, Action, Kind, may, may_enter
 from nacos_core.server.call import Call
 from nacos_core.server.endpoint import GET, endpoint
 from nacos_core.server.parameters import Parameters, text
 from nacos_core.server.responses import VALIDATION
+from nacos_core.server.scans import count_services
 from nacos_core.server.writers import RequestError
 
 _ACTIONS: Final[tuple[Action, ...]] = ("r", "w")
@@ -45,8 +47,8 @@ class OpenNamespace(Parameters):
 def get_session(call: Call, asked: OpenNamespace) -> Session:
     """Return the user of the request with its rights."""
     context, user = call.context, call.request.user or ""
-    is_administrator = context.authenticator is None or context.accounts.known.is_administrator(user)
-    reads_all = is_administrator or context.accounts.known.may_read_all(user)
+    is_administrator = context.authenticator is None or context.state[Accounts].is_administrator(user)
+    reads_all = is_administrator or context.state[Accounts].may_read_all(user)
     namespaces = [
         NamespaceRights(id, name, _rights(call, id, "config"), _rights(call, id, "naming"))
         for id, name in _namespaces(call, asked.namespace).items()
@@ -92,8 +94,8 @@ async def list_contents(call: Call, asked: KindOfContents) -> list[NamespaceCont
 
 def _namespaces(call: Call, asked: str) -> dict[str, str]:
     """Return the names of namespaces by id. Clients can also write to namespaces that nobody has created."""
-    names = {each.namespace: each.name for each in call.context.namespaces.all()}
-    known = call.context.accounts.known
+    names = {each.namespace: each.name for each in call.context.own(NamespaceService).all()}
+    known = call.context.state[Accounts]
     roles = {role for role, user in known.bindings() if user == call.request.user}
     granted = (each.resource.partition(":")[0] for each in known.permissions() if each.role in roles)
     for id in (*granted, asked):
@@ -104,7 +106,7 @@ def _namespaces(call: Call, asked: str) -> dict[str, str]:
 
 def _rights(call: Call, namespace: str, kind: Kind) -> Rights:
     context, user = call.context, call.request.user or ""
-    if context.authenticator is None or context.accounts.known.is_administrator(user):
+    if context.authenticator is None or context.state[Accounts].is_administrator(user):
         return "rw"
     allowed = [each for each in _ACTIONS if context.hub.access.has_permission_in(user, namespace, (each, kind))]
     return "".join(allowed)  # type: ignore[return-value]

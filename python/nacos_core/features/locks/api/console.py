@@ -5,6 +5,7 @@ from typing import Final
 import msgspec
 
 from nacos_core.features.locks import rules
+from nacos_core.features.locks.state import Locks
 from nacos_core.server.call import Call, Deferred
 from nacos_core.server.endpoint import DELETE, GET, endpoint
 from nacos_core.server.parameters import ALWAYS, Parameters, text
@@ -46,10 +47,10 @@ async def list_locks(call: Call, asked: FindLocks) -> FoundLocks:
     found = []
 
     def add(key: str) -> None:
-        if asked.part in key and (lock := context.locks.holder(key, now_ms)) is not None:
+        if asked.part in key and (lock := context.state[Locks].holder(key, now_ms)) is not None:
             found.append(lock)
 
-    await context.background.for_each([each.key for each in context.locks], add)
+    await context.background.for_each([each.key for each in context.state[Locks]], add)
     found.sort(key=lambda each: each.key)
     shown = [
         HeldLock(each.key, each.owner, each.since_ms, each.expires_ms, each.token)

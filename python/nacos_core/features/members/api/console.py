@@ -4,6 +4,7 @@ from typing import TYPE_CHECKING
 
 import msgspec
 
+from nacos_core.features.members.tasks.loads import Loads
 from nacos_core.server.call import Call
 from nacos_core.server.endpoint import GET, endpoint
 from nacos_core.server.samples import Sample
@@ -64,7 +65,7 @@ async def get_overview(call: Call) -> ClusterOverview:
     """Return all members with their log positions, instances and version."""
     context = call.context
     cluster, distro = context.cluster, context.distro.consistency()
-    counts = await context.loads.everywhere()
+    counts = await context.own(Loads).everywhere()
     commit_index = max((each.report.commit_index for each in counts.values() if each.report is not None), default=0)
     return ClusterOverview(
         cluster_id=cluster.raft_state().cluster_id,

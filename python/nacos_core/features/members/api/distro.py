@@ -4,8 +4,7 @@ import msgspec
 
 from nacos_core import _core
 from nacos_core.consensus.distro.view import Consistency
-from nacos_core.features.config.rules import namespace_of
-from nacos_core.features.naming.model import DEFAULT_GROUP
+from nacos_core.names import DEFAULT_GROUP, namespace_of
 from nacos_core.server.call import Call
 from nacos_core.server.endpoint import GET, endpoint
 from nacos_core.server.parameters import Parameters, text

@@ -9,10 +9,11 @@ from typing import Final
 import msgspec
 
 from nacos_core.consensus.membership.loads import ClientCount, plan_rebalance
-from nacos_core.features.config.api.parameters import INTEGER_MAX, read_integer
+from nacos_core.features.members.tasks.loads import Loads
 from nacos_core.server.call import Call
 from nacos_core.server.context import Context
 from nacos_core.server.endpoint import ADMIN, GET, POST, endpoint
+from nacos_core.server.numbers import INTEGER_MAX, read_integer
 from nacos_core.server.parameters import ALWAYS, Input, Parameters, composed, converted, text
 from nacos_core.server.push.leaving import ask_to_reconnect
 from nacos_core.server.responses import NOT_FOUND, VALIDATION
@@ -154,7 +155,7 @@ def _redirect(call: Call, clients: list[tuple[int, str]], address: str) -> str:
 )
 async def get_cluster_load(call: Call) -> ClusterLoad:
     """Return the number of clients of each member that answers in time."""
-    counts = await call.context.loads.everywhere()
+    counts = await call.context.own(Loads).everywhere()
     addresses = _addresses(call.context)
     clients = [each.clients_count for each in counts.values()]
     average = sum(clients) // len(clients)
@@ -204,7 +205,7 @@ class Rebalance(Parameters):
 )
 async def rebalance_clients(call: Call, asked: Rebalance) -> str:
     """Move clients from members with too many to members with too few."""
-    loads, addresses = call.context.loads, _addresses(call.context)
+    loads, addresses = call.context.own(Loads), _addresses(call.context)
     counts = await loads.everywhere()
     known = {node_id: each.clients_count for node_id, each in counts.items() if node_id in addresses}
     plan = plan_rebalance(known, asked.factor)

@@ -2,10 +2,11 @@
 
 import msgspec
 
-from nacos_core.features.namespaces.rules import DEFAULT_NAMESPACE
-from nacos_core.features.naming.api.console import count_services
+from nacos_core.features.namespaces.service import NamespaceService
+from nacos_core.names import DEFAULT_NAMESPACE
 from nacos_core.server.call import Call
 from nacos_core.server.endpoint import GET, endpoint
+from nacos_core.server.scans import count_services
 
 
 class NamespaceUsage(msgspec.Struct, rename="camel"):
@@ -33,7 +34,7 @@ async def get_usage(call: Call) -> NamespacesUsage:
     """Return all namespaces with the number of their configurations and services."""
     context, configs = call.context, call.context.hub.configs
     services = await count_services(context)
-    known = {each.namespace: each for each in context.namespaces.all()}
+    known = {each.namespace: each for each in context.own(NamespaceService).all()}
     found = [
         NamespaceUsage(
             id,

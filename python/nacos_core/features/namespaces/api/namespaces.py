@@ -5,19 +5,20 @@ from typing import TYPE_CHECKING, Final
 import msgspec
 
 from nacos_core.errors import InvalidParameter
-from nacos_core.features.config.api.permitted import find_readable_ids
 from nacos_core.features.namespaces import rules
-from nacos_core.features.namespaces.rules import DEFAULT_NAMESPACE
+from nacos_core.features.namespaces.service import NamespaceService
+from nacos_core.names import DEFAULT_NAMESPACE
 from nacos_core.server.authorization import check_namespace, may_enter
 from nacos_core.server.call import Call, Deferred
 from nacos_core.server.endpoint import CONSOLE, DELETE, GET, POST, PUT, Variant, endpoint
 from nacos_core.server.parameters import ALWAYS, Input, Parameters, composed, given_text, optional_text
 from nacos_core.server.responses import RestResult, rest_result
+from nacos_core.server.scans import find_readable_ids
 from nacos_core.server.writers import MissingParameter
 
 if TYPE_CHECKING:
+    from nacos_core.features.namespaces.commands import UpdateNamespace
     from nacos_core.features.namespaces.state import Namespace
-    from nacos_core.replication.commands import UpdateNamespace
     from nacos_core.replication.proposals import Result
 
 _GLOBAL: Final = 0
@@ -58,7 +59,11 @@ _ENTERED: Final = composed(_read_entered, Input("namespaceId", _ID, required=ALW
 )
 async def list_namespaces(call: Call) -> RestResult[list[NamespaceDetail]]:
     """Return the namespaces in which the user has a permission: the default one, then the others by age."""
-    found = (each for each in call.context.namespaces.all() if may_enter(call.context, call.request, each.namespace))
+    found = (
+        each
+        for each in call.context.own(NamespaceService).all()
+        if may_enter(call.context, call.request, each.namespace)
+    )
     return rest_result([await _describe(call, each) for each in found])
 
 
@@ -76,13 +81,13 @@ class OneNamespace(Parameters):
 )
 async def get_namespace(call: Call, asked: OneNamespace) -> NamespaceDetail:
     """Return a namespace."""
-    return await _describe(call, call.context.namespaces.find(asked.id))
+    return await _describe(call, call.context.own(NamespaceService).find(asked.id))
 
 
 @endpoint(GET("/nacos/v3/admin/core/namespace/check"), access="permission", response=int)
 def count_namespaces(call: Call, asked: OneNamespace) -> int:
     """Return 1 if a namespace was created, else 0. The default one was not created."""
-    return int(call.context.namespaces.is_created(asked.id))
+    return int(call.context.own(NamespaceService).is_created(asked.id))
 
 
 def _read_custom(call: Call, id: str | None) -> str:
@@ -99,13 +104,13 @@ class CustomNamespace(Parameters):
 @endpoint(GET("/nacos/v1/console/namespaces", audience=CONSOLE, variant=Variant.EXISTS), access="permission")
 def is_namespace_created(call: Call, asked: CustomNamespace) -> bool:
     """Return whether a namespace was created."""
-    return call.context.namespaces.is_created(asked.id)
+    return call.context.own(NamespaceService).is_created(asked.id)
 
 
 @endpoint(GET("/nacos/v3/console/core/namespace/exist"), access="permission", response=bool)
 def is_namespace_taken(call: Call, asked: CustomNamespace) -> bool:
     """Return whether a namespace exists."""
-    return asked.id == DEFAULT_NAMESPACE or call.context.namespaces.is_created(asked.id)
+    return asked.id == DEFAULT_NAMESPACE or call.context.own(NamespaceService).is_created(asked.id)
 
 
 class NewNamespace(Parameters):
@@ -136,7 +141,7 @@ def create_custom_namespace(call: Call, asked: NewCustomNamespace) -> Deferred:
 
 
 def _create(call: Call, asked: NewNamespace) -> Deferred:
-    command = call.context.namespaces.build_create(asked.id, asked.name, asked.description)
+    command = call.context.own(NamespaceService).build_create(asked.id, asked.name, asked.description)
 
     def show(is_created: "Result") -> bool:
         if not is_created:
@@ -182,7 +187,7 @@ class RemovedNamespace(Parameters):
 )
 def remove_namespace(call: Call, asked: RemovedNamespace) -> Deferred:
     """Remove a namespace. Its configurations and services stay. This also succeeds if it does not exist."""
-    return call.propose(call.context.namespaces.build_remove(asked.id))
+    return call.propose(call.context.own(NamespaceService).build_remove(asked.id))
 
 
 # --- v1 has other names, and answers false instead of an error
@@ -198,7 +203,7 @@ class NewNamespaceV1(Parameters):
 def create_namespace_v1(call: Call, asked: NewNamespaceV1) -> bool | Deferred:
     """Create a namespace, and return whether this succeeded."""
     try:
-        command = call.context.namespaces.build_create(asked.id, asked.name, asked.description)
+        command = call.context.own(NamespaceService).build_create(asked.id, asked.name, asked.description)
     except InvalidParameter:
         return False
     return call.propose(command, bool)
@@ -224,7 +229,7 @@ def update_namespace_v1(call: Call, asked: ChangedNamespaceV1) -> bool | Deferre
 def remove_namespace_v1(call: Call, asked: RemovedNamespace) -> bool | Deferred:
     """Remove a namespace, and return whether this succeeded. Its configurations and services stay."""
     try:
-        return call.propose(call.context.namespaces.build_remove(asked.id))
+        return call.propose(call.context.own(NamespaceService).build_remove(asked.id))
     except InvalidParameter:
         return False
 
@@ -241,7 +246,7 @@ async def _describe(call: Call, namespace: "Namespace") -> NamespaceDetail:
 
 def _build_update(call: Call, id: str, name: str, description: str | None) -> "UpdateNamespace":
     """Build the command that changes a namespace. An omitted description stays, an empty one removes it."""
-    namespaces = call.context.namespaces
+    namespaces = call.context.own(NamespaceService)
     if description is None and namespaces.is_created(id):
         description = namespaces.find(id).description
     return namespaces.build_update(id, name, description)

@@ -9,9 +9,7 @@ from nacos_core import _core
 from nacos_core.features.naming.api.parameters import (
     GROUP_INPUT,
     GROUP_PART,
-    NAMESPACE_INPUT,
     ONE_CLUSTER,
-    OTHER_NAMESPACE_NAMES,
     PAGE_NO,
     PAGE_SIZE,
     REQUIRED_PAGE_NO,
@@ -30,11 +28,21 @@ from nacos_core.features.naming.api.parameters import (
     whole_number,
 )
 from nacos_core.features.naming.api.services import OneService, describe, find_service, read_for, shown_selector
-from nacos_core.features.naming.model import DEFAULT_GROUP
+from nacos_core.names import DEFAULT_GROUP
 from nacos_core.server.authorization import ANY
 from nacos_core.server.call import Call
 from nacos_core.server.endpoint import ADMIN, CONSOLE, GET, endpoint
-from nacos_core.server.parameters import ALWAYS, Input, Parameters, composed, flag, optional_flag, text
+from nacos_core.server.parameters import (
+    ALWAYS,
+    NAMESPACE_ID_INPUT,
+    OTHER_NAMESPACE_NAMES,
+    Input,
+    Parameters,
+    composed,
+    flag,
+    optional_flag,
+    text,
+)
 from nacos_core.server.responses import NOT_FOUND, Page, page, to_json
 from nacos_core.server.writers import MissingParameter, RequestError
 
@@ -82,7 +90,7 @@ def _read_group(call: Call, namespace: str | None, group: str | None) -> tuple[s
 class NamesOfGroup(Parameters):
     page_no: int = PAGE_NO
     page_size: int = whole_number("pageSize", "Items per page (default: 20).", default=_PAGE_SIZE_V2_DEFAULT)
-    group: tuple[str, str] = composed(_read_group, NAMESPACE_INPUT, GROUP_INPUT)
+    group: tuple[str, str] = composed(_read_group, NAMESPACE_ID_INPUT, GROUP_INPUT)
 
 
 @endpoint(GET("/nacos/v2/ns/service/list", audience=ADMIN), access="permission", response=ServiceNames)

@@ -1,7 +1,6 @@
 """The services of a namespace as the console lists them: those in trouble first."""
 
-from collections import Counter
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 import msgspec
 
@@ -10,13 +9,6 @@ from nacos_core.features.naming.api.parameters import GROUP_PART, PAGE_NO, PAGE_
 from nacos_core.server.call import Call
 from nacos_core.server.endpoint import GET, endpoint
 from nacos_core.server.parameters import Parameters, flag
-
-if TYPE_CHECKING:
-    from nacos_core.server.context import Context
-
-NAMESPACE_LOOK_COUNT: Final = 256
-"""Services that are counted by namespace before other tasks run."""
-
 
 _PAGE_SIZE_MAX: Final = 500
 
@@ -68,18 +60,3 @@ async def list_services_by_trouble(call: Call, asked: ServiceFilters) -> Service
     )
     await call.context.background.run_in_slices(lambda: call.context.hub.naming.search(search))
     return msgspec.json.decode(search.to_json(), type=ServicesOverview)
-
-
-async def count_services(context: "Context") -> Counter[str]:
-    """Return the number of services by namespace."""
-    counts: Counter[str] = Counter()
-    place: int | None = 0
-
-    def scan() -> bool:
-        nonlocal place
-        keys, place = context.hub.naming.service_keys(place or 0, NAMESPACE_LOOK_COUNT)
-        counts.update(namespace for namespace, _, _ in keys)
-        return place is None
-
-    await context.background.run_in_slices(scan)
-    return counts

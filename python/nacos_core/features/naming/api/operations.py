@@ -7,16 +7,17 @@ from typing import Final
 import msgspec
 
 from nacos_core import limits
-from nacos_core.features.accounts.api.login import refuse_busy
 from nacos_core.features.naming.api.parameters import may_read_services, whole_number
-from nacos_core.features.naming.switches import SUPPORTED, with_switch
-from nacos_core.features.telemetry.api.metrics import naming_metrics
-from nacos_core.replication.commands import SetSwitch
+from nacos_core.features.naming.commands import SetSwitch
+from nacos_core.features.naming.switches import SUPPORTED, ClusterSwitches, with_switch
+from nacos_core.server.authorization import refuse_busy
 from nacos_core.server.call import DEFERRED, Call, Deferred
+from nacos_core.server.context import Context
 from nacos_core.server.endpoint import ADMIN, CLIENT, GET, PUT, endpoint
 from nacos_core.server.parameters import ALWAYS, Parameters, flag, lenient_flag, text
 from nacos_core.server.responses import VALIDATION
 from nacos_core.server.writers import RequestError
+from nacos_core.system.resources import system_load
 
 SILENCE_SHOWN_COUNT_MAX: Final = 1000
 
@@ -62,7 +63,7 @@ class Metrics(Parameters):
 )
 def get_metrics(call: Call, asked: Metrics) -> dict[str, object]:
     """Return the status of this node. Users who may read all services also get the numbers of instances and clients."""
-    return naming_metrics(call.context, with_counts=not asked.only_status and may_read_services(call))
+    return _read_metrics(call.context, with_counts=not asked.only_status and may_read_services(call))
 
 
 class OpenMetrics(Parameters):
@@ -74,12 +75,12 @@ def get_open_metrics(call: Call, asked: OpenMetrics) -> dict[str, object] | Defe
     """Return the status of this node. Users who may read all services also get the numbers of instances and clients."""
     context, request = call.context, call.request
     if asked.only_status or request.authorized or context.authenticator is None:
-        return naming_metrics(context, with_counts=not asked.only_status and may_read_services(call))
+        return _read_metrics(context, with_counts=not asked.only_status and may_read_services(call))
     # The route needs no login, so the credentials have not been checked. If they are right, the request comes again.
     context.authenticator.admit(
         request,
         parameters=request.parameters,
-        refuse=lambda _: call.answer(naming_metrics(context, with_counts=False)),
+        refuse=lambda _: call.answer(_read_metrics(context, with_counts=False)),
         busy=partial(refuse_busy, context, request),
     )
     return DEFERRED
@@ -131,7 +132,7 @@ def list_missed_beats(call: Call, asked: MissedBeats) -> msgspec.Raw:
 )
 def list_switches(call: Call) -> dict[str, object]:
     """Return all switches."""
-    now = call.context.switches()
+    now = call.context.state[ClusterSwitches].current
     shown: dict[str, object] = msgspec.to_builtins(now)
     # Nacos shows the versions under other names than those that set them. The other two cannot be set there either.
     versions = {
@@ -160,9 +161,34 @@ class ChangedSwitch(Parameters):
 def set_switch(call: Call, asked: ChangedSwitch) -> Deferred:
     """Set a switch on all nodes. The parameter `debug` of Nacos, for this node only, is not supported."""
     try:
-        with_switch(call.context.switches(), asked.entry, asked.value)
+        with_switch(call.context.state[ClusterSwitches].current, asked.entry, asked.value)
     except ValueError as error:
         raise RequestError(400, VALIDATION, str(error)) from None
     if asked.entry not in SUPPORTED:
         _logger.warning("switch %s is stored and shown, but has no effect on this server", asked.entry)
     return call.propose(SetSwitch(asked.entry, asked.value), lambda _: "ok")
+
+
+def _read_metrics(context: Context, *, with_counts: bool) -> dict[str, object]:
+    """Return the metrics of naming, optionally with the counts."""
+    status = context.state[ClusterSwitches].current.overridden_server_status or (
+        "UP" if context.is_ready() else "STARTING"
+    )
+    if not with_counts:
+        return {"status": status}
+    counts = context.hub.counts()
+    clients = counts["connection_publishers"] + counts["ephemeral_publishers"] + counts["persistent_publishers"]
+    responsible_clients, responsible_instances = context.hub.naming.responsible_counts()
+    return {
+        "status": status,
+        "serviceCount": counts["services"],
+        "instanceCount": counts["instances"],
+        "subscribeCount": counts["subscribers"] + context.pushes.udp_subscriptions_count,
+        "responsibleInstanceCount": responsible_instances,
+        "clientCount": clients,
+        "connectionBasedClientCount": counts["connection_publishers"],
+        "ephemeralIpPortClientCount": counts["ephemeral_publishers"],
+        "persistentIpPortClientCount": counts["persistent_publishers"],
+        "responsibleClientCount": responsible_clients,
+        **system_load(),
+    }

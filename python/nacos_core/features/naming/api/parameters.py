@@ -7,13 +7,19 @@ from typing import Any, Final, TypeAlias
 import msgspec
 
 from nacos_core import _core
-from nacos_core.errors import DECODING_ERRORS, CommandRefused, NacosCoreError
-from nacos_core.features.config.rules import ParameterRefused
+from nacos_core.errors import DECODING_ERRORS, CommandRefused, NacosCoreError, ParameterRefused
 from nacos_core.features.naming.changes import Change, Pairs, write_change
-from nacos_core.replication.commands import ChangeMetadata
+from nacos_core.features.naming.commands import ChangeMetadata
 from nacos_core.server.authorization import ANY, action_of, check, may
 from nacos_core.server.call import Call, Deferred
-from nacos_core.server.parameters import ALWAYS, Input, composed, converted, text
+from nacos_core.server.parameters import (
+    ALWAYS,
+    NAMESPACE_ID_INPUT,
+    Input,
+    composed,
+    converted,
+    text,
+)
 from nacos_core.server.responses import VALIDATION, Code
 from nacos_core.server.writers import InvalidInstanceMetadata, MissingParameter, RequestError
 
@@ -173,18 +179,15 @@ def _read_namespace(call: Call, text: str | None) -> str:
 
 _METADATA: Final = "Metadata: a JSON object of strings, or `name=value` pairs separated by commas."
 
-OTHER_NAMESPACE_NAMES: Final = ("tenant", "namespace")
-"""Names in the API of configurations and in clients. If they were ignored, a write would go to ``public``."""
-NAMESPACE_INPUT: Final = Input("namespaceId", "Namespace id (default: public).", also=OTHER_NAMESPACE_NAMES)
 GROUP_INPUT: Final = Input("groupName", "Group (default: DEFAULT_GROUP).", also=("group",))
 SERVICE_NAME_INPUT: Final = Input(
     "serviceName", "Service name. Its group may precede it, as in `group@@name`.", required=ALWAYS
 )
 CLUSTER_INPUT: Final = Input("clusterName", "Cluster within the service (default: DEFAULT).", also=("cluster",))
 
-SERVICE: Final[ServiceKey] = composed(_read_service, SERVICE_NAME_INPUT, NAMESPACE_INPUT, GROUP_INPUT)
+SERVICE: Final[ServiceKey] = composed(_read_service, SERVICE_NAME_INPUT, NAMESPACE_ID_INPUT, GROUP_INPUT)
 """The service that a request is about. Reading it checks the permission."""
-SERVICES_NAMESPACE: Final[str] = composed(_read_namespace, NAMESPACE_INPUT)
+SERVICES_NAMESPACE: Final[str] = composed(_read_namespace, NAMESPACE_ID_INPUT)
 """The namespace whose services are listed. Reading it checks the permission for all of them."""
 IP: Final = text("ip", "IP address of the instance.", strip=True, required=ALWAYS)
 PORT: Final = port("port", "Port of the instance.")

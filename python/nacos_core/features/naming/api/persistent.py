@@ -5,7 +5,7 @@ from typing import TYPE_CHECKING
 import msgspec
 
 from nacos_core.errors import CommandRefused, NacosCoreError, OutcomeUnknown
-from nacos_core.replication.commands import DeregisterPersistent, RegisterPersistent
+from nacos_core.features.naming.commands import DeregisterPersistent, RegisterPersistent
 from nacos_core.server import responses
 from nacos_core.server.context import Context
 from nacos_core.server.grpc_responses import ERROR_RESPONSE, OK

@@ -2,11 +2,11 @@
 
 from typing import Final
 
+from nacos_core._core import HttpRequest
 from nacos_core.features.naming.api.parameters import (
     CLUSTER,
     GROUP_INPUT,
     IP,
-    NAMESPACE_INPUT,
     ONE_CLUSTER,
     PORT,
     REQUIRED_PAGE_NO,
@@ -18,8 +18,11 @@ from nacos_core.features.naming.api.parameters import (
     whole_number,
 )
 from nacos_core.features.naming.changes import Pairs
+from nacos_core.names import DEFAULT_GROUP, namespace_of
+from nacos_core.server import audit
+from nacos_core.server.context import Context
 from nacos_core.server.endpoint import ADMIN, CLIENT, DELETE, GET, POST, PUT, core_endpoint
-from nacos_core.server.parameters import Input, Parameters, composed, flag, optional_flag, text
+from nacos_core.server.parameters import NAMESPACE_ID_INPUT, Input, Parameters, composed, flag, optional_flag, text
 
 
 class RegisteredInstance(Parameters):
@@ -85,7 +88,7 @@ class Listed(Parameters):
 class ListedNames(Parameters):
     page_no: int = REQUIRED_PAGE_NO
     page_size: int = REQUIRED_PAGE_SIZE
-    group: str = composed(lambda call, namespace, group: group or "", NAMESPACE_INPUT, GROUP_INPUT)
+    group: str = composed(lambda call, namespace, group: group or "", NAMESPACE_ID_INPUT, GROUP_INPUT)
 
 
 _REGISTER: Final = "Register an instance."
@@ -127,3 +130,21 @@ list_names = core_endpoint(
     GET("/nacos/v1/ns/service/list", audience=CLIENT),
     parameters=ListedNames,
 )
+
+
+_OF_REGISTRATION: Final = ("enabled", "enable", "healthy", "weight")
+
+
+def note_instance(context: Context, request: HttpRequest) -> None:
+    """Record that a user registered or removed an instance through a route for people."""
+    get = request.parameters.get
+    if get("heartBeat") == "true":
+        return
+    group, separator, name = get("serviceName", "").partition("@@")
+    if not separator:
+        group, name = get("groupName") or get("group") or DEFAULT_GROUP, group
+    action = "instance.register" if request.method == "POST" else "instance.deregister"
+    namespace = namespace_of(get("namespaceId") or get("tenant") or get("namespace"))
+    values = [f"{each}={get(each)}" for each in _OF_REGISTRATION if request.method == "POST" and get(each)]
+    detail = " ".join([f"{get('ip')}:{get('port')}", *values])
+    audit.note(context, request, action, f"{namespace}:{group}:naming/{name}", detail)

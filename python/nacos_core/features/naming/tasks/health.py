@@ -13,20 +13,19 @@ import trio
 
 from nacos_core.errors import NacosCoreError
 from nacos_core.features.naming.changes import SetHealth, write_change
+from nacos_core.features.naming.commands import ChangeMetadata
 from nacos_core.features.naming.health import HealthSchedule, Verdict, Watched, http_request, http_verdict, read_targets
-from nacos_core.features.naming.health_targets import Networks, NotAllowed
 from nacos_core.features.naming.limits import HEALTH_HTTP_HEAD_BYTES_MAX
 from nacos_core.features.naming.tasks.health_mysql import check_mysql, is_available
-from nacos_core.replication.commands import ChangeMetadata
+from nacos_core.system.networks import Networks, NotAllowed
 from nacos_core.system.resources import SHORTAGE, is_shortage
 
 if TYPE_CHECKING:
     from nacos_core._core import Hub
-    from nacos_core.features.naming.health_targets import Address
     from nacos_core.features.naming.switches import Switches
-    from nacos_core.node.runtime import Dial
     from nacos_core.replication.proposals import Propose, Result
-    from nacos_core.system.services import ThreadRunner
+    from nacos_core.system.networks import Address
+    from nacos_core.system.services import Dial, ThreadRunner
     from nacos_core.system.supervision import Supervisor
 
 HEALTH_LOOK_SECONDS: Final = 2.0

@@ -5,7 +5,7 @@ from importlib.util import find_spec
 from typing import TYPE_CHECKING, Final
 
 from nacos_core.features.naming.health import Verdict
-from nacos_core.features.naming.health_targets import NotAllowed
+from nacos_core.system.networks import NotAllowed
 from nacos_core.system.resources import SHORTAGE, is_shortage
 
 if TYPE_CHECKING:

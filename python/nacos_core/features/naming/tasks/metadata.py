@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING, Final
 import trio
 
 from nacos_core.features.naming.changes import Expire, write_change
-from nacos_core.replication.commands import ChangeMetadata
+from nacos_core.features.naming.commands import ChangeMetadata
 
 if TYPE_CHECKING:
     from nacos_core._core import Hub

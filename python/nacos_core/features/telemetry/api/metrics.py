@@ -1,7 +1,6 @@
-"""Metrics of a node: for the metrics endpoints of naming, and in the text format of Prometheus.
+"""Metrics of a node in the text format of Prometheus.
 
-The stores keep their counts up to date, so requests pay nothing for them. Only the counts of clients that this node is
-responsible for are computed on request, because they change with the members.
+The stores keep their counts up to date, so requests pay nothing for them.
 """
 
 from collections.abc import Iterator
@@ -11,6 +10,7 @@ import msgspec
 
 from nacos_core import limits
 from nacos_core.features.telemetry.api.nacos_metrics import nacos_families
+from nacos_core.features.telemetry.api.sources import Sources
 from nacos_core.server import responses
 from nacos_core.server.call import Call
 from nacos_core.server.connections.budgets import count_excesses
@@ -40,29 +40,6 @@ _GAUGES: Final = (
 )
 
 
-def naming_metrics(context: Context, *, with_counts: bool) -> dict[str, object]:
-    """Return the metrics of naming, optionally with the counts."""
-    status = context.switches().overridden_server_status or ("UP" if context.is_ready() else "STARTING")
-    if not with_counts:
-        return {"status": status}
-    counts = context.hub.counts()
-    clients = counts["connection_publishers"] + counts["ephemeral_publishers"] + counts["persistent_publishers"]
-    responsible_clients, responsible_instances = context.hub.naming.responsible_counts()
-    return {
-        "status": status,
-        "serviceCount": counts["services"],
-        "instanceCount": counts["instances"],
-        "subscribeCount": counts["subscribers"] + context.pushes.udp_subscriptions_count,
-        "responsibleInstanceCount": responsible_instances,
-        "clientCount": clients,
-        "connectionBasedClientCount": counts["connection_publishers"],
-        "ephemeralIpPortClientCount": counts["ephemeral_publishers"],
-        "persistentIpPortClientCount": counts["persistent_publishers"],
-        "responsibleClientCount": responsible_clients,
-        **system_load(),
-    }
-
-
 @endpoint(GET("/nacos/actuator/prometheus"), access="identity", content="text")
 def get_prometheus_metrics(call: Call) -> Reply:
     """Return all metrics of this node in the text format of Prometheus."""
@@ -74,7 +51,7 @@ def _lines(context: Context) -> Iterator[str]:
         _stores(context),
         _raft(context),
         _distro(context),
-        _backups(context),
+        *(metrics(context) for metrics in context.own(Sources).of_features),
         _tls(context),
         _node(context),
     ):
@@ -117,11 +94,6 @@ def _stores(context: Context) -> Iterator[Family]:
         pushes.udp_subscriptions_count,
     )
     yield single("long_polls", "gauge", "Long polls that wait for a change of a configuration.", len(pushes.long_polls))
-    health = context.health
-    if health is not None:
-        yield single("health_checked", "gauge", "Persistent instances that this node checks.", health.watched_count)
-        yield single("health_checks_total", "counter", "Health checks since the start.", health.checks_count)
-        yield single("health_failures_total", "counter", "Failed health checks since the start.", health.failures_count)
 
 
 def count_failures(requests: list[tuple[str, str, int, list[int], float]]) -> dict[str, int]:
@@ -145,7 +117,7 @@ def _raft(context: Context) -> Iterator[Family]:
     yield single("raft_snapshot_index", "gauge", "Last entry in a snapshot.", state.snapshot_index)
     full = context.cluster.disk_full
     yield single("disk_full", "gauge", "1 while the disk of this node is full.", bool(full))
-    disk = disk_use(context.data_folder)
+    disk = disk_use(context.own(Sources).data_folder)
     if disk is not None:
         yield single("disk_free_bytes", "gauge", "Free space on the disk of the data folder.", disk[0])
         yield single("disk_size_bytes", "gauge", "Size of the disk of the data folder.", disk[1])
@@ -176,24 +148,8 @@ def _distro(context: Context) -> Iterator[Family]:
     yield Family("distro_lag", "gauge", "Changes of an owner that have not arrived yet.", lags)
 
 
-def _backups(context: Context) -> Iterator[Family]:
-    backups = context.backups
-    if backups.schedule is None:
-        return
-    results: list[Sample] = [({"result": "saved"}, backups.saved_count), ({"result": "failed"}, backups.failed_count)]
-    yield Family(
-        "backups_total", "counter", "Scheduled backups of this node since the start, saved or failed.", results
-    )
-    interval_seconds = backups.schedule.every.total_seconds()
-    yield single("backup_interval_seconds", "gauge", "Interval of scheduled backups.", interval_seconds)
-    age_seconds = backups.age_seconds
-    if age_seconds is not None:
-        text = "Age of the newest scheduled backup, or how long the leader has waited for the first one."
-        yield single("backup_age_seconds", "gauge", text, age_seconds)
-
-
 def _tls(context: Context) -> Iterator[Family]:
-    if (certificates := context.certificates) is not None:
+    if (certificates := context.own(Sources).certificates) is not None:
         encrypted = context.hub.counts()["tls_connections"]
         yield single("tls_connections", "gauge", "Open connections of clients that use TLS.", encrypted)
         yield single("tls_days_left", "gauge", "Days until the certificate expires.", certificates.days_left)
@@ -218,7 +174,7 @@ def _node(context: Context) -> Iterator[Family]:
         "Addresses that become unhealthy or are removed within 10 s without a heartbeat.",
         near,
     )
-    failures: list[Sample] = [({"task": name}, count) for name, count in sorted(context.failures.items())]
+    failures: list[Sample] = [({"task": name}, count) for name, count in sorted(context.own(Sources).failures.items())]
     yield Family("task_failures_total", "counter", "Unexpected errors by the part of the node that failed.", failures)
     yield Family(
         "info",

@@ -7,6 +7,8 @@ from collections.abc import Iterator
 from typing import Final
 
 from nacos_core import _core
+from nacos_core.features.locks.state import Locks
+from nacos_core.features.telemetry.api.sources import Sources
 from nacos_core.server.context import Context
 from nacos_core.server.metrics import Distribution, Family, HistogramFamily, Sample, single
 from nacos_core.system.resources import system_load
@@ -35,7 +37,10 @@ def nacos_families(context: Context) -> Iterator[Family | HistogramFamily]:
     yield Family("nacos_monitor", "gauge", "Values by module and name, as in Nacos.", list(_monitor(context, requests)))
     yield from _by_protocol(context)
     yield single(
-        "system_cpu_usage", "gauge", "Share of all processors in use, from 0 to 1.", context.processors.share()
+        "system_cpu_usage",
+        "gauge",
+        "Share of all processors in use, from 0 to 1.",
+        context.own(Sources).processors.share(),
     )
     yield single("system_load_average_1m", "gauge", "Load average of the machine.", system_load()["load"])
     yield from _requests(requests)
@@ -70,7 +75,7 @@ def _monitor(context: Context, requests: list[tuple[str, str, int, list[int], fl
             "leaderStatus": int(context.cluster.raft_state().role == "leader"),
         },
         "core": {"longConnection": counts["clients"]},
-        "lock": {"aliveLockCount": len(context.locks)},
+        "lock": {"aliveLockCount": len(context.state[Locks])},
     }
     for module, named in values.items():
         for name, value in named.items():

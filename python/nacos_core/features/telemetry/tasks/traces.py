@@ -14,7 +14,7 @@ import trio
 
 from nacos_core import _core, limits
 from nacos_core.errors import NacosCoreError, StartError
-from nacos_core.node.embedded import Proposer
+from nacos_core.replication.proposals import Proposer
 from nacos_core.system.clock import wall_nanoseconds
 
 try:
@@ -174,9 +174,8 @@ class Traces:
         span.end(ended_ns)
 
     def _remember_change(self, command: "Command", parent: otel.Context) -> None:
-        data_id = getattr(command, "data_id", None)
-        if data_id is not None:
-            key = (command.namespace, command.group, data_id)  # type: ignore[union-attr]
+        key = getattr(command, "key", None)
+        if isinstance(key, tuple):  # of a configuration
             self._changes.pop(key, None)
             self._changes[key] = (trio.current_time() + TRACED_PUSH_SECONDS, parent)
             if len(self._changes) > limits.TRACED_COUNT_MAX:

@@ -4,11 +4,10 @@ import hmac
 import re
 import stat
 import unicodedata
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Mapping
 from pathlib import Path
 from typing import Final
 
-from nacos_core.consensus.peers.addresses import Member, is_loopback_host
 from nacos_core.errors import SettingsError
 from nacos_core.text_files import NotText, decode
 
@@ -117,17 +116,3 @@ def _describe_invisible(text: str) -> str:
             name = _NAMES.get(each) or f"the character U+{ord(each):04X} {unicodedata.name(each, '')}".rstrip()
             found[f"{name} {place}"] = None
     return " and ".join(found)
-
-
-def check_secret(members: Iterable[Member], secret: bytes | None) -> None:
-    """Require a secret unless all members are on this machine.
-
-    Raises:
-        SettingsError: there is no secret, and a member is not on a loopback address.
-    """
-    exposed = [member for member in members if not is_loopback_host(member.host)]
-    if secret is None and exposed:
-        raise SettingsError(
-            f"the member {exposed[0].name} is not on a loopback address and there is no cluster secret: any host could "
-            f"join. Give every member the same --cluster-secret-file (or {SECRET_VARIABLE})."
-        )

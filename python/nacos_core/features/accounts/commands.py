@@ -1,0 +1,200 @@
+"""Commands of the log for users, roles, permissions and access tokens."""
+
+from typing import TYPE_CHECKING, Final
+
+import msgspec
+
+from nacos_core.features.accounts.access_tokens import AccessToken
+from nacos_core.features.accounts.state import Accounts, Administrator, Permission
+from nacos_core.replication.commands import Command, RawOutcome, digest_of, md5
+
+if TYPE_CHECKING:
+    from nacos_core.replication.state_machine import StateMachine
+
+
+class _OfUser(Command, frozen=True):
+    """A change of one user."""
+
+    user: str
+
+    def describe(self) -> tuple[str, str]:
+        return f"user {self.user}", ""
+
+    def digest(self, state: "StateMachine", now_ms: int) -> str | None:
+        # The hash has a secret salt, so its digest does not help to guess the password.
+        return digest_of(state[Accounts].password_hash(self.user))
+
+
+class _OfBinding(Command, frozen=True):
+    """A change of the users of a role."""
+
+    role: str
+    user: str
+
+    def describe(self) -> tuple[str, str]:
+        return f"role {self.role}", f"user {self.user}" if self.user else "all users"
+
+    def digest(self, state: "StateMachine", now_ms: int) -> str | None:
+        return _digest_of_role(state[Accounts], self.role)
+
+
+class _OfPermission(Command, frozen=True):
+    """A change of the permissions of a role."""
+
+    role: str
+    resource: str
+    """``namespace:group:type/name``; ``*`` matches any text."""
+    action: str
+    """r, w or rw."""
+
+    def describe(self) -> tuple[str, str]:
+        return f"role {self.role}", f"{self.action} {self.resource}"
+
+    def digest(self, state: "StateMachine", now_ms: int) -> str | None:
+        return _digest_of_role(state[Accounts], self.role)
+
+
+class SetAdministrator(_OfUser, frozen=True, tag="administrator.set"):
+    """Set the only administrator. ``password_hash`` is created by ``auth.passwords``.
+
+    ``token_key`` signs tokens. All nodes of the cluster share it, and a new password invalidates all tokens.
+    """
+
+    password_hash: str
+    token_key: bytes
+    only_if_none: bool = False
+    """Refuse the command if there is an administrator."""
+
+    def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
+        administrator = Administrator(self.user, self.password_hash, self.token_key)
+        state[Accounts].set_administrator(administrator, only_if_none=self.only_if_none)
+        return None
+
+
+class CreateUser(_OfUser, frozen=True, tag="user.create"):
+    """Create a user without permissions. Refused if the name exists."""
+
+    password_hash: str
+
+    def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
+        state[Accounts].create_user(self.user, self.password_hash)
+        return None
+
+
+class SetPassword(_OfUser, frozen=True, tag="user.password"):
+    """Change the password of a user and invalidate tokens issued for the old one.
+
+    Refused if the user does not exist.
+    """
+
+    password_hash: str
+    old_password_hash: str = ""
+    """Refuse the command if the user has another password by now; empty: do not check."""
+
+    def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
+        state[Accounts].set_password(self.user, self.password_hash, self.old_password_hash)
+        return None
+
+
+class RemoveUser(_OfUser, frozen=True, tag="user.remove"):
+    """Remove a user and its role bindings. Removing a missing one has no effect."""
+
+    def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
+        state[Accounts].remove_user(self.user)
+        return None
+
+
+class BindRole(_OfBinding, frozen=True, tag="role.bind"):
+    """Assign a role to a user and create the role if necessary. Refused if the user does not exist or has the role."""
+
+    is_built_in: bool = False
+    """The role is the built-in ROLE_READ_ALL. In logs of the first release, that name belongs to an ordinary role."""
+
+    def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
+        state[Accounts].bind(self.role, self.user, is_built_in=self.is_built_in)
+        return None
+
+
+class UnbindRole(_OfBinding, frozen=True, tag="role.unbind"):
+    """Remove a role from a user. If ``user`` is empty, remove the role from all users and delete its permissions."""
+
+    def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
+        state[Accounts].unbind(self.role, self.user)
+        return None
+
+
+class PermitRole(_OfPermission, frozen=True, tag="permission.add"):
+    """Add a permission to a role. Refused if the role does not exist, unless ``creates_role`` is set."""
+
+    creates_role: bool = False
+
+    def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
+        state[Accounts].permit(Permission(self.role, self.resource, self.action), creates_role=self.creates_role)
+        return None
+
+
+class ForbidRole(_OfPermission, frozen=True, tag="permission.remove"):
+    """Remove exactly this permission from a role. A missing one has no effect."""
+
+    def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
+        state[Accounts].forbid(Permission(self.role, self.resource, self.action))
+        return None
+
+
+class AddToken(Command, frozen=True, tag="token.add"):
+    """Add an access token, and its role if necessary. Refused if there is a valid token of this name.
+
+    Members of the first release refuse this command and ``RemoveToken`` as unknown, and continue.
+    """
+
+    name: str
+    role: str
+    """Empty: it has no permissions."""
+    secret_digest: bytes
+    """Digest of the secret, which only the creator knows."""
+    expires_ms: int
+
+    def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
+        state[Accounts].add_token(AccessToken(self.name, self.role, self.secret_digest, now_ms, self.expires_ms))
+        return None
+
+    def describe(self) -> tuple[str, str]:
+        return f"token {self.name}", f"role {self.role}" if self.role else ""
+
+    def digest(self, state: "StateMachine", now_ms: int) -> str | None:
+        return digest_of([each for each in state[Accounts].tokens if each.name == self.name])
+
+
+class RemoveToken(Command, frozen=True, tag="token.remove"):
+    """Remove an access token. The outcome tells whether it existed."""
+
+    name: str
+
+    def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
+        return state[Accounts].remove_token(self.name)
+
+    def describe(self) -> tuple[str, str]:
+        return f"token {self.name}", ""
+
+    def digest(self, state: "StateMachine", now_ms: int) -> str | None:
+        return digest_of([each for each in state[Accounts].tokens if each.name == self.name])
+
+
+def _digest_of_role(accounts: Accounts, role: str) -> str | None:
+    users = [user for name, user in accounts.bindings() if name == role]
+    permissions = [each for each in accounts.permissions() if each.role == role]
+    return md5(msgspec.json.encode((users, permissions))) if users or permissions else None
+
+
+COMMANDS: Final = (
+    SetAdministrator,
+    CreateUser,
+    SetPassword,
+    RemoveUser,
+    BindRole,
+    UnbindRole,
+    PermitRole,
+    ForbidRole,
+    AddToken,
+    RemoveToken,
+)

@@ -1,0 +1,80 @@
+"""Makes entries of the audit log from requests and their commands."""
+
+from typing import TYPE_CHECKING, Protocol
+
+from nacos_core.errors import NacosCoreError, OutcomeUnknown
+from nacos_core.features.audit.entries import AuditEntry
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+    from nacos_core._core import GrpcRequest, HttpRequest
+    from nacos_core.replication.commands import Command
+    from nacos_core.replication.proposals import Result
+    from nacos_core.replication.state_machine import StateMachine
+    from nacos_core.system.clock import WallClock
+
+
+class Entries(Protocol):
+    """The audit log."""
+
+    def next_id(self) -> int:
+        """Return the id for a new entry."""
+
+    def add(self, entry: AuditEntry) -> None:
+        """Store an entry."""
+
+
+class Recorder:
+    """Implements the server's ``Auditor``."""
+
+    def __init__(self, entries: Entries, state: "StateMachine", wall_clock: "WallClock") -> None:
+        self._entries = entries
+        self._state = state
+        self._wall_clock = wall_clock
+
+    def watch(self, request: "HttpRequest | GrpcRequest", command: "Command") -> "Callable[[Result], None] | None":
+        """Return a function that records the command, to be called with its result. None: it is not recorded."""
+        described = command.describe()
+        if described is None:
+            return None
+        now_ms = self._wall_clock()
+        before = command.digest(self._state, now_ms)
+
+        def record(result: "Result") -> None:
+            is_unconfirmed = isinstance(result, OutcomeUnknown)
+            if is_unconfirmed or not isinstance(result, NacosCoreError):
+                after = None if is_unconfirmed else command.digest_after(self._state, now_ms)
+                self.note(request, str(command.__struct_config__.tag), *described, before, after, is_unconfirmed)
+
+        return record
+
+    def note(
+        self,
+        request: "HttpRequest | GrpcRequest",
+        action: str,
+        object: str,
+        detail: str = "",
+        before: str | None = None,
+        after: str | None = None,
+        is_unconfirmed: bool = False,
+    ) -> None:
+        """Record an operation of the user of a request."""
+        number, address, reported = self._entries.next_id(), request.remote_ip, request.client_ip
+        forwarded_for = "" if reported == address else reported
+        # The thread that writes the entry adds the time: applications publish often.
+        self._entries.add(
+            AuditEntry(
+                number,
+                "",
+                request.user or "",
+                address,
+                action,
+                object,
+                detail,
+                forwarded_for,
+                before,
+                after,
+                is_unconfirmed,
+            )
+        )

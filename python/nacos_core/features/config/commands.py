@@ -1,0 +1,310 @@
+"""Commands of the log for configurations, gray releases, their history and quotas."""
+
+from enum import IntEnum
+from typing import TYPE_CHECKING, Final
+
+import msgspec
+
+from nacos_core.features.config.quotas import QuotaDefaults, Quotas
+from nacos_core.features.naming.commands import ChangeMetadata, DeregisterPersistent, RegisterPersistent
+from nacos_core.replication.commands import Command, RawOutcome, digest_of, encode, md5
+
+if TYPE_CHECKING:
+    from nacos_core.replication.state_machine import StateMachine
+
+
+class Omitted(IntEnum):
+    """Flags of attributes that a publication omits, in addition to those that are None. New attributes need no flag."""
+
+    TYPE = 1
+    DESCRIPTION = 2
+    USE = 4
+    EFFECT = 8
+
+
+class _OfConfig(Command, frozen=True):
+    """A change of one configuration."""
+
+    namespace: str
+    group: str
+    data_id: str
+
+    @property
+    def key(self) -> tuple[str, str, str]:
+        """Namespace, group and data id."""
+        return self.namespace, self.group, self.data_id
+
+    def describe(self) -> tuple[str, str]:
+        return f"{self.namespace}:{self.group}:config/{self.data_id}", ""
+
+    def digest(self, state: "StateMachine", now_ms: int) -> str | None:
+        return state.hub.configs.md5(*self.key) or None
+
+
+class _OfGray(_OfConfig, frozen=True):
+    """A change of one gray release."""
+
+    name: str
+
+    def describe(self) -> tuple[str, str]:
+        return super().describe()[0], f"release {self.name}"
+
+    def digest(self, state: "StateMachine", now_ms: int) -> str | None:
+        return next((each.config.md5 for each in state.hub.configs.grays(*self.key) if each.name == self.name), None)
+
+
+class PublishConfig(_OfConfig, frozen=True, tag="config.publish"):
+    """Create or replace a configuration. If ``cas_md5`` is not empty, the current content must have this md5.
+
+    Omitted attributes keep their current value at the time when the command is applied. ``omitted`` names those that
+    have a flag in ``Omitted``. All others are omitted if they are None; an empty text removes them.
+    """
+
+    content: bytes
+    type: str
+    cas_md5: str = ""
+    create_only: bool = False
+    encrypted_data_key: str = ""
+    description: str | None = None
+    application: str | None = None
+    tags: str | None = None
+    use: str | None = None
+    effect: str | None = None
+    schema: str | None = None
+    source_user: str | None = None
+    source_ip: str | None = None
+    omitted: int = 0
+    """A sum of ``Omitted``. The fields of these attributes contain the values known to the proposing node. They are
+    used for new configurations, and by members of the first release, which ignore this field.
+    """
+
+    def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
+        outcome, has_changed = state.hub.configs.publish(now_ms, encode(self))
+        if has_changed:
+            state.note_config(self.key)
+        return outcome
+
+    def digest_after(self, state: "StateMachine", now_ms: int) -> str | None:
+        return md5(self.content)  # the store may already hold a later publication
+
+
+class RemoveConfig(_OfConfig, frozen=True, tag="config.remove"):
+    """Remove a configuration. Removing a missing one has no effect."""
+
+    source_user: str | None = None
+    source_ip: str | None = None
+
+    def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
+        is_removed = state.hub.configs.remove(
+            *self.key, now_ms=now_ms, source_user=self.source_user, source_ip=self.source_ip
+        )
+        if is_removed:
+            state.note_config(self.key)
+        return is_removed
+
+
+class PublishGray(_OfGray, frozen=True, tag="gray.publish"):
+    """Create or replace a gray release of a configuration, by its name (docs/gray.md).
+
+    ``kind`` and ``rule`` select the clients, in the core's format. If ``type`` is empty, the type of the formal version
+    applies. If ``cas_md5`` is not empty, the release must currently have this md5.
+    """
+
+    priority: int
+    kind: str
+    rule: str
+    content: bytes
+    type: str
+    cas_md5: str = ""
+    encrypted_data_key: str = ""
+    application: str | None = None
+    source_user: str | None = None
+    source_ip: str | None = None
+
+    def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
+        outcome = state.hub.configs.publish_gray(
+            *self.key,
+            self.name,
+            self.priority,
+            self.kind,
+            self.rule,
+            self.content,
+            self.type,
+            now_ms=now_ms,
+            cas_md5=self.cas_md5,
+            encrypted_data_key=self.encrypted_data_key,
+            application=self.application,
+            source_user=self.source_user,
+            source_ip=self.source_ip,
+        )
+        if isinstance(outcome, str):
+            state.note_gray(self.key)
+        return outcome
+
+
+class RemoveGray(_OfGray, frozen=True, tag="gray.remove"):
+    """Remove a gray release. Removing a missing one has no effect."""
+
+    source_user: str | None = None
+    source_ip: str | None = None
+
+    def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
+        is_removed = state.hub.configs.remove_gray(
+            *self.key, self.name, now_ms=now_ms, source_user=self.source_user, source_ip=self.source_ip
+        )
+        if is_removed:
+            state.note_gray(self.key)
+        return is_removed
+
+
+class PromoteGray(_OfGray, frozen=True, tag="gray.promote"):
+    """Publish a gray release to all clients and remove it. Refused if it is missing or does not match ``cas_md5``."""
+
+    cas_md5: str = ""
+    source_user: str | None = None
+    source_ip: str | None = None
+
+    def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
+        outcome = state.hub.configs.promote_gray(
+            *self.key,
+            self.name,
+            now_ms=now_ms,
+            cas_md5=self.cas_md5,
+            source_user=self.source_user,
+            source_ip=self.source_ip,
+        )
+        if isinstance(outcome, str):
+            state.note_config(self.key)
+        return outcome
+
+    def digest(self, state: "StateMachine", now_ms: int) -> str | None:
+        return _OfConfig.digest(self, state, now_ms)
+
+
+class TrimHistory(Command, frozen=True, tag="history.trim"):
+    """Delete history events before ``before_ms``, except the last ``keep_count`` of each existing configuration.
+
+    At most ``scan_count`` events after ``after_id`` are scanned. The outcome is the id of the last one, from which the
+    next command continues, or empty at the end of the history.
+    """
+
+    before_ms: int
+    keep_count: int
+    after_id: int
+    scan_count: int
+
+    def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
+        return str(
+            state.hub.configs.trim_history(self.before_ms, self.keep_count, self.after_id, self.scan_count) or ""
+        )
+
+
+class RollbackConfig(_OfConfig, frozen=True, tag="config.rollback"):
+    """Restore the state of a configuration before one of its history events. Refused if that state is unknown."""
+
+    event_id: int
+    source_user: str | None = None
+    source_ip: str | None = None
+
+    def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
+        outcome, is_changed = state.hub.configs.roll_back(
+            *self.key, self.event_id, now_ms=now_ms, source_user=self.source_user, source_ip=self.source_ip
+        )
+        if is_changed:
+            state.note_config(self.key)
+        return is_changed if outcome is None else outcome
+
+
+class DescribeConfig(_OfConfig, frozen=True, tag="config.describe"):
+    """Change description and tags of a configuration, but not its content.
+
+    None keeps a value, an empty text removes it.
+    """
+
+    description: str | None
+    tags: str | None
+    source_user: str | None = None
+    source_ip: str | None = None
+
+    def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
+        return state.hub.configs.describe(
+            *self.key,
+            description=self.description,
+            tags=self.tags,
+            now_ms=now_ms,
+            source_user=self.source_user,
+            source_ip=self.source_ip,
+        )
+
+
+class SetConfigQuota(Command, frozen=True, tag="quota.set"):
+    """Set the quota of a namespace or group. None keeps a value, 0 restores the default."""
+
+    namespace: str
+    group: str
+    """Empty: the quota applies to the namespace itself."""
+    count_max: int | None
+    content_bytes_max: int | None
+
+    def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
+        state[Quotas].set(self.namespace, self.group, self.count_max, self.content_bytes_max)
+        return None
+
+    def describe(self) -> tuple[str, str]:
+        place = f"namespace {self.namespace}" + (f", group {self.group}" if self.group else "")
+        return place, f"count {self.count_max}, bytes {self.content_bytes_max}"
+
+    def digest(self, state: "StateMachine", now_ms: int) -> str | None:
+        return digest_of([each for each in state[Quotas] if each.namespace == self.namespace])
+
+
+class SetQuotaDefaults(Command, frozen=True, tag="quota.defaults"):
+    """Set the default quotas, and whether quotas are enforced."""
+
+    is_enforced: bool
+    cluster_count_max: int
+    namespace_count_max: int
+    content_bytes_max: int
+
+    def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
+        state[Quotas].set_defaults(QuotaDefaults(*msgspec.structs.astuple(self)))
+        return None
+
+
+class Transaction(_OfConfig, frozen=True, tag="transaction"):
+    """Apply several changes at once, provided that a configuration has not changed since the caller read it.
+
+    The whole transaction is refused if that configuration has changed, or if the publications exceed a quota.
+    """
+
+    md5: str
+    """Expected md5 of the configuration; empty: it must not exist."""
+    publications: list[PublishConfig]
+    """Publications without conditions of their own."""
+    others: list[RemoveConfig | ChangeMetadata | RegisterPersistent | DeregisterPersistent]
+    """Further changes, applied in this order after the publications. An invalid one does not prevent the others."""
+
+    def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
+        if state.hub.configs.md5(*self.key) != self.md5:
+            return ["cas", ""]
+        refusal = state.hub.configs.check_quotas([(*each.key, each.content) for each in self.publications])
+        if refusal is not None:
+            return refusal
+        for each in (*self.publications, *self.others):
+            state.apply_command(each, index, now_ms)
+        return None
+
+
+COMMANDS: Final = (
+    PublishConfig,
+    RemoveConfig,
+    PublishGray,
+    RemoveGray,
+    PromoteGray,
+    TrimHistory,
+    RollbackConfig,
+    DescribeConfig,
+    SetConfigQuota,
+    SetQuotaDefaults,
+    Transaction,
+)

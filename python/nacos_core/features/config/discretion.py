@@ -1,0 +1,23 @@
+"""Errors of writes that reveal nothing about configurations that the user may not read (docs/users.md)."""
+
+from collections.abc import Callable
+from typing import Final
+
+from nacos_core.errors import ConfigRefused, NacosCoreError, OverQuota, QuotaLevel
+from nacos_core.features.config.schema import StoredSchemaRefused
+
+NO_DETAILS: Final = "the details need the permission to read it"
+
+
+def hide_usage(
+    may_read: Callable[[tuple[str, str, str]], bool], namespace: str, error: NacosCoreError
+) -> NacosCoreError:
+    """Return the error of a write, without the schema or the number of configurations if the user may not read them."""
+    if isinstance(error, StoredSchemaRefused) and not may_read(error.key):
+        name = "/".join(error.key[1:])
+        return ConfigRefused(f"the content of {name} does not pass the check against its schema: {NO_DETAILS}")
+    if not isinstance(error, OverQuota) or error.level is QuotaLevel.SIZE:
+        return error
+    if may_read(("*" if error.level is QuotaLevel.CLUSTER else namespace, "*", "*")):
+        return error
+    return OverQuota(error.level, f"the {error.level.value} has as many configurations as its quota allows")

@@ -1,0 +1,85 @@
+"""The locks that each connection has acquired. Its release then frees only that acquisition, however late it comes."""
+
+from collections import OrderedDict
+from collections.abc import Callable
+from typing import Final
+
+import msgspec
+
+KEYS_COUNT_MAX: Final = 1000
+"""Keys that are remembered for one connection, besides those of locks that it may still hold."""
+NOT_KNOWN: Final = -1
+"""Instead of a token: the connection may have acquired the lock, but no token is known."""
+
+
+class _Attempts(msgspec.Struct):
+    token: int | None = None
+    """Of the last acquisition; None: there was none."""
+    pending_count: int = 0
+    waiting: list[Callable[[int | None], None]] = []
+
+
+class _Connection(msgspec.Struct):
+    by_key: OrderedDict[str, _Attempts] = msgspec.field(default_factory=OrderedDict)
+    has_forgotten: bool = False
+
+
+class Acquisitions:
+    """The last fencing token of each connection and key.
+
+    Args:
+        holds: returns whether the lock with this key is held with this token.
+    """
+
+    def __init__(self, holds: Callable[[str, int], bool]) -> None:
+        self._holds = holds
+        self._connections: dict[int, _Connection] = {}
+
+    def begin(self, connection: int, key: str) -> Callable[[int | None], None]:
+        """Record an attempt. Call the returned function with its token, ``NOT_KNOWN``, or None if it failed."""
+        own = self._connections.setdefault(connection, _Connection())
+        attempts = own.by_key.setdefault(key, _Attempts())
+        own.by_key.move_to_end(key)
+        attempts.pending_count += 1
+        self._trim(own)
+
+        def finish(token: int | None) -> None:
+            attempts.pending_count -= 1
+            if token is not None and (token != NOT_KNOWN or attempts.token is None):
+                attempts.token = token
+            if attempts.pending_count:
+                return
+            if attempts.token is None:
+                del own.by_key[key]
+            waiting, attempts.waiting = attempts.waiting, []
+            for found in waiting:  # these releases were meant for the attempt, also if it failed
+                found(attempts.token or NOT_KNOWN)
+
+        return finish
+
+    def find(self, connection: int, key: str, found: Callable[[int | None], None]) -> None:
+        """Call back with the token or ``NOT_KNOWN``, after pending attempts. None: it has never acquired the lock."""
+        own = self._connections.get(connection)
+        attempts = None if own is None else own.by_key.get(key)
+        if attempts is None:
+            found(NOT_KNOWN if own is not None and own.has_forgotten else None)
+        elif attempts.pending_count:
+            attempts.waiting.append(found)
+        else:
+            found(attempts.token)
+
+    def forget(self, connection: int) -> None:
+        """Forget a closed connection."""
+        self._connections.pop(connection, None)
+
+    def _trim(self, own: _Connection) -> None:
+        """Forget the oldest keys, except those in use. It looks at two for each new one, so the table shrinks."""
+        for _ in range(2):
+            if len(own.by_key) <= KEYS_COUNT_MAX:
+                return
+            key, oldest = next(iter(own.by_key.items()))
+            if oldest.pending_count or self._holds(key, oldest.token or NOT_KNOWN):
+                own.by_key.move_to_end(key)
+            else:
+                del own.by_key[key]
+                own.has_forgotten = True

@@ -1,0 +1,33 @@
+"""Distributed locks with fencing tokens."""
+
+from functools import partial
+from typing import Final
+
+from nacos_core import _core
+from nacos_core.features.locks import commands
+from nacos_core.features.locks.acquisitions import Acquisitions
+from nacos_core.features.locks.api import console, grpc
+from nacos_core.features.locks.state import Locks
+from nacos_core.features.locks.tasks import run_lock_expiry
+from nacos_core.server.feature import Feature, Host
+
+
+def _open(host: Host) -> None:
+    acquisitions = host.keep(Acquisitions(host.context.state[Locks].has))
+    host.handle(_core.ConnectionClosed, lambda event: acquisitions.forget(event.connection))
+
+
+async def _start(host: Host) -> None:
+    expire = partial(
+        run_lock_expiry,
+        locks=host.context.state[Locks],
+        writes=host.proposer,
+        is_leader=lambda: host.raft.replica.is_leader,
+        wall_clock=host.context.wall_clock,
+    )
+    host.keep_running("lock expiry", expire)
+
+
+FEATURE: Final = Feature(
+    state=[lambda state: Locks()], commands=commands.COMMANDS, endpoints=[console, grpc], open=_open, start=_start
+)

@@ -1,0 +1,23 @@
+"""Members of the cluster, for operators."""
+
+from typing import Final
+
+from nacos_core.features.members.api import console, distro, health, loader, members, operations, state
+from nacos_core.features.members.tasks.loads import Loads
+from nacos_core.server.feature import Feature, Host
+
+
+def _open(host: Host) -> None:
+    context = host.context
+    loads = Loads(
+        hub=host.hub,
+        replica=host.raft.replica,
+        cluster=host.cluster,
+        others=context.distro.live_members,
+        is_ready=context.is_ready,
+        samples=host.samples,
+    )
+    host.keep(loads)
+
+
+FEATURE: Final = Feature(endpoints=[health, state, console, distro, loader, members, operations], open=_open)

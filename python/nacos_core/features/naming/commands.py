@@ -1,0 +1,96 @@
+"""Commands of the log for persistent instances, metadata and switches."""
+
+import re
+from typing import TYPE_CHECKING, Final
+
+from nacos_core.features.naming.descriptions import describe_change, describe_instance
+from nacos_core.features.naming.switches import ClusterSwitches
+from nacos_core.replication.commands import Command, RawOutcome, digest_of, md5
+
+if TYPE_CHECKING:
+    from nacos_core.replication.state_machine import StateMachine
+
+
+_PASSWORD: Final = re.compile(rb'"pwd":"(?:[^"\\]|\\.)*"')
+"""Password of a health check in JSON. Readers of the audit log may not see it, and could test guesses with a digest."""
+
+
+class _OfService(Command, frozen=True):
+    """A change of one service."""
+
+    namespace: str
+    group: str
+    service: str
+
+    @property
+    def _resource(self) -> str:
+        return f"{self.namespace}:{self.group}:naming/{self.service}"
+
+
+class _OfInstance(_OfService, frozen=True):
+    """A change of one persistent instance."""
+
+    instance: bytes
+
+    def describe(self) -> tuple[str, str]:
+        return self._resource, describe_instance(self.instance)
+
+
+class RegisterPersistent(_OfInstance, frozen=True, tag="instance.register"):
+    """Register a persistent instance. ``instance`` is JSON that the core has validated."""
+
+    def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
+        state.hub.naming.apply_persistent(True, self.namespace, self.group, self.service, self.instance, now_ms)
+        return None
+
+
+class DeregisterPersistent(_OfInstance, frozen=True, tag="instance.deregister"):
+    """Deregister a persistent instance. A missing one has no effect."""
+
+    def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
+        state.hub.naming.apply_persistent(False, self.namespace, self.group, self.service, self.instance, now_ms)
+        return None
+
+
+class ChangeMetadata(_OfService, frozen=True, tag="metadata.change"):
+    """Change metadata of a service, a cluster or instances. ``change`` is JSON (``naming.changes``)."""
+
+    change: bytes
+
+    def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
+        state.hub.naming.change_metadata(self.namespace, self.group, self.service, self.change, now_ms)
+        return None
+
+    def describe(self) -> tuple[str, str]:
+        return self._resource, describe_change(self.change)
+
+    def digest(self, state: "StateMachine", now_ms: int) -> str | None:
+        naming, key = state.hub.naming, (self.namespace, self.group, self.service)
+        detail = naming.service_detail(*key)
+        return None if detail is None else md5(_PASSWORD.sub(b"", detail) + naming.all_instances(*key))
+
+
+class SetSwitch(Command, frozen=True, tag="switch.set"):
+    """Set one of the cluster-wide switches (``naming.switches``)."""
+
+    entry: str
+    value: str
+    """The value as text, as in requests."""
+
+    def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
+        state[ClusterSwitches].set(self.entry, self.value)
+        return None
+
+    def describe(self) -> tuple[str, str]:
+        return f"switch {self.entry}", self.value
+
+    def digest(self, state: "StateMachine", now_ms: int) -> str | None:
+        return digest_of(state[ClusterSwitches].current)
+
+
+COMMANDS: Final = (
+    RegisterPersistent,
+    DeregisterPersistent,
+    ChangeMetadata,
+    SetSwitch,
+)

@@ -1,0 +1,114 @@
+"""Service discovery: services, instances, their metadata and their health."""
+
+import random
+from collections.abc import Iterator
+from functools import partial
+from typing import Final
+
+from nacos_core import _core
+from nacos_core.features.naming import commands
+from nacos_core.features.naming.api import (
+    batches,
+    catalog,
+    clients,
+    clusters,
+    connected,
+    console,
+    explanations,
+    instances,
+    operations,
+    persistent,
+    registration,
+    services,
+    subscribers,
+    targets,
+)
+from nacos_core.features.naming.switches import ClusterSwitches
+from nacos_core.features.naming.tasks.heartbeat import run_heartbeats
+from nacos_core.features.naming.tasks.metadata import run_metadata_expiry
+from nacos_core.server.context import Context
+from nacos_core.server.feature import Feature, Host
+from nacos_core.server.metrics import Family, single
+from nacos_core.system.networks import parse_networks
+
+
+def _open(host: Host) -> None:
+    context, switches = host.context, host.context.state[ClusterSwitches]
+    context.pushes.is_enabled = lambda: switches.current.push_enabled
+    host.handle(_core.PersistentInstance, partial(persistent.handle, context))
+    host.handle(_core.InstanceChanged, lambda event: registration.note_instance(context, event.request))
+    if host.settings.health_check_networks:
+        from nacos_core.features.naming.tasks.health import HealthChecks, dial_tcp
+
+        checks = HealthChecks(
+            hub=host.hub,
+            networks=parse_networks(host.settings.health_check_networks),
+            dial=host.dial or dial_tcp,
+            run_in_thread=host.run_in_thread,
+            rng=random.Random(host.random_bytes(8)),
+            switches=lambda: switches.current,
+            propose=host.raft.propose,
+            process_events=host.process_events,
+            supervisor=host.supervisor,
+        )
+        host.keep(checks)
+
+
+async def _start(host: Host) -> None:
+    context = host.context
+    beats = partial(
+        run_heartbeats,
+        hub=host.hub,
+        pushes=context.pushes,
+        wall_clock=context.wall_clock,
+        process_events=host.process_events,
+        empty_service_ms=host.settings.empty_service_ms,
+    )
+    host.keep_running("beats", beats)
+    expiry = partial(
+        run_metadata_expiry,
+        hub=host.hub,
+        propose=host.raft.propose,
+        wall_clock=context.wall_clock,
+        sees_all=lambda: context.distro.sees_all,
+        process_events=host.process_events,
+    )
+    host.keep_running("metadata expiry", expiry)
+    if host.settings.health_check_networks:
+        from nacos_core.features.naming.tasks.health import HealthChecks
+
+        host.keep_running("health checks", context.own(HealthChecks).run)
+
+
+def _measure(context: Context) -> Iterator[Family]:
+    if context.settings.health_check_networks:
+        from nacos_core.features.naming.tasks.health import HealthChecks
+
+        health = context.own(HealthChecks)
+        yield single("health_checked", "gauge", "Persistent instances that this node checks.", health.watched_count)
+        yield single("health_checks_total", "counter", "Health checks since the start.", health.checks_count)
+        yield single("health_failures_total", "counter", "Failed health checks since the start.", health.failures_count)
+
+
+FEATURE: Final = Feature(
+    state=[lambda state: ClusterSwitches(state.hub)],
+    commands=commands.COMMANDS,
+    endpoints=[
+        console,
+        registration,
+        services,
+        clusters,
+        instances,
+        batches,
+        catalog,
+        clients,
+        subscribers,
+        operations,
+        targets,
+        explanations,
+        connected,
+    ],
+    open=_open,
+    start=_start,
+    metrics=_measure,
+)

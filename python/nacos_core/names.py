@@ -1,0 +1,13 @@
+"""Names that several features share."""
+
+from typing import Final
+
+DEFAULT_NAMESPACE: Final = "public"
+DEFAULT_GROUP: Final = "DEFAULT_GROUP"
+READER_ROLE: Final = "ROLE_READ_ALL"
+"""Role of users who may read everything, also what only administrators can read otherwise, and change nothing."""
+
+
+def namespace_of(tenant: str | None) -> str:
+    """Return the namespace of a tenant. None, blank and ``public`` are the same namespace."""
+    return (tenant or "").strip() or DEFAULT_NAMESPACE

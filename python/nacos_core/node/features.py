@@ -1,0 +1,55 @@
+"""The features of a node, and the tables that follow from them."""
+
+from collections.abc import Sequence
+from functools import cache
+from typing import Final
+
+from nacos_core._core import Hub
+from nacos_core.features.accounts import feature as accounts
+from nacos_core.features.ai import feature as ai
+from nacos_core.features.audit import feature as audit
+from nacos_core.features.backup import feature as backup
+from nacos_core.features.config import feature as config
+from nacos_core.features.console import feature as console
+from nacos_core.features.dns import feature as dns
+from nacos_core.features.locks import feature as locks
+from nacos_core.features.members import feature as members
+from nacos_core.features.namespaces import feature as namespaces
+from nacos_core.features.naming import feature as naming
+from nacos_core.features.telemetry import feature as telemetry
+from nacos_core.replication.state_machine import StateMachine, make_decoder
+from nacos_core.server.feature import Feature
+from nacos_core.server.routes import Routes
+from nacos_core.system.clock import WallClock
+
+FEATURES: Final = (
+    console.FEATURE,
+    members.FEATURE,
+    namespaces.FEATURE,
+    naming.FEATURE,
+    config.FEATURE,
+    locks.FEATURE,
+    ai.FEATURE,
+    backup.FEATURE,
+    dns.FEATURE,
+    accounts.FEATURE,
+    audit.FEATURE,
+    telemetry.FEATURE,  # the last one, because traces wrap what the others have set up
+)
+"""They open and start in this order."""
+
+
+def make_state_machine(hub: Hub, wall_clock: WallClock, features: Sequence[Feature] = FEATURES) -> StateMachine:
+    """Return the empty replicated state."""
+    parts = [part for each in features for part in each.state]
+    return StateMachine(hub, wall_clock, parts, [command for each in features for command in each.commands])
+
+
+@cache
+def find_routes(features: tuple[Feature, ...]) -> Routes:
+    """Return the endpoints."""
+    return Routes(module for each in features for module in each.endpoints)
+
+
+ROUTES: Final = find_routes(FEATURES)
+decode_command: Final = make_decoder(tuple(command for each in FEATURES for command in each.commands))

@@ -1,0 +1,99 @@
+"""Declaration of features. Each folder below ``features/`` has one in its ``feature.py`` (docs/contributing.md)."""
+
+from collections.abc import Awaitable, Callable, Iterable, Sequence
+from types import ModuleType
+from typing import TYPE_CHECKING, Any, TypeVar
+
+import msgspec
+
+if TYPE_CHECKING:
+    from contextlib import ExitStack
+
+    import trio
+
+    from nacos_core._core import Hub
+    from nacos_core.consensus.membership.driver import ClusterDriver
+    from nacos_core.consensus.raft.driver import RaftDriver
+    from nacos_core.replication.commands import Command
+    from nacos_core.replication.proposals import Proposer
+    from nacos_core.replication.state_machine import StateMachine
+    from nacos_core.server.connections.certificates import Certificates
+    from nacos_core.server.context import Context
+    from nacos_core.server.metrics import Family
+    from nacos_core.server.samples import Samples
+    from nacos_core.settings import Settings
+    from nacos_core.system.services import Dial, OpenProcess, RandomBytes, ThreadRunner
+    from nacos_core.system.stalls import Stalls
+    from nacos_core.system.storage import Storage
+    from nacos_core.system.supervision import Starter, Supervisor
+
+T = TypeVar("T")
+
+
+class Feature(msgspec.Struct, frozen=True, kw_only=True, eq=False):
+    """What a feature adds to a node."""
+
+    state: Sequence[Callable[["StateMachine"], object]] = ()
+    """Create its parts of the replicated state."""
+    commands: Sequence[type["Command"]] = ()
+    endpoints: Sequence[ModuleType] = ()
+    """Modules with HTTP and gRPC endpoints. The methods of a path are shown in this order."""
+    open: Callable[["Host"], None] | None = None
+    """Creates its objects, while the node is assembled."""
+    start: Callable[["Host"], Awaitable[None]] | None = None
+    """Starts its tasks once the log is applied. The node is ready when all features have returned."""
+    metrics: Callable[["Context"], Iterable["Family"]] | None = None
+
+
+class Host(msgspec.Struct, kw_only=True):
+    """The node as features see it when they open and start."""
+
+    context: "Context"
+    features: Sequence[Feature]
+    settings: "Settings"
+    hub: "Hub"
+    raft: "RaftDriver"
+    proposer: "Proposer"
+    """For commands of the node itself. They are neither validated nor audited."""
+    cluster: "ClusterDriver | None"
+    """None: the node stands alone."""
+    storage: "Storage"
+    certificates: "Certificates | None"
+    samples: "Samples"
+    stalls: "Stalls"
+    handlers: dict[type, Callable[[Any], None]]
+    """Handlers of the events of the core, by type."""
+    process_events: Callable[[], None]
+    """Sends responses and notifications. Tasks call it after they have changed something."""
+    resources: "ExitStack"
+    """Closed after the node has stopped."""
+    nursery: "trio.Nursery"
+    supervisor: "Supervisor"
+    random_bytes: "RandomBytes"
+    run_in_thread: "ThreadRunner"
+    open_process: "OpenProcess"
+    dial: "Dial | None"
+
+    def keep(self, own: T) -> T:
+        """Keep an object for the handlers of a feature (``Context.own``), and return it."""
+        self.context.objects[type(own)] = own
+        return own
+
+    def handle(self, event_type: type[T], handler: Callable[[T], None]) -> None:
+        """Pass the core's events of this type to a handler, after any that they already have."""
+        before = self.handlers.get(event_type)
+
+        def both(event: T) -> None:
+            assert before is not None, "it is only used then"
+            before(event)
+            handler(event)
+
+        self.handlers[event_type] = handler if before is None else both
+
+    def tasks(self, name: str, *, restarts: bool = False) -> "Starter":
+        """Return a nursery whose tasks cannot end the node. Their failures are counted under ``name``."""
+        return self.supervisor.tasks(self.nursery, name, restarts=restarts)
+
+    def keep_running(self, name: str, work: Callable[[], Awaitable[None]]) -> None:
+        """Run a task until the node stops, and start it again after a failure."""
+        self.tasks(name, restarts=True).start_soon(work)

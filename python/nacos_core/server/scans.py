@@ -1,0 +1,59 @@
+"""Scans of the stores that endpoints of several features need. They run in slices."""
+
+from collections import Counter
+from typing import TYPE_CHECKING, Final
+
+from nacos_core import _core
+from nacos_core.server.authorization import ANY, may
+from nacos_core.server.streaming import each_found
+
+if TYPE_CHECKING:
+    from nacos_core._core import ConfigView
+    from nacos_core.server.call import Call
+    from nacos_core.server.context import Context
+
+_SCANNED_SERVICES_COUNT: Final = 256
+
+
+async def find_readable_ids(
+    call: "Call", namespace: str | None, *, data_id: str = "", group: str = ""
+) -> set[int] | None:
+    """Return the ids of the configurations with matching names that the user may read; None if it may read all.
+
+    A search that gets them as ``ids`` never compares other contents. Filtering its results instead would let the count,
+    the pages and the duration depend on those contents.
+
+    Args:
+        namespace: None: all namespaces.
+        data_id, group: patterns with ``*``; empty: any.
+    """
+    context, request = call.context, call.request
+    if may(context, request, "r", "config", (namespace or ANY, group or ANY, data_id or ANY)):
+        return None
+    ids: set[int] = set()
+
+    def add(each: "tuple[str, str, str, ConfigView]") -> None:
+        if may(context, request, "r", "config", each[:3]):
+            ids.add(each[3].id)
+
+    search = _core.ConfigSearch(namespace, data_id=data_id, group=group)
+    await context.background.run_in_slices(lambda: context.hub.configs.search(search))
+    await context.background.for_each(each_found(search), add)
+    if search.found_count:
+        await context.background.run_in_thread(search.release)
+    return ids
+
+
+async def count_services(context: "Context") -> Counter[str]:
+    """Return the number of services by namespace."""
+    counts: Counter[str] = Counter()
+    place: int | None = 0
+
+    def scan() -> bool:
+        nonlocal place
+        keys, place = context.hub.naming.service_keys(place or 0, _SCANNED_SERVICES_COUNT)
+        counts.update(namespace for namespace, _, _ in keys)
+        return place is None
+
+    await context.background.run_in_slices(scan)
+    return counts

@@ -1,0 +1,180 @@
+"""Rules for imports: their direction between folders, no cycles, and no trio, I/O or clock in the rules."""
+
+from __future__ import annotations
+
+import ast
+import importlib
+from functools import cache
+from pathlib import Path
+
+import pytest
+
+import nacos_core
+from nacos_core.node.features import FEATURES
+
+SOURCE = Path(nacos_core.__file__).parent
+LAYERS = (
+    "errors limits names printable text_files latest_value moved",
+    "system",
+    "options settings",
+    "replication",
+    "consensus",
+    "server",
+    "features",
+    "node",
+    "client",
+    "migration simulation",
+    "testing container tools cli pytest_plugin __init__ __main__",
+)
+"""A folder imports only itself, those in its line, and those of earlier lines."""
+IMPURE_IN_FEATURES = {"api", "tasks", "feature"}
+FORBIDDEN = {"trio", "socket", "time", "random", "secrets", "os", "threading", "asyncio", "pathlib", "datetime"}
+FORBIDDEN |= {"uuid", "select", "subprocess"}
+
+
+@cache
+def nodes_of(path: Path) -> list[ast.Import | ast.ImportFrom | ast.Attribute]:
+    """Return the nodes of a module that the tests look at: its imports and attributes."""
+    return [
+        node
+        for node in ast.walk(ast.parse(path.read_text()))
+        if isinstance(node, ast.Import | ast.ImportFrom | ast.Attribute)
+    ]
+
+
+def imports(path: Path) -> set[str]:
+    names: set[str] = set()
+    for node in nodes_of(path):
+        if isinstance(node, ast.Import):
+            names |= {alias.name for alias in node.names}
+        elif isinstance(node, ast.ImportFrom) and node.module is not None:
+            names.add(node.module)
+    return names
+
+
+def parts_of(path: Path) -> tuple[str, ...]:
+    return path.relative_to(SOURCE).with_suffix("").parts
+
+
+def is_pure(path: Path) -> bool:
+    """Return whether a module holds rules, which must do the same on every member and in every simulated run."""
+    match parts_of(path):
+        case ("features", "backup", *_):
+            return False  # it is about files
+        case ("features", _, name, *_):
+            return name not in IMPURE_IN_FEATURES
+        case ("consensus", "peers", name):
+            return name in ("addresses", "frames", "handshake", "protocol")
+        case ("consensus", *_, name) | ("server", "push", name) | ("replication", name):
+            return not name.endswith(("driver", "saved_instances", "udp_port", "proposals")) and path.parts[-2:] != (
+                "membership",
+                "view.py",
+            )
+        case _:
+            return False
+
+
+def all_imports() -> list[tuple[Path, Path]]:
+    return [(path, needed) for path in sorted(SOURCE.rglob("*.py")) for needed in modules_of(path)]
+
+
+def test_folders_import_only_those_below() -> None:
+    layer = {name: number for number, line in enumerate(LAYERS) for name in ("_core", *line.split())[bool(number) :]}
+    assert [pair for pair in all_imports() if layer[parts_of(pair[1])[0]] > layer[parts_of(pair[0])[0]]] == []
+
+
+def test_features_import_only_rules_of_other_features_without_cycles() -> None:
+    needs: dict[str, set[str]] = {}
+    for path, needed in all_imports():
+        user, used = parts_of(path), parts_of(needed)
+        if user[0] == used[0] == "features" and user[1] != used[1]:
+            assert is_pure(needed), f"{path} imports {needed}"
+            needs.setdefault(user[1], set()).add(used[1])
+    assert len(needs) > 2
+    assert in_cycles(needs) == []
+
+
+def test_every_feature_is_in_the_list() -> None:
+    names = [path.name for path in (SOURCE / "features").iterdir() if (path / "__init__.py").exists()]
+    assert {importlib.import_module(f"nacos_core.features.{name}.feature").FEATURE for name in names} == set(FEATURES)
+
+
+def test_rules_use_no_trio_no_io_and_no_clock() -> None:
+    paths = list(filter(is_pure, SOURCE.rglob("*.py")))
+    assert len(paths) > 100
+    for path in paths:
+        assert not {name.split(".")[0] for name in imports(path)} & FORBIDDEN, path
+        for node in nodes_of(path):
+            if isinstance(node, ast.ImportFrom) and node.module == "nacos_core.system.clock":
+                assert {alias.name for alias in node.names} <= {"WallClock", "timestamp"}, path
+        if parts_of(path)[0] == "features":
+            assert not [each for each in modules_of(path) if parts_of(each)[0] == "server"], path
+
+
+@pytest.mark.parametrize(
+    ("old", "name"),
+    [
+        ("node", "Node"),
+        ("embedded", "ConfigService"),
+        ("embedded_cluster", "EmbeddedCluster"),
+        ("runtime", "Runtime"),
+        ("naming.model", "Instance"),
+        ("locks.state", "Lock"),
+        ("config.validation", "Strictness"),
+    ],
+)
+def test_old_path_of_a_public_class_gives_the_same_class(old: str, name: str) -> None:
+    found = getattr(importlib.import_module(f"nacos_core.{old}"), name)
+    assert found is getattr(importlib.import_module(found.__module__), name)
+    assert found.__module__ != f"nacos_core.{old}"
+
+
+def test_only_network_module_of_peers_uses_sockets() -> None:
+    users = {path.name for path in (SOURCE / "consensus" / "peers").glob("*.py") if "socket" in imports(path)}
+    assert users == {"network.py"}
+
+
+def test_simulation_has_no_forbidden_imports() -> None:
+    """The simulation at level ``raft`` takes its random numbers only from seeds."""
+    paths = sorted((SOURCE / "simulation").glob("*.py"))
+    assert len(paths) > 5
+    for path in paths:
+        roots = {name.split(".")[0] for name in imports(path)}
+        assert not roots & (FORBIDDEN - {"random"}), path
+
+
+def test_only_one_module_reads_wall_time() -> None:
+    readers = {path.name for path in SOURCE.rglob("*.py") if "time" in imports(path)}
+    assert readers == {"clock.py"}
+
+
+def test_random_numbers_come_from_passed_generators() -> None:
+    for path in sorted(SOURCE.rglob("*.py")):
+        for node in nodes_of(path):
+            if isinstance(node, ast.Attribute) and isinstance(node.value, ast.Name) and node.value.id == "random":
+                assert node.attr == "Random", f"{path}:{node.lineno} uses random.{node.attr}"
+        assert "secrets" not in imports(path), path
+
+
+def modules_of(path: Path) -> set[Path]:
+    """Return the modules of the package that a module imports, those for type checks included."""
+    found = set()
+    for node in nodes_of(path):
+        if isinstance(node, ast.ImportFrom) and (node.module or "").startswith("nacos_core."):
+            folder = SOURCE.parent / (node.module or "").replace(".", "/")
+            named = {folder / f"{each.name}.py" for each in node.names}
+            found |= {each for each in named if each.exists()} or {folder.with_suffix(".py")}
+    return found
+
+
+def in_cycles(needs: dict) -> list:
+    while free := [name for name, needed in needs.items() if not needed & needs.keys()]:
+        for name in free:
+            del needs[name]
+    return sorted(needs)
+
+
+def test_modules_do_not_import_each_other_in_cycles() -> None:
+    needs = {path: modules_of(path) for path in SOURCE.rglob("*.py")}
+    assert sum(map(len, needs.values())) > 500, "the imports were read"
+    assert in_cycles(needs) == []
