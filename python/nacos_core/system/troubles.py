@@ -1,0 +1,18 @@
+"""The form in which all parts of a node report trouble to operators."""
+
+import msgspec
+
+
+class Trouble(msgspec.Struct, frozen=True):
+    """A fault that operators should know. ``/health``, ``doctor``, the console and the metrics show the same text."""
+
+    kind: str
+    """A fixed name in snake_case."""
+    text: str
+    """What is wrong, and what to do. It is a label of a metric and needs no login: no counters, and no secrets."""
+    members: tuple[str, ...] = ()
+    """Addresses of the members that the text names."""
+    stops_serving: bool = False
+    """The node refuses all clients while this trouble lasts."""
+    origin: str = ""
+    """Address of the member that has reported it; empty for this node."""
