@@ -2,8 +2,8 @@
 
 The first configuration is created once, by the first node of the list. It does this when every listed node reports that
 it is empty and has the same list. The others copy that configuration from any node that has it. A node that finds a
-cluster which does not know it is not an initial member, or has lost its data. It joins like any other new node, without
-a vote.
+cluster which does not know it is not an initial member, or has lost its data. It joins like any other new node: under a
+new id, and without a vote until it has caught up. So no vote that it may have lost is cast twice.
 
 Membership is certain only once a committed configuration contains the node. Before that, the leader that added it may
 lose its leadership and this log entry. Then no member knows the node, although it may already have a part of the log,
@@ -13,6 +13,7 @@ cluster: the others cannot reach it.
 
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
+from itertools import combinations
 from typing import TypeAlias
 
 from nacos_core.consensus.membership.requests import Introduction
@@ -69,13 +70,21 @@ def decide(
         names: the listed nodes, including this one, in the same order on every node.
         introductions: introductions of these and other nodes, by name. Unreachable nodes are missing.
     """
-    found = _of_cluster([*names, *(name for name in introductions if name not in names)], introductions)
+    for other in introductions.values():
+        if other.node_id == own.node_id:
+            return _wait_for_copies(own, other)
+    found = _of_cluster(own, [*names, *(name for name in introductions if name not in names)], introductions)
     if found:
         index, _, newest = found[0]
         if index == BOOTSTRAP_INDEX and own.configuration is None and newest.find(own.node_id) is not None:
             return Adopt(newest)
         if newest.has_at(own.node_id, own.address, own.peer_port):
             return Follow(newest)
+        former = newest.at(own.address)
+        for other in introductions.values():
+            # A new node replaces the member at its address, but this one has only moved.
+            if former is not None and other.node_id == former.node_id and other.address != own.address:
+                return Wait(f"waiting until the cluster knows that node {other.node_id} has moved to {other.address}")
         unaware = (name for _, name, known in found if not known.has_at(own.node_id, own.address, own.peer_port))
         return AskToJoin(tuple(unaware), newest)
     if own.configuration is not None:
@@ -89,18 +98,31 @@ def decide(
     if own.address != names[0]:
         return Wait(f"waiting for {names[0]} to begin")
     nodes = (own, *(introductions[name] for name in names if name != own.address))
+    for one, other in combinations(nodes, 2):
+        if one.node_id == other.node_id:
+            return _wait_for_copies(one, other)
     members = [Member(node.node_id, node.address, node.peer_port) for node in nodes]
     return Adopt(Configuration.make(new_cluster_id(), members))
 
 
+def _wait_for_copies(one: Introduction, other: Introduction) -> Wait:
+    return Wait(
+        f"{one.address} and {other.address} are both node {one.node_id}: list each node once, and start copies of a "
+        "data folder with empty ones"
+    )
+
+
 def _of_cluster(
-    names: Sequence[str], introductions: Mapping[str, Introduction]
+    own: Introduction, names: Sequence[str], introductions: Mapping[str, Introduction]
 ) -> list[tuple[int, str, Configuration]]:
-    """Return index, sender and configuration from each member of the first cluster found, newest first."""
+    """Return index, sender and configuration from each member of one cluster, newest first.
+
+    This is the cluster of the node, or else the first one found.
+    """
     found = [
         (introduction.configuration_index, name, introduction.configuration)
         for name in names
         if (introduction := introductions.get(name)) is not None and introduction.configuration is not None
     ]
-    of_cluster = [each for each in found if each[2].cluster_id == found[0][2].cluster_id]
+    of_cluster = [each for each in found if each[2].cluster_id == (own.configuration or found[0][2]).cluster_id]
     return sorted(of_cluster, key=lambda each: each[0], reverse=True)

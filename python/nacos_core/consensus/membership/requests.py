@@ -33,6 +33,8 @@ class Introduction(_Response, frozen=True, tag="introduction"):
     listed: _Text
     configuration_index: int
     configuration: Configuration | None
+    is_waiting: bool = False
+    """Whether the node takes no part in Raft yet, because it may have a rival."""
 
 
 class Join(_Request, frozen=True, tag="join"):

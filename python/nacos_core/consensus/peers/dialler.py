@@ -24,6 +24,10 @@ if TYPE_CHECKING:
 _logger = logging.getLogger(__name__)
 
 
+class DialRefused(PeerUnreachable):
+    """The machine of the peer answers, but no process listens on its port."""
+
+
 async def run_handshake(connection: "Connection", handshake: "Handshake") -> None:
     """Run a handshake to its end. There is no time limit. The stream stays open even after a failure.
 
@@ -39,8 +43,7 @@ async def run_handshake(connection: "Connection", handshake: "Handshake") -> Non
             raise HandshakeRefused(handshake.refusal)
         if handshake.peer is not None:
             return
-        # Read at most the allowed number of bytes: an unauthenticated peer must not occupy more memory.
-        data = await connection.stream.receive_some(handshake.bytes_left)
+        data = await connection.stream.receive_some(handshake.bytes_wanted)
         if not data:
             raise trio.BrokenResourceError("closed by the other side during the handshake")
         output = handshake.feed(data)
@@ -79,7 +82,8 @@ class Dialler:
         except trio.TooSlowError:
             raise PeerUnreachable(f"{address} does not accept connections") from None
         except OSError as error:
-            raise PeerUnreachable(f"{address} cannot be reached: {error.strerror or error}") from None
+            kind = DialRefused if isinstance(error, ConnectionRefusedError) else PeerUnreachable
+            raise kind(f"{address} cannot be reached: {error.strerror or error}") from None
         handshake = self._new_handshake(connection.is_local)
         try:
             with trio.fail_after(limits.PEER_HANDSHAKE_SECONDS):
@@ -110,6 +114,8 @@ class Link:
         """The current connection, if any."""
         self.dropped_count = 0
         """Number of messages to the member that were dropped."""
+        self.is_refused = False
+        """Whether the last attempt to connect found the machine, but no process."""
         self._scope = trio.CancelScope()
         self._dialler = dialler
         self._callbacks = callbacks
@@ -138,8 +144,10 @@ class Link:
                 try:
                     wire = await self._dialler.open(self.address)
                 except PeerUnreachable as error:
+                    self.is_refused = isinstance(error, DialRefused)
                     self._warn(str(error))
                 else:
+                    self.is_refused = False
                     await self._use(wire)
                 with trio.move_on_after(self._back_off.next_seconds()):
                     await self._woken.wait()

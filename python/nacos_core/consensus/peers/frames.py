@@ -81,6 +81,11 @@ class FrameReader:
         """Number of buffered bytes of an incomplete frame."""
         return len(self._pending)
 
+    @property
+    def missing_bytes(self) -> int:
+        """Number of bytes that complete the length of the next frame, or else that frame."""
+        return self._wanted - len(self._pending)
+
     def _keep(self, rest: memoryview, wanted: int) -> None:
         self._pending += rest
         self._wanted = wanted

@@ -11,7 +11,8 @@ dialling                                accepting
 Each mac is an HMAC-SHA256 over the name of the side that created it, both nonces, and the identities sent so far. A
 proof that is reflected, or replayed on another connection, is therefore invalid. The accepting node reveals its
 identity only to an authenticated peer. Either side may send ``Refused`` instead and close the connection. The data
-after the handshake is not protected against an attacker who can modify packets.
+after the handshake is not protected against an attacker who can modify packets, and neither is the version in an
+identity: members of 0.1.0 drop that field before they compute a mac.
 """
 
 import hashlib
@@ -52,6 +53,8 @@ class Identity(msgspec.Struct, frozen=True, array_like=True, gc=False):
     """The ``host:port`` at which others should reach it; empty for clients such as the command line."""
     cluster_id: _NameOrNothing = ""
     """Empty: it is not in a cluster yet."""
+    version: Annotated[int, msgspec.Meta(ge=0)] = 0
+    """The cluster version that its program supports. Members of 0.1.0 and older announce none."""
 
 
 class _Frame(msgspec.Struct, frozen=True, array_like=True, tag_field="handshake", gc=False):
@@ -107,6 +110,7 @@ class Handshake:
         nonce: 32 unpredictable bytes that were never used before.
         is_dialling: whether this is the dialling side.
         is_local: whether both ends of the connection are loopback addresses, so that no secret is needed.
+        version_min: peers with a lower version are refused.
     """
 
     identity: Identity
@@ -114,6 +118,7 @@ class Handshake:
     nonce: bytes
     is_dialling: bool
     is_local: bool
+    version_min: int = 0
 
     peer: Identity | None = field(default=None, init=False)
     """The identity of the other side, once it is authenticated."""
@@ -140,6 +145,11 @@ class Handshake:
     def bytes_left(self) -> int:
         """How many more bytes may be read; positive until the handshake is over."""
         return PEER_HANDSHAKE_BYTES_MAX - self._bytes_count
+
+    @property
+    def bytes_wanted(self) -> int:
+        """How many bytes to read next. They never reach beyond a frame, because messages may follow the last one."""
+        return min(self._reader.missing_bytes, self.bytes_left)
 
     def start(self) -> bytes:
         """Return the first bytes to send; empty on the accepting side."""
@@ -238,6 +248,8 @@ class Handshake:
         if own and its and own != its:
             dialling, accepting = (own, its) if self.is_dialling else (its, own)
             return f"the dialling side belongs to cluster {dialling}, the accepting side to cluster {accepting}"
+        if other.version < self.version_min:
+            return f"the cluster uses commands of cluster version {self.version_min}: upgrade node {other.node_id}"
         return ""
 
     def _mac(self, side: str, accepting: Identity | None) -> bytes:
@@ -245,13 +257,20 @@ class Handshake:
             return b""
         # A single msgpack value contains the length of every part, so different conversations never have the same
         # bytes.
-        conversation = msgspec.msgpack.encode((side, self._hello, self._challenge, accepting))
+        assert self._hello is not None, "a mac is computed only after a hello"
+        hello = msgspec.to_builtins(self._hello, builtin_types=(bytes,))
+        hello = (*hello[:-1], _proven_fields(self._hello.identity))
+        conversation = msgspec.msgpack.encode((side, hello, self._challenge, accepting and _proven_fields(accepting)))
         return hmac.digest(self.secret, conversation, "sha256")
 
     def _refuse(self, reason: str) -> bytes:
         self.peer = None
         self.refusal = reason
         return encode(Refused(_printable(reason)))
+
+
+def _proven_fields(identity: Identity) -> tuple[str, str, str]:
+    return identity.node_id, identity.address, identity.cluster_id
 
 
 def _printable(text: str) -> str:

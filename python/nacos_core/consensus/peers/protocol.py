@@ -1,6 +1,6 @@
 """All frames that nodes exchange after the handshake. Other frames cannot be decoded.
 
-Add new messages, requests and responses to ``PROTOCOL`` at the end of this file.
+An unknown frame ends the connection, so ``PROTOCOL`` does not grow: new messages are declared with ``declarations``.
 """
 
 from dataclasses import dataclass
@@ -12,6 +12,7 @@ from nacos_core.consensus.distro import forwarding
 from nacos_core.consensus.distro import messages as distro
 from nacos_core.consensus.membership import loads, observations
 from nacos_core.consensus.membership import requests as cluster
+from nacos_core.consensus.peers.declarations import AnswerEnvelope, NoticeEnvelope, QuestionEnvelope
 from nacos_core.consensus.raft.messages import ReplicaMessage
 
 _T = TypeVar("_T")
@@ -74,13 +75,13 @@ def _union(types: tuple[type[msgspec.Struct], ...]) -> Any:
 
 
 PROTOCOL: Final = Protocol(
-    messages=(*get_args(ReplicaMessage), *distro.MESSAGES),
+    messages=(*get_args(ReplicaMessage), *distro.MESSAGES, NoticeEnvelope),
     requests=(
         *(*cluster.REQUESTS, *forwarding.REQUESTS, *distro.REQUESTS),
-        *(*observations.REQUESTS, *loads.REQUESTS),
+        *(*observations.REQUESTS, *loads.REQUESTS, QuestionEnvelope),
     ),
     responses=(
         *(*cluster.RESPONSES, *forwarding.RESPONSES, *distro.RESPONSES),
-        *(*observations.RESPONSES, *loads.RESPONSES),
+        *(*observations.RESPONSES, *loads.RESPONSES, AnswerEnvelope),
     ),
 )

@@ -79,6 +79,7 @@ class Peers:
         self._dialler = Dialler(network, self._dialling_handshake, self._frame_type, self.callbacks)
         self._links: dict[str, Link] = {}
         self._nursery: trio.Nursery | None = None
+        self._version_min = 0
         self._unproven_count = 0
         self._accepted: dict[Wire, None] = {}
         self._warned_until: dict[tuple[str, str], float] = {}
@@ -215,6 +216,25 @@ class Peers:
         link = self._links.get(node_id)
         return link is not None and link.wire is not None
 
+    def is_refused(self, node_id: str) -> bool:
+        """Return whether the machine of a member refused the last connection, so that its process is gone."""
+        link = self._links.get(node_id)
+        return link is not None and link.is_refused
+
+    def identity_of(self, node_id: str) -> Identity | None:
+        """Return the identity from the handshake of the connection that ``send`` uses; None if there is none."""
+        link = self._links.get(node_id)
+        if link is not None and link.wire is not None:
+            return link.wire.peer
+        return next((wire.peer for wire in reversed(self._accepted) if wire.peer.node_id == node_id), None)
+
+    def require_version(self, version_min: int) -> None:
+        """Refuse peers with a lower version from now on, and close the connections to them."""
+        self._version_min = version_min
+        for wire in (*(link.wire for link in self._links.values()), *self._accepted):
+            if wire is not None and wire.peer.version < version_min:
+                wire.end()
+
     async def accept(self, connection: "Connection") -> None:
         """Serve one accepted connection until it ends, and close its stream."""
         if self._unproven_count >= PEER_UNPROVEN_COUNT_MAX:
@@ -271,6 +291,7 @@ class Peers:
             nonce=self._random_bytes(NONCE_BYTES),
             is_dialling=is_dialling,
             is_local=is_local,
+            version_min=self._version_min,
         )
 
     def _warn(self, connection: "Connection", reason: str) -> None:

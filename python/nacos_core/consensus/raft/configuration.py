@@ -4,6 +4,7 @@ One voter changes at a time (the thesis, section 4.1), so that every majority be
 every majority after it. Learners and addresses do not affect majorities and may change in the same step.
 """
 
+from collections.abc import Collection
 from typing import Final, Literal, TypeAlias
 
 import msgspec
@@ -56,6 +57,9 @@ class MoveMember(msgspec.Struct, frozen=True, array_like=True, tag="move"):
     node_id: str
     address: str
     peer_port: int
+    swaps: bool = False
+    """Whether a member that has left this address gets the old one, until it reports its own. Without that, members
+    that have exchanged their addresses would wait for each other."""
 
 
 Change: TypeAlias = AddMember | EnrolMember | PromoteMember | RemoveMember | MoveMember
@@ -95,12 +99,35 @@ class Configuration(msgspec.Struct, frozen=True, array_like=True):
         member = self.find(node_id)
         return member is not None and (member.address, member.peer_port) == (address, peer_port)
 
-    def changed(self, change: Change) -> "Configuration":
+    def at(self, address: str) -> Member | None:
+        """Return the member with this address."""
+        return next((member for member in self.members if member.address == address), None)
+
+    def changed(self, change: Change, live: Collection[str] | None = None) -> "Configuration":
         """Return the configuration after ``change``, which adds or removes at most one vote.
 
+        Args:
+            live: ids of the members that can confirm entries now. None: they are not checked.
+
         Raises:
-            ChangeRefused: the change is invalid.
+            MetadataChangeError: the change is invalid, or the new voters have no live majority.
         """
+        after = self._after(change)
+        if live is not None and after.voters != self.voters:
+            after._check_majority(live)
+        return after
+
+    def _check_majority(self, live: Collection[str]) -> None:
+        voters = [member for member in self.members if member.part == "voter"]
+        silent = [member.address for member in voters if member.node_id not in live]
+        if 2 * len(silent) >= len(voters):
+            raise MetadataChangeError(
+                f"this change would stop all writes: only {len(voters) - len(silent)} of {len(voters)} voters would "
+                f"be available, which is no majority. First start or repair {', '.join(silent)}, or run "
+                f"`nacos-core cluster remove {silent[0]}` if that member is gone for good"
+            )
+
+    def _after(self, change: Change) -> "Configuration":
         match change:
             case AddMember(member):
                 return self._added(member)
@@ -113,10 +140,8 @@ class Configuration(msgspec.Struct, frozen=True, array_like=True):
             case RemoveMember(node_id):
                 self._existing(node_id)
                 return self._without_voter(node_id)
-            case MoveMember(node_id, address, peer_port):
-                self._refuse_taken(address, node_id)
-                member = self._existing(node_id)
-                return self._replaced(msgspec.structs.replace(member, address=address, peer_port=peer_port))
+            case MoveMember():
+                return self._moved(change)
 
     def encode(self) -> bytes:
         """Return the configuration as a log entry."""
@@ -138,7 +163,7 @@ class Configuration(msgspec.Struct, frozen=True, array_like=True):
             raise MetadataChangeError("a new member must not be a voter; it is promoted once it has caught up")
         if self.find(member.node_id) is not None:
             raise MetadataChangeError(f"node {member.node_id} is a member already")
-        stale = next((other for other in self.members if other.address == member.address), None)
+        stale = self.at(member.address)
         rest = self if stale is None else self._without_voter(stale.node_id)
         return Configuration.make(self.cluster_id, [*rest.members, member])
 
@@ -158,10 +183,14 @@ class Configuration(msgspec.Struct, frozen=True, array_like=True):
             raise MetadataChangeError(f"there is no node {node_id} (members: {', '.join(self.node_ids)})")
         return member
 
-    def _refuse_taken(self, address: str, node_id: str) -> None:
-        for member in self.members:
-            if member.address == address and member.node_id != node_id:
-                raise MetadataChangeError(f"{address} is the address of node {member.node_id}")
+    def _moved(self, move: MoveMember) -> "Configuration":
+        member, other = self._existing(move.node_id), self.at(move.address)
+        moved = self._replaced(msgspec.structs.replace(member, address=move.address, peer_port=move.peer_port))
+        if other is None or other is member:
+            return moved
+        if not move.swaps:
+            raise MetadataChangeError(f"{move.address} is the address of node {other.node_id}")
+        return moved._replaced(msgspec.structs.replace(other, address=member.address, peer_port=member.peer_port))
 
 
 _DECODER: Final = msgspec.msgpack.Decoder(Configuration)

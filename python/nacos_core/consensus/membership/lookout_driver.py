@@ -1,0 +1,146 @@
+"""Who runs at the listed addresses: members that have moved, copies of a data folder, nodes of other clusters."""
+
+import logging
+from collections.abc import Callable
+from typing import TYPE_CHECKING
+
+import trio
+
+from nacos_core import limits
+from nacos_core.consensus.membership import member_list
+from nacos_core.consensus.membership.requests import Introduce, Introduction
+from nacos_core.consensus.peers.addresses import Member as ListedMember
+from nacos_core.consensus.peers.addresses import PeerAddress, parse_member
+from nacos_core.errors import HandshakeRefused, NacosCoreError
+
+if TYPE_CHECKING:
+    from nacos_core.consensus.peers.transport import Peers
+    from nacos_core.consensus.raft.configuration import Configuration, Member
+    from nacos_core.system.troubles import Trouble
+
+_logger = logging.getLogger(__name__)
+
+
+def peer_address(member: "Member | Introduction") -> PeerAddress:
+    """Return the address on which a node accepts peer connections."""
+    return PeerAddress(parse_member(member.address).host, member.peer_port)
+
+
+class Lookout:
+    """Asks other nodes for their introductions, and keeps the results of the last round.
+
+    Args:
+        contacts: the nodes of ``--cluster``, or the node of ``--join``.
+        listed: the names of ``--cluster``.
+        guest: connects under another id and without a cluster, because rivals refuse this node.
+        introduce: returns the introduction of this node.
+    """
+
+    def __init__(
+        self,
+        *,
+        contacts: tuple[ListedMember, ...],
+        listed: tuple[str, ...],
+        guest: "Peers",
+        introduce: Callable[[], Introduction],
+    ) -> None:
+        self.found: dict[str, Introduction] = {}
+        """Introductions by the name under which the nodes were asked, including that of this node."""
+        self._contacts = contacts
+        self._listed = listed
+        self._guest = guest
+        self._introduce = introduce
+        self._reported: tuple[Member, ...] = ()
+        """Members according to the newest configuration that another node has reported."""
+        self._moves: dict[str, tuple[PeerAddress, PeerAddress]] = {}
+        """Stored and real address of members that have moved, by their ids."""
+        self._first_addresses: frozenset[str] | None = None
+        self._changed_addresses: set[str] = set()
+        self._troubles: dict[Trouble, None] = {}
+        self._last_refusals: dict[str, str] = {}
+
+    @property
+    def troubles(self) -> "list[Trouble]":
+        """The troubles that the last call of ``compare`` found."""
+        return list(self._troubles)
+
+    def address_of(self, member: "Member") -> PeerAddress:
+        """Return where to connect to a member: where it was found, until the cluster stores a new address."""
+        stored = peer_address(member)
+        before, real = self._moves.get(member.node_id, (stored, stored))
+        return real if before == stored else stored
+
+    def remember(self, configuration: "Configuration") -> None:
+        """Ask these members too from now on."""
+        self._reported = configuration.members
+
+    async def ask_all(self) -> dict[str, Introduction]:
+        """Ask the contacts and all known members, and return ``found``."""
+        own = self._introduce()
+        found = {own.address: own}
+        async with trio.open_nursery() as nursery:
+            for name, address in self.addresses().items():
+                nursery.start_soon(self._ask, name, address, found)
+        self.found = dict(sorted(found.items()))
+        if own.configuration is not None:
+            self._remember_newest(own.configuration.cluster_id, own.configuration_index)
+        return self.found
+
+    def addresses(self) -> dict[str, PeerAddress]:
+        """Return the other nodes that can be asked, by name: contacts from the settings, and known members."""
+        own = self._introduce()
+        known = {contact.name: contact.peer_address for contact in self._contacts}
+        for member in (*(() if own.configuration is None else own.configuration.members), *self._reported):
+            if member.peer_port:  # a single node without peers has none
+                known.setdefault(member.address, peer_address(member))
+        known.pop(own.address, None)
+        return known
+
+    def follow_moves(self, configuration: "Configuration", is_connected: Callable[[str], bool]) -> None:
+        """Update the results of ``address_of`` for the members to which this node has no connection."""
+        moved = member_list.moved_members(configuration, self.found)
+        answering = {each.node_id for each in self.found.values()}
+        moves = {}
+        for member in configuration.members:
+            node_id, stored, address = member.node_id, peer_address(member), self.address_of(member)
+            if node_id in answering and not is_connected(node_id):
+                address = peer_address(moved[node_id]) if node_id in moved else stored
+            if address != stored:
+                moves[node_id] = (stored, address)
+                if self._moves.get(node_id) != moves[node_id]:
+                    _logger.info("found a member at a new address: node=%s address=%s", node_id, address)
+        self._moves = moves
+
+    def compare(self, configuration: "Configuration", *, has_leader: bool) -> None:
+        """Update ``troubles``, and log the new ones."""
+        addresses = frozenset(member.address for member in configuration.members)
+        if self._first_addresses is None:
+            self._first_addresses = addresses
+        self._changed_addresses |= addresses ^ self._first_addresses
+        lost = None if has_leader else member_list.lost_majority(configuration, self.found)
+        troubles = [
+            *([] if lost is None else [lost]),
+            *member_list.copies(configuration, self.found),
+            *member_list.differences(configuration, self._listed, self.found, self._changed_addresses),
+        ]
+        for trouble in troubles:
+            if trouble not in self._troubles:
+                _logger.warning("%s", trouble.text)
+        self._troubles = dict.fromkeys(troubles)
+
+    def _remember_newest(self, cluster_id: str, index: int) -> None:
+        self._reported = ()
+        for each in self.found.values():
+            theirs = each.configuration
+            if theirs is not None and theirs.cluster_id == cluster_id and each.configuration_index > index:
+                index, self._reported = each.configuration_index, theirs.members
+
+    async def _ask(self, name: str, address: PeerAddress, found: dict[str, Introduction]) -> None:
+        try:
+            found[name] = await self._guest.call(address, Introduce(), seconds=limits.PEER_DIAL_SECONDS)
+        except HandshakeRefused as error:
+            if self._last_refusals.get(name) != str(error):
+                self._last_refusals[name] = str(error)
+                _logger.warning("a listed node does not belong to the same cluster: %s: address=%s", error, name)
+        except NacosCoreError as error:
+            _logger.debug("%s: %s", name, error)

@@ -1,0 +1,98 @@
+"""The member list of the settings, compared with the members of the cluster and with the nodes that answer.
+
+In all functions, ``found`` has the introductions of the nodes that answered, by the name under which they were asked.
+"""
+
+from collections.abc import Collection, Iterator, Mapping, Sequence
+from typing import TypeAlias
+
+from nacos_core.consensus.membership.requests import Introduction
+from nacos_core.consensus.raft.configuration import Configuration, Member
+from nacos_core.system.troubles import Trouble
+
+Found: TypeAlias = Mapping[str, Introduction]
+
+
+def moved_members(configuration: Configuration, found: Found) -> dict[str, Introduction]:
+    """Return the members that answer only at another address than their stored one, by their ids."""
+    members = [each for each in found.values() if _is_member(each, configuration) and not each.is_waiting]
+    stayed = {each.node_id for each in members if configuration.has_at(each.node_id, each.address, each.peer_port)}
+    return {each.node_id: each for each in members if each.node_id not in stayed}
+
+
+def replaced_member(configuration: Configuration, listed: Sequence[str], found: Found) -> Member | None:
+    """Return the member that a new node replaces according to its list: one that is neither listed nor running.
+
+    The list counts only if all nodes on it answer, and no member that answers is missing. Otherwise a member may just
+    have another address, or the list is not meant to be complete.
+    """
+    if any(name not in found for name in listed):
+        return None
+    answering = {each.node_id for each in found.values()}
+    unlisted = _unlisted(configuration, listed, found)
+    return unlisted[0] if unlisted and not any(member.node_id in answering for member in unlisted) else None
+
+
+def lost_majority(configuration: Configuration, found: Found) -> Trouble | None:
+    """Return the trouble of a cluster in which so many voters were replaced by empty nodes that no majority is left."""
+    answering = {each.node_id for each in found.values()}
+    empty = {each.address for each in found.values() if each.configuration is None}
+    voters = [member for member in configuration.members if member.part == "voter"]
+    lost = sorted(each.address for each in voters if each.address in empty and each.node_id not in answering)
+    if 2 * len(lost) < len(voters):
+        return None
+    text = (
+        f"{', '.join(lost)} returned without data, so no majority is left: put the data folders back, or make a new "
+        "cluster from a member with `nacos-core cluster recover`"
+    )
+    return Trouble("lost_data", text, tuple(lost))
+
+
+def differences(
+    configuration: Configuration, listed: Sequence[str], found: Found, changed: Collection[str]
+) -> Iterator[Trouble]:
+    """Yield the differences between the list and the members.
+
+    Args:
+        changed: addresses that were added or removed while this node ran. Its list cannot know that.
+    """
+    addresses = {member.address for member in configuration.members}
+    for name in listed:
+        node = found.get(name)
+        if node is not None and node.configuration is not None and not _is_of_cluster(node, configuration):
+            kind, problem = "other_cluster", "belongs to another cluster"
+        elif name in addresses or name in changed or (node is not None and _is_member(node, configuration)):
+            continue
+        else:
+            kind, problem = "not_a_member", "is no member"
+        remedy = "start it with an empty data folder, or take it off the list"
+        yield Trouble(kind, f"{name} is in the member list, but {problem}: {remedy}", (name,))
+    for name in (member.address for member in (_unlisted(configuration, listed, found) if listed else ())):
+        if name not in changed:
+            remedy = f"add it to the list, or run `nacos-core cluster remove {name}`"
+            yield Trouble("not_listed", f"{name} is a member, but is not in the member list: {remedy}", (name,))
+
+
+def copies(configuration: Configuration, found: Found) -> Iterator[Trouble]:
+    """Yield a trouble for each node that takes part under the id of a member which answers elsewhere."""
+    running = {(each.node_id, each.address) for each in found.values() if not each.is_waiting}
+    for node_id, name in sorted(running):
+        member = configuration.find(node_id)
+        if member is not None and name != member.address and (node_id, member.address) in running:
+            remedy = "stop it, and start it with an empty data folder"
+            text = f"{name} runs with a copy of the data folder of {member.address}: {remedy}"
+            yield Trouble("copied_folder", text, (name, member.address))
+
+
+def _unlisted(configuration: Configuration, listed: Sequence[str], found: Found) -> list[Member]:
+    # The list may name a member differently than the member names itself.
+    node_ids = {found[name].node_id for name in listed if name in found}
+    return [each for each in configuration.members if each.address not in listed and each.node_id not in node_ids]
+
+
+def _is_of_cluster(node: Introduction, configuration: Configuration) -> bool:
+    return node.configuration is not None and node.configuration.cluster_id == configuration.cluster_id
+
+
+def _is_member(node: Introduction, configuration: Configuration) -> bool:
+    return _is_of_cluster(node, configuration) and configuration.find(node.node_id) is not None
