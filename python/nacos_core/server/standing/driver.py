@@ -1,0 +1,289 @@
+"""The standing of a node: whether it serves clients, whether it is current, and its troubles."""
+
+import logging
+from collections import deque
+from collections.abc import Callable, Iterable
+from math import inf
+from typing import TYPE_CHECKING, Final
+
+import msgspec
+import trio
+
+from nacos_core.consensus.distro.members import Liveness
+from nacos_core.errors import NacosCoreError
+from nacos_core.server import responses
+from nacos_core.server.push.leaving import ask_to_reconnect
+from nacos_core.server.standing.moves import Client, Moves
+from nacos_core.server.standing.troubles import (
+    AskStanding,
+    Facts,
+    Peer,
+    Prospects,
+    StandingReport,
+    find_troubles,
+    judge_prospects,
+    makes_out_of_date,
+    own_troubles,
+)
+
+if TYPE_CHECKING:
+    from nacos_core._core import Hub
+    from nacos_core.consensus.distro.driver import DistroDriver
+    from nacos_core.consensus.membership.driver import ClusterDriver
+    from nacos_core.consensus.raft.configuration import Member
+    from nacos_core.consensus.raft.replica import Replica
+    from nacos_core.server.push.driver import Pushes
+    from nacos_core.system.troubles import Trouble
+
+_logger = logging.getLogger(__name__)
+
+_STEP_SECONDS: Final = 0.5
+_REPORT_SECONDS: Final = 1.0
+"""Interval between requests for the reports of the other members, and their timeout."""
+_REPORT_AGE_SECONDS_MAX: Final = 3.0
+_STEADY_SECONDS: Final = 4.0
+_BEHIND_SECONDS: Final = 5.0
+"""A member is behind if it has not applied an entry that another one had applied this long ago."""
+_MARKS_COUNT_MAX: Final = 64
+_PATIENCE_SECONDS: Final = 3.0
+"""A member keeps its clients for this time after it became out of date. An election is shorter."""
+
+_BETTER_MEMBER: Final = "better-member.invalid:8848"
+"""The target of requests to move. Clients take the next server of their list if the target is not in it. The Go client
+ignores a request without a target, and never gives up a listed target that it cannot reach."""
+_STARTING: Final = "Server is starting, please try again later!"
+_OPERATORS_PATHS: Final = (
+    "/nacos/actuator/prometheus",
+    "/nacos/v3/admin/core/raft/state",
+    "/nacos/v3/admin/core/cluster/node/",
+    "/nacos/v3/console/core/cluster/",
+    "/nacos/v3/console/session",
+)
+"""Beginnings of the paths that show why a node has stopped serving."""
+
+
+class Standing:
+    """The standing of this node. It sends clients away while other members can serve them better.
+
+    Args:
+        cluster: None for a single node.
+    """
+
+    def __init__(
+        self,
+        *,
+        hub: "Hub",
+        replica: "Replica",
+        cluster: "ClusterDriver | None",
+        distro: "DistroDriver",
+        pushes: "Pushes",
+        process_events: Callable[[], None],
+    ) -> None:
+        self._hub = hub
+        self._replica = replica
+        self._cluster = cluster
+        self._distro = distro
+        self._pushes = pushes
+        self._process_events = process_events
+        self.sources: list[Callable[[], Iterable[Trouble]]] = []
+        """Each returns the current troubles of one part of the node."""
+        self.is_serving = False
+        """Whether the node answers the requests of clients."""
+        self.is_current = False
+        """Whether it serves, and learns of all changes in the cluster."""
+        self._has_started = False
+        self._is_stopping = False
+        self._refusal = ""
+        """Why the node has stopped serving after its start."""
+        self._outdone = ""
+        """Why the node is out of date, while it knows a current member."""
+        self._out_of_date_since = inf
+        self._moves: Moves | None = None
+        self._connection_ids: dict[int, str] = {}
+        self._reports: dict[str, tuple[float, StandingReport]] = {}
+        self._reached: dict[str, tuple[bool, float]] = {}
+        """By member: whether it is reached, and since when that is so."""
+        self._marks: deque[tuple[float, int]] = deque()
+        """Times at which other members had applied indexes that this node has not applied yet."""
+        if cluster is not None:
+            cluster.answer(AskStanding, lambda peer, question: self._report())
+
+    @property
+    def is_ready(self) -> bool:
+        """Whether load balancers should send clients here: the node serves, and knows no better member."""
+        return self.is_serving and not self._outdone
+
+    def why_not_ready(self) -> str:
+        """Return why the node is not ready; empty if it is."""
+        if self._is_stopping:
+            return "this node is stopping"
+        if self._has_started:
+            return self._refusal or self._outdone
+        return next((each.text for each in self.troubles() if each.stops_serving), "") or self._explain_start()
+
+    def refusal(self, method: str, path: str) -> str:
+        """Return the message with which an HTTP request is refused; empty if the node answers it."""
+        if self.is_serving:
+            return ""
+        if self._is_stopping or not self._has_started:
+            return _STARTING  # data that is not loaded yet must not look like data that does not exist
+        return "" if method == "GET" and path.startswith(_OPERATORS_PATHS) else self._refusal
+
+    def troubles(self) -> list["Trouble"]:
+        """Return the troubles of this node and its cluster, the worst first."""
+        facts = self._gather_facts()
+        return find_troubles(facts) if self._has_started or facts.is_removed else own_troubles(facts)
+
+    def open(self) -> None:
+        """End the start: serve clients, unless a trouble forbids it."""
+        self._has_started = True
+        self.refresh()
+
+    def close(self) -> None:
+        """Refuse clients for good, because the node stops."""
+        self._is_stopping = True
+        self.is_serving = self.is_current = False
+        self._hub.set_ready(False)
+
+    def refresh(self) -> None:
+        """Decide again whether to serve. Call this when a trouble that stops serving begins or ends."""
+        if self._has_started and not self._is_stopping:
+            self._judge(self._gather_facts())
+
+    async def run(self) -> None:
+        """Exchange reports with the other members and send clients away when needed, until cancelled."""
+        if self._cluster is None:
+            return
+        async with trio.open_nursery() as nursery:
+            nursery.start_soon(self._collect_reports)
+            while True:
+                await trio.sleep(_STEP_SECONDS)
+                facts = self._gather_facts()
+                if self._has_started and not self._is_stopping:
+                    was_serving = self.is_serving
+                    if self._send_clients_away(self._judge(facts)) or self.is_serving != was_serving:
+                        self._process_events()
+
+    def _judge(self, facts: Facts) -> Prospects:
+        """Update the standing. Return the prospects of clients elsewhere, or NONE if they should stay."""
+        now, troubles = trio.current_time(), find_troubles(facts)
+        self._set_refusal(next((each.text for each in troubles if each.stops_serving), ""))
+        cause = next((each.text for each in troubles if makes_out_of_date(each)), "")
+        self.is_current = self.is_serving and not cause
+        self._out_of_date_since = min(self._out_of_date_since, now) if cause else inf
+        prospects = judge_prospects(facts) if now >= self._out_of_date_since + _PATIENCE_SECONDS else Prospects.NONE
+        self._outdone = cause if prospects is Prospects.CERTAIN else ""
+        if self.is_current:
+            self._moves, self._connection_ids = None, {}
+        return prospects
+
+    def _set_refusal(self, refusal: str) -> None:
+        if bool(refusal) != bool(self._refusal):
+            self._distro.set_refusing(bool(refusal))
+            if refusal:
+                _logger.warning("refusing clients: %s", refusal)
+            else:
+                _logger.info("serving clients again")
+        self._refusal = refusal
+        if self.is_serving != (not refusal):
+            self.is_serving = not refusal
+            self._hub.set_ready(self.is_serving)
+
+    def _send_clients_away(self, prospects: Prospects) -> bool:
+        """Take the next step of sending clients away. Return False if they stay."""
+        if self.is_serving and prospects is Prospects.NONE:
+            return False
+        now, connections = trio.current_time(), self._hub.connections
+        ids = self._connection_ids = dict(connections.clients())
+        if self._moves is None:
+            self._moves = Moves(self._describe_client, now)
+            _logger.warning("this member is out of date and asks its clients to try another one: count=%d", len(ids))
+        step = self._moves.step(ids, now, is_unlikely=prospects is Prospects.UNLIKELY, is_refusing=not self.is_serving)
+        ask_to_reconnect(self._hub, [(each, ids[each]) for each in step.asked], _BETTER_MEMBER)
+        for connection in step.closed:
+            connections.close(connection)
+        for poll in self._pushes.long_polls.take_expired(inf) if step.ends_long_polls else ():
+            text = b"This member is out of date, please try another one."
+            connections.reply_http(poll.connection, poll.call, 503, responses.TEXT, text)
+        return True
+
+    def _describe_client(self, connection: int) -> Client:
+        summary = self._hub.naming.client_summary(self._connection_ids[connection])
+        return Client() if summary is None else msgspec.json.decode(summary, type=Client)
+
+    def _explain_start(self) -> str:
+        reasons = (self._replica.catching_up_reason(), "" if self._cluster is None else self._cluster.waiting_for)
+        if any(reasons):
+            return "; ".join(each for each in reasons if each)
+        if not self._distro.is_serving:
+            return f"instances are not loaded yet: {self._distro.reason}"
+        return "quotas and the administrator's password are not set yet"
+
+    # --- facts
+
+    def _gather_facts(self) -> Facts:
+        replica, now = self._replica, trio.current_time()
+        state = replica.machine.state
+        members = () if state.configuration is None else state.configuration.members
+        own = next((each for each in members if each.node_id == replica.node_id), None)
+        while self._marks and self._marks[0][1] <= replica.last_applied:
+            self._marks.popleft()
+        return Facts(
+            node_id=replica.node_id,
+            address="" if own is None else own.address,
+            is_voter=own is not None and own.part == "voter",
+            is_removed=state.is_removed,
+            has_leader=bool(replica.leader_id),
+            sees_majority=self._cluster is None or self._distro.sees_majority,
+            is_behind=bool(self._marks) and now >= self._marks[0][0] + _BEHIND_SECONDS,
+            is_disk_full=bool(replica.disk_full),
+            reported=tuple(trouble for source in self.sources for trouble in source()),
+            others=tuple(self._describe_peer(each, now) for each in members if each is not own),
+        )
+
+    def _describe_peer(self, member: "Member", now: float) -> Peer:
+        node_id = member.node_id
+        is_reached = self._distro.liveness(node_id) is Liveness.UP
+        if node_id not in self._reached or self._reached[node_id][0] != is_reached:
+            self._reached[node_id] = (is_reached, now)
+        reported_at, report = self._reports.get(node_id, (-inf, None))
+        return Peer(
+            node_id=node_id,
+            address=member.address,
+            is_voter=member.part == "voter",
+            is_reached=is_reached,
+            is_steady=now >= self._reached[node_id][1] + _STEADY_SECONDS,
+            has_left=self._distro.has_left(node_id),
+            is_refused=self._cluster is not None and self._cluster.is_refused(node_id),
+            report=report if is_reached and now <= reported_at + _REPORT_AGE_SECONDS_MAX else None,
+        )
+
+    def _report(self) -> StandingReport:
+        facts = self._gather_facts()
+        return StandingReport(
+            is_current=self.is_current and facts.has_leader,
+            has_leader=facts.has_leader,
+            applied_index=self._replica.last_applied,
+            unreached=tuple(each.node_id for each in facts.others if not each.is_reached),
+            troubles=tuple(own_troubles(facts)),
+        )
+
+    async def _collect_reports(self) -> None:
+        while True:
+            async with trio.open_nursery() as nursery:
+                for node_id in self._distro.live_members():
+                    nursery.start_soon(self._collect_report, node_id)
+                await trio.sleep(_REPORT_SECONDS)
+
+    async def _collect_report(self, node_id: str) -> None:
+        assert self._cluster is not None, "only a cluster has other members"
+        try:
+            report = await self._cluster.ask(node_id, AskStanding(), _REPORT_SECONDS)
+        except NacosCoreError:
+            return  # its last report expires
+        now = trio.current_time()
+        self._reports[node_id] = (now, report)
+        if report.applied_index > (self._marks[-1][1] if self._marks else self._replica.last_applied):
+            if len(self._marks) >= _MARKS_COUNT_MAX:
+                del self._marks[1]
+            self._marks.append((now, report.applied_index))

@@ -1,0 +1,181 @@
+"""Rules that derive troubles from the facts that a member knows, and the prospects of its clients elsewhere."""
+
+from collections.abc import Collection, Iterator
+from enum import Enum
+from itertools import combinations
+from typing import Final
+
+import msgspec
+
+from nacos_core.consensus.peers.declarations import Question
+from nacos_core.system.troubles import Trouble
+
+_REMOVED: Final = Trouble(
+    "removed",
+    "this node was removed from its cluster: stop it, or start it with an empty data folder to join again",
+    stops_serving=True,
+)
+_NO_LEADER: Final = Trouble(
+    "no_leader", "no leader is known, so configurations cannot be changed: start more than half of the members"
+)
+_LEADER_UNREACHABLE: Final = Trouble(
+    "leader_unreachable", "the leader is out of reach, so clients are sent to other members: repair the network"
+)
+_NO_MAJORITY: Final = Trouble(
+    "no_majority", "more than half of the members are out of reach, so instance lists may be out of date"
+)
+_BEHIND: Final = Trouble(
+    "behind", "changes arrive late or not at all, so stored data is out of date: check the disk, network and log"
+)
+_DISK_FULL: Final = Trouble("disk_full", "the disk is full, so stored data cannot be changed: free some space")
+_NO_SPARE: Final = Trouble(
+    "no_spare", "one more failure can stop all changes of configurations: keep three or more voters running and linked"
+)
+_OUT_OF_DATE: Final = (_NO_LEADER, _LEADER_UNREACHABLE, _NO_MAJORITY, _BEHIND)
+
+
+class StandingReport(msgspec.Struct, frozen=True, array_like=True):
+    """The standing of a member, as it sees itself."""
+
+    is_current: bool = True
+    has_leader: bool = True
+    applied_index: int = 0
+    unreached: tuple[str, ...] = ()
+    """Ids of the members to which it has no direct link."""
+    troubles: tuple[Trouble, ...] = ()
+    """Troubles that only this member can see."""
+
+
+class AskStanding(Question[StandingReport], frozen=True, tag="members.standing"):
+    """A request for the standing of a member."""
+
+
+class Peer(msgspec.Struct, frozen=True):
+    """Another member, as this one sees it."""
+
+    node_id: str
+    address: str
+    is_voter: bool = True
+    is_reached: bool = True
+    is_steady: bool = True
+    """``is_reached`` has not changed for so long that the reports of all members are newer than the change."""
+    has_left: bool = False
+    """It has announced its stop."""
+    is_refused: bool = False
+    """Its machine refuses connections: the process is gone, or a firewall rejects them."""
+    report: StandingReport | None = None
+    """None: it is not reached, has not answered, or has an older version."""
+
+
+class Facts(msgspec.Struct, frozen=True, kw_only=True):
+    """All that a member knows about itself and the others. The defaults describe a healthy one."""
+
+    node_id: str
+    address: str
+    is_voter: bool = True
+    is_removed: bool = False
+    has_leader: bool = True
+    sees_majority: bool = True
+    is_behind: bool = False
+    is_disk_full: bool = False
+    reported: tuple[Trouble, ...] = ()
+    """Troubles that other parts of this node have found."""
+    others: tuple[Peer, ...] = ()
+
+
+class Prospects(Enum):
+    """Whether another member can serve the clients of a member that is out of date."""
+
+    NONE = "none"
+    UNLIKELY = "unlikely"
+    """Only if a firewall rejects the connections of this member; the others seem to have stopped."""
+    POSSIBLE = "possible"
+    """A partition and failed machines look the same from here. Only the clients can find out."""
+    CERTAIN = "certain"
+
+
+def find_troubles(facts: Facts) -> list[Trouble]:
+    """Return all troubles of a member and its cluster, the worst first."""
+    if facts.is_removed:
+        return [_REMOVED]  # its view of the cluster has ended
+    found = own_troubles(facts)
+    if not facts.has_leader:
+        is_led = any(each.report is not None and each.report.has_leader for each in facts.others)
+        found.append(_LEADER_UNREACHABLE if is_led else _NO_LEADER)
+    if not facts.sees_majority:
+        found.append(_NO_MAJORITY)
+    found += _troubles_of_members(facts)
+    return sorted(found, key=lambda each: not each.stops_serving)
+
+
+def own_troubles(facts: Facts) -> list[Trouble]:
+    """Return the troubles that only this member can see. It reports them to the others."""
+    return [*facts.reported, *([_DISK_FULL] if facts.is_disk_full else []), *([_BEHIND] if facts.is_behind else [])]
+
+
+def makes_out_of_date(trouble: Trouble) -> bool:
+    """Return whether the clients of this member miss changes because of a trouble."""
+    return trouble in _OUT_OF_DATE
+
+
+def judge_prospects(facts: Facts) -> Prospects:
+    """Return whether the clients of this member may find a current one. That needs a majority without this member."""
+    if any(each.report is not None and each.report.is_current for each in facts.others):
+        return Prospects.CERTAIN
+    voters = [each for each in facts.others if each.is_voter]
+    majority = (len(voters) + facts.is_voter) // 2 + 1
+    able = [each for each in voters if not each.has_left and (each.report is None or each.report.has_leader)]
+    if len(able) < majority:
+        return Prospects.NONE
+    return Prospects.POSSIBLE if sum(not each.is_refused for each in able) >= majority else Prospects.UNLIKELY
+
+
+def _troubles_of_members(facts: Facts) -> Iterator[Trouble]:
+    this = Peer(facts.node_id, facts.address, facts.is_voter)
+    members = sorted((this, *facts.others), key=lambda each: each.address)
+    unreached = {each.node_id: each.report.unreached for each in facts.others if each.report is not None}
+    running = [
+        each
+        for each in members
+        if each.is_reached or (each.is_steady and any(each.node_id not in ids for ids in unreached.values()))
+    ]
+    unreached[this.node_id] = tuple(each.node_id for each in facts.others if not each.is_reached)
+    broken = [
+        (one, other)
+        for one, other in combinations(running, 2)
+        if one.is_steady and other.is_steady
+        if other.node_id in unreached.get(one.node_id, ()) or one.node_id in unreached.get(other.node_id, ())
+    ]
+    for each in members:
+        if each not in running:
+            text = f"member {each.address} does not answer: start it, repair the network to it, or remove it"
+            yield Trouble("member_missing", text, (each.address,))
+        elif not each.is_voter:
+            text = f"member {each.address} has no vote: it gets one once it has caught up; if this lasts, read its log"
+            yield Trouble("member_without_vote", text, (each.address,))
+    for one, other in broken:
+        text = f"members {one.address} and {other.address} do not reach each other: repair the network between them"
+        yield Trouble("link_broken", text, (one.address, other.address))
+    relayed = list(_relay(facts))
+    yield from relayed
+    full = {each.origin for each in relayed if each.kind == _DISK_FULL.kind}
+    full |= {this.address} if facts.is_disk_full else set()
+    voters = [each.node_id for each in running if each.is_voter and each.address not in full]
+    majority = sum(each.is_voter for each in members) // 2 + 1
+    links = {frozenset((one.node_id, other.node_id)) for one, other in broken}
+    is_fragile = any(not _can_elect([each for each in voters if each != lost], links, majority) for lost in voters)
+    if facts.others and is_fragile and _can_elect(voters, links, majority):
+        yield _NO_SPARE
+
+
+def _relay(facts: Facts) -> Iterator[Trouble]:
+    """Yield the troubles that other members report, unless this member has found the same."""
+    for peer in facts.others:
+        for each in () if peer.report is None else peer.report.troubles:
+            if each not in facts.reported:
+                yield Trouble(each.kind, f"at {peer.address}, {each.text}", each.members, origin=peer.address)
+
+
+def _can_elect(voters: Collection[str], broken: Collection[frozenset[str]], majority: int) -> bool:
+    """Return whether one of these voters reaches a majority, itself included."""
+    return any(sum(frozenset((one, other)) not in broken for other in voters) >= majority for one in voters)
