@@ -23,8 +23,8 @@ use crate::serve::{ConnectionId, Event, Hub, HubSettings, Kind, Messages, Offere
 
 /// Few, because the caller may wait a whole round for a hub.
 const EVENTS_PER_ROUND: usize = 16;
-/// Changes and acknowledgements of pushes wake the caller at most this often. No response depends on them, and a wake-up
-/// costs as much as dozens of requests.
+/// Changes, acknowledgements of pushes and outdated polls wake the caller at most this often. No response depends on
+/// them, and a wake-up costs as much as dozens of requests.
 const NEWS_INTERVAL_MS: i64 = 2;
 /// The longest time that a thread pauses for a caller that starves.
 pub(super) const PAUSE_FOR_CALLER: Duration = Duration::from_millis(10);
@@ -456,7 +456,8 @@ impl Hubs {
         if events.is_empty() {
             return false;
         }
-        let is_urgent = events.iter().any(|event| !matches!(event, Event::PushAcknowledged { .. }));
+        let is_urgent =
+            events.iter().any(|event| !matches!(event, Event::PushAcknowledged { .. } | Event::OutdatedPoll(_)));
         self.acquire(&self.events).extend(events);
         if !is_urgent {
             self.has_news.store(true, Ordering::Release);

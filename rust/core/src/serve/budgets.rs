@@ -66,6 +66,23 @@ impl Excess {
     }
 }
 
+impl Budgets {
+    fn count_max(&self, budget: Budget) -> usize {
+        match budget {
+            Budget::Listeners => self.listeners_count,
+            Budget::Subscriptions => self.subscriptions_count,
+            Budget::Instances => self.instances_count,
+            Budget::Output | Budget::Requests => usize::MAX,
+        }
+    }
+
+    /// Return whether a node with `total_count` items can reach a limit. If not, requests need no exact counts, which
+    /// cost a lookup for each item.
+    pub(super) fn is_within_reach(&self, budget: Budget, total_count: usize) -> bool {
+        total_count > self.count_max(budget) / limits::BUDGET_SHARES_COUNT
+    }
+}
+
 impl State {
     /// Check that a connection that holds `held_count` items may add `added_count` to the `total_count` of the node.
     pub(super) fn admit(
@@ -75,12 +92,7 @@ impl State {
         added_count: usize,
         remote_ip: &str,
     ) -> Result<(), OverBudget> {
-        let node_max = match budget {
-            Budget::Listeners => self.budgets.listeners_count,
-            Budget::Subscriptions => self.budgets.subscriptions_count,
-            Budget::Instances => self.budgets.instances_count,
-            Budget::Output | Budget::Requests => usize::MAX,
-        };
+        let node_max = self.budgets.count_max(budget);
         // Small clients are served from a reserve after large ones have used up the budget.
         let is_small = held_count + added_count <= limits::SMALL_CLIENT_COUNT_MAX;
         let total_max = if is_small { node_max.saturating_mul(limits::BUDGET_RESERVE_FACTOR) } else { node_max };
@@ -103,8 +115,8 @@ impl State {
         remote_ip: &str,
     ) -> Result<(), OverBudget> {
         let registry = &self.stores.registry;
-        if registry.instance_count() + count <= self.budgets.instances_count / limits::BUDGET_SHARES_COUNT {
-            return Ok(()); // no limit can be reached, so the lookups are not needed
+        if !self.budgets.is_within_reach(Budget::Instances, registry.instance_count() + count) {
+            return Ok(());
         }
         let (held_count, replaced_count) = registry.instance_counts_of(publisher, key);
         let counts = (held_count, registry.instance_count());

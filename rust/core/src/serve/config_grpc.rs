@@ -127,8 +127,8 @@ pub(super) fn batch_listen(state: &mut State, call: &Call<'_>) -> Outcome {
         Err(denied) => return Outcome::Denied(denied),
     };
     let connection = call.client.connection;
-    if request.listen {
-        let configs = &state.stores.configs;
+    let configs = &state.stores.configs;
+    if request.listen && state.budgets.is_within_reach(Budget::Listeners, configs.listener_count() + contexts.len()) {
         let is_new = |context: &&ListenContext<'_>| configs.listener_tenant(connection, context.key()).is_none();
         let added_count = contexts.iter().filter(is_new).count();
         let counts = (configs.listener_count_of(connection), configs.listener_count());

@@ -102,20 +102,62 @@ pub fn write_v3<'a>(
     Some(responses::OK_JSON)
 }
 
+/// A key of a listener request and the md5 that the client has. It borrows from the request, because most answered
+/// polls need no copy.
+#[derive(Debug, Clone, Copy, Hash)]
+struct Polled<'a> {
+    data_id: &'a str,
+    group: &'a str,
+    /// As the client sent it.
+    tenant: Option<&'a str>,
+    md5: &'a str,
+}
+
+impl<'a> Polled<'a> {
+    fn new(key: &'a ListenKey, md5: &'a str) -> Self {
+        Self { data_id: &key.data_id, group: &key.group, tenant: key.tenant.as_deref(), md5 }
+    }
+
+    fn into_owned(self) -> (ListenKey, String) {
+        let Self { data_id, group, tenant, md5 } = self;
+        (ListenKey { data_id: data_id.into(), group: group.into(), tenant: tenant.map(str::to_owned) }, md5.into())
+    }
+
+    fn key(&self) -> KeyParts<'a> {
+        (namespace(self.tenant), self.group, self.data_id)
+    }
+
+    /// Return whether the client should get a version other than its own.
+    fn is_outdated(&self, configs: &Configs, client: ClientContext<'_>) -> bool {
+        let key = self.key();
+        configs.md5_for(key, || client) != self.md5 && !configs.is_withheld(key)
+    }
+
+    /// Append the key in the format of the listener protocol.
+    fn write(&self, body: &mut Vec<u8>) {
+        for (position, word) in [self.data_id, self.group].into_iter().chain(self.tenant).enumerate() {
+            if position > 0 {
+                body.extend_from_slice(b"%02");
+            }
+            utf8_percent_encode(word, URL_ENCODED).for_each(|part| body.extend_from_slice(part.as_bytes()));
+        }
+        body.extend_from_slice(b"%01");
+    }
+}
+
 /// Compare the client's md5 values with the stored configs. Respond if any differs, otherwise start a long poll.
 pub fn listen(state: &mut State, call: &Call<'_>) -> Outcome {
     let Some(keys) = parse_keys(call.get("Listening-Configs").unwrap_or("")) else {
         state.body.extend_from_slice(b"caused: invalid probeModify;");
         return Outcome::Response(responses::BAD_REQUEST_CONFIG);
     };
-    let keys = match retain_readable(keys, |(key, _)| call.check(Action::Read, resource(key))) {
+    let check = |polled: &Polled<'_>| call.check(Action::Read, Resource { kind: Kind::Config, key: polled.key() });
+    let keys = match retain_readable(keys, check) {
         Ok(keys) => keys,
         Err(denied) => return Outcome::Denied(denied),
     };
     let client = call.client_context();
-    write_keys(&mut state.body, changed_keys(&state.stores.configs, &keys, client).map(|(key, _)| key));
-    if !state.body.is_empty() {
-        report_outdated(state, &keys, client);
+    if answer_outdated(state, &keys, client) {
         return Outcome::Response(responses::OK_LISTENER);
     }
     let timeout_ms = call.request.header("long-pulling-timeout").and_then(|text| text.trim().parse::<u64>().ok());
@@ -126,6 +168,7 @@ pub fn listen(state: &mut State, call: &Call<'_>) -> Outcome {
             let user = call.sender.name().map(str::to_owned);
             let (connection, call) = (call.connection, call.call);
             let (client_ip, tag) = (client.ip.to_owned(), client.tag.map(str::to_owned));
+            let keys = keys.into_iter().map(Polled::into_owned).collect();
             state.events.push(Event::LongPoll(LongPoll { connection, call, client_ip, tag, user, keys, hang_ms }));
             Outcome::LongPolling
         }
@@ -133,34 +176,29 @@ pub fn listen(state: &mut State, call: &Call<'_>) -> Outcome {
     }
 }
 
-/// Report the keys of an answered poll that were outdated, so that the console can show clients that stay behind.
-fn report_outdated(state: &mut State, keys: &[(ListenKey, String)], client: ClientContext<'_>) {
-    let (reported, now_ms) = (&mut state.outdated_polls, state.now_ms);
-    let outdated = changed_keys(&state.stores.configs, keys, client);
-    let keys: Vec<_> = outdated.filter(|key| reported.admit((client.ip, client.tag, key), now_ms)).cloned().collect();
-    if !keys.is_empty() {
-        let (client_ip, tag) = (client.ip.to_owned(), client.tag.map(str::to_owned));
-        state.events.push(Event::OutdatedPoll(OutdatedPoll { client_ip, tag, keys }));
+/// Append the outdated keys to the body, and report them, so that the console can show clients that stay behind. Return
+/// false if there are none.
+fn answer_outdated(state: &mut State, keys: &[Polled<'_>], client: ClientContext<'_>) -> bool {
+    let mut reported = Vec::new();
+    for polled in keys.iter().filter(|polled| polled.is_outdated(&state.stores.configs, client)) {
+        polled.write(&mut state.body);
+        if state.outdated_polls.admit((client.ip, client.tag, polled), state.now_ms) {
+            reported.push(polled.into_owned());
+        }
     }
-}
-
-/// Return the keys for which the client should get a version other than its own.
-fn changed_keys<'a>(
-    configs: &'a Configs,
-    keys: &'a [(ListenKey, String)],
-    client: ClientContext<'a>,
-) -> impl Iterator<Item = &'a (ListenKey, String)> {
-    keys.iter().filter(move |(key, md5)| {
-        let key = resource(key).key;
-        configs.md5_for(key, || client) != md5 && !configs.is_withheld(key)
-    })
+    if !reported.is_empty() {
+        let (client_ip, tag) = (client.ip.to_owned(), client.tag.map(str::to_owned));
+        state.events.push(Event::OutdatedPoll(OutdatedPoll { client_ip, tag, keys: reported }));
+    }
+    end_keys(&mut state.body)
 }
 
 impl Hub {
     /// Return the keys of a long poll that have changed since it began.
     pub fn changes_since(&self, poll: &LongPoll) -> Vec<ListenKey> {
         let client = ClientContext { ip: &poll.client_ip, tag: poll.tag.as_deref(), labels: None };
-        changed_keys(self.configs(), &poll.keys, client).map(|(key, _)| key.clone()).collect()
+        let changed = poll.keys.iter().filter(|(key, md5)| Polled::new(key, md5).is_outdated(self.configs(), client));
+        changed.map(|(key, _)| key.clone()).collect()
     }
 }
 
@@ -178,29 +216,22 @@ pub fn retain_readable<T>(mut keys: Vec<T>, check: impl Fn(&T) -> Result<(), Den
     }
 }
 
-fn resource(key: &ListenKey) -> Resource<'_> {
-    Resource { kind: Kind::Config, key: (namespace(key.tenant.as_deref()), &key.group, &key.data_id) }
+/// Append the keys in the format of the listener protocol.
+pub fn write_keys(body: &mut Vec<u8>, keys: &[ListenKey]) {
+    keys.iter().for_each(|key| Polled::new(key, "").write(body));
+    end_keys(body);
 }
 
-/// Append the keys in the format of the listener protocol: the tenant as the client sent it, and one line end after the
-/// last key.
-pub fn write_keys<'a>(body: &mut Vec<u8>, keys: impl Iterator<Item = &'a ListenKey>) {
-    for key in keys {
-        let words = [Some(&key.data_id), Some(&key.group), key.tenant.as_ref()];
-        for (position, word) in words.into_iter().flatten().enumerate() {
-            if position > 0 {
-                body.extend_from_slice(b"%02");
-            }
-            utf8_percent_encode(word, URL_ENCODED).for_each(|part| body.extend_from_slice(part.as_bytes()));
-        }
-        body.extend_from_slice(b"%01");
-    }
-    if !body.is_empty() {
+/// Append the line end that follows the last key. Return false if there is no key.
+fn end_keys(body: &mut Vec<u8>) -> bool {
+    let has_keys = !body.is_empty();
+    if has_keys {
         body.push(b'\n');
     }
+    has_keys
 }
 
-fn parse_keys(text: &str) -> Option<Vec<(ListenKey, String)>> {
+fn parse_keys(text: &str) -> Option<Vec<Polled<'_>>> {
     let lines = text.strip_suffix(LINE_END)?;
     let mut keys = Vec::new();
     for line in lines.split(LINE_END) {
@@ -213,8 +244,7 @@ fn parse_keys(text: &str) -> Option<Vec<(ListenKey, String)>> {
         if keys.len() == limits::LISTEN_KEYS_COUNT_MAX {
             return None;
         }
-        let key = ListenKey { data_id: data_id.to_owned(), group: group.to_owned(), tenant: tenant.map(str::to_owned) };
-        keys.push((key, md5.to_owned()));
+        keys.push(Polled { data_id, group, tenant, md5 });
     }
     Some(keys)
 }
@@ -234,10 +264,10 @@ mod tests {
     #[test]
     fn listener_keys_keep_the_tenant_as_sent() {
         let keys = parse_keys("a.yaml\u{2}G\u{2}md5\u{1}b\u{2}G\u{2}\u{2}t n\u{1}").expect("two keys");
-        assert_eq!(keys[0].0.tenant, None);
-        assert_eq!(keys[1].0.tenant.as_deref(), Some("t n"));
+        assert_eq!(keys[0].tenant, None);
+        assert_eq!(keys[1].tenant, Some("t n"));
         let mut body = Vec::new();
-        write_keys(&mut body, keys.iter().map(|(key, _)| key));
+        write_keys(&mut body, &keys.iter().map(|polled| polled.into_owned().0).collect::<Vec<_>>());
         assert_eq!(body, b"a.yaml%02G%01b%02G%02t%20n%01\n");
     }
 

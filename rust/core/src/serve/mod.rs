@@ -557,7 +557,7 @@ impl Hub {
     /// Respond to a long poll of a 1.x client. An empty `changed` means that nothing has changed.
     pub fn reply_long_poll(&mut self, id: ConnectionId, call: CallId, changed: &[ListenKey]) {
         self.state.body.clear();
-        config_http::write_keys(&mut self.state.body, changed.iter());
+        config_http::write_keys(&mut self.state.body, changed);
         let head = if changed.is_empty() { responses::OK_CONFIG } else { responses::OK_LISTENER };
         self.with(id, |connection, state| connection.reply_http_head(state, call, &head));
     }
