@@ -13,8 +13,11 @@ use shuttle::{Runner, thread};
 use super::threads_tests::{NOW_MS, settings};
 use super::{Hubs, Reactor};
 use crate::configs::{Config, KeyParts};
+use crate::grpc::client::GrpcClient;
+use crate::grpc::payload;
+use crate::limits;
 use crate::registry::Registry;
-use crate::serve::{ConnectionId, Event, Owner};
+use crate::serve::{Budgets, ConnectionId, Event, HubSettings, Owner};
 
 const SCHEDULES_COUNT: usize = 2_000;
 const KEY: KeyParts<'_> = ("public", "G", "a");
@@ -39,11 +42,15 @@ pub fn acquire<G>(try_lock: &impl Fn() -> Option<G>) -> Option<G> {
 
 /// Run a test once for each schedule. It gets the hubs of two threads, and the reactor of their caller.
 fn explore(test: fn(&Arc<Hubs>, &mut Reactor)) {
+    explore_with(settings(), test);
+}
+
+fn explore_with(settings: HubSettings, test: fn(&Arc<Hubs>, &mut Reactor)) {
     let mut config = shuttle::Config::new();
     config.stack_size = 1 << 20;
     IS_SCHEDULED.set(true);
     Runner::new(RandomScheduler::new_from_seed(1, SCHEDULES_COUNT), config).run(move || {
-        let (hubs, mut reactor) = (Arc::new(Hubs::new(settings(), 2)), Reactor::new().expect("descriptors"));
+        let (hubs, mut reactor) = (Arc::new(Hubs::new(settings.clone(), 2)), Reactor::new().expect("descriptors"));
         hubs.waker.set(Arc::clone(&reactor.waker)).expect("the first waker");
         hubs.lock().set_ready(true);
         test(&hubs, &mut reactor);
@@ -210,5 +217,69 @@ fn beat_after_a_change_lets_others_read_again() {
             busy.feed(id, format!("PUT /nacos/v1/ns/instance/beat?{instance}").as_bytes(), NOW_MS);
             assert!(hubs.lock().registry().has_changed());
         });
+    });
+}
+
+#[test]
+fn full_beat_never_replaces_a_registration() {
+    explore(|hubs, _| {
+        const BEAT: &str = "PUT /nacos/v1/ns/instance/beat?serviceName=s&beat=%7B%22ip%22:%2210.0.0.1%22,%22port%22:1,%22weight%22:2%7D";
+        let beat = serve(hubs, 1, &[BEAT]);
+        let registration = serve(hubs, 2, &["POST /nacos/v1/ns/instance?serviceName=s&ip=10.0.0.1&port=1&weight=7"]);
+        assert!(responses(hubs, beat).contains(r#""code":10200"#) && responses(hubs, registration).ends_with("ok"));
+        assert!(responses(hubs, serve(hubs, 1, &[LIST])).contains(r#""weight":7"#));
+    });
+}
+
+#[test]
+fn threads_together_keep_the_budget() {
+    explore(|hubs, _| {
+        let budgets = Budgets { instances_count: 1, ..Budgets::default() };
+        hubs.each().for_each(|mut hub| hub.set_budgets(budgets));
+        let clients = [
+            serve(
+                hubs,
+                1,
+                &[
+                    "POST /nacos/v1/ns/instance?serviceName=s&ip=10.0.0.1&port=1",
+                    "POST /nacos/v1/ns/instance?serviceName=s&ip=10.0.0.1&port=2",
+                ],
+            ),
+            serve(
+                hubs,
+                2,
+                &[
+                    "POST /nacos/v1/ns/instance?serviceName=s&ip=10.0.0.2&port=1",
+                    "POST /nacos/v1/ns/instance?serviceName=s&ip=10.0.0.2&port=2",
+                ],
+            ),
+        ];
+        let _ = clients.map(|client| responses(hubs, client));
+        assert_eq!(hubs.lock().registry().counts().instances, limits::BUDGET_RESERVE_FACTOR);
+    });
+}
+
+#[test]
+fn revoked_token_never_allows_pushes_again() {
+    explore_with(HubSettings { require_tokens: true, ..settings() }, |hubs, _| {
+        hubs.lock().set_user("ann", None);
+        hubs.lock().allow_token("token", "ann", u64::MAX);
+        let mut client = GrpcClient::new("h", false);
+        let stream = client.open_stream().expect("a stream");
+        client.send(stream, payload::encode("ConnectionSetupRequest", b"{}"));
+        let setup = client.take_output();
+        client.call(payload::encode_request("ServiceListRequest", [("accessToken", "token")], b"{}"));
+        let (request, own) = (client.take_output(), Arc::clone(hubs));
+        let thread = thread::spawn(move || {
+            let id = own.with_own_hub(1, |hub| hub.open(Owner::Reactor(0), ("10.0.0.9", 1), true, NOW_MS));
+            for bytes in [setup, request] {
+                own.with_own_hub(1, |hub| hub.feed(id.expect("room"), &bytes, NOW_MS));
+            }
+        });
+        while hubs.lock().clients().count() == 0 {}
+        hubs.lock().end_tokens(Some("ann"));
+        thread.join().expect("no panic");
+        assert_eq!(hubs.each().map(|hub| hub.requests().grpc).sum::<u64>(), 1);
+        assert!(hubs.lock().connections_of("ann").is_empty());
     });
 }

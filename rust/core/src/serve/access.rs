@@ -160,12 +160,12 @@ impl Access {
 impl Hub {
     /// Set the roles of a user. `None` means full access. The change applies to the next request.
     pub fn set_user(&mut self, name: &str, roles: Option<&[String]>) {
-        self.state.stores.access.set_user(name, roles);
+        self.state.stores.write().access.set_user(name, roles);
     }
 
     /// Set the permissions of a role. They apply at once to all users with this role.
     pub fn set_role(&mut self, name: &str, grants: Vec<Grant>) {
-        self.state.stores.access.set_role(name, grants);
+        self.state.stores.write().access.set_role(name, grants);
     }
 
     /// Return the connections of a user to all hubs, in ascending order.
@@ -176,17 +176,17 @@ impl Hub {
     /// Remove a user, close its connections to this hub and drop their publications.
     pub fn remove_user(&mut self, user: &str) {
         self.state.stores.access.connections_of(user).into_iter().for_each(|connection| self.close(connection));
-        self.state.stores.access.remove_user(user);
+        self.state.stores.write().access.remove_user(user);
     }
 
     /// Revoke the tokens of a user, and stop pushes to its connections until they send a request with a new token.
     /// `None` revokes the tokens of all users, but does not stop pushes.
     pub fn end_tokens(&mut self, user: Option<&str>) {
-        self.state.stores.access.end_tokens(user);
+        self.state.stores.write().access.end_tokens(user);
     }
 
     pub fn allow_token(&mut self, token: &str, user: &str, until_ms: u64) {
-        self.state.stores.access.allow(token, user, until_ms, self.state.now_ms);
+        self.state.stores.write().access.allow(token, user, until_ms, self.state.now_ms);
     }
 
     /// Check whether a user may perform an action on a resource.

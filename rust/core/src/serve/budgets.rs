@@ -107,14 +107,15 @@ impl State {
         Err(refusal)
     }
 
-    /// Check that a publisher may replace its instances in a service by `count` instances.
+    /// Check that a publisher may replace its instances in a service by `count` instances. The stores stay locked for
+    /// that change.
     pub(super) fn admit_instances(
         &mut self,
         (publisher, key): (&Publisher, KeyParts<'_>),
         count: usize,
         remote_ip: &str,
     ) -> Result<(), OverBudget> {
-        let registry = &self.stores.registry;
+        let registry = &self.stores.write().registry;
         if !self.budgets.is_within_reach(Budget::Instances, registry.instance_count() + count) {
             return Ok(());
         }

@@ -127,7 +127,7 @@ pub(super) fn batch_listen(state: &mut State, call: &Call<'_>) -> Outcome {
         Err(denied) => return Outcome::Denied(denied),
     };
     let connection = call.client.connection;
-    let configs = &state.stores.configs;
+    let configs = &state.stores.write().configs; // the counts must not change before the listeners are added
     if request.listen && state.budgets.is_within_reach(Budget::Listeners, configs.listener_count() + contexts.len()) {
         let is_new = |context: &&ListenContext<'_>| configs.listener_tenant(connection, context.key()).is_none();
         let added_count = contexts.iter().filter(is_new).count();
@@ -146,9 +146,9 @@ pub(super) fn batch_listen(state: &mut State, call: &Call<'_>) -> Outcome {
         let tenant = context.tenant.as_deref().unwrap_or("");
         let md5 = context.md5.as_deref().unwrap_or("");
         let changed = if request.listen && context.has_possible_size() {
-            state.stores.configs.listen(connection, &client, key, tenant, md5)
+            state.stores.write().configs.listen(connection, &client, key, tenant, md5)
         } else {
-            state.stores.configs.unlisten(connection, key);
+            state.stores.write().configs.unlisten(connection, key);
             state.stores.configs.md5_for(key, || client) != md5
         };
         if !changed || state.stores.configs.is_withheld(key) {

@@ -537,13 +537,14 @@ impl Connection {
     /// another node.
     pub fn release_resources(&self, state: &mut State) {
         if self.is_grpc() {
-            state.stores.registry.close_connection(self.id, state.now_ms);
-            state.stores.registry.drop_subscriber(self.id);
-            state.stores.registry.drop_watcher(self.id);
-            state.stores.configs.drop_listener(self.id);
-            state.stores.configs.drop_watcher(self.id);
-            state.stores.access.forget_connection_user(self.id);
-            state.stores.clients.remove(self.id);
+            let stores = state.stores.write();
+            stores.registry.close_connection(self.id, state.now_ms);
+            stores.registry.drop_subscriber(self.id);
+            stores.registry.drop_watcher(self.id);
+            stores.configs.drop_listener(self.id);
+            stores.configs.drop_watcher(self.id);
+            stores.access.forget_connection_user(self.id);
+            stores.clients.remove(self.id);
         }
     }
 }

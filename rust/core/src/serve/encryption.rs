@@ -82,7 +82,7 @@ impl Encryption {
 impl Hub {
     /// Accept TLS with these certificates from now on. Open connections keep theirs.
     pub fn set_tls(&mut self, certificates: Certificates, is_required: bool) {
-        self.state.stores.tls = ServerTls { certificates: Some(certificates), is_required };
+        self.state.stores.write().tls = ServerTls { certificates: Some(certificates), is_required };
     }
 
     /// Return the connections whose handshake failed since the last call.

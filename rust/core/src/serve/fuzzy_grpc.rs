@@ -102,8 +102,8 @@ pub(super) fn fuzzy_watch(state: &mut State, call: &Call<'_>, of: Watchable) -> 
         }
         "CANCEL_WATCH" => {
             match of {
-                Watchable::Services => state.stores.registry.unwatch(connection, text),
-                Watchable::Configs => state.stores.configs.unwatch(connection, text),
+                Watchable::Services => state.stores.write().registry.unwatch(connection, text),
+                Watchable::Configs => state.stores.write().configs.unwatch(connection, text),
             };
             Ok(())
         }
@@ -139,8 +139,8 @@ fn watch(
     });
     let received = keys.collect::<Result<BTreeSet<_>, _>>()?;
     let difference = match of {
-        Watchable::Services => state.stores.registry.watch(connection, &pattern, &received),
-        Watchable::Configs => state.stores.configs.watch(connection, &pattern, &received),
+        Watchable::Services => state.stores.write().registry.watch(connection, &pattern, &received),
+        Watchable::Configs => state.stores.write().configs.watch(connection, &pattern, &received),
     };
     let Some(difference) = difference.map_err(|error| (TOO_MANY_PATTERNS, error.to_string()))? else {
         return Ok(false);

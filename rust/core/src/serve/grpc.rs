@@ -73,7 +73,7 @@ pub(super) fn route(
     state.metrics.begin("", payload.kind);
     let is_new = sender.is_none();
     let sender = sender.unwrap_or_else(|| state.stores.access.grpc_sender(|| token(&payload), state.now_ms));
-    let call = Call { client, call, payload: &payload, sender };
+    let mut call = Call { client, call, payload: &payload, sender };
     if !state.stores.ready {
         return error_response(state, FAIL, INVALID_SERVER_STATUS, "Server is starting, try again later.");
     }
@@ -102,7 +102,12 @@ pub(super) fn route(
         return failure(state, response_type(payload.kind), OVER_THRESHOLD, &reason);
     }
     if state.stores.access.is_new_connection_user(client.connection, &call.sender) {
-        state.stores.access.set_connection_user(client.connection, &call.sender);
+        let access = &mut state.stores.write().access;
+        if is_new {
+            // A token that was revoked while this thread waited for the lock must not allow pushes again.
+            call.sender = access.grpc_sender(|| token(&payload), state.now_ms);
+        }
+        access.set_connection_user(client.connection, &call.sender);
     }
     let mut denied = None;
     if !matches!(call.sender, Sender::Unknown) {

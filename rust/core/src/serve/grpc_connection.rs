@@ -208,7 +208,7 @@ impl GrpcConnection {
             labels: Arc::new(Labels::new(pairs)),
             last_active_ms: AtomicU64::new(state.now_ms),
         });
-        state.stores.clients.add(Arc::clone(&self.client));
+        state.stores.write().clients.add(Arc::clone(&self.client));
         state.events.push(Event::ConnectionReady(ConnectionReady {
             connection: self.client.connection,
             connection_id: self.client.connection_id.to_string(),

@@ -83,7 +83,7 @@ impl Hub {
 
     /// Apply a command of the log: change the metadata of a service, its clusters or its instances (JSON).
     pub fn change_metadata(&mut self, service: &ServiceName<'_>, change: &[u8], now_ms: u64) -> Result<(), ApplyError> {
-        Ok(self.state.stores.registry.change_metadata(service.key(), read(change)?, now_ms)?)
+        Ok(self.state.stores.write().registry.change_metadata(service.key(), read(change)?, now_ms)?)
     }
 }
 

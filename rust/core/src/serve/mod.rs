@@ -160,13 +160,13 @@ impl State {
     /// Append the ServiceInfo of a service to the body. Lists are rendered once and then only copied.
     fn write_service_info(&mut self, key: RegistryKey<'_>, view: &View<'_>) {
         if !self.stores.registry.write_cached_service_info(key, view, self.now_ms, &mut self.body) {
-            self.stores.registry.write_service_info(key, view, self.now_ms, &mut self.body);
+            self.stores.write().registry.write_service_info(key, view, self.now_ms, &mut self.body);
         }
     }
 
     fn beat(&mut self, ip: &str, port: u16, key: RegistryKey<'_>) -> Beat {
         let unchanged = self.stores.registry.beat_unchanged(ip, port, key, self.now_ms);
-        unchanged.unwrap_or_else(|| self.stores.registry.beat(ip, port, key, self.now_ms))
+        unchanged.unwrap_or_else(|| self.stores.write().registry.beat(ip, port, key, self.now_ms))
     }
 }
 
@@ -367,7 +367,7 @@ impl Hub {
             connection.release_resources(state);
         });
         if id & u64::from(u32::MAX) == u64::from(LOCAL_SLOT) {
-            self.state.stores.registry.drop_publisher(&Publisher::Connection(id), self.state.now_ms);
+            self.state.stores.write().registry.drop_publisher(&Publisher::Connection(id), self.state.now_ms);
         }
     }
 
@@ -487,15 +487,15 @@ impl Hub {
     /// Set the timing for clients, whether beats may omit the instance (light beats), and whether instances registered
     /// over HTTP are ephemeral by default.
     pub fn set_client_timing(&mut self, light_beat: bool, ephemeral_default: bool, timing: ClientTiming) {
-        self.state.stores.light_beat = light_beat;
-        self.state.stores.ephemeral_default = ephemeral_default;
-        self.state.stores.registry.set_client_timing(timing);
+        let stores = self.state.stores.write();
+        (stores.light_beat, stores.ephemeral_default) = (light_beat, ephemeral_default);
+        stores.registry.set_client_timing(timing);
     }
 
     /// Move all deadlines after the wall clock was set forward by `by_ms` (back if negative). Call this before passing
     /// the new time to any other method.
     pub fn clock_stepped(&mut self, by_ms: i64) {
-        self.state.stores.registry.clock_stepped(by_ms);
+        self.state.stores.write().registry.clock_stepped(by_ms);
         self.step_timeouts(by_ms);
     }
 
@@ -569,7 +569,7 @@ impl Hub {
     }
 
     pub fn registry_mut(&mut self) -> &mut Registry {
-        &mut self.state.stores.registry
+        &mut self.state.stores.write().registry
     }
 
     /// Take the changes that the registry has collected. Other threads only have to wait if there are any.
@@ -586,7 +586,7 @@ impl Hub {
     }
 
     pub fn configs_mut(&mut self) -> &mut Configs {
-        &mut self.state.stores.configs
+        &mut self.state.stores.write().configs
     }
 
     /// Replace the instances that an in-process publisher has in a service (a JSON array).
@@ -603,7 +603,7 @@ impl Hub {
             .map(|input| input.into_instance(service, true, IdStyle::AsSent))
             .collect::<Result<Vec<_>, _>>()?;
         let publisher = Publisher::Connection(publisher);
-        Ok(self.state.stores.registry.publish(&publisher, service.key(), instances, now_ms)?)
+        Ok(self.state.stores.write().registry.publish(&publisher, service.key(), instances, now_ms)?)
     }
 
     /// Check a persistent instance before it is proposed, by the rules of `apply_persistent`.
@@ -627,9 +627,9 @@ impl Hub {
         let instance = input.into_instance(service, false, IdStyle::AsSent)?;
         let publisher = Publisher::address(&instance.ip, instance.port, false);
         if register {
-            self.state.stores.registry.publish(&publisher, service.key(), vec![instance], now_ms)?;
+            self.state.stores.write().registry.publish(&publisher, service.key(), vec![instance], now_ms)?;
         } else {
-            self.state.stores.registry.withdraw(&publisher, service.key(), now_ms);
+            self.state.stores.write().registry.withdraw(&publisher, service.key(), now_ms);
         }
         Ok(())
     }
@@ -637,7 +637,7 @@ impl Hub {
     /// Set whether the node is ready. Until then gRPC requests fail with "server is starting", and HTTP requests are
     /// delegated to Python.
     pub fn set_ready(&mut self, ready: bool) {
-        self.state.stores.ready = ready;
+        self.state.stores.write().ready = ready;
     }
 
     // --- private ---------------------------------------------------------------------------------------------------

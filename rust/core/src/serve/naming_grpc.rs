@@ -77,11 +77,11 @@ pub(super) fn instance(state: &mut State, call: &Call<'_>) -> Outcome {
                 assign_id(state, &mut input, &service);
                 let instance = input.into_instance(&service, true, IdStyle::AsSent)?;
                 state.admit_instances((&publisher, service.key()), 1, &call.client.remote_ip)?;
-                state.stores.registry.publish(&publisher, service.key(), vec![instance], state.now_ms)?;
+                state.stores.write().registry.publish(&publisher, service.key(), vec![instance], state.now_ms)?;
                 Ok(REGISTER)
             }
             DEREGISTER => {
-                state.stores.registry.withdraw(&publisher, service.key(), state.now_ms);
+                state.stores.write().registry.withdraw(&publisher, service.key(), state.now_ms);
                 Ok(DEREGISTER)
             }
             other => Err(InputError::RequestType(other.to_owned()).into()),
@@ -116,10 +116,10 @@ pub(super) fn batch_instance(state: &mut State, call: &Call<'_>) -> Outcome {
         if instances.is_empty() {
             // Clients send an empty batch after they removed its last instance. Then this connection publishes nothing
             // in the service any more.
-            state.stores.registry.withdraw(&publisher, service.key(), state.now_ms);
+            state.stores.write().registry.withdraw(&publisher, service.key(), state.now_ms);
         } else {
             state.admit_instances((&publisher, service.key()), instances.len(), &call.client.remote_ip)?;
-            state.stores.registry.publish(&publisher, service.key(), instances, state.now_ms)?;
+            state.stores.write().registry.publish(&publisher, service.key(), instances, state.now_ms)?;
         }
         Ok(BATCH_REGISTER)
     })();
@@ -182,15 +182,15 @@ pub(super) fn subscribe_service(state: &mut State, call: &Call<'_>) -> Outcome {
     };
     let connection = call.client.connection;
     if request.subscribe {
-        let registry = &state.stores.registry;
+        let registry = &state.stores.write().registry; // the counts must not change before the subscription
         let added_count = usize::from(registry.subscription(connection, service.key()).is_none());
         let counts = registry.subscription_counts(connection);
         if let Err(refusal) = state.admit(Budget::Subscriptions, counts, added_count, &call.client.remote_ip) {
             return refuse(state, RESPONSE, refusal.into());
         }
-        state.stores.registry.subscribe(connection, service.key(), clusters);
+        state.stores.write().registry.subscribe(connection, service.key(), clusters);
     } else {
-        state.stores.registry.unsubscribe(connection, service.key());
+        state.stores.write().registry.unsubscribe(connection, service.key());
     }
     open_ok(&mut state.body, request.request_id.as_deref(), Some("success"));
     state.body.extend_from_slice(b",\"serviceInfo\":");

@@ -14,8 +14,6 @@ use super::{Refusal, State, scalar};
 use crate::limits;
 use crate::registry::{Beat, Publisher, View};
 
-const BEAT_INTERVAL_MS: u64 = 5_000;
-
 pub fn list_v1(state: &mut State, call: &Call<'_>) -> Outcome {
     let result = (|| {
         let service = service(call, Action::Read)?;
@@ -52,7 +50,7 @@ pub fn list_v3(state: &mut State, call: &Call<'_>) -> Outcome {
         let view = View { clusters, healthy_only: false, grouped_name: true };
         state.body.extend_from_slice(b"{\"code\":0,\"message\":\"success\",\"data\":");
         if !state.stores.registry.write_cached_instances(service.key(), &view, state.now_ms, &mut state.body) {
-            state.stores.registry.write_instances(service.key(), &view, state.now_ms, &mut state.body);
+            state.stores.write().registry.write_instances(service.key(), &view, state.now_ms, &mut state.body);
         }
         state.body.push(b'}');
         Ok(responses::OK_JSON)
@@ -150,10 +148,14 @@ pub fn beat(state: &mut State, call: &Call<'_>) -> Outcome {
         if forward_to_owner(state, call, ip, port) {
             return Ok(None);
         }
-        let known = state.beat(ip, port, service.key());
+        let mut known = state.beat(ip, port, service.key());
+        if matches!(known, Beat::Unknown) && full.is_some() {
+            // Another thread may register the instance until this one has the exclusive lock.
+            known = state.stores.write().registry.beat(ip, port, service.key(), state.now_ms);
+        }
         let (interval_ms, code) = match (known, full) {
             (Beat::Known { interval_ms }, _) => (interval_ms, 10200),
-            (Beat::Unknown, None) => (BEAT_INTERVAL_MS, 20404),
+            (Beat::Unknown, None) => (limits::BEAT_INTERVAL_MS_DEFAULT, 20404),
             (Beat::Unknown, Some(beat)) => (publish_beat(state, &service, beat, call.remote_ip)?, 10200),
         };
         let body = &mut state.body;
@@ -187,10 +189,10 @@ fn publish_beat(
     let publisher = Publisher::address(&instance.ip, instance.port, true);
     let (ip, port) = (instance.ip.clone(), instance.port);
     state.admit_instances((&publisher, service.key()), 1, remote_ip)?;
-    state.stores.registry.publish(&publisher, service.key(), vec![instance], state.now_ms)?;
-    match state.stores.registry.beat(&ip, port, service.key(), state.now_ms) {
+    state.stores.write().registry.publish(&publisher, service.key(), vec![instance], state.now_ms)?;
+    match state.stores.write().registry.beat(&ip, port, service.key(), state.now_ms) {
         Beat::Known { interval_ms } => Ok(interval_ms),
-        Beat::Unknown => Ok(BEAT_INTERVAL_MS),
+        Beat::Unknown => Ok(limits::BEAT_INTERVAL_MS_DEFAULT),
     }
 }
 
@@ -210,7 +212,7 @@ fn register(state: &mut State, call: &Call<'_>, api: Api) -> Outcome {
         }
         let publisher = Publisher::address(&instance.ip, instance.port, true);
         state.admit_instances((&publisher, service.key()), 1, call.remote_ip)?;
-        state.stores.registry.publish(&publisher, service.key(), vec![instance], state.now_ms)?;
+        state.stores.write().registry.publish(&publisher, service.key(), vec![instance], state.now_ms)?;
         Ok(Some(()))
     })();
     acknowledge(state, call, api, result)
@@ -228,7 +230,7 @@ fn deregister(state: &mut State, call: &Call<'_>, api: Api) -> Outcome {
             return Ok(None);
         }
         let publisher = Publisher::address(ip, port, true);
-        state.stores.registry.withdraw(&publisher, service.key(), state.now_ms);
+        state.stores.write().registry.withdraw(&publisher, service.key(), state.now_ms);
         Ok(Some(()))
     })();
     acknowledge(state, call, api, result)

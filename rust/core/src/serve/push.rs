@@ -168,7 +168,7 @@ impl Hub {
         let variant: Box<str> = variant(&self.state, receiver)?.into();
         let is_compressed = accepts_gzip && !self.state.shows_traffic;
         if receiver.kind == Kind::Config {
-            self.state.stores.configs.notified(receiver.connection, receiver.key.parts());
+            self.state.stores.write().configs.notified(receiver.connection, receiver.key.parts());
         }
         let entry = messages.0.entry((receiver.kind, receiver.key.clone(), variant, is_compressed));
         let message = match entry {
@@ -190,7 +190,7 @@ impl Hub {
                 let view = View { clusters: variant, healthy_only: false, grouped_name: false };
                 let (stores, now_ms) = (&mut self.state.stores, self.state.now_ms);
                 if !stores.registry.write_cached_service_info(key, &view, now_ms, &mut body) {
-                    stores.registry.write_service_info(key, &view, now_ms, &mut body);
+                    stores.write().registry.write_service_info(key, &view, now_ms, &mut body);
                 }
                 close(&mut body, "naming");
                 payload::encode("NotifySubscriberRequest", &body)

@@ -78,10 +78,10 @@ impl Hub {
     /// Replace configs, persistent instances and metadata by those of the snapshot. On an error nothing has changed.
     pub fn restore_snapshot(&mut self, snapshot: DecodedSnapshot<'_>, now_ms: u64) -> Result<Replaced, SnapshotError> {
         self.state.now_ms = now_ms;
-        let restored = self.state.stores.registry.restore_persistent(snapshot.instances, now_ms);
+        let restored = self.state.stores.write().registry.restore_persistent(snapshot.instances, now_ms);
         restored.map_err(|error| SnapshotError::Instances(error.to_string()))?;
-        self.state.stores.registry.restore_metadata(snapshot.metadata, now_ms);
-        Ok(self.state.stores.configs.replace(snapshot.configs))
+        self.state.stores.write().registry.restore_metadata(snapshot.metadata, now_ms);
+        Ok(self.state.stores.write().configs.replace(snapshot.configs))
     }
 }
 

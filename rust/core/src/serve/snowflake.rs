@@ -46,7 +46,7 @@ pub(super) fn assign_id(state: &mut State, input: &mut InstanceInput<'_>, servic
     if generator != Some(GENERATOR) || input.instance_id.as_deref().is_some_and(|id| !id.is_empty()) {
         return;
     }
-    let stores = &mut *state.stores;
+    let stores = state.stores.write();
     let number = stores.snowflakes.next(stores.registry.own_id(), state.now_ms);
     let cluster = input.cluster_name.as_deref().map(str::trim).filter(|name| !name.is_empty());
     let cluster = cluster.unwrap_or(DEFAULT_CLUSTER);

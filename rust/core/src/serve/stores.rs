@@ -1,7 +1,7 @@
 //! The stores and changeable settings that the hubs of all threads share, and the lease with which one hub uses them.
 
 use std::fmt;
-use std::ops::{Deref, DerefMut};
+use std::ops::Deref;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 
@@ -48,7 +48,7 @@ impl Stores {
     }
 }
 
-/// Numbers of all hubs together, which have limits.
+/// Counters of the whole node, which all hubs update.
 #[derive(Debug, Default)]
 pub(super) struct Totals {
     connections: AtomicUsize,
@@ -103,9 +103,8 @@ impl Totals {
 
 /// The use of the stores by one hub. Several hubs can read at the same time; a change excludes them.
 ///
-/// Reading begins with `begin`, once for a batch of requests. The first change of a request exchanges the shared lock
-/// for the exclusive one, and `relax` gives that back after a series of changes. Other hubs may change the stores in
-/// between, so no value may be kept across a first change. The only hub of a node owns the exclusive lock all the time.
+/// Reading begins with `begin`, once for a batch of requests. `write` exchanges the shared lock for the exclusive one,
+/// and `relax` gives that back after a series of changes. The only hub of a node owns the exclusive lock all the time.
 pub(super) struct Lease {
     stores: Arc<RwLock<Stores>>,
     pub waits: Arc<LockWaits>,
@@ -157,6 +156,23 @@ impl Lease {
         }
     }
 
+    /// Return the stores for a change.
+    ///
+    /// This may release the shared lock and wait for the exclusive one. Other hubs can change the stores meanwhile, so
+    /// ids and checks from before are stale. Call this first if a change depends on a check: later reads and changes of
+    /// the request use the same lock.
+    pub fn write(&mut self) -> &mut Stores {
+        if !matches!(self.held, Held::Exclusive(_)) {
+            self.held = Held::Nothing; // release it first: the exclusive lock waits for all readers
+            self.held = Held::Exclusive(self.waits.acquire(|| self.stores.try_write_arc(), || self.stores.write_arc()));
+        }
+        (self.has_changed, self.is_changing) = (true, true);
+        match &mut self.held {
+            Held::Exclusive(guard) => guard,
+            _ => unreachable!("the lock was just taken"),
+        }
+    }
+
     /// Let other hubs read again, unless the last request was a change: passing the lock to another thread costs more
     /// than a change does.
     pub fn relax(&mut self) {
@@ -189,20 +205,6 @@ impl Deref for Lease {
             Held::Exclusive(guard) => guard,
             Held::Shared(guard) => guard,
             Held::Nothing => unreachable!("every use of the stores begins with a lease"),
-        }
-    }
-}
-
-impl DerefMut for Lease {
-    fn deref_mut(&mut self) -> &mut Stores {
-        (self.has_changed, self.is_changing) = (true, true);
-        if !matches!(self.held, Held::Exclusive(_)) {
-            self.held = Held::Nothing; // release it first: the exclusive lock waits for all readers
-            self.held = Held::Exclusive(self.waits.acquire(|| self.stores.try_write_arc(), || self.stores.write_arc()));
-        }
-        match &mut self.held {
-            Held::Exclusive(guard) => guard,
-            _ => unreachable!("the lock was just taken"),
         }
     }
 }
