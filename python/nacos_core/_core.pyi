@@ -48,6 +48,7 @@ __all__ = [
     "HttpRequest",
     "Hub",
     "InstanceChanged",
+    "InternalError",
     "InvalidInstance",
     "KindConflict",
     "Log",
@@ -224,6 +225,12 @@ class LongPoll:
     hang_ms: int
 
 @final
+class InternalError:
+    """A connection or a round of a thread has failed, usually with a panic. The stores are intact."""
+
+    reason: str
+
+@final
 class OutdatedPoll:
     """A 1.x poll with an old md5, which is already answered. `keys` has only the outdated keys of a `LongPoll`."""
 
@@ -302,6 +309,7 @@ Event = (
     | RequestShown
     | PushShown
     | InstanceChanged
+    | InternalError
 )
 
 @final
@@ -1319,6 +1327,15 @@ class Hub:
         Raise ValueError if the data is invalid; nothing has changed then. Decoding takes longest and needs neither the
         stores nor the GIL, so call this from a worker thread if the data is large.
         """
+    @property
+    def damage(self) -> str | None:
+        """Return the reason if a panic has interrupted a change of the stores.
+
+        The node must stop then: every use of the stores or of a connection raises an exception. Any other panic raises
+        an ``Exception`` in its call, or closes its connection with the event `InternalError`.
+        """
+    def provoke_panic(self, *, in_change: bool) -> None:
+        """Panic, for tests."""
     def set_ready(self, ready: bool) -> None:
         """Set whether the node is ready.
 

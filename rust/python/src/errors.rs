@@ -3,7 +3,8 @@
 use nacos_core::registry::RegistryError;
 use nacos_core::serve::{ApplyError, InputError, Refusal, SnapshotError};
 use pyo3::create_exception;
-use pyo3::exceptions::{PyOSError, PyPermissionError, PyValueError};
+use pyo3::exceptions::{PyException, PyOSError, PyPermissionError, PyValueError};
+use pyo3::panic::PanicException;
 use pyo3::prelude::*;
 
 create_exception!(nacos_core._core, InvalidInstance, PyValueError, "An instance or a service name is invalid.");
@@ -19,6 +20,13 @@ create_exception!(
     PyValueError,
     "The service contains instances of the other kind (persistent or ephemeral)."
 );
+
+/// Let `except Exception` catch a panic like any other unexpected error: it ends one request, or restarts one task. PyO3
+/// derives its class from `BaseException` because state may be broken, but the stores and the log guard themselves. Each
+/// extension has its own class, so others are not affected.
+pub fn make_panics_ordinary(py: Python<'_>) -> PyResult<()> {
+    py.get_type::<PanicException>().setattr("__bases__", (py.get_type::<PyException>(),))
+}
 
 pub fn input(error: &InputError) -> PyErr {
     if error.is_filter_error() {

@@ -146,6 +146,12 @@ pub struct ConnectionClosed {
     connection: u64,
 }
 
+/// A connection or a round of a thread has failed. The stores are intact.
+#[pyclass(frozen, get_all, module = "nacos_core._core")]
+pub struct InternalError {
+    reason: String,
+}
+
 /// A client acknowledged a push.
 #[pyclass(frozen, get_all, module = "nacos_core._core")]
 pub struct PushAcknowledged {
@@ -279,6 +285,7 @@ fn to_object(py: Python<'_>, event: Event) -> PyResult<Bound<'_, PyAny>> {
         )?
         .into_any(),
         Event::ConnectionClosed(connection) => Bound::new(py, ConnectionClosed { connection })?.into_any(),
+        Event::InternalError(reason) => Bound::new(py, InternalError { reason })?.into_any(),
         Event::PushAcknowledged { connection, request_id, succeeded, body } => {
             let body = PyBytes::new(py, &body).unbind();
             Bound::new(py, PushAcknowledged { connection, request_id, succeeded, body })?.into_any()

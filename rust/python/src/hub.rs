@@ -211,6 +211,20 @@ impl Hub {
         PyList::new(py, changed.iter().map(|key| (shared(key.namespace()), shared(key.group()), key.name())))
     }
 
+    #[getter]
+    fn damage(&self) -> Option<&str> {
+        self.hubs().damage()
+    }
+
+    #[pyo3(signature = (*, in_change))]
+    fn provoke_panic(&self, in_change: bool) {
+        let mut hub = self.lock();
+        if in_change {
+            hub.configs_mut();
+        }
+        panic!("a test wants it");
+    }
+
     fn set_ready(&self, ready: bool) {
         self.lock().set_ready(ready);
     }

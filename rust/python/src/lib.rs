@@ -39,7 +39,8 @@ mod _core {
     #[pymodule_export]
     use super::events::{
         ConnectionClosed, ConnectionReady, ForwardRequired, FuzzyWatched, GrpcRequest, HttpRequest, InstanceChanged,
-        LongPoll, OutdatedPoll, PersistentInstance, PushAcknowledged, PushShown, RequestShown, UdpSubscribed,
+        InternalError, LongPoll, OutdatedPoll, PersistentInstance, PushAcknowledged, PushShown, RequestShown,
+        UdpSubscribed,
     };
     #[pymodule_export]
     use super::frozen::Frozen;
@@ -72,6 +73,7 @@ mod _core {
     /// Set the version of the core, which is also the version of the package.
     #[pymodule_init]
     fn init(module: &Bound<'_, PyModule>) -> PyResult<()> {
+        super::errors::make_panics_ordinary(module.py())?;
         module.add("__version__", env!("CARGO_PKG_VERSION"))?;
         module.add("NAMESPACE_CHARACTERS_MAX", limits::NAMESPACE_CHARACTERS_MAX)?;
         module.add("THREADS_COUNT_MAX", nacos_core::serve::HUBS_COUNT_MAX - 1)?;

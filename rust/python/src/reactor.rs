@@ -56,13 +56,11 @@ impl Reactor {
 
     fn turn<'py>(&self, py: Python<'py>, now_ms: u64, budget_us: u64) -> PyResult<Bound<'py, PyList>> {
         let hub = self.hub.get();
+        self.more.store(true, Ordering::Relaxed); // a panic leaves events that the system does not report again
         let (more, events) = py
             .detach(|| {
                 let hubs = hub.hubs();
                 hubs.set_time(now_ms);
-                if let Some(failure) = hubs.take_failure() {
-                    return Err(std::io::Error::other(failure));
-                }
                 let (mut reactor, mut first) = (self.lock(), hubs.lock());
                 let more = reactor.turn(&mut first, now_ms, Duration::from_micros(budget_us))?;
                 self.has_changed.store(first.end() || hubs.has_threads(), Ordering::Relaxed);
@@ -106,6 +104,6 @@ impl Reactor {
         let hubs = self.hub.get().hubs();
         self.lock().stop_listening();
         hubs.stop();
-        self.lock().close(&mut hubs.lock(), now_ms);
+        if hubs.damage().is_some() { self.lock().abandon() } else { self.lock().close(&mut hubs.lock(), now_ms) }
     }
 }

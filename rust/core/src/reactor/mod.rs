@@ -468,6 +468,15 @@ impl Reactor {
         self.lingering.clear();
         self.sockets.clear();
     }
+
+    /// Close all connections without their hub, whose stores are damaged.
+    pub fn abandon(&mut self) {
+        if self.process_id == std::process::id() {
+            self.stop_listening();
+            self.lingering.clear();
+            self.sockets.drain().for_each(|socket| socket.shut_down());
+        }
+    }
 }
 
 fn socket_of<'a>(sockets: &'a mut Slab<Socket>, hub: &Hub, id: ConnectionId) -> Option<&'a mut Socket> {

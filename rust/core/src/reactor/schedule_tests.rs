@@ -4,6 +4,7 @@
 //! deadlock ends with its limit of steps.
 
 use std::cell::Cell;
+use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -17,7 +18,7 @@ use crate::grpc::client::GrpcClient;
 use crate::grpc::payload;
 use crate::limits;
 use crate::registry::Registry;
-use crate::serve::{Budgets, ConnectionId, Event, HubSettings, Owner};
+use crate::serve::{Budgets, ConnectionId, Event, Hub, HubSettings, Owner};
 
 const SCHEDULES_COUNT: usize = 2_000;
 const KEY: KeyParts<'_> = ("public", "G", "a");
@@ -281,5 +282,27 @@ fn revoked_token_never_allows_pushes_again() {
         thread.join().expect("no panic");
         assert_eq!(hubs.each().map(|hub| hub.requests().grpc).sum::<u64>(), 1);
         assert!(hubs.lock().connections_of("ann").is_empty());
+    });
+}
+
+#[test]
+fn thread_that_waits_for_the_lock_never_gets_damaged_stores() {
+    explore(|hubs, _| {
+        let id = serve(hubs, 1, &[]).join().expect("no panic");
+        let own = Arc::clone(hubs);
+        let client = thread::spawn(move || {
+            let request = b"POST /nacos/v1/ns/instance?serviceName=s&ip=10.0.0.1&port=1 HTTP/1.1\r\nHost: h\r\n\r\n";
+            let work = |hub: &mut Hub| {
+                hub.feed(id, request, NOW_MS);
+                hub.configs().len()
+            };
+            catch_unwind(AssertUnwindSafe(|| own.with_own_hub(1, work)))
+        });
+        let _ = catch_unwind(AssertUnwindSafe(|| {
+            let mut hub = hubs.lock();
+            hub.configs_mut().put(KEY, Config::default());
+            resume_unwind(Box::new("a panic without a message on the terminal"));
+        }));
+        assert!(!matches!(client.join().expect("it is caught"), Ok(1)), "it has seen the interrupted change");
     });
 }

@@ -6,7 +6,7 @@
 
 use std::collections::VecDeque;
 use std::ops::{Deref, DerefMut};
-use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::sync::atomic::{AtomicBool, AtomicI64, AtomicUsize, Ordering};
 use std::sync::{Arc, OnceLock};
 use std::thread::JoinHandle;
@@ -19,7 +19,7 @@ use parking_lot::{Mutex, MutexGuard};
 use super::{Accepted, LockWaits, Reactor};
 use crate::configs::KeyParts;
 use crate::registry::{Registry, ResourceKey};
-use crate::serve::{ConnectionId, Event, Hub, HubSettings, Kind, Messages, Offered, hub_number};
+use crate::serve::{ConnectionId, Event, Hub, HubSettings, Kind, Messages, Offered, describe_panic, hub_number};
 
 /// Few, because the caller may wait a whole round for a hub.
 const EVENTS_PER_ROUND: usize = 16;
@@ -41,8 +41,7 @@ pub struct Hubs {
     has_news: AtomicBool,
     /// The earliest `elapsed_ms` at which they may wake it.
     news_due_ms: AtomicI64,
-    /// Why a thread failed last.
-    failure: Mutex<Option<String>>,
+    damage: Arc<OnceLock<String>>,
     /// Wakes the caller.
     pub(super) waker: OnceLock<Arc<Waker>>,
     started: Instant,
@@ -138,6 +137,9 @@ impl DerefMut for HubGuard<'_> {
 
 impl Drop for HubGuard<'_> {
     fn drop(&mut self) {
+        if std::thread::panicking() && self.hub.note_panic("a call to the core panicked") {
+            self.hubs.wake_all();
+        }
         let has_changed = self.hub.end();
         if !std::ptr::eq(self.slot, &self.hubs.slots[0]) {
             self.slot.was_used.store(true, Ordering::Release);
@@ -157,11 +159,11 @@ impl Hubs {
         let others: Vec<Slot> = (1..=others).map(|number| Slot::new(first.share(number))).collect();
         Self {
             waits: Arc::clone(first.lock_waits()),
+            damage: Arc::clone(first.damage()),
             slots: std::iter::once(Slot::new(first)).chain(others).collect(),
             events: Mutex::default(),
             has_news: AtomicBool::new(false),
             news_due_ms: AtomicI64::new(0),
-            failure: Mutex::default(),
             waker: OnceLock::new(),
             started: Instant::now(),
             started_ms: AtomicI64::new(0),
@@ -259,10 +261,10 @@ impl Hubs {
     /// # Errors
     /// The system has no more descriptors or threads.
     pub fn start(self: &Arc<Self>, reactor: &mut Reactor) -> io::Result<()> {
+        let _ = self.waker.set(Arc::clone(&reactor.waker));
         if !self.has_threads() {
             return Ok(());
         }
-        let _ = self.waker.set(Arc::clone(&reactor.waker));
         for (number, slot) in self.slots.iter().enumerate().skip(1) {
             let mut reactor = Reactor::new()?;
             reactor.events = Events::with_capacity(EVENTS_PER_ROUND);
@@ -284,7 +286,7 @@ impl Hubs {
         self.is_stopping.store(true, Ordering::Release);
         self.slots.iter().for_each(Slot::wake);
         for thread in self.threads.lock().drain(..) {
-            let _ = thread.join(); // its panics are in `failure`
+            let _ = thread.join(); // it has reported its panics
         }
     }
 
@@ -335,9 +337,10 @@ impl Hubs {
         !changed.is_empty()
     }
 
-    /// Return the reason if a thread failed since the last call. It continues with its other connections.
-    pub fn take_failure(&self) -> Option<String> {
-        self.failure.lock().take()
+    /// Return the reason if a panic has interrupted a change of the stores. Then the threads have closed their
+    /// connections or will do so, every attempt to get a hub unwinds, and the node must stop.
+    pub fn damage(&self) -> Option<&str> {
+        self.damage.get().map(String::as_str)
     }
 
     /// Set the wall-clock time of the threads.
@@ -365,7 +368,7 @@ impl Hubs {
         self.started.elapsed().as_millis() as i64
     }
 
-    /// Serve the connections of one thread until `stop`.
+    /// Serve the connections of one thread until `stop`, or until the stores are damaged.
     fn serve(&self, number: usize, mut reactor: Reactor) {
         #[cfg(target_os = "linux")]
         let mut scheduling = super::scheduling::Scheduling::default();
@@ -373,13 +376,14 @@ impl Hubs {
         let mut is_unfinished = false;
         while !self.is_stopping.load(Ordering::Acquire) {
             let round = catch_unwind(AssertUnwindSafe(|| self.play_round(number, &mut reactor, is_unfinished)));
+            if self.damage().is_some() {
+                self.wake_all();
+                return reactor.abandon();
+            }
             is_unfinished = match round {
                 Ok(Ok(is_unfinished)) => is_unfinished,
-                Ok(Err(error)) => self.fail(error.to_string()),
-                Err(panic) => {
-                    slot.hub.lock().pause(); // the panic may have left it in the middle of a request
-                    self.fail(describe_panic(&*panic))
-                }
+                Ok(Err(error)) => self.fail(format!("a thread that serves clients failed: {error}")),
+                Err(panic) => self.fail(thread_panic(describe_panic(&panic))),
             };
             #[cfg(target_os = "linux")]
             scheduling.record_round(reactor.events.iter().count(), self.elapsed_ms());
@@ -413,8 +417,13 @@ impl Hubs {
     /// Run `work` on the hub of a thread. Then wake the caller if there are urgent events.
     pub(super) fn with_own_hub<T>(&self, number: usize, work: impl FnOnce(&mut Hub) -> T) -> T {
         let mut hub = self.acquire(&self.slots[number].hub);
-        self.slots[number].mailbox.deliver(&mut hub);
-        let result = work(&mut hub);
+        let result = catch_unwind(AssertUnwindSafe(|| {
+            self.slots[number].mailbox.deliver(&mut hub);
+            work(&mut hub)
+        }));
+        if let Err(panic) = &result {
+            hub.note_panic(&thread_panic(describe_panic(panic))); // before another thread can get the hub or the stores
+        }
         if hub.end() {
             self.has_news.store(true, Ordering::Release);
         }
@@ -423,7 +432,7 @@ impl Hubs {
         if is_urgent {
             self.wake_caller();
         }
-        result
+        result.unwrap_or_else(|panic| resume_unwind(panic))
     }
 
     /// Wake the caller for changes and acknowledgements. If that is too early, return when to try again.
@@ -469,16 +478,20 @@ impl Hubs {
         let _ = self.waker.get().map(|waker| waker.wake());
     }
 
-    /// Keep the reason for the caller, and wait a moment: the next round may fail as well.
+    fn wake_all(&self) {
+        self.wake_caller();
+        self.slots.iter().for_each(Slot::wake);
+    }
+
+    /// Report the reason to the caller, and wait a moment: the next round may fail as well.
     fn fail(&self, reason: String) -> bool {
-        *self.failure.lock() = Some(reason);
+        self.events.lock().push(Event::InternalError(reason));
         self.wake_caller();
         std::thread::sleep(PAUSE_AFTER_FAILURE);
         true
     }
 }
 
-fn describe_panic(panic: &(dyn std::any::Any + Send)) -> String {
-    let text = panic.downcast_ref::<String>().map(String::as_str).or_else(|| panic.downcast_ref::<&str>().copied());
-    format!("a thread that serves clients panicked: {}", text.unwrap_or("unknown reason"))
+fn thread_panic(message: &str) -> String {
+    format!("a thread that serves clients panicked: {message}")
 }

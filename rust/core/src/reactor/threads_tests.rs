@@ -2,13 +2,14 @@
 
 use std::io::{Read as _, Write as _};
 use std::net::{SocketAddr, TcpListener, TcpStream};
+use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
 use std::thread;
 use std::time::{Duration, Instant};
 
 use super::threads::PAUSE_FOR_CALLER;
 use super::{Hubs, Reactor};
-use crate::serve::HubSettings;
+use crate::serve::{Event, HubSettings};
 
 const CLIENTS_COUNT: usize = 12;
 const REQUESTS_COUNT: usize = 300;
@@ -47,7 +48,7 @@ fn started(threads_count: usize) -> (Arc<Hubs>, Reactor, SocketAddr) {
 fn serve(hubs: &Hubs, reactor: &mut Reactor, clients: Vec<thread::JoinHandle<()>>) {
     while clients.iter().any(|client| !client.is_finished()) {
         reactor.turn(&mut hubs.lock(), NOW_MS, Duration::from_millis(1)).expect("a turn");
-        assert_eq!((hubs.take_events().len(), hubs.take_failure()), (0, None));
+        assert_eq!(hubs.take_events().len(), 0);
         hubs.flush();
         thread::sleep(Duration::from_micros(100));
     }
@@ -152,23 +153,77 @@ fn burst_of_connections_is_accepted_without_further_events() {
     hubs.stop();
 }
 
-#[test]
-fn failed_thread_reports_the_reason_and_continues() {
-    let (hubs, mut reactor, address) = started(2);
-    let mut streams = [(); 4].map(|()| TcpStream::connect(address).expect("a connection"));
-    streams[0].write_all(PANIC).expect("sent");
-    let mut failure = None;
-    while failure.is_none() {
+/// Start the hubs, and connect four clients.
+fn with_clients(threads_count: usize) -> (Arc<Hubs>, Reactor, [TcpStream; 4]) {
+    let (hubs, mut reactor, address) = started(threads_count);
+    let streams = [(); 4].map(|()| TcpStream::connect(address).expect("a connection"));
+    while hubs.each().map(|hub| hub.connection_count()).sum::<usize>() < streams.len() {
         reactor.turn(&mut hubs.lock(), NOW_MS, Duration::from_millis(1)).expect("a turn");
-        failure = hubs.take_failure();
     }
-    assert_eq!(failure.as_deref(), Some("a thread that serves clients panicked: a test wants it"));
-    let client = thread::spawn(move || {
-        for stream in &mut streams[1..] {
-            exchange(stream, "GET", "/nacos/v1/ns/instance/list?serviceName=a");
+    (hubs, reactor, streams)
+}
+
+fn is_closed_without_response(stream: &mut TcpStream) -> bool {
+    stream.set_read_timeout(Some(Duration::from_secs(20))).expect("a timeout");
+    stream.read(&mut [0]).map_or_else(|error| error.kind() == std::io::ErrorKind::ConnectionReset, |count| count == 0)
+}
+
+#[test]
+fn panic_without_a_change_is_reported_and_others_are_served() {
+    let request = &b"GET /panic/read HTTP/1.1\r\nHost: h\r\n\r\n"[..];
+    for (threads_count, sent, expected) in [
+        (1, request, "a request of 127.0.0.1 panicked: a test wants it"),
+        (2, request, "a request of 127.0.0.1 panicked: a test wants it"),
+        (2, PANIC, "a thread that serves clients panicked: a test wants it"),
+    ] {
+        let (hubs, mut reactor, mut streams) = with_clients(threads_count);
+        streams[0].write_all(sent).expect("sent");
+        let mut events = Vec::new();
+        while events.is_empty() {
+            reactor.turn(&mut hubs.lock(), NOW_MS, Duration::from_millis(1)).expect("a turn");
+            events = hubs.take_events();
         }
-    });
-    serve(&hubs, &mut reactor, vec![client]);
+        assert!(matches!(&events[..], [Event::InternalError(reason)] if reason == expected), "{events:?}");
+        assert!(sent == PANIC || is_closed_without_response(&mut streams[0]));
+        let client = thread::spawn(move || {
+            for stream in &mut streams[1..] {
+                exchange(stream, "GET", "/nacos/v1/ns/instance/list?serviceName=a");
+            }
+        });
+        serve(&hubs, &mut reactor, vec![client]);
+        assert_eq!(hubs.damage(), None);
+        hubs.stop();
+    }
+}
+
+#[test]
+fn panic_in_a_change_of_a_thread_stops_all_threads() {
+    let (hubs, mut reactor, mut streams) = with_clients(2);
+    streams[0].write_all(b"GET /panic/change HTTP/1.1\r\nHost: h\r\n\r\n").expect("sent");
+    assert!(streams.iter_mut().all(is_closed_without_response));
+    reactor.poll(Some(Duration::from_secs(20))).expect("a poll");
+    assert!(!reactor.events.is_empty(), "the caller is woken");
+    assert_eq!(hubs.damage(), Some("a request of 127.0.0.1 panicked: a test wants it"));
+    assert!(catch_unwind(AssertUnwindSafe(|| hubs.lock().freeze())).is_err());
+    hubs.stop();
+}
+
+#[test]
+fn panic_of_the_caller_stops_the_threads_only_in_a_change() {
+    let (hubs, _reactor, mut streams) = with_clients(2);
+    let call = |is_change: bool| {
+        let mut hub = hubs.lock();
+        if is_change {
+            hub.configs_mut();
+        }
+        panic!("a test wants it");
+    };
+    hubs.lock().configs_mut(); // a complete change
+    assert!(catch_unwind(AssertUnwindSafe(|| call(false))).is_err());
+    exchange(&mut streams[0], "GET", "/nacos/v1/ns/instance/list?serviceName=a");
+    assert!(catch_unwind(AssertUnwindSafe(|| call(true))).is_err());
+    assert!(streams.iter_mut().all(is_closed_without_response));
+    assert_eq!(hubs.damage(), Some("a call to the core panicked"));
     hubs.stop();
 }
 

@@ -24,6 +24,8 @@ pub enum Event {
     FuzzyWatched(FuzzyWatched),
     ConnectionReady(ConnectionReady),
     ConnectionClosed(ConnectionId),
+    /// A connection or a round of a thread has failed for this reason. The stores are intact.
+    InternalError(String),
     /// A client acknowledged a push. The body is empty except for `ClientConfigMetricResponse`.
     PushAcknowledged {
         connection: ConnectionId,

@@ -62,6 +62,7 @@ pub(super) fn route(
     message: &Bytes,
     sender: Option<Sender>,
 ) -> Outcome {
+    state.stores.settle();
     state.body.clear();
     let payload = match Payload::decode(message) {
         Ok(payload) => payload,

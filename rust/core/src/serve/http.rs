@@ -109,6 +109,9 @@ pub(super) fn route(
     request: &Request<'_>,
     context: RoutingContext,
 ) -> Outcome {
+    state.stores.settle();
+    #[cfg(test)]
+    super::panics::provoke(state, request.path);
     state.body.clear();
     state.requests.http += u64::from(matches!(context, RoutingContext::New));
     let normal = normal_path(request.path);

@@ -28,6 +28,7 @@ mod naming_grpc;
 mod naming_http;
 mod origins;
 mod outdated_polls;
+mod panics;
 mod push;
 mod responses;
 mod rights;
@@ -58,6 +59,7 @@ pub use forwarded::ForwardError;
 pub use input::{IdStyle, InputError, InstanceInput, ServiceName, check_config_key, parse_metadata};
 pub use load::{AddressLoad, Load, Loads, RequestLimits};
 pub use metrics::{BOUNDS, Metrics, Route, Series, SlowRequest};
+pub use panics::describe_panic;
 pub use push::{Messages, Offered};
 pub use rights::{Action, Denied, Grant, GrantError, Kind, Resource};
 pub use scalar::read_flag;
@@ -66,6 +68,7 @@ pub use traffic::Damage;
 
 use slab::Slab;
 use std::collections::VecDeque;
+use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
 
 use crate::configs::{ClientContext, Configs, KeyParts};
@@ -648,6 +651,7 @@ impl Hub {
     }
 
     /// Run `action` on a connection. Mark the connection as dirty for its driver if it has output or wants to close.
+    /// Return `None` if the connection is unknown, or the action has panicked.
     fn with<T>(&mut self, id: ConnectionId, action: impl FnOnce(&mut Connection, &mut State) -> T) -> Option<T> {
         let slot = self.slot(id)?;
         self.state.stores.begin();
@@ -656,7 +660,9 @@ impl Hub {
         // Output that waits for the client's window has been waiting since it last took some.
         let (was_empty, was_blocked) = (connection.output().is_empty(), connection.has_held_back_output());
         let (requests, queued_bytes) = (self.state.requests, connection.queued_bytes());
-        let result = action(connection, &mut self.state);
+        let result = catch_unwind(AssertUnwindSafe(|| action(connection, &mut self.state)));
+        let result = result.map_err(|panic| self.close_after_panic(slot, panic)).ok();
+        let connection = &mut self.connections[slot];
         let Requests { http, grpc } = self.state.requests;
         connection.load.requests_count += http + grpc - requests.http - requests.grpc;
         self.state.stores.relax();
@@ -679,7 +685,7 @@ impl Hub {
         } else if own_bytes + shared_bytes > 0 {
             self.enforce_output_budget();
         }
-        Some(result)
+        result
     }
 
     fn mark_dirty(&mut self, slot: usize) {

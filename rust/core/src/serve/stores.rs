@@ -2,8 +2,8 @@
 
 use std::fmt;
 use std::ops::Deref;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
+use std::sync::{Arc, OnceLock};
 
 use parking_lot::{ArcRwLockReadGuard, ArcRwLockWriteGuard, RawRwLock, RwLock};
 
@@ -105,14 +105,20 @@ impl Totals {
 ///
 /// Reading begins with `begin`, once for a batch of requests. `write` exchanges the shared lock for the exclusive one,
 /// and `relax` gives that back after a series of changes. The only hub of a node owns the exclusive lock all the time.
+///
+/// After a panic that may have left a change half done, no hub gets the stores again (see `panics`).
 pub(super) struct Lease {
     stores: Arc<RwLock<Stores>>,
     pub waits: Arc<LockWaits>,
+    /// The reason why the stores may be half changed. It is set under the exclusive lock.
+    pub damage: Arc<OnceLock<String>>,
     held: Held,
     is_alone: bool,
     has_changed: bool,
     /// There was a change since the last call of `relax`.
     is_changing: bool,
+    /// The current request or call has begun a change.
+    is_unsettled: bool,
 }
 
 enum Held {
@@ -129,9 +135,11 @@ impl Lease {
             held: Held::Exclusive(stores.write_arc()),
             stores,
             waits: Arc::default(),
+            damage: Arc::default(),
             is_alone: true,
             has_changed: false,
             is_changing: false,
+            is_unsettled: false,
         }
     }
 
@@ -142,10 +150,12 @@ impl Lease {
         Self {
             stores: Arc::clone(&self.stores),
             waits: Arc::clone(&self.waits),
+            damage: Arc::clone(&self.damage),
             held: Held::Nothing,
             is_alone: false,
             has_changed: false,
             is_changing: false,
+            is_unsettled: false,
         }
     }
 
@@ -154,6 +164,8 @@ impl Lease {
         if matches!(self.held, Held::Nothing) {
             self.held = Held::Shared(self.waits.acquire(|| self.stores.try_read_arc(), || self.stores.read_arc()));
         }
+        self.settle();
+        self.unwind_if_damaged();
     }
 
     /// Return the stores for a change.
@@ -166,7 +178,8 @@ impl Lease {
             self.held = Held::Nothing; // release it first: the exclusive lock waits for all readers
             self.held = Held::Exclusive(self.waits.acquire(|| self.stores.try_write_arc(), || self.stores.write_arc()));
         }
-        (self.has_changed, self.is_changing) = (true, true);
+        self.unwind_if_damaged();
+        (self.has_changed, self.is_changing, self.is_unsettled) = (true, true, true);
         match &mut self.held {
             Held::Exclusive(guard) => guard,
             _ => unreachable!("the lock was just taken"),
@@ -176,6 +189,7 @@ impl Lease {
     /// Let other hubs read again, unless the last request was a change: passing the lock to another thread costs more
     /// than a change does.
     pub fn relax(&mut self) {
+        self.settle();
         let is_changing = std::mem::take(&mut self.is_changing);
         if !is_changing && !self.is_alone && matches!(self.held, Held::Exclusive(_)) {
             self.held = match std::mem::replace(&mut self.held, Held::Nothing) {
@@ -185,7 +199,27 @@ impl Lease {
         }
     }
 
+    /// Note that all changes so far are complete, so a later panic does not concern them.
+    pub fn settle(&mut self) {
+        self.is_unsettled = false;
+    }
+
+    /// Mark the stores as damaged if a panic may have interrupted a change. Return whether they are damaged.
+    pub fn note_panic(&self, reason: &str) -> bool {
+        if self.is_unsettled {
+            self.damage.get_or_init(|| reason.to_owned());
+        }
+        self.damage.get().is_some()
+    }
+
+    fn unwind_if_damaged(&self) {
+        if let Some(reason) = self.damage.get() {
+            std::panic::resume_unwind(Box::new(format!("the stores may be half changed: {reason}")));
+        }
+    }
+
     pub fn end(&mut self) {
+        self.settle();
         if !self.is_alone {
             self.held = Held::Nothing;
         }
