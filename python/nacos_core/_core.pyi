@@ -17,6 +17,7 @@ __all__ = [
     "HISTORY_KEEP_COUNT",
     "INPUT_BYTES_MAX",
     "NAMESPACE_CHARACTERS_MAX",
+    "RESPONSE_TYPES",
     "THREADS_COUNT_MAX",
     "Access",
     "Appended",
@@ -91,6 +92,8 @@ DELETE_TIMEOUT_MS_DEFAULT: int
 DISTRO_NODES_COUNT: int
 INPUT_BYTES_MAX: int
 THREADS_COUNT_MAX: int
+RESPONSE_TYPES: Mapping[str, str]
+"""The type of the response to each gRPC request that the core answers or may refuse."""
 
 class InvalidInstance(ValueError):
     """An instance or a service name is invalid; the message names the reason."""
@@ -123,7 +126,7 @@ class HttpRequest:
     headers: dict[str, str]
     """Names are in lower case."""
     body: bytes
-    """Empty for a form without files."""
+    """The part `file` of a multipart form. Empty for a form without it."""
     is_foreign: bool
     """Sent by a web page of another site."""
     client_ip: str

@@ -8,6 +8,7 @@ pub mod grpc;
 mod gzip;
 pub mod http1;
 pub mod limits;
+#[cfg_attr(test, allow(unsafe_code, reason = "a test polls the descriptor of the log"))]
 pub mod log;
 mod parallel;
 pub mod reactor;

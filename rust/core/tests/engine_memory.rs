@@ -15,6 +15,7 @@ thread_local! {
 struct Counting;
 
 // SAFETY: all calls are forwarded to the system allocator unchanged. The counters do not access the caller's memory.
+#[expect(unsafe_code, reason = "an allocator that counts")]
 unsafe impl GlobalAlloc for Counting {
     unsafe fn alloc(&self, layout: Layout) -> *mut u8 {
         // Signed, because a thread may free memory that another thread has allocated.

@@ -22,6 +22,7 @@ fn add(size: usize) {
 }
 
 // SAFETY: all calls are forwarded to the system allocator unchanged.
+#[expect(unsafe_code, reason = "an allocator that counts")]
 unsafe impl GlobalAlloc for Counting {
     unsafe fn alloc(&self, layout: Layout) -> *mut u8 {
         add(layout.size());

@@ -1,6 +1,7 @@
 //! The Python bindings: frozen classes, batched calls, borrowed bytes, and central error conversion.
 
 mod access;
+#[expect(unsafe_code, reason = "the safe wrappers of PyO3 are too slow for batches")]
 mod borrow;
 mod clients;
 mod configs;
@@ -25,6 +26,7 @@ mod tls;
 
 use nacos_core::limits;
 use pyo3::prelude::*;
+use pyo3::types::IntoPyDict as _;
 
 #[pymodule(gil_used = false)]
 mod _core {
@@ -77,6 +79,7 @@ mod _core {
         module.add("__version__", env!("CARGO_PKG_VERSION"))?;
         module.add("NAMESPACE_CHARACTERS_MAX", limits::NAMESPACE_CHARACTERS_MAX)?;
         module.add("THREADS_COUNT_MAX", nacos_core::serve::HUBS_COUNT_MAX - 1)?;
+        module.add("RESPONSE_TYPES", nacos_core::serve::RESPONSE_TYPES.into_py_dict(module.py())?)?;
         module.add("INPUT_BYTES_MAX", limits::INPUT_BYTES_MAX)?;
         module.add("DELETE_TIMEOUT_MS_DEFAULT", limits::DELETE_TIMEOUT_MS_DEFAULT)?;
         module.add("DISTRO_NODES_COUNT", limits::DISTRO_NODES_COUNT)?;

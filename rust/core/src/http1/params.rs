@@ -33,7 +33,7 @@ const UPLOAD: &str = "file";
 #[derive(Debug, Clone, Default)]
 pub struct Params<'a> {
     pairs: Vec<(Cow<'a, str>, Cow<'a, str>)>,
-    has_other_body: bool,
+    other_body: Option<&'a [u8]>,
 }
 
 impl<'a> Params<'a> {
@@ -50,7 +50,7 @@ impl<'a> Params<'a> {
         for part in Parts::new(body, boundary)? {
             let (name, value) = part?;
             if name == UPLOAD {
-                self.has_other_body = true;
+                self.other_body.get_or_insert(value);
             } else if self.pairs.len() == PARAMS_COUNT_MAX {
                 return Err(ParamsError::Count);
             } else if !name.is_empty() {
@@ -61,13 +61,13 @@ impl<'a> Params<'a> {
         Ok(self)
     }
 
-    pub(super) fn with_other_body(self) -> Self {
-        Self { has_other_body: true, ..self }
+    pub(super) fn with_other_body(self, body: &'a [u8]) -> Self {
+        Self { other_body: Some(body), ..self }
     }
 
-    /// Return whether the body has more than parameters: an uploaded file, or content that is not a form.
-    pub fn has_other_body(&self) -> bool {
-        self.has_other_body
+    /// Return the content that is not parameters: the first uploaded file of a form, or a body that is not a form.
+    pub fn other_body(&self) -> Option<&'a [u8]> {
+        self.other_body
     }
 
     fn extend(&mut self, text: &'a [u8]) -> Result<(), ParamsError> {

@@ -80,7 +80,7 @@ impl<'a> Request<'a> {
         let params = Params::parse(self.query, None)?;
         match multipart::boundary(content_type) {
             Some(boundary) => params.with_parts(self.body, boundary),
-            None => Ok(params.with_other_body()),
+            None => Ok(params.with_other_body(self.body)),
         }
     }
 }

@@ -487,6 +487,7 @@ fn socket_of<'a>(sockets: &'a mut Slab<Socket>, hub: &Hub, id: ConnectionId) -> 
 }
 
 /// Duplicate a listening descriptor. The caller keeps the original.
+#[expect(unsafe_code, reason = "Python passes the descriptor as a number")]
 pub fn duplicate_listener(fd: RawFd) -> io::Result<StdListener> {
     // SAFETY: the descriptor is borrowed only during the call that duplicates it. If it is not open, the call returns
     // an error.

@@ -43,11 +43,13 @@ impl Scheduling {
 
 // musl does not implement the C functions for these system calls. In both, the id 0 means the current thread.
 
+#[expect(unsafe_code, reason = "rustix lacks this system call")]
 fn policy() -> libc::c_int {
     // SAFETY: the call takes no pointer.
     unsafe { libc::syscall(libc::SYS_sched_getscheduler, 0) as libc::c_int }
 }
 
+#[expect(unsafe_code, reason = "rustix lacks this system call")]
 fn set_policy(policy: libc::c_int) {
     let priority: libc::c_int = 0;
     // SAFETY: the kernel only reads its `sched_param`, which consists of this one number.

@@ -52,7 +52,7 @@ pub struct HttpRequest {
     pub names_after_content: Vec<String>,
     /// Names are in lower case.
     pub headers: Vec<(String, String)>,
-    /// Empty for a form without files.
+    /// The part `file` of a multipart form. Empty for a form without it.
     pub body: Bytes,
     /// Sent by a web page of another site.
     pub is_foreign: bool,

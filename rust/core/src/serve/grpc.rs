@@ -37,6 +37,23 @@ pub const OVER_THRESHOLD: u32 = 503;
 const OK: u32 = 200;
 const FAIL: u32 = 500;
 
+/// The types of the requests that the core answers or may refuse, each with the type of its response.
+pub const RESPONSE_TYPES: [(&str, &str); 13] = [
+    ("ConfigBatchListenRequest", "ConfigChangeBatchListenResponse"),
+    ("InstanceRequest", "InstanceResponse"),
+    ("BatchInstanceRequest", "BatchInstanceResponse"),
+    ("PersistentInstanceRequest", "InstanceResponse"),
+    ("SubscribeServiceRequest", "SubscribeServiceResponse"),
+    ("ServiceQueryRequest", "QueryServiceResponse"),
+    ("ServiceListRequest", "ServiceListResponse"),
+    ("NamingFuzzyWatchRequest", "NamingFuzzyWatchResponse"),
+    ("ConfigFuzzyWatchRequest", "ConfigFuzzyWatchResponse"),
+    ("ConfigQueryRequest", "ConfigQueryResponse"),
+    ("ConfigPublishRequest", "ConfigPublishResponse"),
+    ("ConfigRemoveRequest", "ConfigRemoveResponse"),
+    ("LockOperationRequest", "LockOperationResponse"),
+];
+
 /// One unary request of a connection.
 pub(super) struct Call<'a> {
     pub client: &'a Client,
@@ -123,21 +140,12 @@ pub(super) fn route(
     if matches!(call.sender, Sender::Unknown) { Outcome::SenderRequired } else { Outcome::Delegated }
 }
 
-/// Return the type of the response to a frequent request. Clients take an `ErrorResponse` for a broken connection.
+/// Return the type for the refusal of a request. Clients take an `ErrorResponse` for a broken connection.
 fn response_type(request_type: &str) -> &'static str {
-    match request_type {
-        "InstanceRequest" | "PersistentInstanceRequest" => "InstanceResponse",
-        "BatchInstanceRequest" => "BatchInstanceResponse",
-        "SubscribeServiceRequest" => "SubscribeServiceResponse",
-        "ServiceQueryRequest" => "QueryServiceResponse",
-        "ServiceListRequest" => "ServiceListResponse",
-        "ConfigQueryRequest" => "ConfigQueryResponse",
-        "ConfigBatchListenRequest" => "ConfigChangeBatchListenResponse",
-        "ConfigPublishRequest" => "ConfigPublishResponse",
-        "ConfigRemoveRequest" => "ConfigRemoveResponse",
-        "LockOperationRequest" => "LockOperationResponse",
-        _ => "ErrorResponse",
-    }
+    RESPONSE_TYPES
+        .iter()
+        .find(|(request, _)| *request == request_type)
+        .map_or("ErrorResponse", |(_, response)| response)
 }
 
 /// Add the trace context of the HTTP/2 headers to the request that was just delegated, unless it has its own.

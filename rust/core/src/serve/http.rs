@@ -295,7 +295,7 @@ fn describe(state: &State, call: &Call<'_>, denied: Option<Denied>) -> HttpReque
             .headers()
             .map(|(name, value)| (name.to_ascii_lowercase(), String::from_utf8_lossy(value).into_owned()))
             .collect(),
-        body: if call.parameters.has_other_body() { Bytes::copy_from_slice(request.body) } else { Bytes::new() },
+        body: Bytes::copy_from_slice(call.parameters.other_body().unwrap_or_default()),
         is_foreign: is_foreign(state, call),
         client_ip: call.client_ip().to_owned(),
         remote_ip: call.remote_ip.to_owned(),

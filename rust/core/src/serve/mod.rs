@@ -56,6 +56,7 @@ pub use event::{
     OutdatedPoll, PersistentInstance, Push, UdpSubscribed, Watchable,
 };
 pub use forwarded::ForwardError;
+pub use grpc::RESPONSE_TYPES;
 pub use input::{IdStyle, InputError, InstanceInput, ServiceName, check_config_key, parse_metadata};
 pub use load::{AddressLoad, Load, Loads, RequestLimits};
 pub use metrics::{BOUNDS, Metrics, Route, Series, SlowRequest};

@@ -6,8 +6,10 @@ use proptest::prelude::*;
 
 const TYPE: &str = "multipart/form-data; boundary=mark";
 
-/// Return the parameters, and whether the body has more than parameters.
-fn read(content_type: &str, body: &[u8]) -> Result<(Vec<(String, String)>, bool), ParamsError> {
+type Pairs = Vec<(String, String)>;
+
+/// Return the parameters, and the other content of the body.
+fn read(content_type: &str, body: &[u8]) -> Result<(Pairs, Option<Vec<u8>>), ParamsError> {
     let mut connection = Http1::new();
     let head = format!("POST /?q=1 HTTP/1.1\r\nHost: h\r\nContent-Type: {content_type}\r\nContent-Length: ");
     connection.feed(format!("{head}{}\r\n\r\n", body.len()).as_bytes());
@@ -15,7 +17,7 @@ fn read(content_type: &str, body: &[u8]) -> Result<(Vec<(String, String)>, bool)
     assert_eq!(connection.poll(&mut Vec::new()), Step::Ready);
     let params = connection.request().params()?;
     let pairs = params.iter().map(|(name, value)| (name.to_owned(), value.to_owned())).collect();
-    Ok((pairs, params.has_other_body()))
+    Ok((pairs, params.other_body().map(Vec::from)))
 }
 
 fn part(head: &str, value: &str) -> String {
@@ -30,9 +32,9 @@ fn multipart_form_from_any_tool_is_parsed() {
     let body = format!("preamble\r\n{quoted}{bare}{from_file}--mark--\r\nepilogue");
     let expected = [("q", "1"), ("dataId", "a&b=%41+"), ("group", ""), ("content", "a: 1\r\n--mar\r\n")];
     let expected = expected.map(|(name, value)| (name.to_owned(), value.to_owned())).to_vec();
-    assert_eq!(read(TYPE, body.as_bytes()), Ok((expected.clone(), false)));
+    assert_eq!(read(TYPE, body.as_bytes()), Ok((expected.clone(), None)));
     let other_type = "Multipart/Form-Data; charset=utf-8; Boundary=\"mark\"";
-    assert_eq!(read(other_type, body.as_bytes()), Ok((expected, false)));
+    assert_eq!(read(other_type, body.as_bytes()), Ok((expected, None)));
 }
 
 #[test]
@@ -42,8 +44,8 @@ fn uploaded_file_is_not_a_parameter() {
         b"--mark\r\nContent-Disposition: form-data; name=\"file\"; filename=\"x\"\r\n\r\n\xff\0\r\n--mark--",
     );
     let pairs = vec![("q".to_owned(), "1".to_owned()), ("policy".to_owned(), "SKIP".to_owned())];
-    assert_eq!(read(TYPE, &body), Ok((pairs, true)));
-    assert_eq!(read("application/zip", b"PK").map(|(_, has_other_body)| has_other_body), Ok(true));
+    assert_eq!(read(TYPE, &body), Ok((pairs, Some(b"\xff\0".into()))));
+    assert_eq!(read("application/zip", b"PK").map(|(_, other)| other), Ok(Some(b"PK".into())));
 }
 
 #[test]
