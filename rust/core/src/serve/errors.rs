@@ -1,8 +1,8 @@
 //! Errors of naming requests and of commands of the log.
 
-use super::budgets::OverBudget;
-use super::input::InputError;
+use super::connections::budgets::OverBudget;
 use super::rights::Denied;
+use super::routing::input::InputError;
 use crate::registry::{MetadataChangeError, RegistryError};
 
 /// Reason for rejecting a naming request.

@@ -1,7 +1,7 @@
 //! Metadata changes as commands of the log. The same rules check them before they are proposed and when they are
 //! applied.
 
-use super::input::{InputError, ServiceName, check_cluster, check_ip, check_length, check_metadata};
+use super::routing::input::{InputError, ServiceName, check_cluster, check_ip, check_length, check_metadata};
 use super::{ApplyError, Hub};
 use crate::limits;
 use crate::registry::{ClusterRecord, HealthChecker, InstanceName, MetadataChange, Pairs, Selector, ServiceFields};

@@ -266,8 +266,8 @@ fn number(text: &[u8]) -> u16 {
 
 #[cfg(test)]
 mod tests {
-    use super::super::tests::{exchange, hub, open, post, status};
     use super::*;
+    use crate::serve::tests::{exchange, hub, open, post, status};
 
     const LIST: &str = "/nacos/v1/ns/instance/list";
 

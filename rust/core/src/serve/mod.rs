@@ -1,87 +1,61 @@
 //! The hub: client connections, the request router and the stores. Sans-IO: the caller passes received bytes in and
 //! takes output bytes and events out. The reactor, or one task per stream, does the I/O.
 
-mod access;
-mod budgets;
 mod clients;
-mod config_grpc;
-mod config_http;
 mod config_list;
-mod connection;
-mod context_path;
-mod deliveries;
-mod encryption;
+mod connections;
 mod errors;
 mod event;
-mod forwarded;
-mod fuzzy_grpc;
-mod grpc;
-mod grpc_connection;
-mod http;
-mod input;
-#[cfg(test)]
-mod limits_tests;
-mod load;
 mod metadata;
 mod metrics;
-mod naming_grpc;
-mod naming_http;
-mod origins;
-mod outdated_polls;
 mod panics;
-mod push;
-mod responses;
 mod rights;
-mod route_set;
-mod scalar;
+mod routing;
 mod snapshot;
-mod snowflake;
 mod stores;
 #[cfg(test)]
 mod tests;
-mod text;
-mod timeouts;
-mod traffic;
 
-pub use budgets::{Budget, Budgets, Excess, OverBudget};
 pub use clients::{Client, ClientRow, ClientSummary, PublishedRow, PublisherRow, SubscribedRow, Subscriber};
 pub use config_list::{ListFormat, to_json_list};
-pub use connection::Owner;
-pub use context_path::ContextPath;
-pub use deliveries::{PushCounts, Retries};
-pub use encryption::TlsFailure;
+pub use connections::budgets::{Budget, Budgets, Excess, OverBudget};
+pub use connections::connection::Owner;
+pub use connections::deliveries::{PushCounts, Retries};
+pub use connections::encryption::TlsFailure;
+pub use connections::load::{AddressLoad, Load, Loads, RequestLimits};
+pub use connections::push::{Messages, Offered};
+pub use connections::traffic::Damage;
 pub use errors::{ApplyError, Refusal};
 pub use event::{
     Api, ConnectionReady, Event, ForwardRequired, FuzzyWatched, GrpcRequest, HttpRequest, ListenKey, LongPoll,
     OutdatedPoll, PersistentInstance, Push, UdpSubscribed, Watchable,
 };
-pub use forwarded::ForwardError;
-pub use grpc::RESPONSE_TYPES;
-pub use input::{IdStyle, InputError, InstanceInput, ServiceName, check_config_key, parse_metadata};
-pub use load::{AddressLoad, Load, Loads, RequestLimits};
 pub use metrics::{BOUNDS, Metrics, Route, Series, SlowRequest};
 pub use panics::describe_panic;
-pub use push::{Messages, Offered};
 pub use rights::{Action, Denied, Grant, GrantError, Kind, Resource};
-pub use scalar::read_flag;
+pub use routing::context_path::ContextPath;
+pub use routing::forwarded::ForwardError;
+pub use routing::grpc::RESPONSE_TYPES;
+pub use routing::input::{IdStyle, InputError, InstanceInput, ServiceName, check_config_key, parse_metadata};
+pub use routing::scalar::read_flag;
 pub use snapshot::{DecodedSnapshot, Frozen, SnapshotError};
-pub use traffic::Damage;
 
 use slab::Slab;
 use std::collections::VecDeque;
-use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
 
-use crate::configs::{ClientContext, Configs, KeyParts};
+use crate::configs::Configs;
 use crate::grpc::GrpcEvent;
 use crate::reactor::LockWaits;
 use crate::registry::{Beat, ClientTiming, KeyParts as RegistryKey, Publisher, Registry, View};
 use crate::{gzip, limits};
-use connection::Connection;
-use encryption::Encryption;
-use origins::Origins;
+use connections::connection::Connection;
+use connections::encryption::Encryption;
+use connections::{deliveries, load, traffic};
 use rights::Sender;
-use route_set::RouteSet;
+use rights::origins::Origins;
+use routing::route_set::RouteSet;
+use routing::{outdated_polls, responses};
 use stores::{Lease, Stores, Totals};
 
 /// Number of a connection; never reused within a process.
@@ -305,153 +279,6 @@ impl Hub {
         self.state.stores.take_changed()
     }
 
-    // --- connections -----------------------------------------------------------------------------------------------
-
-    /// Lower the limits for open connections and for unanswered input. Values above the built-in limits have no effect.
-    pub fn set_limits(&mut self, connections_count: usize, input_bytes: usize) {
-        self.connections_count_max = connections_count.min(limits::CONNECTIONS_COUNT_MAX);
-        self.input_bytes_max = input_bytes.min(limits::INPUT_BYTES_MAX);
-    }
-
-    /// Register a new connection. Return `None` if the connection limit is reached.
-    pub fn open(&mut self, owner: Owner, remote: (&str, u16), grpc_only: bool, now_ms: u64) -> Option<ConnectionId> {
-        if !self.totals.open(self.connections_count_max) {
-            return None;
-        }
-        self.state.now_ms = now_ms;
-        let generation = self.next_generation();
-        let entry = self.connections.vacant_entry();
-        let id = generation << 32 | u64::from(self.number << HUB_SHIFT) | entry.key() as u64;
-        entry.insert(Connection::new(id, owner, remote, grpc_only, now_ms));
-        Some(id)
-    }
-
-    /// Create an in-process publisher; `close` ends it.
-    pub fn open_local(&mut self) -> ConnectionId {
-        self.next_generation() << 32 | u64::from(LOCAL_SLOT)
-    }
-
-    fn next_generation(&mut self) -> u64 {
-        self.generation = self.generation.checked_add(1).expect("four billion connections in one process");
-        u64::from(self.generation)
-    }
-
-    /// Process received bytes. This produces output and events.
-    pub fn feed(&mut self, id: ConnectionId, bytes: &[u8], now_ms: u64) {
-        self.state.now_ms = now_ms;
-        self.with(id, |connection, state| connection.feed(bytes, state));
-        if self.totals.input_bytes() > self.input_bytes_max {
-            self.with(id, Connection::close_if_over_budget);
-        }
-        if self.owner(id) == Some(Owner::Streams) {
-            while self.resume_pending(now_ms) {}
-            self.send_pushes(usize::MAX, now_ms);
-        }
-    }
-
-    /// Run the next slice of one long gRPC request. Return true if such requests are left.
-    pub fn resume_pending(&mut self, now_ms: u64) -> bool {
-        if let Some((id, call, sender)) = self.state.unfinished.pop_front() {
-            self.proceed_from(id, call, Some(sender), now_ms);
-        }
-        !self.state.unfinished.is_empty()
-    }
-
-    /// Handle the end of the peer's input.
-    pub fn end_of_input(&mut self, id: ConnectionId, now_ms: u64) {
-        self.state.now_ms = now_ms;
-        self.with(id, Connection::end_of_input);
-    }
-
-    /// Release the publications, subscriptions and listeners of a connection at once, and close it after its output is
-    /// written. Also ends an in-process publisher.
-    pub fn close(&mut self, id: ConnectionId) {
-        self.with(id, |connection, state| {
-            connection.close(state);
-            connection.release_resources(state);
-        });
-        if id & u64::from(u32::MAX) == u64::from(LOCAL_SLOT) {
-            self.state.stores.write().registry.drop_publisher(&Publisher::Connection(id), self.state.now_ms);
-        }
-    }
-
-    /// Forget a connection that its driver has closed, and release its resources.
-    pub fn closed(&mut self, id: ConnectionId, now_ms: u64) {
-        self.state.now_ms = now_ms;
-        let Some(slot) = self.slot(id) else { return };
-        self.state.stores.begin();
-        let connection = self.connections.remove(slot);
-        self.totals.close();
-        self.totals.set_input(connection.counted_bytes, 0);
-        self.recount_output(connection.counted_output, (0, 0));
-        self.closed_loads.add_closed(&connection);
-        connection.release_resources(&mut self.state);
-        self.state.damages.forget(id);
-        if connection.is_grpc() || connection.is_long_polling() {
-            self.state.events.push(Event::ConnectionClosed(id));
-        }
-    }
-
-    /// Return the output buffer. The driver drains it and then calls `output_taken`.
-    pub fn output(&mut self, id: ConnectionId) -> Option<&mut Vec<u8>> {
-        let slot = self.slot(id)?;
-        self.connections[slot].is_dirty = false;
-        Some(self.connections[slot].output())
-    }
-
-    pub fn output_taken(&mut self, id: ConnectionId) {
-        let Some(slot) = self.slot(id) else { return };
-        if self.connections[slot].has_held_back_output() {
-            self.with(id, Connection::output_taken);
-        } else {
-            self.connections[slot].encrypt(); // the engine learns that there is room again
-            self.count_output(slot);
-        }
-    }
-
-    /// Note that the peer took a part of the output, so it still reads.
-    pub fn some_output_taken(&mut self, id: ConnectionId, now_ms: u64) {
-        if let Some(slot) = self.slot(id) {
-            self.connections[slot].output_since_ms = now_ms;
-            self.count_output(slot);
-        }
-    }
-
-    /// Return whether the driver must pause reading: a request is being processed, or much output is unwritten. Data
-    /// held back by HTTP/2 flow control does not count, because only reading brings the peer's window updates;
-    /// the budgets limit that data.
-    pub fn is_congested(&mut self, id: ConnectionId) -> bool {
-        self.slot(id).is_some_and(|slot| {
-            let connection = &mut self.connections[slot];
-            connection.is_waiting()
-                || connection.has_held_back_requests()
-                || connection.output().len() > limits::OUTPUT_HIGH_WATER_BYTES
-        })
-    }
-
-    /// Return whether the client waits in a long poll. It needs no response once it closes its side.
-    pub fn is_long_polling(&self, id: ConnectionId) -> bool {
-        self.slot(id).is_some_and(|slot| self.connections[slot].is_long_polling())
-    }
-
-    /// Return whether to close the connection after its output is written. True for an unknown connection.
-    pub fn wants_close(&self, id: ConnectionId) -> bool {
-        self.slot(id).is_none_or(|slot| self.connections[slot].wants_close())
-    }
-
-    /// Return whether the peer may still be sending a rejected request.
-    pub fn was_refused(&self, id: ConnectionId) -> bool {
-        self.slot(id).is_some_and(|slot| self.connections[slot].was_refused())
-    }
-
-    pub fn take_dirty_reactor(&mut self) -> Vec<ConnectionId> {
-        std::mem::take(&mut self.dirty_reactor)
-    }
-
-    pub fn take_dirty_streams(&mut self) -> Vec<ConnectionId> {
-        std::mem::take(&mut self.dirty_streams)
-    }
-
     pub fn has_events(&self) -> bool {
         !self.state.events.is_empty()
     }
@@ -501,69 +328,6 @@ impl Hub {
     pub fn clock_stepped(&mut self, by_ms: i64) {
         self.state.stores.write().registry.clock_stepped(by_ms);
         self.step_timeouts(by_ms);
-    }
-
-    pub fn connection_count(&self) -> usize {
-        self.connections.len()
-    }
-
-    pub fn tls_connection_count(&self) -> usize {
-        self.connections.iter().filter(|(_, connection)| connection.tls.is_some()).count()
-    }
-
-    pub fn owner(&self, id: ConnectionId) -> Option<Owner> {
-        self.slot(id).map(|slot| self.connections[slot].owner)
-    }
-
-    // --- responses --------------------------------------------------------------------------------------------------
-
-    pub fn reply_http(&mut self, id: ConnectionId, call: CallId, status: u16, headers: &[(&str, &str)], body: &[u8]) {
-        self.with(id, |connection, state| connection.reply_http(state, call, status, headers, body));
-    }
-
-    /// Begin a response in parts; `continue_http` sends them. Return false if the request is no longer waiting.
-    pub fn begin_http(&mut self, id: ConnectionId, call: CallId, status: u16, headers: &[(&str, &str)]) -> bool {
-        self.with(id, |connection, _| connection.begin_http(call, status, headers)).unwrap_or(false)
-    }
-
-    /// Send the next part of the response, or end it with `None`. Return the number of unwritten output bytes, which
-    /// the caller must limit, or `None` if the request is no longer waiting.
-    pub fn continue_http(&mut self, id: ConnectionId, call: CallId, part: Option<&[u8]>) -> Option<usize> {
-        self.with(id, |connection, state| connection.continue_http(state, call, part)).flatten()
-    }
-
-    pub fn reply_grpc(&mut self, id: ConnectionId, call: CallId, kind: &str, body: &[u8]) {
-        self.with(id, |connection, state| connection.reply_grpc(state, call, kind, body));
-    }
-
-    /// Respond to a config query in the format of the v1 or the v3 client API. If no version of the config is for this
-    /// client, send nothing and return false.
-    pub fn reply_config(
-        &mut self,
-        id: ConnectionId,
-        call: CallId,
-        key: KeyParts<'_>,
-        (by_tag, client): (bool, ClientContext<'_>),
-        v3: bool,
-    ) -> bool {
-        let state = &mut self.state;
-        state.body.clear();
-        let head = if v3 {
-            config_http::write_v3(state, key, by_tag, || client)
-        } else {
-            config_http::write_v1(state, key, by_tag, || client)
-        };
-        let Some(head) = head else { return false };
-        self.with(id, |connection, state| connection.reply_http_head(state, call, &head));
-        true
-    }
-
-    /// Respond to a long poll of a 1.x client. An empty `changed` means that nothing has changed.
-    pub fn reply_long_poll(&mut self, id: ConnectionId, call: CallId, changed: &[ListenKey]) {
-        self.state.body.clear();
-        config_http::write_keys(&mut self.state.body, changed);
-        let head = if changed.is_empty() { responses::OK_CONFIG } else { responses::OK_LISTENER };
-        self.with(id, |connection, state| connection.reply_http_head(state, call, &head));
     }
 
     // --- stores -----------------------------------------------------------------------------------------------------
@@ -642,61 +406,5 @@ impl Hub {
     /// delegated to Python.
     pub fn set_ready(&mut self, ready: bool) {
         self.state.stores.write().ready = ready;
-    }
-
-    // --- private ---------------------------------------------------------------------------------------------------
-
-    fn slot(&self, id: ConnectionId) -> Option<usize> {
-        let slot = (id & u64::from(u32::MAX >> (u32::BITS - HUB_SHIFT))) as usize;
-        self.connections.get(slot).filter(|connection| connection.id == id).map(|_| slot)
-    }
-
-    /// Run `action` on a connection. Mark the connection as dirty for its driver if it has output or wants to close.
-    /// Return `None` if the connection is unknown, or the action has panicked.
-    fn with<T>(&mut self, id: ConnectionId, action: impl FnOnce(&mut Connection, &mut State) -> T) -> Option<T> {
-        let slot = self.slot(id)?;
-        self.state.stores.begin();
-        let connection = &mut self.connections[slot];
-        let output_bytes = connection.plain_output().len();
-        // Output that waits for the client's window has been waiting since it last took some.
-        let (was_empty, was_blocked) = (connection.output().is_empty(), connection.has_held_back_output());
-        let (requests, queued_bytes) = (self.state.requests, connection.queued_bytes());
-        let result = catch_unwind(AssertUnwindSafe(|| action(connection, &mut self.state)));
-        let result = result.map_err(|panic| self.close_after_panic(slot, panic)).ok();
-        let connection = &mut self.connections[slot];
-        let Requests { http, grpc } = self.state.requests;
-        connection.load.requests_count += http + grpc - requests.http - requests.grpc;
-        self.state.stores.relax();
-        if self.state.shows_traffic {
-            connection.damage_output(output_bytes, &mut self.state.damages);
-        }
-        connection.encrypt();
-        connection.load.sent_bytes += connection.queued_bytes().saturating_sub(queued_bytes) as u64;
-        let input_bytes = connection.input_bytes();
-        self.totals.set_input(connection.counted_bytes, input_bytes);
-        connection.counted_bytes = input_bytes;
-        if was_empty && !(was_blocked && connection.output().is_empty()) {
-            connection.output_since_ms = self.state.now_ms;
-        }
-        self.count_output(slot);
-        self.mark_dirty(slot);
-        let (own_bytes, shared_bytes) = self.connections[slot].counted_output;
-        if own_bytes + shared_bytes > limits::OUTPUT_BYTES_MAX {
-            self.drop_for_output(id, limits::OUTPUT_BYTES_MAX, "connection");
-        } else if own_bytes + shared_bytes > 0 {
-            self.enforce_output_budget();
-        }
-        result
-    }
-
-    fn mark_dirty(&mut self, slot: usize) {
-        let connection = &mut self.connections[slot];
-        if !connection.is_dirty && (!connection.output().is_empty() || connection.wants_close()) {
-            connection.is_dirty = true;
-            match connection.owner {
-                Owner::Reactor(_) => self.dirty_reactor.push(connection.id),
-                Owner::Streams => self.dirty_streams.push(connection.id),
-            }
-        }
     }
 }

@@ -8,11 +8,11 @@ use std::sync::{Arc, OnceLock};
 use parking_lot::{ArcRwLockReadGuard, ArcRwLockWriteGuard, RawRwLock, RwLock};
 
 use super::HubSettings;
-use super::access::Access;
 use super::clients::Clients;
-use super::encryption::ServerTls;
-use super::route_set::RouteSet;
-use super::snowflake::Snowflakes;
+use super::connections::encryption::ServerTls;
+use super::rights::access::Access;
+use super::routing::route_set::RouteSet;
+use super::routing::snowflake::Snowflakes;
 use crate::configs::Configs;
 use crate::reactor::LockWaits;
 use crate::registry::Registry;

@@ -2,6 +2,7 @@
 
 use proptest::prelude::*;
 
+use super::routing::grpc;
 use super::*;
 use crate::configs::Config;
 

@@ -6,11 +6,11 @@ use serde::Deserialize;
 use super::config_http::{namespace, retain_readable};
 use super::grpc::{Call, INVALID_PARAMETER, OVER_THRESHOLD, Outcome, close_ok, failure, malformed, open_ok, read};
 use super::responses::json_string;
-use super::rights::{Action, Kind, Resource};
 use super::text::Text;
-use super::{Budget, State};
 use crate::configs::{ClientContext, Gray, KeyParts, SelectedConfig};
 use crate::limits;
+use crate::serve::rights::{Action, Kind, Resource};
+use crate::serve::{Budget, State};
 
 #[derive(Default, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
@@ -74,7 +74,7 @@ impl ListenContext<'_> {
     }
 }
 
-pub(super) fn query(state: &mut State, call: &Call<'_>) -> Option<Outcome> {
+pub(crate) fn query(state: &mut State, call: &Call<'_>) -> Option<Outcome> {
     let Some(request) = read::<QueryRequest<'_>>(call) else {
         return Some(malformed(state));
     };
@@ -111,7 +111,7 @@ pub(super) fn query(state: &mut State, call: &Call<'_>) -> Option<Outcome> {
     Some(Outcome::Response("ConfigQueryResponse"))
 }
 
-pub(super) fn batch_listen(state: &mut State, call: &Call<'_>) -> Outcome {
+pub(crate) fn batch_listen(state: &mut State, call: &Call<'_>) -> Outcome {
     const RESPONSE: &str = "ConfigChangeBatchListenResponse";
     let Some(request) = read::<ListenRequest<'_>>(call) else {
         return malformed(state);

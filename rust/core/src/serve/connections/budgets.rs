@@ -3,9 +3,9 @@
 
 use std::sync::atomic::Ordering;
 
-use super::{ConnectionId, Hub, State};
 use crate::limits;
 use crate::registry::{KeyParts, Publisher};
+use crate::serve::{ConnectionId, Hub, State};
 
 /// Limits of one node.
 #[derive(Debug, Clone, Copy)]
@@ -78,14 +78,14 @@ impl Budgets {
 
     /// Return whether a node with `total_count` items can reach a limit. If not, requests need no exact counts, which
     /// cost a lookup for each item.
-    pub(super) fn is_within_reach(&self, budget: Budget, total_count: usize) -> bool {
+    pub(crate) fn is_within_reach(&self, budget: Budget, total_count: usize) -> bool {
         total_count > self.count_max(budget) / limits::BUDGET_SHARES_COUNT
     }
 }
 
 impl State {
     /// Check that a connection that holds `held_count` items may add `added_count` to the `total_count` of the node.
-    pub(super) fn admit(
+    pub(crate) fn admit(
         &mut self,
         budget: Budget,
         (held_count, total_count): (usize, usize),
@@ -109,7 +109,7 @@ impl State {
 
     /// Check that a publisher may replace its instances in a service by `count` instances. The stores stay locked for
     /// that change.
-    pub(super) fn admit_instances(
+    pub(crate) fn admit_instances(
         &mut self,
         (publisher, key): (&Publisher, KeyParts<'_>),
         count: usize,
@@ -124,7 +124,7 @@ impl State {
         self.admit(Budget::Instances, counts, count.saturating_sub(replaced_count), remote_ip)
     }
 
-    pub(super) fn note_excess(&mut self, budget: Budget, remote_ip: &str, reason: String) {
+    pub(crate) fn note_excess(&mut self, budget: Budget, remote_ip: &str, reason: String) {
         let excess = &mut self.excesses[budget as usize];
         *excess = Excess { count: excess.count + 1, last: Some((self.now_ms, remote_ip.into(), reason)) };
     }
@@ -145,7 +145,7 @@ impl Hub {
     }
 
     /// Update the totals after the output of a connection has changed.
-    pub(super) fn count_output(&mut self, slot: usize) {
+    pub(crate) fn count_output(&mut self, slot: usize) {
         let connection = &mut self.connections[slot];
         let (own_bytes, shared_bytes) = connection.unsent_bytes();
         let is_counted = own_bytes + shared_bytes > limits::OUTPUT_SMALL_BYTES;
@@ -155,7 +155,7 @@ impl Hub {
     }
 
     /// Replace the share of one connection. Shared messages count themselves in the total of the node.
-    pub(super) fn recount_output(&mut self, before: (usize, usize), after: (usize, usize)) {
+    pub(crate) fn recount_output(&mut self, before: (usize, usize), after: (usize, usize)) {
         if before != after {
             self.totals.output_bytes.fetch_add(after.0.wrapping_sub(before.0), Ordering::Relaxed);
             self.output_bytes = self.output_bytes + after.0 - before.0;
@@ -165,7 +165,7 @@ impl Hub {
     /// Close connections while the node has too much unsent output, the largest first. Those that read nothing go first.
     /// The others go only if their own buffers exceed this hub's part of the budget: closing a connection does not free a
     /// shared message.
-    pub(super) fn enforce_output_budget(&mut self) {
+    pub(crate) fn enforce_output_budget(&mut self) {
         let (max_bytes, now_ms) = (self.state.budgets.output_bytes, self.state.now_ms);
         let has_own_excess = |hub: &Self, max_bytes: usize| hub.output_bytes > max_bytes / hub.totals.hubs_count();
         let was_searched = now_ms.abs_diff(self.output_searched_ms) < limits::OUTPUT_SEARCH_MS;
@@ -194,7 +194,7 @@ impl Hub {
     }
 
     /// Close a connection at once because of its unsent output, and report that.
-    pub(super) fn drop_for_output(&mut self, id: ConnectionId, limit_bytes: usize, scope: &str) {
+    pub(crate) fn drop_for_output(&mut self, id: ConnectionId, limit_bytes: usize, scope: &str) {
         let Some(slot) = self.slot(id) else { return };
         let connection = &mut self.connections[slot];
         let reason = format!(

@@ -5,14 +5,15 @@ use std::collections::BTreeMap;
 use bytes::Bytes;
 use serde::Deserialize;
 
-use super::access::bearer;
-use super::event::{Event, GrpcRequest, Watchable};
 use super::responses::json_string;
-use super::rights::{Action, Denied, Resource, Sender};
 use super::text::Text;
-use super::{CallId, Client, State, Unregistered, config_grpc, fuzzy_grpc, naming_grpc};
+use super::{config_grpc, fuzzy_grpc, naming_grpc};
 use crate::configs::ClientContext;
 use crate::grpc::payload::Payload;
+use crate::serve::event::{Event, GrpcRequest, Watchable};
+use crate::serve::rights::access::bearer;
+use crate::serve::rights::{Action, Denied, Resource, Sender};
+use crate::serve::{CallId, Client, State, Unregistered};
 
 /// Result of routing a request. The JSON body of a response is in `State::body`.
 #[derive(Debug)]
@@ -55,7 +56,7 @@ pub const RESPONSE_TYPES: [(&str, &str); 13] = [
 ];
 
 /// One unary request of a connection.
-pub(super) struct Call<'a> {
+pub(crate) struct Call<'a> {
     pub client: &'a Client,
     pub call: CallId,
     pub payload: &'a Payload<'a>,
@@ -63,7 +64,7 @@ pub(super) struct Call<'a> {
 }
 
 /// Show a new request to Python before it is routed. Return false if it is malformed.
-pub(super) fn show(state: &mut State, client: &Client, call: CallId, message: &Bytes) -> bool {
+pub(crate) fn show(state: &mut State, client: &Client, call: CallId, message: &Bytes) -> bool {
     let Ok(payload) = Payload::decode(message) else { return false };
     let sender = state.stores.access.grpc_sender(|| token(&payload), state.now_ms);
     let shown = Event::Grpc(describe(&Call { client, call, payload: &payload, sender }, message, None));
@@ -72,7 +73,7 @@ pub(super) fn show(state: &mut State, client: &Client, call: CallId, message: &B
 }
 
 /// Route one request. `sender` is known if the request was authenticated before.
-pub(super) fn route(
+pub(crate) fn route(
     state: &mut State,
     client: &Client,
     call: CallId,
@@ -149,7 +150,7 @@ fn response_type(request_type: &str) -> &'static str {
 }
 
 /// Add the trace context of the HTTP/2 headers to the request that was just delegated, unless it has its own.
-pub(super) fn add_trace_parent(state: &mut State, trace_parent: Option<&str>) {
+pub(crate) fn add_trace_parent(state: &mut State, trace_parent: Option<&str>) {
     const NAME: &str = "traceparent";
     if let Some(trace_parent) = trace_parent
         && let Some(Event::Grpc(request)) = state.events.last_mut()
@@ -244,7 +245,7 @@ fn health_check(state: &mut State, call: &Call<'_>) -> Outcome {
 /// The setup request, which clients send first on their stream (protocol/grpc.md section 2).
 #[derive(Default, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
-pub(super) struct ConnectionSetup<'a> {
+pub(crate) struct ConnectionSetup<'a> {
     #[serde(borrow)]
     pub client_version: Option<Text<'a>>,
     #[serde(borrow)]
@@ -258,7 +259,7 @@ pub(super) struct ConnectionSetup<'a> {
 /// A client's response to a push. Only the result code counts, because Go does not set `success` (section 2.2).
 #[derive(Default, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
-pub(super) struct Acknowledgement<'a> {
+pub(crate) struct Acknowledgement<'a> {
     #[serde(borrow)]
     pub request_id: Option<Text<'a>>,
     pub result_code: Option<u32>,
@@ -266,7 +267,7 @@ pub(super) struct Acknowledgement<'a> {
 
 /// Begin a successful response: `{"resultCode":200,"errorCode":0[,"message":..][,"requestId":..]`. Finish it with
 /// `close_ok`.
-pub(super) fn open_ok(body: &mut Vec<u8>, request_id: Option<&str>, message: Option<&str>) {
+pub(crate) fn open_ok(body: &mut Vec<u8>, request_id: Option<&str>, message: Option<&str>) {
     body.extend_from_slice(b"{\"resultCode\":200,\"errorCode\":0");
     if let Some(message) = message {
         body.extend_from_slice(b",\"message\":");
@@ -278,24 +279,24 @@ pub(super) fn open_ok(body: &mut Vec<u8>, request_id: Option<&str>, message: Opt
     }
 }
 
-pub(super) fn close_ok(body: &mut Vec<u8>) {
+pub(crate) fn close_ok(body: &mut Vec<u8>) {
     body.extend_from_slice(b",\"success\":true}");
 }
 
 /// Respond with an error in the response type of the request.
-pub(super) fn failure(state: &mut State, kind: &'static str, error_code: u32, message: &str) -> Outcome {
+pub(crate) fn failure(state: &mut State, kind: &'static str, error_code: u32, message: &str) -> Outcome {
     write_failure(&mut state.body, FAIL, error_code, message);
     Outcome::Response(kind)
 }
 
 /// Respond with an error from outside a handler (protocol/grpc.md section 1.2, last paragraph).
-pub(super) fn error_response(state: &mut State, result_code: u32, error_code: u32, message: &str) -> Outcome {
+pub(crate) fn error_response(state: &mut State, result_code: u32, error_code: u32, message: &str) -> Outcome {
     write_failure(&mut state.body, result_code, error_code, message);
     Outcome::Response("ErrorResponse")
 }
 
 /// Parse the body of a request. Return `None` if it is not a JSON object of this type.
-pub(super) fn read<'a, T: Deserialize<'a>>(call: &Call<'a>) -> Option<T> {
+pub(crate) fn read<'a, T: Deserialize<'a>>(call: &Call<'a>) -> Option<T> {
     let body = call.payload.body;
     // serde also accepts an array with the fields in order, which the protocol does not allow.
     if body.trim_ascii_start().first() != Some(&b'{') {
@@ -306,7 +307,7 @@ pub(super) fn read<'a, T: Deserialize<'a>>(call: &Call<'a>) -> Option<T> {
 }
 
 /// Respond to a body that is not valid JSON of the request's type (protocol/answers, "malformed JSON").
-pub(super) fn malformed(state: &mut State) -> Outcome {
+pub(crate) fn malformed(state: &mut State) -> Outcome {
     error_response(state, FAIL, BAD_PAYLOAD, "errCode: 101, errMsg: Nacos deserialize failed.  ")
 }
 

@@ -4,15 +4,15 @@
 
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 
-use super::event::{Event, ListenKey, LongPoll, OutdatedPoll};
 use super::http::{Call, Outcome};
 use super::input::DEFAULT_NAMESPACE;
 use super::responses::{self, Head};
-use super::rights::{Action, Denied, Kind, Resource};
 use super::scalar::read_flag;
-use super::{Hub, State};
 use crate::configs::{ClientContext, Configs, Gray, KeyParts, SelectedConfig};
 use crate::limits;
+use crate::serve::event::{Event, ListenKey, LongPoll, OutdatedPoll};
+use crate::serve::rights::{Action, Denied, Kind, Resource};
+use crate::serve::{Hub, State};
 
 /// Separators in the listener protocol: between the parts of a key, and after each key.
 const WORD_END: char = '\u{2}';

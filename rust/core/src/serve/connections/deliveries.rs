@@ -9,22 +9,22 @@ use std::sync::Arc;
 use foldhash::fast::RandomState;
 use hashbrown::HashMap;
 
-use super::ConnectionId;
-use super::rights::Kind;
 use crate::grpc::SharedMessage;
 use crate::registry::ResourceKey;
 use crate::registry::links::is_sparse;
+use crate::serve::ConnectionId;
+use crate::serve::rights::Kind;
 
 /// An encoded push. All its receivers refer to the same bytes, so they also get the same request id.
 #[derive(Debug)]
-pub(super) struct Message {
+pub(crate) struct Message {
     pub request_id: u64,
     pub encoded: SharedMessage,
 }
 
 /// A connection and the service or config that it is notified of.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
-pub(super) struct Receiver {
+pub(crate) struct Receiver {
     pub connection: ConnectionId,
     pub kind: Kind,
     pub key: ResourceKey,
@@ -32,7 +32,7 @@ pub(super) struct Receiver {
 
 /// When to send a message if the receiver has not acknowledged the last one.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Turn {
+pub(crate) enum Turn {
     AfterAcknowledgement,
     Now,
     /// Now, as another attempt.
@@ -83,7 +83,7 @@ struct Delivery {
 
 /// Result of `Deliveries::find_overdue`, in the order of the connections.
 #[derive(Debug, Default)]
-pub(super) struct Overdue {
+pub(crate) struct Overdue {
     pub retries: Vec<Receiver>,
     pub given_up: Vec<ConnectionId>,
     /// The earliest time at which more is overdue.
@@ -92,7 +92,7 @@ pub(super) struct Overdue {
 
 /// The deliveries to the connections of one hub.
 #[derive(Debug, Default)]
-pub(super) struct Deliveries {
+pub(crate) struct Deliveries {
     all: HashMap<Receiver, Delivery, RandomState>,
     /// The sent ones, by connection and request id.
     awaited: HashMap<(ConnectionId, u64), Receiver, RandomState>,

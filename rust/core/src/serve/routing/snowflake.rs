@@ -1,9 +1,9 @@
 //! Instance ids with a generated number, for instances that request them (protocol/semantics.md section 1,
 //! "instanceId").
 
-use super::State;
 use super::input::{DEFAULT_CLUSTER, InstanceInput, ServiceName};
 use crate::registry::ID_GENERATOR_KEY;
+use crate::serve::State;
 
 /// Value of the reserved metadata key that requests such an id.
 const GENERATOR: &str = "snowflake";
@@ -16,7 +16,7 @@ const EPOCH_MS: u64 = 1_672_531_200_000;
 
 /// Generator of numbers that are unique on this node and almost certainly unique in the cluster.
 #[derive(Debug, Default)]
-pub(super) struct Snowflakes {
+pub(crate) struct Snowflakes {
     /// Milliseconds and counter of the last number, without the node bits.
     last: u64,
 }
@@ -41,7 +41,7 @@ fn node_bits(node_id: &str) -> u64 {
 }
 
 /// Set a generated id if the instance requests one and has no id yet.
-pub(super) fn assign_id(state: &mut State, input: &mut InstanceInput<'_>, service: &ServiceName<'_>) {
+pub(crate) fn assign_id(state: &mut State, input: &mut InstanceInput<'_>, service: &ServiceName<'_>) {
     let generator = input.metadata.as_ref().and_then(|pairs| pairs.get(ID_GENERATOR_KEY)).and_then(Option::as_deref);
     if generator != Some(GENERATOR) || input.instance_id.as_deref().is_some_and(|id| !id.is_empty()) {
         return;

@@ -7,16 +7,17 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use bytes::Bytes;
 use hashbrown::HashMap;
 
-use super::clients::Client;
-use super::event::{ConnectionReady, Event};
-use super::grpc::{Acknowledgement, ConnectionSetup, Outcome as GrpcOutcome};
-use super::metrics::{Unanswered, grpc_status};
-use super::rights::Sender;
 use super::traffic::Damages;
-use super::{CallId, ConnectionId, State, grpc};
 use crate::configs::Labels;
 use crate::grpc::payload::Payload;
 use crate::grpc::{Grpc, GrpcEvent, Method, Status};
+use crate::serve::clients::Client;
+use crate::serve::event::{ConnectionReady, Event};
+use crate::serve::metrics::{Unanswered, grpc_status};
+use crate::serve::rights::Sender;
+use crate::serve::routing::grpc;
+use crate::serve::routing::grpc::{Acknowledgement, ConnectionSetup, Outcome as GrpcOutcome};
+use crate::serve::{CallId, ConnectionId, State};
 use crate::{gzip, limits};
 
 /// The only acknowledgement of a push whose body is passed to Python.
@@ -25,7 +26,7 @@ const METRICS_RESPONSE: &str = "ClientConfigMetricResponse";
 const APP_LABEL: &str = "AppName";
 
 #[derive(Debug)]
-pub(super) struct GrpcConnection {
+pub(crate) struct GrpcConnection {
     pub engine: Grpc,
     /// Shared with the list of all clients after the setup.
     pub client: Arc<Client>,

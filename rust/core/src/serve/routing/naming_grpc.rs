@@ -3,19 +3,19 @@
 
 use serde::Deserialize;
 
-use super::event::{Api, Event, PersistentInstance};
 use super::grpc::{
     BAD_PAYLOAD, Call, INVALID_PARAMETER, OVER_THRESHOLD, Outcome, close_ok, error_response, failure, malformed,
     open_ok, read,
 };
 use super::input::{IdStyle, InputError, InstanceInput, ServiceName, check_clusters};
 use super::responses::json_string;
-use super::rights::{ANY, Action, Kind, Resource};
 use super::snowflake::assign_id;
 use super::text::Text;
-use super::{Budget, Refusal, State};
 use crate::limits;
 use crate::registry::{Publisher, View};
+use crate::serve::event::{Api, Event, PersistentInstance};
+use crate::serve::rights::{ANY, Action, Kind, Resource};
+use crate::serve::{Budget, Refusal, State};
 
 const REGISTER: &str = "registerInstance";
 const DEREGISTER: &str = "deregisterInstance";
@@ -62,7 +62,7 @@ impl<'a> NamingRequest<'a> {
     }
 }
 
-pub(super) fn instance(state: &mut State, call: &Call<'_>) -> Outcome {
+pub(crate) fn instance(state: &mut State, call: &Call<'_>) -> Outcome {
     const RESPONSE: &str = "InstanceResponse";
     let Some(mut request) = read::<NamingRequest<'_>>(call) else {
         return malformed(state);
@@ -90,7 +90,7 @@ pub(super) fn instance(state: &mut State, call: &Call<'_>) -> Outcome {
     finish(state, &request, RESPONSE, done)
 }
 
-pub(super) fn batch_instance(state: &mut State, call: &Call<'_>) -> Outcome {
+pub(crate) fn batch_instance(state: &mut State, call: &Call<'_>) -> Outcome {
     const RESPONSE: &str = "BatchInstanceResponse";
     let Some(mut request) = read::<NamingRequest<'_>>(call) else {
         return malformed(state);
@@ -127,7 +127,7 @@ pub(super) fn batch_instance(state: &mut State, call: &Call<'_>) -> Outcome {
 }
 
 /// Validate a persistent instance and delegate it to Python, because it must go through the log.
-pub(super) fn persistent_instance(state: &mut State, call: &Call<'_>) -> Outcome {
+pub(crate) fn persistent_instance(state: &mut State, call: &Call<'_>) -> Outcome {
     const RESPONSE: &str = "InstanceResponse";
     let Some(mut request) = read::<NamingRequest<'_>>(call) else {
         return malformed(state);
@@ -169,7 +169,7 @@ pub(super) fn persistent_instance(state: &mut State, call: &Call<'_>) -> Outcome
     }
 }
 
-pub(super) fn subscribe_service(state: &mut State, call: &Call<'_>) -> Outcome {
+pub(crate) fn subscribe_service(state: &mut State, call: &Call<'_>) -> Outcome {
     const RESPONSE: &str = "SubscribeServiceResponse";
     let Some(request) = read::<NamingRequest<'_>>(call) else {
         return malformed(state);
@@ -200,7 +200,7 @@ pub(super) fn subscribe_service(state: &mut State, call: &Call<'_>) -> Outcome {
     Outcome::Response(RESPONSE)
 }
 
-pub(super) fn service_query(state: &mut State, call: &Call<'_>) -> Outcome {
+pub(crate) fn service_query(state: &mut State, call: &Call<'_>) -> Outcome {
     const RESPONSE: &str = "QueryServiceResponse";
     let Some(request) = read::<NamingRequest<'_>>(call) else {
         return malformed(state);
@@ -219,7 +219,7 @@ pub(super) fn service_query(state: &mut State, call: &Call<'_>) -> Outcome {
     Outcome::Response(RESPONSE)
 }
 
-pub(super) fn service_list(state: &mut State, call: &Call<'_>) -> Outcome {
+pub(crate) fn service_list(state: &mut State, call: &Call<'_>) -> Outcome {
     const RESPONSE: &str = "ServiceListResponse";
     let Some(request) = read::<NamingRequest<'_>>(call) else {
         return malformed(state);

@@ -5,9 +5,9 @@ use std::sync::Arc;
 use rustls::Error;
 
 use super::connection::Connection;
-use super::{Hub, State};
 use crate::limits;
-pub(super) use crate::tls::Session;
+use crate::serve::{Hub, State};
+pub(crate) use crate::tls::Session;
 use crate::tls::{self, Certificates, Side};
 
 const TLS_REQUIRED: &[u8] = b"HTTP/1.1 400 Bad Request\r\nContent-Type: text/plain;charset=UTF-8\r\n\
@@ -15,14 +15,14 @@ const TLS_REQUIRED: &[u8] = b"HTTP/1.1 400 Bad Request\r\nContent-Type: text/pla
 
 /// TLS settings of the node.
 #[derive(Debug, Default)]
-pub(super) struct ServerTls {
+pub(crate) struct ServerTls {
     certificates: Option<Certificates>,
     is_required: bool,
 }
 
 /// Recent failures of a hub.
 #[derive(Debug, Default)]
-pub(super) struct Encryption {
+pub(crate) struct Encryption {
     failures: Vec<TlsFailure>,
     /// Reused buffer for decrypted input.
     plain: Vec<u8>,
@@ -37,7 +37,7 @@ pub struct TlsFailure {
 
 impl Connection {
     /// Start TLS if the first byte of the connection belongs to it. Return false if the connection must not go on.
-    pub(super) fn begin(&mut self, first: u8, state: &mut State) -> bool {
+    pub(crate) fn begin(&mut self, first: u8, state: &mut State) -> bool {
         let settings = &state.stores.tls;
         let Some(certificates) = &settings.certificates else { return true };
         if first == tls::FIRST_BYTE {
@@ -51,7 +51,7 @@ impl Connection {
     }
 
     /// Decrypt received bytes and process them.
-    pub(super) fn feed_encrypted(&mut self, bytes: &[u8], state: &mut State) {
+    pub(crate) fn feed_encrypted(&mut self, bytes: &[u8], state: &mut State) {
         let Some(session) = &mut self.tls else { return };
         let mut plain = std::mem::take(&mut state.encryption.plain);
         let received = session.receive(bytes, &mut plain);

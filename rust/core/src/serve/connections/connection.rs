@@ -3,16 +3,17 @@
 
 use std::sync::atomic::Ordering;
 
-use super::clients::Client;
 use super::encryption::Session;
 use super::grpc_connection::GrpcConnection;
-use super::http::{Outcome as HttpOutcome, RoutingContext};
-use super::metrics::{Unanswered, grpc_status, http_status};
-use super::responses::Head;
-use super::rights::Sender;
-use super::{CallId, ConnectionId, Load, State, http};
 use crate::grpc::{SharedMessage, Status};
 use crate::http1::{Http1, Refusal, Step};
+use crate::serve::clients::Client;
+use crate::serve::metrics::{Unanswered, grpc_status, http_status};
+use crate::serve::rights::Sender;
+use crate::serve::routing::http;
+use crate::serve::routing::http::{Outcome as HttpOutcome, RoutingContext};
+use crate::serve::routing::responses::Head;
+use crate::serve::{CallId, ConnectionId, Load, State};
 use crate::{gzip, limits};
 
 /// First bytes of HTTP/2 with prior knowledge (RFC 9113 section 3.4). No HTTP/1.1 method is called PRI.
@@ -30,7 +31,7 @@ pub enum Owner {
 }
 
 #[derive(Debug)]
-pub(super) struct Connection {
+pub(crate) struct Connection {
     pub id: ConnectionId,
     pub owner: Owner,
     pub last_active_ms: u64,
@@ -48,7 +49,7 @@ pub(super) struct Connection {
     remote_port: u16,
     engine: Engine,
     /// Set if the client speaks TLS: encrypts the output of the engine.
-    pub(super) tls: Option<Box<Session>>,
+    pub(crate) tls: Option<Box<Session>>,
 }
 
 #[derive(Debug)]
@@ -135,7 +136,7 @@ impl Connection {
         self.tls.is_none() && matches!(&self.engine, Engine::Unknown { first, .. } if first.is_empty())
     }
 
-    pub(super) fn feed_plain(&mut self, bytes: &[u8], state: &mut State) {
+    pub(crate) fn feed_plain(&mut self, bytes: &[u8], state: &mut State) {
         match &mut self.engine {
             Engine::Unknown { .. } => self.detect_protocol(bytes, state),
             Engine::Http(inner) => {

@@ -1,8 +1,8 @@
 //! Limits for unanswered input of all connections, which is buffered before the sender is authenticated, and for output
 //! that clients do not read.
 
-use super::tests::{hub, open, status, text};
-use super::*;
+use crate::serve::tests::{hub, open, status, text};
+use crate::serve::*;
 
 const LARGE: &str = "POST /nacos/v1/cs/configs HTTP/1.1\r\nHost: h\r\nContent-Length: 9000000\r\n\r\n";
 const PREFACE: &[u8] = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\0\0\0\x04\0\0\0\0\0";

@@ -1,7 +1,7 @@
 //! Finds and closes connections that have been idle for too long, or read none of their output.
 
 use super::connection::Connection;
-use super::{ConnectionId, Hub};
+use crate::serve::{ConnectionId, Hub};
 
 impl Hub {
     /// Move the deadlines of this hub's connections and pushes after a step of the wall clock.

@@ -7,11 +7,11 @@ use foldhash::fast::RandomState;
 use hashbrown::HashMap;
 
 use super::deliveries::{Message, PushCounts, Receiver, Retries, Turn};
-use super::responses::json_string;
-use super::rights::{Kind, Resource};
-use super::{ConnectionId, Hub, Owner, State};
 use crate::grpc::{SharedMessage, payload};
 use crate::registry::{KeyParts, ResourceKey, View};
+use crate::serve::rights::{Kind, Resource};
+use crate::serve::routing::responses::json_string;
+use crate::serve::{ConnectionId, Hub, Owner, State};
 use crate::{gzip, limits};
 
 /// A service or config, the cluster filter or tenant of its receivers, and whether they take compression.

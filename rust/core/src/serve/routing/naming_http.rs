@@ -2,17 +2,18 @@
 
 use serde::Deserialize;
 
-use super::event::{Api, Event, PersistentInstance, UdpSubscribed};
 use super::forwarded::forward_to_owner;
 use super::http::{Call, Outcome};
 use super::input::{IdStyle, InputError, InstanceInput, MetadataInput, ServiceName, check_clusters, parse_metadata};
 use super::responses::{self, Head};
-use super::rights::{ANY, Action, Kind, Resource};
+use super::scalar;
 use super::snowflake::assign_id;
 use super::text::Text;
-use super::{Refusal, State, scalar};
 use crate::limits;
 use crate::registry::{Beat, Publisher, View};
+use crate::serve::event::{Api, Event, PersistentInstance, UdpSubscribed};
+use crate::serve::rights::{ANY, Action, Kind, Resource};
+use crate::serve::{Refusal, State};
 
 pub fn list_v1(state: &mut State, call: &Call<'_>) -> Outcome {
     let result = (|| {

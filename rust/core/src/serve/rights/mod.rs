@@ -1,12 +1,15 @@
 //! Permissions: grants, and whether one of them covers a request (protocol/semantics.md section 6). Python manages the
 //! grants; only this module evaluates them.
 
+pub(super) mod access;
+pub(super) mod origins;
+
 use std::fmt;
 use std::sync::Arc;
 
-use super::input::DEFAULT_NAMESPACE;
 use crate::configs::Pattern;
 use crate::registry::KeyParts;
+use crate::serve::routing::input::DEFAULT_NAMESPACE;
 
 /// Wildcard for any text within a part of a pattern.
 pub const ANY: &str = "*";

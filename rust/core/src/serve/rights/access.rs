@@ -6,9 +6,9 @@ use std::sync::Arc;
 use foldhash::fast::RandomState;
 use hashbrown::HashMap;
 
-use super::rights::{Action, Denied, Grant, Kind, Resource, Role, Sender, User};
-use super::route_set::RouteSet;
-use super::{CallId, ConnectionId, Hub};
+use super::{Action, Denied, Grant, Kind, Resource, Role, Sender, User};
+use crate::serve::routing::route_set::RouteSet;
+use crate::serve::{CallId, ConnectionId, Hub};
 
 #[derive(Debug)]
 struct Token {
@@ -209,7 +209,7 @@ impl Hub {
     }
 
     /// Route a delegated request. `None`: its sender is not authenticated yet.
-    pub(super) fn proceed_from(&mut self, id: ConnectionId, call: CallId, sender: Option<Sender>, now_ms: u64) {
+    pub(crate) fn proceed_from(&mut self, id: ConnectionId, call: CallId, sender: Option<Sender>, now_ms: u64) {
         self.state.now_ms = now_ms;
         self.with(id, |connection, state| connection.proceed(state, call, sender));
     }
@@ -227,8 +227,8 @@ pub fn bearer(authorization: &str) -> Option<&str> {
 
 #[cfg(test)]
 mod tests {
-    use super::super::rights::Kind;
     use super::*;
+    use crate::serve::rights::Kind;
 
     const CONFIG: Resource<'_> = Resource { kind: Kind::Config, key: ("dev", "g", "a") };
 

@@ -8,7 +8,7 @@ use serde::de::{Deserialize, Deserializer, Error, Unexpected, Visitor};
 use serde_json::Number;
 
 /// A single JSON value of any type.
-pub(super) enum Scalar<'a> {
+pub(crate) enum Scalar<'a> {
     Null,
     Flag(bool),
     Number(Number),
@@ -36,7 +36,7 @@ pub fn read_flag(text: &str) -> Option<bool> {
 }
 
 /// For `deserialize_with`: read an optional number; null means none.
-pub(super) fn number<'de, D: Deserializer<'de>>(from: D) -> Result<Option<f64>, D::Error> {
+pub(crate) fn number<'de, D: Deserializer<'de>>(from: D) -> Result<Option<f64>, D::Error> {
     match Scalar::deserialize(from)? {
         Scalar::Null => Ok(None),
         Scalar::Number(number) => Ok(number.as_f64()),
@@ -46,7 +46,7 @@ pub(super) fn number<'de, D: Deserializer<'de>>(from: D) -> Result<Option<f64>, 
 }
 
 /// For `deserialize_with`: read an integer.
-pub(super) fn whole_number<'de, D: Deserializer<'de>>(from: D) -> Result<i64, D::Error> {
+pub(crate) fn whole_number<'de, D: Deserializer<'de>>(from: D) -> Result<i64, D::Error> {
     let found = number(from)?;
     // The cast limits large values to the largest integer, which is too large for all fields read with this function.
     found.filter(|number| number.fract() == 0.0).map(|number| number as i64).ok_or_else(|| {
@@ -56,7 +56,7 @@ pub(super) fn whole_number<'de, D: Deserializer<'de>>(from: D) -> Result<i64, D:
 }
 
 /// For `deserialize_with`: read an optional boolean; null means none.
-pub(super) fn flag<'de, D: Deserializer<'de>>(from: D) -> Result<Option<bool>, D::Error> {
+pub(crate) fn flag<'de, D: Deserializer<'de>>(from: D) -> Result<Option<bool>, D::Error> {
     match Scalar::deserialize(from)? {
         Scalar::Null => Ok(None),
         Scalar::Flag(flag) => Ok(Some(flag)),

@@ -7,8 +7,8 @@ use hashbrown::HashMap;
 use parking_lot::Mutex;
 
 use super::connection::Connection;
-use super::{Budget, Hub, State};
 use crate::limits;
+use crate::serve::{Budget, Hub, State};
 
 /// The work for one connection or address since it was last taken.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -41,7 +41,7 @@ impl Loads {
     }
 
     /// Keep the load of a connection that ends.
-    pub(super) fn add_closed(&mut self, connection: &Connection) {
+    pub(crate) fn add_closed(&mut self, connection: &Connection) {
         if self.0.len() < limits::LOAD_ADDRESSES_COUNT_MAX || self.0.contains_key(connection.remote_ip()) {
             self.add(connection.remote_ip(), &connection.load);
         }
@@ -71,7 +71,7 @@ pub struct RequestLimits {
 
 /// The current second, and the requests of each address or user in it. All hubs share this.
 #[derive(Debug, Default)]
-pub(super) struct Rates(Mutex<(u64, HashMap<String, u32, RandomState>)>);
+pub(crate) struct Rates(Mutex<(u64, HashMap<String, u32, RandomState>)>);
 
 impl Rates {
     /// Count a request, and return the count of the current second.
@@ -89,12 +89,12 @@ impl Rates {
 }
 
 impl State {
-    pub(super) fn has_request_limits(&self) -> bool {
+    pub(crate) fn has_request_limits(&self) -> bool {
         self.request_limits.per_address > 0 || self.request_limits.per_user > 0
     }
 
     /// Count a request: for its address if it `is_new`, and for its user. Return the reason if it must be refused.
-    pub(super) fn limit_request(&mut self, remote_ip: &str, is_new: bool, user: Option<&str>) -> Option<String> {
+    pub(crate) fn limit_request(&mut self, remote_ip: &str, is_new: bool, user: Option<&str>) -> Option<String> {
         let RequestLimits { per_address, per_user, is_enforced } = self.request_limits;
         let [addresses, users] = &self.fixed.rates;
         let senders =

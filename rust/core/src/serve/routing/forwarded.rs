@@ -4,12 +4,12 @@
 use memchr::memmem;
 use percent_encoding::{NON_ALPHANUMERIC, percent_encode};
 
-use super::event::{Event, ForwardRequired};
 use super::http::{self, Call, Outcome};
-use super::rights::Sender;
-use super::{CallId, ConnectionId, Hub, State};
 use crate::http1::{Http1, Refusal, Step};
 use crate::limits;
+use crate::serve::event::{Event, ForwardRequired};
+use crate::serve::rights::Sender;
+use crate::serve::{CallId, ConnectionId, Hub, State};
 
 /// Parameters with credentials. The receiving node has checked them, so they are not forwarded.
 const CREDENTIALS: [&str; 4] = ["accessToken", "Authorization", "username", "password"];
@@ -30,7 +30,7 @@ pub enum ForwardError {
 
 /// Push a `ForwardRequired` event and return true if another node owns the address. Return false if this node must
 /// handle the request.
-pub(super) fn forward_to_owner(state: &mut State, call: &Call<'_>, ip: &str, port: u16) -> bool {
+pub(crate) fn forward_to_owner(state: &mut State, call: &Call<'_>, ip: &str, port: u16) -> bool {
     // Spaces around an ip are not a part of the address, whichever API the request used.
     let Some(node_id) = state.stores.registry.responsible(ip.trim(), port) else { return false };
     if call.is_local {

@@ -254,21 +254,21 @@ fn explain(error: InputError, name: &str, is_allowed: fn(char) -> bool, allowed:
     (error, detail)
 }
 
-pub(super) fn check_cluster(cluster: &str) -> Result<(), InputError> {
+pub(crate) fn check_cluster(cluster: &str) -> Result<(), InputError> {
     // The underscore is allowed because 1.x clients use it (protocol/lessons.md line 7).
     check_name_characters("cluster", cluster, limits::CLUSTER_CHARACTERS_MAX, |c| {
         c.is_ascii_alphanumeric() || matches!(c, '_' | '-')
     })
 }
 
-pub(super) fn check_ip(ip: &str) -> Result<(), InputError> {
+pub(crate) fn check_ip(ip: &str) -> Result<(), InputError> {
     // Host names are allowed too, as in Nacos.
     check_name_characters("ip", ip, limits::IP_CHARACTERS_MAX, |c| {
         c.is_ascii_alphanumeric() || matches!(c, '.' | ':' | '-' | '_' | '%' | '[' | ']')
     })
 }
 
-pub(super) fn check_metadata(metadata: &Metadata) -> Result<(), InputError> {
+pub(crate) fn check_metadata(metadata: &Metadata) -> Result<(), InputError> {
     let bytes: usize = metadata.iter_bytes().map(|(name, value)| name.len() + value.len()).sum();
     let characters = metadata.iter().map(|(name, value)| name.chars().count() + value.chars().count());
     if bytes > limits::METADATA_CHARACTERS_MAX && characters.sum::<usize>() > limits::METADATA_CHARACTERS_MAX {
@@ -281,7 +281,7 @@ pub(super) fn check_metadata(metadata: &Metadata) -> Result<(), InputError> {
     Ok(())
 }
 
-pub(super) fn check_length(name: &'static str, value: &str, max: usize) -> Result<(), InputError> {
+pub(crate) fn check_length(name: &'static str, value: &str, max: usize) -> Result<(), InputError> {
     if value.len() > max && value.chars().count() > max {
         return Err(InputError::TooLong { name, max });
     }

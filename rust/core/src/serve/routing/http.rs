@@ -4,15 +4,16 @@
 
 use bytes::Bytes;
 
-use super::access::bearer;
-use super::event::{Event, HttpRequest};
 use super::input::InputError;
 use super::responses::{self, Head};
-use super::rights::{Action, Denied, Resource, Sender};
 use super::scalar::read_flag;
-use super::{CallId, ConnectionId, State, config_http, naming_http};
+use super::{config_http, naming_http};
 use crate::configs::ClientContext;
 use crate::http1::{Params, Request, names_after_unencoded_value, normal_path};
+use crate::serve::event::{Event, HttpRequest};
+use crate::serve::rights::access::bearer;
+use crate::serve::rights::{Action, Denied, Resource, Sender};
+use crate::serve::{CallId, ConnectionId, State};
 
 /// Maximum number of characters of a parameter name in an error message.
 const SHOWN_CHARACTERS_MAX: usize = 40;
@@ -35,7 +36,7 @@ pub enum Outcome {
 
 /// Decisions about a request that were made before it is routed.
 #[derive(Debug, Clone)]
-pub(super) enum RoutingContext {
+pub(crate) enum RoutingContext {
     /// A new request that Python must see first.
     Unseen,
     /// None: a new request.
@@ -47,7 +48,7 @@ pub(super) enum RoutingContext {
 }
 
 /// One request with everything that a route may need.
-pub(super) struct Call<'a> {
+pub(crate) struct Call<'a> {
     pub connection: ConnectionId,
     pub call: CallId,
     pub remote_ip: &'a str,
@@ -101,7 +102,7 @@ impl<'a> Call<'a> {
 }
 
 /// Answer the request or push an event for Python. The response body is left in `state.body`.
-pub(super) fn route(
+pub(crate) fn route(
     state: &mut State,
     connection: ConnectionId,
     call: CallId,
@@ -111,7 +112,7 @@ pub(super) fn route(
 ) -> Outcome {
     state.stores.settle();
     #[cfg(test)]
-    super::panics::provoke(state, request.path);
+    crate::serve::panics::provoke(state, request.path);
     state.body.clear();
     state.requests.http += u64::from(matches!(context, RoutingContext::New));
     let normal = normal_path(request.path);
@@ -258,7 +259,7 @@ fn answer_locally(state: &mut State, call: &Call<'_>) -> Option<Outcome> {
 }
 
 /// Handle registrations, beats and deregistrations of instances over HTTP. Return `None` for any other request.
-pub(super) fn route_instance_request(state: &mut State, call: &Call<'_>) -> Option<Outcome> {
+pub(crate) fn route_instance_request(state: &mut State, call: &Call<'_>) -> Option<Outcome> {
     let path = call.request.path.strip_prefix("/nacos/")?;
     match (call.request.method, path) {
         ("PUT", "v1/ns/instance/beat" | "v2/ns/instance/beat") => Some(naming_http::beat(state, call)),

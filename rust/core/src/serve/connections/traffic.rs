@@ -4,9 +4,9 @@
 use memchr::memmem;
 
 use super::connection::Connection;
-use super::event::{Event, Push};
-use super::{CallId, ConnectionId, Hub};
 use crate::registry::KeyParts;
+use crate::serve::event::{Event, Push};
+use crate::serve::{CallId, ConnectionId, Hub};
 
 const JSON_MD5: &[u8] = b"\"md5\":\"";
 
@@ -21,7 +21,7 @@ pub enum Damage {
 
 /// The requests whose answers are to be damaged.
 #[derive(Debug, Default)]
-pub(super) struct Damages {
+pub(crate) struct Damages {
     wanted: Vec<(ConnectionId, CallId, Damage)>,
     /// The current output ends with the answer of a gRPC call that is to be cut.
     is_cut: bool,
@@ -121,7 +121,7 @@ impl Hub {
     }
 
     /// Show a push to Python instead of sending it. Return false if the connection is closed.
-    pub(super) fn show_push(
+    pub(crate) fn show_push(
         &mut self,
         id: ConnectionId,
         request_id: u64,

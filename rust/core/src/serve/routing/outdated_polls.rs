@@ -9,7 +9,7 @@ use crate::limits;
 
 /// Hashes of the outdated keys that were reported in the current second.
 #[derive(Debug, Default)]
-pub(super) struct Reported {
+pub(crate) struct Reported {
     second: u64,
     hashes: HashSet<u64, RandomState>,
 }

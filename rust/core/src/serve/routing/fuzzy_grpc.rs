@@ -4,14 +4,14 @@ use std::collections::BTreeSet;
 
 use serde::Deserialize;
 
-use super::event::{Event, FuzzyWatched, Watchable};
 use super::grpc::{Call, INVALID_PARAMETER, Outcome, close_ok, failure, malformed, open_ok, read};
 use super::input::{DEFAULT_NAMESPACE, check_length};
-use super::rights::{Action, Kind, Resource};
 use super::text::Text;
-use super::{ConnectionId, Hub, State};
 use crate::limits::{FUZZY_MATCHES_COUNT_MAX, FUZZY_PATTERN_CHARACTERS_MAX, FUZZY_RECEIVED_COUNT_MAX};
 use crate::registry::{FuzzyPattern, KeyParts, ResourceKey};
+use crate::serve::event::{Event, FuzzyWatched, Watchable};
+use crate::serve::rights::{Action, Kind, Resource};
+use crate::serve::{ConnectionId, Hub, State};
 
 const TOO_MANY_PATTERNS: u32 = 50310;
 const TOO_MANY_MATCHES: u32 = 50311;
@@ -81,7 +81,7 @@ impl Hub {
     }
 }
 
-pub(super) fn fuzzy_watch(state: &mut State, call: &Call<'_>, of: Watchable) -> Outcome {
+pub(crate) fn fuzzy_watch(state: &mut State, call: &Call<'_>, of: Watchable) -> Outcome {
     let Some(request) = read::<FuzzyWatchRequest<'_>>(call) else {
         return malformed(state);
     };
