@@ -222,9 +222,10 @@ scale: build
 load:
 	cargo run --locked --release --package nacos-load -- $(ARGS)
 
-## api: write docs/api.md; needed after a change of public signatures or docstrings
+## api: write docs/api.md and the tables of options and routes; needed after a change of what they show
 api: test-build
 	$(BIN)/python docs/api.py
+	$(BIN)/python docs/tables.py
 
 ## screenshot: take the picture of the web console for the README; needs Chromium
 screenshot: test-build .venv/.test-tools

@@ -8,6 +8,7 @@ import os
 import re
 import sys
 from io import TextIOWrapper
+from itertools import groupby
 from typing import TYPE_CHECKING, Final, Protocol
 
 from nacos_core.errors import NacosCoreError, SettingsError
@@ -19,7 +20,7 @@ if TYPE_CHECKING:
     import argparse
 
     from nacos_core.node import Node
-    from nacos_core.settings import Option, Settings
+    from nacos_core.settings import Settings
 
 
 _logger = logging.getLogger("nacos_core")
@@ -46,7 +47,7 @@ def build_parser(*, shows_all: bool = True) -> "argparse.ArgumentParser":
     """
     import argparse
 
-    from nacos_core.options import GROUPS
+    from nacos_core.settings import OPTIONS
     from nacos_core.tools.parser import Parser
 
     summaries = "\n".join(f"  {name:<12}{summary}" for name, summary in SUMMARIES.items())
@@ -63,15 +64,15 @@ def build_parser(*, shows_all: bool = True) -> "argparse.ArgumentParser":
         add_help=False,
     )
     parser.add_argument("command", nargs="?", choices=list(SUMMARIES), default="serve", help=argparse.SUPPRESS)
-    for heading, options in GROUPS.items():
+    for heading, options in groupby(OPTIONS, lambda option: option.group.title):
         group = parser.add_argument_group(heading)
         for option in options:
             text = option.help if shows_all or option.is_common else argparse.SUPPRESS
-            if option.is_flag:
-                group.add_argument(_flag(option), action="store_const", const=True, help=text)
+            if not option.metavar:
+                group.add_argument(option.flag, action="store_const", const=True, help=text)
             else:
                 action = "append" if option.is_list else "store"
-                group.add_argument(_flag(option), action=action, metavar=option.metavar, help=text)
+                group.add_argument(option.flag, action=action, metavar=option.metavar, help=text)
     parser.add_argument("-h", "--help", action="help", help="show the common options and exit")
     parser.add_argument("--help-all", action="help", help="show all options and exit")
     parser.add_argument("--config", metavar="FILE", help="TOML file with the same options")
@@ -132,16 +133,12 @@ def _check_flags(parser: "argparse.ArgumentParser", arguments: list[str]) -> Non
     """Report an unknown option. argparse would take its value for the command and report that instead."""
     from nacos_core import settings
 
-    known = ["--config", "--help", "--help-all", "--version", "-h", *(_flag(option) for option in settings.OPTIONS)]
+    known = ["--config", "--help", "--help-all", "--version", "-h", *(option.flag for option in settings.OPTIONS)]
     for name in (argument.partition("=")[0] for argument in arguments):
         if re.match(r"--?[A-Za-z]", name) and name not in known:
             from nacos_core.tools.parser import guess_option
 
             parser.error(f"unknown option {name}{guess_option(name, known)}")
-
-
-def _flag(option: "Option") -> str:
-    return "--" + option.name.replace("_", "-")
 
 
 def _use(tool: str, arguments: list[str]) -> int:

@@ -8,15 +8,14 @@ from datetime import timedelta
 from pathlib import Path
 from typing import Any, Final
 
-from nacos_core import limits
+from nacos_core import limits, options
 from nacos_core.errors import SettingsError
 from nacos_core.options import LOG_FORMATS as LOG_FORMATS
 from nacos_core.options import LOG_LEVELS as LOG_LEVELS
-from nacos_core.options import OPTIONS as OPTIONS
 from nacos_core.options import PORT_MAX as PORT_MAX
 from nacos_core.options import Auth as Auth
+from nacos_core.options import Group, Strictness, address, number, one_of, parse_path, parse_switch
 from nacos_core.options import Option as Option
-from nacos_core.options import Strictness, parse_path, parse_switch
 from nacos_core.system.processors import usable_processors
 from nacos_core.system.secret import load_secret
 from nacos_core.text_files import NotText, decode
@@ -47,133 +46,379 @@ _PROTECTIONS: Final = (
 )
 """Names that an unknown variable may begin with; how the node would start if none of these settings is given."""
 
+_SERVER: Final = Group("server")
+_SECURITY: Final = Group("security")
+_CLUSTER: Final = Group("cluster", "clusters.md")
+_REQUESTS: Final = Group("request limits", "load.md#request-limits")
+_LOGS: Final = Group("logs and traces", "operations.md#logs")
+_BACKUPS: Final = Group("backups", "backup.md#back-up-on-schedule")
+_CONFIGS: Final = Group("configurations")
+_SERVICES: Final = Group("services")
+_SIGN_IN: Final = Group("sign-in with OpenID Connect or LDAP", "users.md#sign-in-with-openid-connect")
+
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Settings:
-    """Settings of a node."""
+    """Settings of a node. The option, the variable, the help and the row in docs/settings.md follow from a field."""
 
-    host: str = "127.0.0.1"
-    """Listen address or name; several are separated by commas. The node announces the first one to clients and
-    peers."""
-    port: int | None = 8848
-    """HTTP port; gRPC uses ``port`` + 1000. 0: a free pair of ports. None (only when embedded): no ports for clients,
-    and a peer port only if ``advertise`` is set."""
-    data: Path | None = Path("nacos-data")
+    host: str = _SERVER.option(
+        "127.0.0.1",
+        options.parse_hosts,
+        "ADDRESS",
+        "listen addresses, separated by commas",
+        is_list=True,
+        is_common=True,
+        shown="127.0.0.1,::1",
+        more="Clients and other members get the first one. Any other than loopback needs `--auth on` or `--insecure`",
+    )
+    port: int | None = _SERVER.option(
+        8848,
+        number(0, options.PORT_MAX),
+        "PORT",
+        "HTTP port; gRPC uses this port + 1000; 0 picks a free pair",
+        is_common=True,
+    )
+    """None (only when embedded): no ports for clients, and a peer port only if ``advertise`` is set."""
+    data: Path | None = _SERVER.option(
+        Path("nacos-data"),
+        options.parse_path,
+        "DIR",
+        "data folder",
+        is_common=True,
+        shown="./nacos-data",
+        more="Nothing is written elsewhere, except scheduled backups",
+    )
     """None (only when embedded): a temporary folder that is deleted when the node stops."""
-    context_path: str = "/nacos"
-    """Path in front of all routes, without a slash at its end; empty for the root. ``/nacos`` always works, too."""
-    auth: Auth = False
-    """True: everyone must log in. ``console``: people must, applications need not."""
-    insecure: bool = False
-    threads: int = 1
-    """Number of threads that serve clients. With 1, the main thread does."""
-    console: bool = True
-    """Serve the web console."""
-    log_level: str = "info"
-    log_format: str = "text"
-    """text or json: one object for each log record."""
-    slow_request_ms: int = 1000
-    """Log requests that take at least this long. 0: none."""
-    otlp_endpoint: str = ""
-    """URL of an OpenTelemetry collector that gets traces over OTLP and HTTP. Empty: no traces."""
-    dns_port: int | None = None
-    """UDP and TCP port for DNS queries, on the first address of ``host``. 0: a free port. None: DNS is off."""
-    push_merge_ms: int = 100
-    request_limit_address: int = 0
-    """Requests per second from one address. 0: no limit."""
-    request_limit_user: int = 0
-    request_limit_mode: str = "enforce"
-    """``report``: requests beyond these limits are served, and only logged and counted."""
-    tls_cert: Path | None = None
-    """PEM file with the certificate of this node and the chain to its authority. None: clients cannot use TLS."""
-    tls_key: Path | None = None
-    tls_client_ca: Path | None = None
-    """PEM file with authorities. Clients that use TLS need a certificate of one of them."""
-    tls: str = "required"
-    """With a certificate: accept only TLS (``required``), or also plain text (``optional``)."""
-    cluster_tls: str = "optional"
-    """``required``: accept only encrypted connections of members, even within one machine."""
-    config_validation: Strictness = Strictness.OFF
-    """Handling of configurations whose content does not match their type."""
-    config_history_days: int = limits.HISTORY_DAYS
-    """Retention of configuration history. The leader's value applies in the whole cluster."""
-    config_history_count: int = limits.HISTORY_KEEP_COUNT
-    """Number of history events per existing configuration that do not expire with age."""
-    config_quota: bool = False
-    """Enforce quotas of configurations. For this and the next three settings, the leader's values apply."""
-    config_quota_cluster: int = limits.QUOTA_CLUSTER_COUNT
-    """Maximum number of configurations in all namespaces together."""
-    config_quota_namespace: int = limits.QUOTA_NAMESPACE_COUNT
-    """Maximum number of configurations in a namespace without its own quota."""
-    config_quota_bytes: int = limits.QUOTA_CONTENT_BYTES
-    """Maximum size of a configuration, unless its namespace or group has its own limit."""
-    cluster: str | None = None
-    """Initial members of the cluster, this node included: ``host:port`` of each, separated by commas."""
-    join: str | None = None
-    """``host:port`` of a member of the cluster to join."""
-    advertise: str | None = None
-    """``host:port`` that peers use to reach this node. None: ``host`` and ``port``."""
-    peer_port: int | None = None
-    """Port for connections of peers. None: ``port`` + 1001 if the node is part of a cluster."""
-    cluster_secret_file: Path | None = None
-    cluster_secret: bytes | None = field(default=None, repr=False)
-    empty_service_ms: int = limits.EMPTY_SERVICE_UNCHANGED_MS
-    """Lifetime of a service without instances. Services that were created explicitly stay."""
-    health_check_networks: str = ""
-    """Networks in which persistent instances are checked, in the format of ``naming.health_targets``; empty: no
-    checks."""
-    election_timeout_ms: int = 500
-    """Minimum election timeout. Each timeout is chosen randomly between this value and twice this value."""
-    heartbeat_ms: int = 50
-    distro_connection_grace_ms: int = round(limits.DISTRO_CONNECTION_GRACE_SECONDS * 1000)
-    """Time after the loss of a node until the instances of its gRPC connections are removed."""
-    distro_address_grace_ms: int = round(limits.DISTRO_ADDRESS_GRACE_SECONDS * 1000)
-    """Time without beats that is allowed for an address taken over from another node."""
-    distro_load_timeout_ms: int = round(limits.DISTRO_LOAD_SECONDS * 1000)
-    """Start serving after this time even if no peer could supply the instances."""
-    snapshot_log_bytes: int | None = None
-    """None: the value of ``limits``. This and the next setting are available only when embedded."""
-    trailing_entries_count: int | None = None
-    api_compatibility_client: bool = True
-    """Serve the API of 1.x clients (``server.compatibility``)."""
-    api_compatibility_admin: bool = True
-    """Serve the v1 and v2 API for administrators."""
-    api_compatibility_console: bool = True
-    """Serve the v1 and v2 API for consoles."""
-    allowed_origins: str = ""
-    """Origins of other web pages that may send changes, separated by commas."""
-    console_url: str = ""
-    """Address of this node or its proxy in browsers: the provider sends them back there."""
-    group_roles: tuple[tuple[str, str], ...] = ()
-    """Pairs of a group and its local role, for OpenID Connect and LDAP. Other groups give no access."""
-    oidc_issuer: str = ""
-    """Empty: no sign-in with OpenID Connect."""
-    oidc_client_id: str = ""
-    oidc_client_secret: str | None = field(default=None, repr=False)
-    oidc_scope: str = "openid profile email"
-    oidc_user_claim: str = "preferred_username"
-    oidc_groups_claim: str = "groups"
-    oidc_ca_file: Path | None = None
-    ldap_url: str = ""
-    """Empty: no logins with a directory."""
-    ldap_bind_dn: str = ""
-    """User that searches the directory, with ``ldap_password``. Empty: nobody."""
-    ldap_password: str | None = field(default=None, repr=False)
-    ldap_user_base: str = ""
-    ldap_user_attribute: str = "uid"
-    ldap_group_base: str = ""
-    ldap_ca_file: Path | None = None
-    backup_every: timedelta | None = None
-    """Interval of scheduled backups, which the leader writes to ``backup_folder``. None: no such backups."""
-    backup_keep: int = 24
-    """Number of scheduled backups to keep."""
-    backup_folder: Path | None = None
+    context_path: str = _SERVER.option(
+        "/nacos",
+        options.parse_context_path,
+        "PATH",
+        "path in front of all routes; /nacos always works, too",
+        is_common=True,
+        more="`/` for none ([deployment.md](deployment.md#paths))",
+    )
+    threads: int = _SERVER.option(
+        1,
+        number(1, options.THREADS_COUNT_MAX),
+        "N",
+        "threads that serve clients",
+        shown="processors, at most 8",
+        more="Up to 15. With 1, the main thread serves them",
+    )
+    console: bool = _SERVER.option(True, options.parse_switch, "on|off", "serve the web console")
+    allowed_origins: str = _SERVER.option(
+        "",
+        options.parse_origins,
+        "LIST",
+        "origins of other web pages that may send changes",
+        is_list=True,
+        more="See [users.md](users.md#web-pages)",
+    )
+    dns_port: int | None = _SERVER.option(
+        None,
+        number(0, 65_535),
+        "PORT",
+        "port for DNS queries; 0 picks a free port",
+        more="It needs `nacos-core[dns]`. Without it, DNS is off",
+    )
+    api_compatibility_client: bool = _SERVER.option(
+        True,
+        options.parse_switch,
+        "on|off",
+        "enable the v1 API for clients; off: HTTP 410",
+        more="Health checks always work ([compatibility.md](compatibility.md))",
+    )
+    api_compatibility_admin: bool = _SERVER.option(
+        True, options.parse_switch, "on|off", "enable the v1 and v2 API for administrators"
+    )
+    api_compatibility_console: bool = _SERVER.option(
+        True, options.parse_switch, "on|off", "enable the v1 and v2 API for consoles"
+    )
+
+    auth: Auth = _SECURITY.option(
+        False,
+        options.parse_auth,
+        "on|off|console",
+        "who must log in: everyone, nobody or only people",
+        is_common=True,
+        more="See [users.md](users.md)",
+    )
+    insecure: bool = _SECURITY.option(
+        False,
+        options.parse_switch,
+        "",
+        "allow non-loopback addresses without authentication",
+        is_common=True,
+        more="`--auth console` needs it, too",
+    )
+    tls_cert: Path | None = _SECURITY.option(
+        None,
+        options.parse_path,
+        "FILE",
+        "PEM file with the certificate for clients and its chain",
+        is_common=True,
+        more="See [tls.md](tls.md)",
+    )
+    tls_key: Path | None = _SECURITY.option(
+        None, options.parse_path, "FILE", "PEM file with the private key of the certificate", is_common=True
+    )
+    tls_client_ca: Path | None = _SECURITY.option(
+        None, options.parse_path, "FILE", "PEM file with authorities; clients need a certificate of one of them"
+    )
+    tls: str = _SECURITY.option(
+        "required", options.parse_need, "optional|required", "with a certificate, accept only TLS, or also plain text"
+    )
+
+    cluster: str | None = _CLUSTER.option(
+        None,
+        options.parse_listed,
+        "LIST",
+        "members of the cluster: host:port of each, separated by commas",
+        is_list=True,
+        is_common=True,
+        more="Give every member the same list",
+    )
+    join: str | None = _CLUSTER.option(
+        None, options.parse_text, "HOST:PORT", "join an existing cluster through this member", is_common=True
+    )
+    advertise: str | None = _CLUSTER.option(
+        None,
+        options.parse_text,
+        "HOST:PORT",
+        "address that other members use to reach this node",
+        is_common=True,
+        shown="host and port",
+    )
+    cluster_secret_file: Path | None = _CLUSTER.option(
+        None,
+        options.parse_path,
+        "FILE",
+        "file with the secret shared by all members; also NACOS_CORE_CLUSTER_SECRET",
+        is_common=True,
+    )
+    peer_port: int | None = _CLUSTER.option(
+        None, number(1, 65_535), "PORT", "port for connections of other members", shown="HTTP port + 1001"
+    )
+    cluster_tls: str = _CLUSTER.option(
+        "optional",
+        options.parse_need,
+        "optional|required",
+        "encryption between members",
+        more="`required` refuses members that do not encrypt ([tls.md](tls.md#members))",
+    )
+    election_timeout_ms: int = _CLUSTER.option(
+        500,
+        number(10, 60_000),
+        "MS",
+        "minimum time without a leader before an election",
+        more="The maximum is twice that. Members wait longer on machines that stall, and not at all when the "
+        "leader's process ends",
+    )
+    heartbeat_ms: int = _CLUSTER.option(50, number(1, 30_000), "MS", "interval between heartbeats of the leader")
+    distro_connection_grace_ms: int = _CLUSTER.option(
+        round(limits.DISTRO_CONNECTION_GRACE_SECONDS * 1000),
+        number(0, 3_600_000),
+        "MS",
+        "remove instances registered over gRPC this long after their node has failed or redirected their client",
+    )
+    distro_address_grace_ms: int = _CLUSTER.option(
+        round(limits.DISTRO_ADDRESS_GRACE_SECONDS * 1000),
+        number(0, 3_600_000),
+        "MS",
+        "time allowed without beats after another node has taken over an instance registered over HTTP",
+    )
+    distro_load_timeout_ms: int = _CLUSTER.option(
+        round(limits.DISTRO_LOAD_SECONDS * 1000),
+        number(0, 3_600_000),
+        "MS",
+        "start serving after this time even if no peer could supply the instances",
+    )
+
+    request_limit_address: int = _REQUESTS.option(
+        0, number(0, 10**9), "N", "requests per second from one address; 0: no limit"
+    )
+    request_limit_user: int = _REQUESTS.option(0, number(0, 10**9), "N", "requests per second of one user; 0: no limit")
+    request_limit_mode: str = _REQUESTS.option(
+        "enforce",
+        one_of(("enforce", "report")),
+        "enforce|report",
+        "refuse requests beyond these limits, or only log and count them",
+    )
+
+    log_level: str = _LOGS.option(
+        "info",
+        one_of(options.LOG_LEVELS),
+        "LEVEL",
+        "minimum level of log lines: debug, info, warning or error",
+        is_common=True,
+    )
+    log_format: str = _LOGS.option(
+        "text",
+        one_of(options.LOG_FORMATS),
+        "FORMAT",
+        "text or json: one JSON object for each log record",
+        is_common=True,
+    )
+    slow_request_ms: int = _LOGS.option(1000, number(0, 3_600_000), "MS", "log requests that take longer; 0 logs none")
+    otlp_endpoint: str = _LOGS.option(
+        "",
+        options.parse_url,
+        "URL",
+        "collector that gets traces over OTLP, such as http://127.0.0.1:4318",
+        more="See [operations.md](operations.md#traces)",
+    )
+
+    backup_every: timedelta | None = _BACKUPS.option(
+        None,
+        options.parse_interval,
+        "INTERVAL",
+        "save backups at this interval, such as 1h",
+        is_common=True,
+        more="It needs `--backup-folder`",
+    )
+    backup_folder: Path | None = _BACKUPS.option(
+        None, options.parse_path, "DIR", "folder for these backups; only the leader writes them", is_common=True
+    )
+    backup_keep: int = _BACKUPS.option(24, number(1, 100_000), "COUNT", "number of these backups to keep")
+
+    config_validation: Strictness = _CONFIGS.option(
+        Strictness.OFF,
+        options.parse_strictness,
+        "off|warn|error",
+        "check contents against their type and JSON Schema: off, warn or error",
+        more="The types are JSON, XML, YAML, TOML and properties. Schemas need `nacos-core[schema]`",
+    )
+    config_history_days: int = _CONFIGS.option(
+        limits.HISTORY_DAYS,
+        number(1, 36_500),
+        "DAYS",
+        "retention of configuration history",
+        more="The leader's value applies",
+    )
+    config_history_count: int = _CONFIGS.option(
+        limits.HISTORY_KEEP_COUNT,
+        number(1, limits.HISTORY_EVENTS_PER_KEY_MAX),
+        "COUNT",
+        "events per configuration that do not expire with age, at most 100",
+        more="If the whole history exceeds 32 MiB, only 10 are sure to stay",
+    )
+    config_quota: bool = _CONFIGS.option(
+        False,
+        options.parse_switch,
+        "on|off",
+        "enforce configuration quotas",
+        more="For this and the next three options, the leader's values apply ([quotas.md](quotas.md))",
+    )
+    config_quota_cluster: int = _CONFIGS.option(
+        limits.QUOTA_CLUSTER_COUNT,
+        number(1, limits.QUOTA_COUNT_MAX),
+        "COUNT",
+        "maximum number of configurations in all namespaces together",
+    )
+    config_quota_namespace: int = _CONFIGS.option(
+        limits.QUOTA_NAMESPACE_COUNT,
+        number(1, limits.QUOTA_COUNT_MAX),
+        "COUNT",
+        "maximum number of configurations in a namespace without its own quota",
+    )
+    config_quota_bytes: int = _CONFIGS.option(
+        limits.QUOTA_CONTENT_BYTES,
+        number(1, limits.QUOTA_COUNT_MAX),
+        "BYTES",
+        "maximum size of a configuration, unless its namespace or group has its own limit",
+    )
+
+    push_merge_ms: int = _SERVICES.option(
+        100,
+        number(0, 60_000),
+        "MS",
+        "merge changes of a service within this time into one push",
+        more="It is longer under load ([load.md](load.md#pushes))",
+    )
+    empty_service_ms: int = _SERVICES.option(
+        limits.EMPTY_SERVICE_UNCHANGED_MS,
+        number(1000, 86_400_000),
+        "MS",
+        "remove a service that has had no instances for this time",
+        more="Services that were created explicitly stay",
+    )
+    health_check_networks: str = _SERVICES.option(
+        "",
+        options.parse_network_list,
+        "LIST",
+        "networks in which persistent instances are checked, or any; list loopback, too",
+        is_list=True,
+        more="CIDR, separated by commas. Link-local addresses must be listed as well. MySQL checks need "
+        "`nacos-core[mysql]`. MCP servers in these networks may be asked for their tools",
+    )
+
+    console_url: str = _SIGN_IN.option(
+        "",
+        address("https", "http"),
+        "URL",
+        "address of this node in browsers, for --oidc-issuer",
+        more="It includes the path under which a proxy shows `/nacos`",
+    )
+    group_roles: tuple[tuple[str, str], ...] = _SIGN_IN.option(
+        (),
+        options.parse_group_roles,
+        "LIST",
+        "local roles of groups from OpenID Connect or LDAP: GROUP=ROLE, separated by commas",
+        is_list=True,
+        more="A group with commas needs an option or list item of its own, or `\\,`",
+    )
+    oidc_issuer: str = _SIGN_IN.option(
+        "",
+        address("https", "http"),
+        "URL",
+        "let people sign in with this OpenID Connect provider",
+        more="It needs `nacos-core[oidc]`. The secret of the client is in `NACOS_CORE_OIDC_CLIENT_SECRET`",
+    )
+    oidc_client_id: str = _SIGN_IN.option("", options.parse_text, "ID", "id of this server at the provider")
+    oidc_scope: str = _SIGN_IN.option("openid profile email", options.parse_words, "TEXT", "requested scopes")
+    oidc_user_claim: str = _SIGN_IN.option("preferred_username", options.parse_text, "NAME", "claim with the user name")
+    oidc_groups_claim: str = _SIGN_IN.option("groups", options.parse_text, "NAME", "claim with the groups of the user")
+    oidc_ca_file: Path | None = _SIGN_IN.option(
+        None, options.parse_path, "FILE", "authorities of the provider's certificate", shown="the system's"
+    )
+    ldap_url: str = _SIGN_IN.option(
+        "",
+        address("ldaps", "ldap"),
+        "URL",
+        "let people log in with this LDAP directory",
+        more="It needs `nacos-core[ldap]`",
+    )
+    ldap_bind_dn: str = _SIGN_IN.option(
+        "",
+        options.parse_text,
+        "DN",
+        "user that searches the directory",
+        more="Its password is in `NACOS_CORE_LDAP_PASSWORD`",
+    )
+    ldap_user_base: str = _SIGN_IN.option("", options.parse_text, "DN", "entry above all users")
+    ldap_user_attribute: str = _SIGN_IN.option("uid", options.parse_text, "NAME", "attribute with the user name")
+    ldap_group_base: str = _SIGN_IN.option("", options.parse_text, "DN", "entry above all groups that give roles")
+    ldap_ca_file: Path | None = _SIGN_IN.option(
+        None, options.parse_path, "FILE", "authorities of the directory's certificate", shown="the system's"
+    )
+
+    # From the environment only, because all users can read command lines.
     admin_password: str | None = field(default=None, repr=False)
+    cluster_secret: bytes | None = field(default=None, repr=False)
+    oidc_client_secret: str | None = field(default=None, repr=False)
+    ldap_password: str | None = field(default=None, repr=False)
+
+    # Only when embedded. None: the usual value.
+    snapshot_log_bytes: int | None = None
+    trailing_entries_count: int | None = None
 
     @property
     def hosts(self) -> tuple[str, ...]:
         """Return the addresses and names of ``host``."""
         return tuple(self.host.split(","))
+
+
+OPTIONS: Final = options.collect(Settings)
 
 
 def load(flags: Mapping[str, object], environment: Mapping[str, str]) -> Settings:
@@ -191,7 +436,7 @@ def load(flags: Mapping[str, object], environment: Mapping[str, str]) -> Setting
     for option in OPTIONS:
         variable = ENVIRONMENT_PREFIX + option.name.upper()
         if flags.get(option.name) is not None:
-            source, value = "--" + option.name.replace("_", "-"), flags[option.name]
+            source, value = option.flag, flags[option.name]
         elif variable in environment and not _is_service_link(option, environment[variable]):
             source, value = variable, environment[variable]
         elif option.name in in_file:
@@ -302,8 +547,7 @@ def changed_options(settings: Settings) -> dict[str, str]:
     for option in OPTIONS:
         value = getattr(settings, option.name)
         if value != defaults[option.name] and not _SECRET.search(option.name):
-            shown = {True: "on", False: "off"}[value] if isinstance(value, bool) else getattr(value, "value", value)
-            changed[option.name] = _CREDENTIALS.sub("//***@", str(shown))
+            changed[option.name] = _CREDENTIALS.sub("//***@", options.show(value))
     return changed
 
 
@@ -314,7 +558,7 @@ def check(settings: Settings, addresses: list[str]) -> None:
         SettingsError: the node would be open to the network, a setting of TLS is missing, or heartbeats are too slow
             for the election timeout.
     """
-    exposed = [address for address in addresses if not is_loopback(address)]
+    exposed = [each for each in addresses if not is_loopback(each)]
     if exposed and settings.auth is not True and not settings.insecure:
         risk = (
             "applications need no login with --auth console: anyone who can reach it could read and change all "
@@ -355,10 +599,6 @@ def _check_external(settings: Settings) -> None:
             raise SettingsError(f"--{chosen.replace('_', '-')} also needs {', '.join(missing)}")
 
 
-def is_loopback(address: str) -> bool:
+def is_loopback(ip: str) -> bool:
     """Return whether a numeric address is reachable from this machine only."""
-    return address.startswith("127.") or address in ("::1", "::ffff:127.0.0.1")
-
-
-_NAMES = {field.name for field in fields(Settings)}
-assert {option.name for option in OPTIONS} <= _NAMES, "every option is a setting"
+    return ip.startswith("127.") or ip in ("::1", "::ffff:127.0.0.1")

@@ -70,3 +70,8 @@ def test_import_loads_no_client_and_no_node() -> None:
 def test_reference_page_is_up_to_date() -> None:
     page = Path(__file__).parents[2] / "docs" / "api.md"
     assert runpy.run_path(str(page.with_suffix(".py")))["render"]() == page.read_text(), "run `make api`"
+
+
+def test_tables_of_the_manual_are_up_to_date() -> None:
+    pages = runpy.run_path(str(Path(__file__).parents[2] / "docs" / "tables.py"))["render"]()
+    assert pages == {page: page.read_text() for page in pages}, "run `make api`"

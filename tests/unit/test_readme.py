@@ -7,7 +7,6 @@ import re
 import shlex
 import subprocess
 import sys
-from dataclasses import fields
 from importlib import import_module
 from pathlib import Path
 from typing import Any
@@ -15,7 +14,6 @@ from typing import Any
 import pytest
 
 from nacos_core import cli, client
-from nacos_core.settings import OPTIONS, Settings
 from nacos_core.simulation import command as simulate
 from support.node_process import log_lines
 from support.node_thread import NodeThread
@@ -95,25 +93,6 @@ def test_documented_client_errors_exist() -> None:
     named = re.findall(r"^\| `(\w+)` \|", (ROOT / "docs" / "client.md").read_text(), re.MULTILINE)
     assert len(named) == 9
     assert {name for name in named if not issubclass(getattr(client, name), Exception)} == set()
-
-
-def test_documented_options_match_help() -> None:
-    help_text = subprocess.check_output([sys.executable, "-m", "nacos_core", "--help-all"], text=True)
-    offered = set(re.findall(r"--[a-z-]+", help_text)) - {"--help", "--help-all", "--version"}
-    assert set(re.findall(r"^\| `(--[a-z-]+)`", SETTINGS, re.MULTILINE)) == offered
-
-
-def test_documented_defaults_match_settings() -> None:
-    table = re.findall(r"^\| `--([a-z-]+)` \| ([^|]*?) ?\|", SETTINGS, re.MULTILINE)
-    documented = {name.replace("-", "_"): default for name, default in table if re.fullmatch(r"\d+|on|off", default)}
-    defaults = {field.name: getattr(field.default, "value", field.default) for field in fields(Settings)}
-    as_text = {
-        name: "on" if value is True else "off" if value is False else str(value) for name, value in defaults.items()
-    }
-    assert len(documented) > 15
-    assert documented == {name: as_text[name] for name in documented}
-    in_help = {option.name: re.findall(r"\((\w+)\)", option.help) for option in OPTIONS}
-    assert {name: in_help[name][-1:] for name in documented} == {name: [value] for name, value in documented.items()}
 
 
 @pytest.mark.parametrize("line", COMMANDS)
