@@ -51,8 +51,10 @@ def test_exported_archive_can_be_imported() -> None:
     whole = archive.unpack(b"".join(archive.pack(found, with_v2=True)))
     assert whole.unrecognized == []
     assert whole.configs == [
-        ArchivedConfig("G", "a.b.yaml", "a: 1", "yaml", "shop", None, None),
-        ArchivedConfig("H", "plain", "ü", "json", None, "it's: \n \U0001f680", "x,y", encrypted_data_key="k="),
+        ArchivedConfig("G", "a.b.yaml", "a: 1", "yaml", application="shop"),
+        ArchivedConfig(
+            "H", "plain", "ü", "json", description="it's: \n \U0001f680", tags="x,y", encrypted_data_key="k="
+        ),
     ]
 
 
@@ -118,7 +120,9 @@ def test_metadata_written_by_nacos_is_readable() -> None:
 
 ITEMS = st.lists(
     st.dictionaries(
-        st.sampled_from(metadata_yaml.FIELDS), st.text(st.characters(exclude_categories=["Cs"])), min_size=1
+        st.sampled_from(["appName", "dataId", "desc", "encryptedDataKey", "group", "schema", "type"]),
+        st.text(st.characters(exclude_categories=["Cs"])),
+        min_size=1,
     )
 )
 
@@ -199,7 +203,7 @@ def test_archive_with_an_enclosing_folder_is_imported() -> None:
     whole = archive.unpack(zipped(("export/G/a", b"1"), (f"export/{name}", content), ("__MACOSX/export/._G", b"\xff")))
     assert (whole.configs, whole.unrecognized) == ([ArchivedConfig("G", "a", "1", "text")], ["__MACOSX/export/._G"])
     whole = archive.unpack(zipped(("export/G/a", b"1"), ("export/.meta.yml", b"G.a.app=shop")))
-    assert whole.configs == [ArchivedConfig("G", "a", "1", None, "shop")]
+    assert whole.configs == [ArchivedConfig("G", "a", "1", application="shop")]
 
 
 def test_archive_from_windows_is_imported() -> None:
@@ -357,7 +361,7 @@ def test_v1_archive_joins_lines_of_an_application_name() -> None:
     search = _core.ConfigSearch("ns")
     assert hub.configs.search(search)
     whole = archive.unpack(b"".join(archive.pack(search.found, with_v2=False)))
-    assert whole.configs == [ArchivedConfig("G", "a", "1", None, "my shop")]
+    assert whole.configs == [ArchivedConfig("G", "a", "1", application="my shop")]
 
 
 def test_invalid_archives_are_refused() -> None:

@@ -94,7 +94,7 @@ async def test_dump_keeps_all_attributes_in_any_form(text: str, form: str, tmp_p
     with Database() as database:
         assert await load(database, path) == [
             Config("G", "b", "x'y -- (no), comment", "text"),
-            Config("G", "a.yaml", 'a: "it\'s; ü"\r\nb: C:\\', "yaml", "shop", tags="x,y"),
+            Config("G", "a.yaml", 'a: "it\'s; ü"\r\nb: C:\\', "yaml", application="shop", tags="x,y"),
         ]
         grays = await database.load_grays("dev", [("G", "a.yaml")])
         assert grays == [Gray("G", "a.yaml", "tag_v2", "tag", "v2", 2147483646, "gray")]

@@ -9,6 +9,7 @@ from typing import Any, Final
 
 from nacos_core.client.errors import AccessDenied, NotFound, ServerRefused
 from nacos_core.features.config import archive, metadata_yaml
+from nacos_core.features.config.attributes import ATTRIBUTES, by_api_name, by_field
 from nacos_core.features.config.rules import DEFAULT_TYPE, type_of_name
 from nacos_core.migration.model import Config, DecryptedConfig, Event, Gray, Key, Listed, Quota
 from nacos_core.migration.server import PAGE_COUNT, Server, run_all
@@ -17,6 +18,7 @@ _CONFIG: Final = {3: "/nacos/v3/admin/cs/config", 1: "/nacos/v1/cs/configs"}
 _HISTORY: Final = {3: "/nacos/v3/admin/cs/history", 1: "/nacos/v1/cs/history"}
 _CAPACITY: Final = {3: "/nacos/v3/admin/cs/capacity", 1: "/nacos/v1/cs/capacity"}
 _EXISTS: Final = 410
+_IN_ARCHIVES_OF_NACOS: Final = {"application", "description"}
 _DEFAULT_QUOTA: Final = (200, 100 * 1024)
 """Limits that Nacos shows for namespaces without limits of their own."""
 _BETAS_COUNT: Final = 100
@@ -92,13 +94,8 @@ def _from_archive(each: archive.ArchivedConfig) -> Config:
         each.data_id,
         each.content,
         each.type or DEFAULT_TYPE,
-        each.application or "",
-        each.description or "",
-        each.tags or "",
-        each.use or "",
-        each.effect or "",
-        each.schema or "",
         each.encrypted_data_key or "",
+        **{field: getattr(each, field) for field in ATTRIBUTES},
     )
 
 
@@ -134,13 +131,8 @@ def _read_config(key: Key, item: dict[str, Any]) -> Config:
         *key,
         text("content"),
         text("type") or DEFAULT_TYPE,
-        text("appName"),
-        text("desc"),
-        text("configTags"),
-        text("use"),
-        text("effect"),
-        text("schema"),
         text("encryptedDataKey"),
+        **by_field(item),
     )
 
 
@@ -178,7 +170,9 @@ async def create_configs(server: Server, namespace: str, configs: Sequence[Confi
 def _is_for_archive(server: Server, config: Config) -> bool:
     if "/" in config.group + config.data_id or config.content.startswith("\ufeff"):
         return False
-    has_more = any((config.tags, config.use, config.effect, config.schema, config.encrypted_data_key))
+    has_more = config.encrypted_data_key or any(
+        getattr(config, field) for field in ATTRIBUTES.keys() - _IN_ARCHIVES_OF_NACOS
+    )
     return server.is_own or not has_more
 
 
@@ -207,18 +201,8 @@ def pack(configs: Sequence[Config]) -> bytes:
 
 
 def _metadata(config: Config) -> dict[str, str | None]:
-    return {
-        "appName": config.application or None,
-        "configTags": config.tags or None,
-        "dataId": config.data_id,
-        "desc": config.description or None,
-        "effect": config.effect or None,
-        "encryptedDataKey": config.encrypted_data_key or None,
-        "group": config.group,
-        "schema": config.schema or None,
-        "type": config.type or DEFAULT_TYPE,
-        "use": config.use or None,
-    }
+    named = {"dataId": config.data_id, "group": config.group, "type": config.type or DEFAULT_TYPE}
+    return by_api_name(config.attributes()) | named | {"encryptedDataKey": config.encrypted_data_key or None}
 
 
 async def publish(
@@ -238,12 +222,10 @@ async def publish(
         "dataId": config.data_id,
         "content": config.content,
         "type": config.type or DEFAULT_TYPE,
-        "appName": config.application,
-        "desc": config.description,
-        "configTags" if server.version == 3 else "config_tags": config.tags,
-        "use": config.use,
-        "effect": config.effect,
-        "schema": config.schema,
+        **{
+            each.name if server.version == 3 else each.v1_name or each.name: getattr(config, field)
+            for field, each in ATTRIBUTES.items()
+        },
         "encryptedDataKey": config.encrypted_data_key,
     }
     if is_new and server.is_own:

@@ -34,6 +34,9 @@ _REMOVED_HERE: Final = "it was removed on the target since the last run (--overw
 _DECRYPTED: Final = "Nacos returns it and its beta release only decrypted: copy them from the database or a dump"
 _DIFFERS: Final = "the target has another version, and no earlier run is known (--overwrite replaces it)"
 
+_NEVER_CUT: Final = ("application", "tags", "schema")
+"""Attributes that programs read: a shorter one would be wrong."""
+
 
 class Options(NamedTuple):
     """How a migration treats the target."""
@@ -214,7 +217,7 @@ class ConfigCopier:
             cut["type"] = type
             if type == DEFAULT_TYPE and config.type.lower() not in ("", "txt", DEFAULT_TYPE):
                 self._report.note(f"the type {config.type} becomes {DEFAULT_TYPE}, because servers do not know it")
-        for field in ("description", "use", "effect"):
+        for field in (each for each in ATTRIBUTES if each not in _NEVER_CUT):
             text, characters_max = getattr(config, field), ATTRIBUTES[field].characters_max
             if len(text) > characters_max:
                 cut[field] = text[:characters_max]

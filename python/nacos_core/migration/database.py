@@ -12,6 +12,7 @@ from typing import Any, Final, Self
 
 import anyio.to_thread
 
+from nacos_core.features.config.attributes import COLUMNS
 from nacos_core.features.config.rules import DEFAULT_TYPE
 from nacos_core.migration.accounts import normalize_resource
 from nacos_core.migration.configs import read_gray
@@ -37,7 +38,7 @@ _CONTENT: Final = ("content", "encrypted_data_key", "src_user")
 HISTORY_TABLE: Final = "his_config_info"
 """It is by far the largest one."""
 TABLES: Final = {
-    "config_info": ("id", *_KEY, *_CONTENT, "type", "app_name", "c_desc", "c_use", "effect", "c_schema"),
+    "config_info": ("id", *_KEY, *_CONTENT, "type", *COLUMNS.values()),
     "config_info_gray": (*_KEY, *_CONTENT, "gray_name", "gray_rule"),
     "config_info_beta": (*_KEY, *_CONTENT, "beta_ips"),
     "config_info_tag": (*_KEY, "content", "src_user", "tag_id"),
@@ -197,14 +198,15 @@ class Database:
 
     async def load_configs(self, namespace: str, listed: dict[Key, Listed]) -> list[Config]:
         """Return these configurations with all attributes."""
-        query = """SELECT group_id, data_id, content, type, app_name, c_desc,
+        query = f"""SELECT group_id, data_id, content, type, encrypted_data_key, {", ".join(COLUMNS.values())},
                 (SELECT group_concat(DISTINCT tag_name) FROM config_tags_relation
-                    WHERE tenant_id = :tenant AND group_id = :group AND data_id = :name),
-                c_use, effect, c_schema, encrypted_data_key
+                    WHERE tenant_id = :tenant AND group_id = :group AND data_id = :name)
             FROM config_info WHERE tenant_id = :tenant AND group_id = :group AND data_id = :name"""
         names = ({"tenant": namespace, "group": group, "name": data_id} for group, data_id in listed)
         rows = (self._db.execute(query, each).fetchone() for each in names)
-        return [Config(*(text or "" for text in (*row[:3], row[3] or DEFAULT_TYPE, *row[4:]))) for row in rows]
+        fields = ("group", "data_id", "content", "type", "encrypted_data_key", *COLUMNS, "tags")
+        found = ({field: text or "" for field, text in zip(fields, row, strict=True)} for row in rows)
+        return [Config(**each | {"type": each["type"] or DEFAULT_TYPE}) for each in found]
 
     async def has_config(self, namespace: str, key: Key) -> bool:
         """Return whether the tables contain a configuration."""

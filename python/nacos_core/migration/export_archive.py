@@ -7,18 +7,12 @@ from typing import Final
 from nacos_core import limits
 from nacos_core.errors import SettingsError
 from nacos_core.features.config import archive
+from nacos_core.features.config.attributes import COLUMNS
 from nacos_core.features.config.metadata_yaml import MetadataIllegal
 from nacos_core.features.config.rules import type_of_name
 from nacos_core.migration.model import Remark, Row
 
-_COLUMNS: Final = {
-    "application": "app_name",
-    "description": "c_desc",
-    "use": "c_use",
-    "effect": "effect",
-    "schema": "c_schema",
-    "encrypted_data_key": "encrypted_data_key",
-}
+_COLUMNS: Final = {**COLUMNS, "encrypted_data_key": "encrypted_data_key"}
 _KEY: Final = ("tenant_id", "group_id", "data_id")
 _SYSTEM_FILES: Final = (".DS_Store", "Thumbs.db", "desktop.ini")
 _DECRYPTED: Final = "Nacos exports it decrypted and without its key: copy it from the database or a dump"
@@ -44,7 +38,7 @@ def unpack(path: Path) -> archive.Archive:
 def absent_attributes(unpacked: archive.Archive) -> frozenset[str]:
     """Return the attributes that no configuration has. The program that wrote the archive may not export them."""
     names = ("type", "tags", *_COLUMNS)
-    return frozenset(name for name in names if not any(getattr(each, name) for each in unpacked.configs))
+    return frozenset(name for name in names if not any(getattr(each, name) or None for each in unpacked.configs))
 
 
 def read_archive(unpacked: archive.Archive, namespace: str) -> Iterator[Row | Remark]:

@@ -6,10 +6,16 @@ from typing import Final, NamedTuple, TypeAlias
 import msgspec
 
 from nacos_core.errors import InvalidParameter
+from nacos_core.features.config.attributes import Attributes
 from nacos_core.features.config.rules import DEFAULT_TYPE, known_type
 
 Key: TypeAlias = tuple[str, str]
 """Group and data id, or group and name of a service."""
+_DIGESTED: Final = (
+    *("group", "data_id", "content", "type", "application", "description"),
+    *("tags", "use", "effect", "schema", "encrypted_data_key"),
+)
+"""The order in the digests that state files contain. Later attributes follow, unless they are empty."""
 
 
 class Namespace(msgspec.Struct, frozen=True):
@@ -21,19 +27,13 @@ class Namespace(msgspec.Struct, frozen=True):
     config_count: int = 0
 
 
-class Config(msgspec.Struct, frozen=True, gc=False):
+class Config(Attributes, frozen=True):
     """A configuration with all attributes. Missing ones are empty."""
 
     group: str
     data_id: str
     content: str
     type: str = ""
-    application: str = ""
-    description: str = ""
-    tags: str = ""
-    use: str = ""
-    effect: str = ""
-    schema: str = ""
     encrypted_data_key: str = ""
 
     @property
@@ -45,7 +45,8 @@ class Config(msgspec.Struct, frozen=True, gc=False):
         """Return a digest of content and attributes. Equal configurations of different servers have the same one."""
         tags = ",".join(sorted(split_tags(self.tags)))
         same = msgspec.structs.replace(self, tags=tags, type=stored_type(self.type))
-        return hashlib.blake2b(msgspec.msgpack.encode(same), digest_size=12).hexdigest()
+        fields = {name: value for name, value in msgspec.structs.asdict(same).items() if value or name in _DIGESTED}
+        return hashlib.blake2b(msgspec.msgpack.encode(dict.fromkeys(_DIGESTED) | fields), digest_size=12).hexdigest()
 
 
 class DecryptedConfig(Config, frozen=True):

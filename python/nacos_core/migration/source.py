@@ -5,6 +5,7 @@ from typing import Protocol
 
 import msgspec
 
+from nacos_core.features.config.attributes import ATTRIBUTES
 from nacos_core.migration import accounts, configs, services
 from nacos_core.migration.model import (
     Accounts,
@@ -136,6 +137,6 @@ class RunningServer:
 def hidden_attributes(server: Server) -> frozenset[str]:
     """Return the attributes that a server accepts but does not tell."""
     if server.is_rnacos:
-        attributes = ("type", "application", "description", "tags", "use", "effect", "schema", "encrypted_data_key")
-        return frozenset(attributes)
-    return frozenset(("use", "effect", "schema")) if server.version == 3 and not server.is_own else frozenset()
+        return frozenset(("type", *ATTRIBUTES, "encrypted_data_key"))
+    is_nacos_3 = server.version == 3 and not server.is_own
+    return frozenset(field for field, each in ATTRIBUTES.items() if is_nacos_3 and each.shown != "always")

@@ -139,10 +139,10 @@ async def _publish(key: Key, config: ArchivedConfig, node: "Node") -> None:
         # An omitted attribute would keep the value that it had in earlier seeds.
         type=config.type or rules.type_of_name(data_id),
         encrypted_data_key=config.encrypted_data_key or "",
-        description=config.description or "",
-        application=config.application or "",
-        tags=config.tags or "",
-        schema=config.schema or "",
+        description=config.description,
+        application=config.application,
+        tags=config.tags,
+        schema=config.schema,
     )
 
 
@@ -263,7 +263,7 @@ def _read_config(key: Key, value: object) -> ArchivedConfig:
     for name, text in given.items():
         if text is not None and not isinstance(text, str):
             raise InvalidParameter(f"{name} must be a text, got {text!r}")
-    config = ArchivedConfig(key[1], key[2], **given)
+    config = ArchivedConfig(key[1], key[2], **{name: text for name, text in given.items() if text is not None})
     check_config(key, config)
     return config
 
@@ -274,7 +274,7 @@ def check_config(key: Key, config: ArchivedConfig) -> None:
         raise InvalidParameter("it is blank, and servers refuse blank configurations")
     if config.type and config.type.lower() not in {*rules.TYPES, *rules.TYPE_ALIASES, _NO_TYPE}:
         raise InvalidParameter(f"unknown type {config.type!r} (known: {', '.join(sorted(rules.TYPES))})")
-    attributes = {name: getattr(config, name) for name in ("description", "application", "tags", "schema")}
+    attributes = config.attributes()
     encrypted_data_key = config.encrypted_data_key or ""
     ConfigCommands().build_publish(*key, config.content, config.type, attributes, encrypted_data_key=encrypted_data_key)
 

@@ -27,6 +27,7 @@ import msgspec
 
 from nacos_core import limits
 from nacos_core.features.config import metadata_yaml, rules
+from nacos_core.features.config.attributes import Attributes, by_api_name, by_field
 from nacos_core.features.config.metadata_yaml import MetadataIllegal
 from nacos_core.system import clock
 from nacos_core.text_files import NotText, decode
@@ -77,24 +78,14 @@ class Refused(NamedTuple):
     why: str
 
 
-_TEXTS = ("appName", "desc", "configTags", "schema", "encryptedDataKey", "use", "effect")
-"""Names of the attributes in ``METADATA_V2``, in the order of ``ArchivedConfig``."""
-
-
-class ArchivedConfig(msgspec.Struct, frozen=True, gc=False):
+class ArchivedConfig(Attributes, frozen=True):
     """A configuration in an archive."""
 
     group: str
     data_id: str
     content: str
     type: str | None = None
-    application: str | None = None
-    description: str | None = None
-    tags: str | None = None
-    schema: str | None = None
     encrypted_data_key: str | None = None
-    use: str | None = None
-    effect: str | None = None
 
 
 class Archive(msgspec.Struct):
@@ -186,18 +177,13 @@ _is_escaped = re.compile("(?:.*/)?(?:%2E|%2E%2E|[a-zA-Z]%3A)(?:/.*)?").fullmatch
 
 def _metadata_v2_item(_namespace: str, group: str, data_id: str, config: "ConfigView") -> dict[str, str | None]:
     group, data_id = _escaped(group, data_id)
-    return {
-        "appName": config.application,
-        "configTags": config.tags,
+    named = {
         "dataId": data_id,
-        "desc": config.description,
-        "effect": config.effect or None,
-        "encryptedDataKey": config.encrypted_data_key or None,
         "group": group,
-        "schema": config.schema,
         "type": config.type,
-        "use": config.use or None,
+        "encryptedDataKey": config.encrypted_data_key or None,
     }
+    return dict(sorted((named | by_api_name(config.attributes())).items()))
 
 
 def _metadata_v1(found: "Iterable[Found]") -> Iterator[str]:
@@ -385,7 +371,7 @@ def _read_v1(texts: _Texts, metadata: str) -> Archive:
         applications[name.strip()] = application.strip()
     archive = _new_archive(texts)
     for key, content in texts.contents.items():
-        application_name = applications.get(_name_v1(*key)) or None
+        application_name = applications.get(_name_v1(*key), "")
         archive.configs.append(ArchivedConfig(*key, content, application=application_name))
     return archive
 
@@ -410,6 +396,6 @@ def _read_v2(texts: _Texts, metadata: str) -> Archive:
             archive.unrecognized.append(f"Item not found in file: {key[0]}/{key[1]}")
             continue
         type = item.get("type") or None  # Nacos omits the type of configurations that were published without one
-        attributes = [item.get(name) or None for name in _TEXTS]
-        archive.configs.append(ArchivedConfig(*key, texts.contents[key], type, *attributes))
+        data_key = item.get("encryptedDataKey") or None
+        archive.configs.append(ArchivedConfig(*key, texts.contents[key], type, data_key, **by_field(item)))
     return archive

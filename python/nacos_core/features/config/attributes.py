@@ -1,10 +1,11 @@
 """The optional attributes of configurations, with their names, lengths and places in the API.
 
-Parameters, gRPC publications, validation and responses follow from this list. The log and the store have lists of their
-own: ``PublishConfig`` in replication/commands.py, and ``ATTRIBUTES`` in rust/core/src/configs/model.rs.
+Parameters, gRPC publications, validation, responses, archives, migration and the console follow from ``Attributes``.
+The log and the store have lists of their own: ``PublishConfig``, and ``ATTRIBUTES`` in rust/core/src/configs/model.rs.
 """
 
-from typing import Final, Literal
+from collections.abc import Mapping
+from typing import Annotated, Final, Literal
 
 import msgspec
 
@@ -29,32 +30,91 @@ class Attribute(msgspec.Struct, frozen=True):
     """When versions 2 and 3 show it with a configuration. Version 1 always does."""
     omitted: int = 0
     """Flag of publications that omit it. Without one, the attribute is omitted if it is None."""
+    column: str = ""
+    """Its column in the table ``config_info`` of Nacos; empty: there is none."""
 
 
-ATTRIBUTES: Final = {
-    "description": Attribute(
-        "desc", "Description.", 128, event_name="c_desc", shown="always", omitted=Omitted.DESCRIPTION
-    ),
-    "application": Attribute("appName", "Name of the application.", 128, shown="always"),
-    "tags": Attribute(
-        "configTags",
-        "Tags, separated by commas.",
-        CONFIG_TAGS_COUNT_MAX * (limits.CONFIG_TAG_CHARACTERS_MAX + 1),
-        v1_name="config_tags",
-        event_name="config_tags",
-        shown="always",
-    ),
-    "use": Attribute(
-        "use", "Purpose of the configuration.", 32, event_name="c_use", shown="never", omitted=Omitted.USE
-    ),
-    "effect": Attribute(
-        "effect", "Effect of the configuration.", 32, event_name="effect", shown="never", omitted=Omitted.EFFECT
-    ),
-    "schema": Attribute(
-        "schema",
-        "JSON Schema of the content. An empty one removes the current schema; by default it stays.",
-        32768,
-        event_name="c_schema",
-    ),
+class Attributes(msgspec.Struct, frozen=True, kw_only=True, gc=False):
+    """Base of configurations in archives and migrations. Missing attributes are empty."""
+
+    description: Annotated[
+        str,
+        Attribute(
+            "desc",
+            "Description.",
+            128,
+            event_name="c_desc",
+            shown="always",
+            omitted=Omitted.DESCRIPTION,
+            column="c_desc",
+        ),
+    ] = ""
+    application: Annotated[
+        str, Attribute("appName", "Name of the application.", 128, shown="always", column="app_name")
+    ] = ""
+    tags: Annotated[
+        str,
+        Attribute(
+            "configTags",
+            "Tags, separated by commas.",
+            CONFIG_TAGS_COUNT_MAX * (limits.CONFIG_TAG_CHARACTERS_MAX + 1),
+            v1_name="config_tags",
+            event_name="config_tags",
+            shown="always",
+        ),
+    ] = ""
+    use: Annotated[
+        str,
+        Attribute(
+            "use",
+            "Purpose of the configuration.",
+            32,
+            event_name="c_use",
+            shown="never",
+            omitted=Omitted.USE,
+            column="c_use",
+        ),
+    ] = ""
+    effect: Annotated[
+        str,
+        Attribute(
+            "effect",
+            "Effect of the configuration.",
+            32,
+            event_name="effect",
+            shown="never",
+            omitted=Omitted.EFFECT,
+            column="effect",
+        ),
+    ] = ""
+    schema: Annotated[
+        str,
+        Attribute(
+            "schema",
+            "JSON Schema of the content. An empty one removes the current schema; by default it stays.",
+            32768,
+            event_name="c_schema",
+            column="c_schema",
+        ),
+    ] = ""
+
+    def attributes(self) -> dict[str, str | None]:
+        """Return them by field like ``ConfigView.attributes``: None if missing."""
+        return {field: getattr(self, field) or None for field in ATTRIBUTES}
+
+
+ATTRIBUTES: Final[dict[str, Attribute]] = {
+    field: annotation.__metadata__[0] for field, annotation in Attributes.__annotations__.items()
 }
 """All attributes by their names in ``PublishConfig`` and ``ConfigView.attributes()``."""
+COLUMNS: Final = {field: each.column for field, each in ATTRIBUTES.items() if each.column}
+
+
+def by_api_name(values: Mapping[str, str | None]) -> dict[str, str | None]:
+    """Return attributes under their names in the API and in archives."""
+    return {each.name: values[field] or None for field, each in ATTRIBUTES.items()}
+
+
+def by_field(named: Mapping[str, object]) -> dict[str, str]:
+    """Return the attributes among the values of a response or an archive, as arguments of ``Attributes``."""
+    return {field: str(named.get(each.name) or "") for field, each in ATTRIBUTES.items()}

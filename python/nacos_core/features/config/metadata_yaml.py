@@ -19,9 +19,6 @@ ARCHIVE_FIELDS_COUNT_MAX: Final = 64
 """Fields that the metadata of an archive may have per configuration."""
 
 
-FIELDS = ("appName", "configTags", "dataId", "desc", "effect", "encryptedDataKey", "group", "schema", "type", "use")
-
-
 class MetadataIllegal(ValueError):
     """The text is not a valid list of metadata. The message names the line."""
 
