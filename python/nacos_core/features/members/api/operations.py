@@ -19,6 +19,12 @@ from nacos_core.server.writers import MissingParameter, RequestError
 _logger = logging.getLogger(__name__)
 
 _ROOT: Final = "nacos_core"
+_DRIVERS: Final = {
+    "raft": "consensus.raft.driver",
+    "distro": "consensus.distro.driver",
+    "cluster": "consensus.membership.driver",
+}
+"""Loggers below ``nacos_core.drivers`` of version 0.1.0. Its other names select all loggers."""
 _LEVELS: Final = {
     **dict.fromkeys(("all", "trace", "debug"), logging.DEBUG),
     "info": logging.INFO,
@@ -27,7 +33,7 @@ _LEVELS: Final = {
     "off": logging.CRITICAL + 1,
 }
 """By the names of Nacos and of ``--log-level``."""
-_ALIASES: Final = {f"core-{name}": f"{_ROOT}.drivers.{name}" for name in ("raft", "distro", "cluster")}
+_ALIASES: Final = {f"core-{name}": f"{_ROOT}.{module}" for name, module in _DRIVERS.items()}
 """Names of Nacos for loggers that this server has, too."""
 
 _MEMBER_PATH: Final = "/nacos/v3/admin/core/cluster/member"
@@ -92,7 +98,7 @@ def set_log_level(call: Call, asked: ChangedLogLevel) -> str:
     if number is None:
         raise RequestError(400, VALIDATION, f"unknown logLevel {level!r}: use {', '.join(_LEVELS)}")
     known = sorted(each for each in logging.root.manager.loggerDict if f"{each}.".startswith(f"{_ROOT}."))
-    full_name = _ALIASES.get(name, name)
+    full_name = _ALIASES.get(name) or _rename_logger(name, known)
     if full_name not in known:
         text = f"logName: there is no logger {name!r}, there are {', '.join((*_ALIASES, *known))}"
         raise RequestError(400, VALIDATION, text)
@@ -103,6 +109,17 @@ def set_log_level(call: Call, asked: ChangedLogLevel) -> str:
     _logger.warning("set the level of the logger %s to %s", full_name, level.lower())
     call.note("logger.set", f"logger {full_name}", level.lower())
     return "ok"
+
+
+def _rename_logger(name: str, known: list[str]) -> str:
+    """Return the logger for a name of version 0.1.0, whose modules were in other folders."""
+    if name in known or not name.startswith(f"{_ROOT}."):
+        return name
+    folder, _, module = name.removeprefix(f"{_ROOT}.").partition(".")
+    if folder == "drivers":
+        return f"{_ROOT}.{_DRIVERS[module]}" if module in _DRIVERS else _ROOT
+    moved = (name.replace(_ROOT, f"{_ROOT}.{parent}", 1) for parent in ("consensus", "features"))
+    return next((each for each in moved if each in known), name)
 
 
 class IdState(msgspec.Struct, rename="camel"):
