@@ -6,6 +6,7 @@ from itertools import groupby
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from nacos_core.node.features import ROUTES
 from nacos_core.settings import OPTIONS
 
 if TYPE_CHECKING:
@@ -24,7 +25,16 @@ def list_options() -> Iterator[str]:
             yield f"| `{each.flag}` | {each.default} | {'. '.join(filter(None, (each.meaning, each.more)))} |"
 
 
-TABLES = {"settings.md": list_options}
+def list_routes() -> Iterator[str]:
+    yield from ("", "## HTTP routes", "", "| Path | Methods |", "|---|---|")
+    for path, methods in sorted(ROUTES.methods.items()):
+        yield f"| `{path}` | {', '.join(sorted(methods))} |"
+    yield from ("", "## gRPC requests", "", "| Request | Response |", "|---|---|")
+    for request_type, response_type in sorted(ROUTES.response_types.items()):
+        yield f"| `{request_type}` | `{response_type}` |"
+
+
+TABLES = {"settings.md": list_options, "compatibility.md": list_routes}
 
 
 def render() -> dict[Path, str]:
