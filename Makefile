@@ -103,7 +103,7 @@ test_both = $(OTHER_MAKE) rust-tests ARGS="$(1)" >.venv/rust-tests.log 2>&1 & ru
 	wait $$rust && grep '^test result' .venv/rust-tests.log || { cat .venv/rust-tests.log; status=1; }; \
 	exit $$status
 
-.PHONY: check test test-upgrade test-all release macos-check rust-tests races python-tests
+.PHONY: check test test-upgrade test-all chaos release macos-check rust-tests races python-tests
 
 ## check: linters, type checks and tests without servers
 check: verify
@@ -136,6 +136,10 @@ test-upgrade: test-build .venv/.test-tools release
 ## test-all: linters and all tests; the slow ones cover the upgrade, old SDKs, frameworks, packages, mutants, the whole API
 test-all: verify test release
 	@$(call test_both,--ignored mutants,slow)
+
+## chaos: official clients use a cluster under random faults, as in ARGS="--minutes 30"; needs root, ip, tc, Java, Maven, Go
+chaos: test-build .venv/.test-tools
+	PYTHONPATH=tests:tests/sdk $(BIN)/python -m chaos $(ARGS)
 
 ## macos-check: compile for macOS without linking; needs `rustup target add aarch64-apple-darwin`
 macos-check: # `true` stands for the C compiler of that system, whose output only the linker would read
