@@ -32,7 +32,7 @@ if TYPE_CHECKING:
 
 @asynccontextmanager
 async def a_node(disk: Disk) -> AsyncIterator[Node]:
-    storage = SimulatedStorage("node", disk, lambda: 0.0, lambda error: None)
+    storage = SimulatedStorage("node", disk, lambda error: None)
 
     async def poll_sync() -> None:
         while True:

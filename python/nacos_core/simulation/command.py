@@ -7,6 +7,7 @@ from typing import Final
 
 from nacos_core.simulation.distro import DistroReport, DistroSimulation
 from nacos_core.simulation.nodes import NodesSimulation
+from nacos_core.simulation.promises import EPISODES, PromisesSimulation
 from nacos_core.simulation.timeline import Trace
 from nacos_core.simulation.world import Report, Simulation
 from nacos_core.system.clock import elapsed_seconds
@@ -21,15 +22,24 @@ def main(arguments: Sequence[str]) -> int:
     )
     parser.add_argument("--seed", type=int, default=1, metavar="S", help="seed that determines the whole run (1)")
     parser.add_argument("--seeds", type=int, metavar="COUNT", help="run this number of seeds, starting with --seed")
-    parser.add_argument("--nodes", type=int, metavar="COUNT", help="initial number of members (5; level distro: 3)")
+    parser.add_argument(
+        "--nodes", type=int, metavar="COUNT", help="initial number of members (5; levels distro and promises: 3)"
+    )
     parser.add_argument("--minutes", type=float, default=0.5, help="simulated time with faults (0.5)")
     parser.add_argument(
         "--level",
-        choices=[*LEVELS, *LEVEL_ALIASES],
+        choices=[*LEVELS, PROMISES, *LEVEL_ALIASES],
         default="raft",
         metavar="LEVEL",
         help="raft: the Raft implementation only (default); full: complete nodes; distro: the replication of ephemeral "
-        "instances only. a and b are the former names of raft and full",
+        "instances only; promises: complete nodes and real clients during one long fault. a and b are the former "
+        "names of raft and full",
+    )
+    parser.add_argument(
+        "--episode",
+        choices=EPISODES,
+        metavar="NAME",
+        help=f"the fault at level promises (default: one after another): {', '.join(EPISODES)}",
     )
     parser.add_argument(
         "--trace", action="store_true", help="print all events (default: the last events before a failure)"
@@ -40,21 +50,28 @@ def main(arguments: Sequence[str]) -> int:
     args = parser.parse_args(arguments)
     args.level = LEVEL_ALIASES.get(args.level, args.level)
     if args.nodes is None:
-        args.nodes = 3 if args.level == "distro" else 5
-    if args.history and args.level == "distro":
-        parser.error("--history is not available at level distro")
+        args.nodes = 3 if args.level in ("distro", PROMISES) else 5
+    if args.history and args.level in ("distro", PROMISES):
+        parser.error(f"--history is not available at level {args.level}")
+    if args.episode and args.level != PROMISES:
+        parser.error("--episode needs --level promises")
+    if args.level == PROMISES and (args.nodes < 3 or args.nodes % 2 == 0):
+        parser.error(f"level promises needs an odd number of at least 3 nodes, got {args.nodes}")
     return _run_one(args) if args.seeds is None else _run_many(args)
 
 
 Kind = type[Simulation] | type[NodesSimulation] | type[DistroSimulation]
 LEVELS: Final[dict[str, Kind]] = {"raft": Simulation, "full": NodesSimulation, "distro": DistroSimulation}
+PROMISES: Final = "promises"
 LEVEL_ALIASES: Final = {"a": "raft", "b": "full"}
 """Former names of the levels."""
 
 
 def _create_simulation(
     args: argparse.Namespace, seed: int, trace: Trace | None = None
-) -> Simulation | NodesSimulation | DistroSimulation:
+) -> Simulation | NodesSimulation | DistroSimulation | PromisesSimulation:
+    if args.level == PROMISES:
+        return PromisesSimulation(seed, nodes_count=args.nodes, episode=args.episode, trace=trace)
     kind = LEVELS[args.level]
     return kind(seed, nodes_count=args.nodes, seconds=args.minutes * 60, trace=trace)
 
@@ -81,13 +98,19 @@ def _run_many(args: argparse.Namespace) -> int:
     started_at = elapsed_seconds()
     failures = 0
     for seed in range(args.seed, args.seed + args.seeds):
-        report = _create_simulation(args, seed).run()
+        simulation = _create_simulation(args, seed)
+        report = simulation.run()
         reports.append(report)
         if isinstance(report, Report):
             report.history.calls.clear()
         if report.failure:
             failures += 1
-            replay = f"--level {args.level} --seed {seed} --nodes {args.nodes} --minutes {args.minutes:g}"
+            run = (
+                f"--episode {simulation.episode}"
+                if isinstance(simulation, PromisesSimulation)
+                else f"--minutes {args.minutes:g}"
+            )
+            replay = f"--level {args.level} --seed {seed} --nodes {args.nodes} {run}"
             print(f"seed {seed}: {report.failure}\n  python -m nacos_core simulate {replay}", flush=True)
         if len(reports) % PROGRESS_SEEDS == 0:
             print(f"\r{len(reports)} of {args.seeds} seeds, {failures} failed ", end="", file=sys.stderr, flush=True)

@@ -37,6 +37,26 @@ class Disk:
         """Open the log. Raise LogError if it is damaged."""
         return Log.open_simulated(self._files, segment_bytes=SEGMENT_BYTES, cache_bytes=CACHE_BYTES, salt=self._salt)
 
+    @property
+    def used_bytes(self) -> int:
+        """Return the size of all files."""
+        return sum(length for _, length in self._files.files())
+
+    def copy(self, log: Log) -> "Disk":
+        """Return another disk with the content of ``log``, which is open on this disk."""
+        disk = Disk(self._rng, self._profile)
+        copied = disk.open_log()
+        copied.set_hard_state(log.term, log.vote)
+        if (snapshot := log.load_snapshot()) is not None:
+            copied.save_snapshot(*snapshot)
+        while copied.last_index < log.last_index:
+            entries = log.slice(copied.last_index + 1, log.last_index, CACHE_BYTES)
+            copied.try_append(copied.last_index, copied.last_term, [(term, payload) for _, term, payload in entries])
+        copied.commit(log.committed_index)
+        copied.mark_commit()
+        copied.close()
+        return disk
+
     def sync_seconds(self) -> float:
         """Return the duration of the next sync."""
         rng, profile = self._rng.random, self._profile
@@ -55,8 +75,7 @@ class Disk:
 
     def fill(self) -> None:
         """Leave little free space until ``mend`` or the next crash."""
-        used = sum(length for _, length in self._files.files())
-        self._files.set_faults(capacity_bytes=used + self._rng.randrange(4096))
+        self._files.set_faults(capacity_bytes=self.used_bytes + self._rng.randrange(4096))
 
     def mend(self) -> None:
         """Remove failed syncs and the space limit, as a crash does."""
@@ -74,9 +93,9 @@ class Disk:
         else:
             self._files.kill_process()
 
-    def damage(self) -> str:
-        """Flip a random bit. Return its position as text."""
-        files = [(name, length) for name, length in self._files.files() if length]
+    def damage(self, name_part: str = "") -> str:
+        """Flip a random bit in a file whose name contains ``name_part``. Return its position as text."""
+        files = [(name, length) for name, length in self._files.files() if length and name_part in name]
         name, length = self._rng.choice(files)
         byte, bit = self._rng.randrange(length), self._rng.randrange(8)
         self._files.flip_bit(name, byte, bit)

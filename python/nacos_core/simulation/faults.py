@@ -6,9 +6,12 @@ from typing import TYPE_CHECKING, Final, cast
 from nacos_core.simulation import cuts
 from nacos_core.simulation.cuts import Link
 from nacos_core.simulation.interfaces import Cluster, Host
+from nacos_core.simulation.invariants import NOTICE_SECONDS
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
+
+    from nacos_core.consensus.raft.configuration import Configuration
 
 LEADER_SHARE: Final = 0.4
 """Probability that a fault hits the leader."""
@@ -36,12 +39,14 @@ class Faults:
         self._pause_seconds = profile.pause_seconds
         self._lasting_seconds = profile.lasting_seconds
         self._is_over = False
+        self._paused_until = 0.0
         every: dict[str, tuple[int, Callable[[Host], bool]]] = {
             "kill": (10, self._kill),
             "power cut": (10, self._cut_power),
             "kill all": (1, self._kill_all),
             "power cut of all": (2, self._cut_power_of_all),
             "stall": (8, self._stall),
+            "long pause": (2, self._pause),
             "isolation": (8, self._isolate),
             "split": (8, self._split),
             "one-way cut": (6, self._cut_one_way),
@@ -53,8 +58,10 @@ class Faults:
             "full disk": (2, self._fill_disk),
             "lost disk": (3, self._lose_disk),
             "flipped bits": (3, self._flip_bits),
+            "old folder": (4, self._copy_folder),
             "new node": (3, self._grow),
             "removed node": (3, self._shrink),
+            "wrong removal": (2, self._remove_wrong_member),
             "moved node": (2, self._move),
             "transfer": (5, self._transfer),
             "clock jump": (2, self._jump),
@@ -68,17 +75,16 @@ class Faults:
         """Return the number of faults so far."""
         return sum(self.counts.values())
 
-    def stop(self) -> None:
-        """End all faults and start the stopped nodes."""
+    def stop(self) -> float:
+        """End all faults and start the stopped nodes. Return the time from which no process is paused."""
         self._is_over = True
         cluster = self._cluster
         self._timeline.note("faults", "are over")
         cluster.links.remove_faults()
         for host in list(cluster.hosts.values()):
             host.disk.remove_faults()
-            if host.process is not None:
-                host.process.stalled_until = 0.0
             cluster.restart_later(host, self._rng.random())
+        return max(self._paused_until, self._timeline.now)
 
     def _next(self) -> None:
         if self._is_over:
@@ -88,8 +94,11 @@ class Faults:
         (kind,) = self._rng.choices(list(self._kinds), weights)
         host = self._victim()
         if host is not None and self._kinds[kind][1](host):
-            self.counts[kind] = self.counts.get(kind, 0) + 1
-            self._timeline.note("faults", f"{kind} at {host.node_id}")
+            self._count(kind, host)
+
+    def _count(self, kind: str, host: Host) -> None:
+        self.counts[kind] = self.counts.get(kind, 0) + 1
+        self._timeline.note("faults", f"{kind} at {host.node_id}")
 
     def _victim(self) -> Host | None:
         leader = self._cluster.leader()
@@ -131,9 +140,16 @@ class Faults:
         return any(crashed)
 
     def _stall(self, host: Host) -> bool:
-        if host.process is None:
+        return self._pause_for(host, self._share(0.05, 1.5))
+
+    def _pause(self, host: Host) -> bool:
+        return self._pause_for(host, 1.5 + self._seconds(0.0))
+
+    def _pause_for(self, host: Host, seconds: float) -> bool:
+        if host.process is None or host.process.stalled_until > self._timeline.now:
             return False
-        host.process.stalled_until = self._timeline.now + self._share(0.05, 1.5)
+        host.process.stalled_until = self._timeline.now + seconds
+        self._paused_until = max(self._paused_until, host.process.stalled_until)
         return True
 
     def _jump(self, host: Host) -> bool:
@@ -233,6 +249,32 @@ class Faults:
         self._cluster.restart_later(host, self._seconds(0.1))
         return True
 
+    def _copy_folder(self, host: Host) -> bool:
+        """Copy a folder, which later replaces the current one. The fault counts only then."""
+        configuration = self._cluster.configuration()
+        if host.process is None or configuration is None or host.node_id in self._cluster.lost_ids:
+            return False
+        if host.process.replica.machine.state.configuration == configuration and host.node_id in configuration.voters:
+            self._timeline.after(self._seconds(0.3), self._stop_for_copy, host, host.copy_folder(), configuration)
+        return False
+
+    def _stop_for_copy(self, host: Host, restore: "Callable[[], None]", configuration: "Configuration") -> None:
+        if self._is_over or host.process is None:
+            return
+        cluster, incarnation = self._cluster, host.incarnation
+        last_index, term = host.process.log.last_index, host.process.log.term
+
+        def start() -> None:
+            is_unchanged = host.incarnation == incarnation and cluster.configuration() == configuration
+            is_calm = not (self._is_over or cluster.tasks or cluster.lost_ids & set(configuration.node_ids))
+            if is_unchanged and is_calm and cluster.may_roll_back(host.node_id, last_index, term):
+                cluster.roll_back(host.node_id, restore)
+                self._count("old folder", host)
+            cluster.restart_later(host, 0.0)
+
+        host.crash(is_power_cut=False)
+        self._timeline.after(self._share(0.1, 1.0), start)
+
     # --- members ---------------------------------------------------------------------------------------------------
 
     def _grow(self, host: Host) -> bool:
@@ -248,6 +290,18 @@ class Faults:
         if configuration.find(host.node_id) is None or not self._cluster.may_lose(host.node_id):
             return False
         self._cluster.shrink(host.node_id)
+        return True
+
+    def _remove_wrong_member(self, host: Host) -> bool:
+        """Stop as many other voters as the cluster survives. Then remove ``host``, and insist until they return."""
+        cluster, configuration = self._cluster, self._cluster.configuration()
+        if cluster.tasks or configuration is None or host.node_id not in configuration.voters:
+            return False
+        others = [cluster.hosts[voter] for voter in self._others(host) if voter in configuration.voters]
+        for other in self._rng.sample(others, len(others) // 2):
+            other.crash(is_power_cut=self._rng.random() < 0.5)
+            cluster.restart_later(other, NOTICE_SECONDS + 1.5)
+        self._timeline.after(NOTICE_SECONDS, lambda: None if self._is_over else self._shrink(host))
         return True
 
     def _move(self, host: Host) -> bool:

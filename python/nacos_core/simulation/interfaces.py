@@ -1,6 +1,6 @@
 """Interfaces that faults use, for every kind of simulated node."""
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from typing import Any, Protocol
 
 from nacos_core._core import Log
@@ -67,6 +67,10 @@ class Host(Protocol):
         """Return the node id, which is stored on the disk."""
 
     @property
+    def timeline(self) -> Timeline:
+        """Return the source of simulated time."""
+
+    @property
     def disk(self) -> Disk:
         """Return the disk, which survives the process."""
 
@@ -76,6 +80,9 @@ class Host(Protocol):
 
     def crash(self, *, is_power_cut: bool) -> None:
         """End the process at once."""
+
+    def copy_folder(self) -> Callable[[], None]:
+        """Copy the data folder of the running node. Return a function that puts the copy back after a stop."""
 
 
 class Cluster(Protocol):
@@ -107,6 +114,12 @@ class Cluster(Protocol):
 
     def may_lose(self, node_id: str) -> bool:
         """Return whether the node may lose its disk or be removed without the loss of a majority."""
+
+    def may_roll_back(self, node_id: str, last_index: int, term: int) -> bool:
+        """Return whether a stopped node may forget its log, which ends at ``last_index``, and its votes."""
+
+    def roll_back(self, node_id: str, restore: Callable[[], None]) -> None:
+        """Put an earlier copy of its folder back."""
 
     def restart_later(self, host: Any, delay_seconds: float) -> None:
         """Restart a host after a delay."""

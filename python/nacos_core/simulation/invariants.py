@@ -19,6 +19,8 @@ from nacos_core.consensus.raft.messages import (
 from nacos_core.simulation.interfaces import Process
 
 SLICE_BYTES: Final = 1 << 20
+NOTICE_SECONDS: Final = 2.0
+"""Time after which a leader must know that a member has stopped."""
 
 
 class Violation(Exception):
@@ -49,6 +51,8 @@ class NodeHistory:
 
     # The process after the last step.
     process: Process | None = None
+    stopped_at: float = float("inf")
+    """When the last process ended; infinite while one runs."""
     leading: object = None
     leads_in_term: int = 0
     commit_index: int = 0
@@ -83,7 +87,7 @@ class Invariants:
         node = self._nodes.setdefault(process.node_id, NodeHistory())
         self._check_promises_kept(node, process)
         self._reload_log(node, process)
-        node.process, node.leading = process, None
+        node.process, node.leading, node.stopped_at = process, None, float("inf")
         node.commit_index = process.replica.machine.state.commit_index
         node.last_applied = process.replica.last_applied
         self._check_committed(node, process, 0, [], False)
@@ -92,7 +96,11 @@ class Invariants:
         """Store which entries were durable at the end of a process."""
         node = self._nodes[process.node_id]
         node.durable_index = process.log.synced_index
-        node.process = None
+        node.process, node.stopped_at = None, process.host.timeline.now
+
+    def on_rolled_back(self, node_id: str) -> None:
+        """Forget the promises of a node whose folder was replaced by an earlier copy."""
+        self._nodes[node_id] = NodeHistory(configurations=self._nodes[node_id].configurations)
 
     def on_stepped(self, process: Process) -> None:
         """Check a node after one of its steps."""
@@ -225,7 +233,7 @@ class Invariants:
         if log.term < node.promised_term:
             raise Violation("Durable Term", f"{process.node_id} restarted in term {log.term} < {node.promised_term}")
         vote = node.promised_votes.get(log.term, "")
-        if vote and log.vote != vote:
+        if vote and log.vote.partition(" ")[0] != vote:  # a node with an old folder stores more after its vote
             raise Violation(
                 "Durable Vote", f"{process.node_id} lost its vote for {vote} in term {log.term}: {log.vote!r}"
             )
@@ -321,8 +329,21 @@ class Invariants:
             raise Violation(
                 "No Change Before the No-op", f"{node_id} appends {index} before it has committed an entry of its term"
             )
-        if len(set(before.voters) ^ set(Configuration.decode(payload).voters)) > 1:
+        voters = Configuration.decode(payload).voters
+        if len(set(before.voters) ^ set(voters)) > 1:
             raise Violation("One Change at a Time", f"{node_id} changes more than one voter in entry {index}")
+        if voters != before.voters:
+            self._check_majority_survives(process, voters)
+
+    def _check_majority_survives(self, leader: Process, voters: tuple[str, ...]) -> None:
+        """Check that a leader does not choose voters of which half have stopped some time ago."""
+        known_until = leader.host.timeline.now - NOTICE_SECONDS
+        stopped = [voter for voter in voters if voter in self._nodes and self._nodes[voter].stopped_at < known_until]
+        if 2 * len(stopped) >= len(voters):
+            raise Violation(
+                "Majority Survives",
+                f"{leader.node_id} changes the voters to {', '.join(voters)}; {', '.join(stopped)} do not run",
+            )
 
     def _check_configuration(self, node: NodeHistory, process: Process) -> None:
         """Check that a node uses the newest configuration in its log, even if it is not committed (thesis, 4.1)."""

@@ -1,6 +1,6 @@
 """Queries about running processes, leader and members, for all clusters of Raft replicas."""
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from typing import TYPE_CHECKING, Generic, Protocol, TypeVar
 
 from nacos_core.consensus.raft.configuration import Configuration
@@ -8,6 +8,7 @@ from nacos_core.simulation import interfaces
 
 if TYPE_CHECKING:
     from nacos_core.consensus.raft.replica import Replica
+    from nacos_core.simulation.invariants import Invariants
 
 P = TypeVar("P", bound=interfaces.Process)
 P_co = TypeVar("P_co", covariant=True)
@@ -28,6 +29,7 @@ class Members(Generic[P]):
     """Hosts by node id, in a defined order."""
     lost_ids: set[str]
     """Nodes with lost disks."""
+    invariants: "Invariants"
 
     def processes(self) -> Sequence[P]:
         """Return the running processes, in the order of their hosts."""
@@ -63,6 +65,28 @@ class Members(Generic[P]):
             and process.replica.machine.current_term == leader.replica.machine.current_term
             for process in members
         )
+
+    def may_roll_back(self, node_id: str, last_index: int, term: int) -> bool:
+        """Return whether a stopped node may forget its log, which ends at ``last_index``, and its votes.
+
+        No algorithm survives the loss of a promise on which a majority still depends. So all other members must follow
+        one leader in ``term`` or a later one, and must have stored these entries themselves.
+        """
+        leader, configuration, others = self.leader(), self.configuration(), self.members()
+        if leader is None or configuration is None or len(others) != len(configuration.members) - 1:
+            return False
+        return all(
+            process.node_id != node_id
+            and process.replica.leader_id == leader.node_id
+            and process.replica.machine.current_term == leader.replica.machine.current_term >= term
+            and min(process.log.synced_index, process.replica.commit_index) >= last_index
+            for process in others
+        )
+
+    def roll_back(self, node_id: str, restore: Callable[[], None]) -> None:
+        """Put an earlier copy of its folder back."""
+        restore()
+        self.invariants.on_rolled_back(node_id)
 
     def describe(self) -> str:
         """Return a one-line summary of each process."""

@@ -116,6 +116,16 @@ class Host:
                 process.log.complete_sync()
         self.disk.crash(is_power_cut=is_power_cut)
 
+    def copy_folder(self) -> Callable[[], None]:
+        """Copy the data folder of the running node. Return a function that puts the copy back after a stop."""
+        assert self.process is not None, "the log must be open"
+        copied = self.disk.copy(self.process.log)
+
+        def restore() -> None:
+            self.disk = copied  # the incarnation of a real node rises with its wall clock
+
+        return restore
+
 
 class Process:
     """One incarnation of a node: a replica, and the tasks of its driver."""

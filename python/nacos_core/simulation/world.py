@@ -97,7 +97,7 @@ class Simulation:
                 self.clients.calls_count < self.seconds * CALLS_PER_SECOND_MIN and self.timeline.now < 2 * self.seconds
             ):
                 self.timeline.run_until(self.timeline.now + 1)
-            self.faults.stop()
+            self.timeline.run_until(self.faults.stop())
             Healing(self.cluster, self.clients).check()
         report.messages_count = self.cluster.links.sent_count
         report.calls_count = self.clients.calls_count

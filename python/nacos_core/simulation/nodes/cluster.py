@@ -67,7 +67,7 @@ class NodesCluster(Members[Process]):
         names = [f"n{number}" for number in range(1, nodes_count + 1)]
         listed = ",".join(f"{name}:8848" for name in names)
         for name in names:
-            self._new_machine(name, name, cluster=listed).start()
+            self.new_machine(name, name, cluster=listed).start()
         nursery.start_soon(self._operate)
 
     # --- queries ---------------------------------------------------------------------------------------------------
@@ -76,6 +76,10 @@ class NodesCluster(Members[Process]):
     def has_begun(self) -> bool:
         """Return whether a majority has the first configuration."""
         return len(self.invariants.committed_terms) > 1
+
+    def running(self) -> list[Process]:
+        """Return the processes that are not paused."""
+        return [process for process in self.processes() if not process.pause.is_active]
 
     def may_lose(self, node_id: str) -> bool:
         """Return whether the node may lose its disk or be removed.
@@ -137,16 +141,38 @@ class NodesCluster(Members[Process]):
         """Restart a machine after a delay."""
         self.timeline.after(delay_seconds, self.restart, host)
 
-    def replace(self, host: Machine) -> None:
-        """Replace a machine with a lost disk by an empty one. It keeps the host name, but joins with a new node id."""
-        if host.node_id not in self.hosts:
-            return
+    def new_machine(self, slot: str, host_name: str, *, cluster: str | None, join: str | None = None) -> Machine:
+        """Add an empty machine, which does not run yet. Its node id begins with ``slot``."""
+        generation = self._generations[slot] = self._generations.get(slot, 0) + 1
+        node_id = slot if generation == 1 else f"{slot}.{generation}"
+        machine = self.hosts[node_id] = Machine(
+            node_id=node_id,
+            host_name=host_name,
+            wiring=self.links,
+            nursery=self._nursery,
+            profile=self._profile,
+            owner=self,
+            cluster=cluster,
+            join=join,
+        )
+        return machine
+
+    def wipe(self, host: Machine) -> Machine:
+        """Start an empty machine in place of ``host``. It has the same host name, but gets a new node id."""
+        host.crash(is_power_cut=False)
         host.is_damaged = True
         self.lost_ids.add(host.node_id)
-        self.hosts.pop(host.node_id, None)
+        del self.hosts[host.node_id]
         slot = host.node_id.partition(".")[0]
-        machine = self._new_machine(slot, host.host_name, cluster=self._list_for(host))
+        machine = self.new_machine(slot, host.host_name, cluster=self._list_for(host))
         machine.start()
+        return machine
+
+    def replace(self, host: Machine) -> None:
+        """Replace a machine with a lost disk by an empty one, and give that one a vote."""
+        if host.node_id not in self.hosts:
+            return
+        machine = self.wipe(host)
         self._enrol(machine)
         # A node that joins at the address of a lost one replaces it. But the lost one may have been about to move.
         self._remove(host.node_id, lambda: None)
@@ -160,9 +186,9 @@ class NodesCluster(Members[Process]):
             host.address for host in self.hosts.values() if members is None or members.find(host.node_id) is not None
         ]
         if is_learner:
-            machine = self._new_machine(name, name, cluster=self._list_with(f"{name}:8848"))
+            machine = self.new_machine(name, name, cluster=self._list_with(f"{name}:8848"))
         else:
-            machine = self._new_machine(name, name, cluster=None, join=self._rng.choice(contacts))
+            machine = self.new_machine(name, name, cluster=None, join=self._rng.choice(contacts))
         machine.start()
         self._enrol(machine)
 
@@ -195,19 +221,23 @@ class NodesCluster(Members[Process]):
         if host.is_starting or host.is_damaged:
             return
         host.crash(is_power_cut=False)
-        self._moves_count += 1
         old = host.address
-        self.links.hosts.pop(host.host_name, None)
-        host.host_name = f"moved{self._moves_count}"
-        self.links.hosts[host.host_name] = node_id
+        self.rename(host)
         if host.cluster is not None:
             host.cluster = host.cluster.replace(old, host.address)
         self.restart_later(host, 0.2)
 
+    def rename(self, host: Machine) -> None:
+        """Give a stopped machine a new host name. The old name stops working."""
+        self._moves_count += 1
+        self.links.hosts.pop(host.host_name, None)
+        host.host_name = f"moved{self._moves_count}"
+        self.links.hosts[host.host_name] = host.node_id
+
     def hand_over(self, target_id: str) -> bool:
         """Request a leadership transfer."""
         leader = self.leader()
-        if leader is None:
+        if leader is None or leader.pause.is_active:
             return False
         cluster = leader.node.cluster
         assert cluster is not None, "it has peers"
@@ -215,21 +245,6 @@ class NodesCluster(Members[Process]):
         return True
 
     # --- internals -------------------------------------------------------------------------------------------------
-
-    def _new_machine(self, slot: str, host_name: str, *, cluster: str | None, join: str | None = None) -> Machine:
-        generation = self._generations[slot] = self._generations.get(slot, 0) + 1
-        node_id = slot if generation == 1 else f"{slot}.{generation}"
-        machine = self.hosts[node_id] = Machine(
-            node_id=node_id,
-            host_name=host_name,
-            wiring=self.links,
-            nursery=self._nursery,
-            profile=self._profile,
-            owner=self,
-            cluster=cluster,
-            join=join,
-        )
-        return machine
 
     def _list_for(self, lost: Machine) -> str:
         """Return the member list of a lost machine. If all members on it are gone or have moved, return a new list."""
@@ -267,7 +282,7 @@ class NodesCluster(Members[Process]):
     async def _operate(self) -> None:
         while True:
             await trio.sleep(OPERATOR_SECONDS)
-            configuration, processes = self.configuration(), self.processes()
+            configuration, processes = self.configuration(), self.running()
             if not self.tasks or configuration is None or not processes:
                 continue
             task = self.tasks[0]

@@ -6,7 +6,7 @@ from nacos_core.simulation.nodes.cluster import NodesCluster
 
 
 class NodesFaults(Faults):
-    """A stalled machine sends and receives nothing, and its disk does not respond. Only its timers continue."""
+    """The faults of replicas, and those that only complete nodes can have."""
 
     def __init__(self, cluster: NodesCluster, profile: FaultProfile) -> None:
         super().__init__(cluster, profile)

@@ -1,14 +1,17 @@
 """One machine: a persistent disk, and the complete nodes that run on it."""
 
-from collections.abc import Callable
-from contextlib import suppress
+from collections.abc import AsyncIterator, Callable
+from contextlib import asynccontextmanager, suppress
 from contextvars import ContextVar
+from functools import partial
 from typing import TYPE_CHECKING, Final, Protocol
 
 import msgspec
 import trio
 
 from nacos_core._core import Log, LogError, LogFailed, LogFull
+from nacos_core.consensus.peers.addresses import PeerAddress
+from nacos_core.consensus.peers.network import Connection
 from nacos_core.errors import NacosCoreError
 from nacos_core.node import Node, run_node
 from nacos_core.node.runtime import Runtime
@@ -17,6 +20,7 @@ from nacos_core.simulation.disks import Disk
 from nacos_core.simulation.node import EPOCH_MS, JOB_SECONDS_MAX, NodeProfile
 from nacos_core.simulation.nodes.network import SimulatedNetwork, Wiring
 from nacos_core.simulation.nodes.recorder import StateMachineRecorder
+from nacos_core.simulation.nodes.scheduling import Pause, current_pause
 from nacos_core.simulation.nodes.storage import SimulatedStorage
 from nacos_core.system.identity import IDENTITY_FILE, Identity
 from nacos_core.system.services import Arguments, Result
@@ -25,6 +29,7 @@ if TYPE_CHECKING:
     from nacos_core.consensus.raft.replica import Replica, StateMachine
 
 CLIENT_PORT: Final = 8848
+GRPC_PORT: Final = 9848
 SECRET: Final = b"the secret of a simulated cluster"
 
 current_process: "Final[ContextVar[Process | None]]" = ContextVar("current_process", default=None)
@@ -82,14 +87,18 @@ class Machine:
         self.wiring = wiring
         self.timeline = wiring.timeline
         self.rng = self.timeline.rng(f"node {node_id}")
-        self.disk = Disk(self.timeline.rng(f"disk {node_id}"), profile.disk)
         self._join = join
         self._nursery = nursery
         self._owner = owner
         self._profile = profile
-        self._storage = SimulatedStorage(node_id, self.disk, lambda: wiring.stalled_until.get(node_id, 0.0), self.fail)
+        self._storage = SimulatedStorage(node_id, Disk(self.timeline.rng(f"disk {node_id}"), profile.disk), self.fail)
         self._storage.replace(IDENTITY_FILE, msgspec.json.encode(Identity(node_id, 0)))
         wiring.hosts[host_name] = node_id
+
+    @property
+    def disk(self) -> Disk:
+        """Return the disk, which survives the process."""
+        return self._storage.disk
 
     @property
     def address(self) -> str:
@@ -105,7 +114,6 @@ class Machine:
         assert self.process is None, "only one process may use a disk"
         self.is_starting = True
         self.wiring.unpowered.discard(self.node_id)
-        self.wiring.stalled_until.pop(self.node_id, None)
         self.disk.mend()  # the last process may have ended before its disk fault took effect
         self._nursery.start_soon(self._run)
 
@@ -126,8 +134,17 @@ class Machine:
         self.wiring.die(self.node_id, is_power_cut=is_power_cut)
         if is_power_cut:
             self.wiring.unpowered.add(self.node_id)
-        process.node.abandon()
+        process.abandon()
         process.scope.cancel()
+
+    def copy_folder(self) -> Callable[[], None]:
+        """Copy the data folder of the running node. Return a function that puts the copy back after a stop."""
+        copied = self._storage.copy()
+
+        def restore() -> None:
+            self._storage = copied
+
+        return restore
 
     def stop(self) -> None:
         """Stop the node gracefully, as SIGTERM does: it transfers its leadership and saves its state."""
@@ -142,7 +159,8 @@ class Machine:
             self._owner.on_failed(self, error)
 
     async def _run(self) -> None:
-        scope = trio.CancelScope()
+        scope, pause = trio.CancelScope(), Pause(self.timeline)
+        current_pause.set(pause)
         failure: Exception | None = None
         process: Process | None = None
         recorder: StateMachineRecorder | None = None
@@ -158,17 +176,21 @@ class Machine:
             log, sync = self._storage.log, self._storage.sync
             assert log is not None, "the node opens its log first"
             assert sync is not None, "the node opens its log first"
-            process = self.process = Process(self, node, log, scope, recorder)
+            process = self.process = Process(self, node, log, scope, recorder, pause)
             process.wake_sync = sync.look
             process.check_syncing = lambda: sync.is_syncing
             current_process.set(process)
             self.is_starting = False
             self.incarnation = node.identity.incarnation
+            for number in (CLIENT_PORT, GRPC_PORT):
+                port = SimulatedNetwork(self.wiring, self.node_id).listen(PeerAddress(self.host_name, number))
+                clients.start_soon(port.serve, partial(_serve_client, node, number))
             self._owner.on_started(process)
 
         with scope:
             try:
                 async with (
+                    _cancelled_at_exit() as clients,
                     run_node(self._settings(), announce=announce, runtime=self._runtime(show)),
                     trio.open_nursery() as nursery,
                 ):
@@ -242,7 +264,7 @@ class Process:
     """One incarnation of a node."""
 
     def __init__(
-        self, host: Machine, node: Node, log: Log, scope: trio.CancelScope, recorder: StateMachineRecorder
+        self, host: Machine, node: Node, log: Log, scope: trio.CancelScope, recorder: StateMachineRecorder, pause: Pause
     ) -> None:
         self.host = host
         self.node = node
@@ -250,6 +272,7 @@ class Process:
         self.log = log
         self.scope = scope
         self.recorder = recorder
+        self.pause = pause
         self.nursery: trio.Nursery | None = None
         """For tasks that end with the node. None while it does not serve."""
         self.is_alive = True
@@ -269,16 +292,35 @@ class Process:
 
     @property
     def stalled_until(self) -> float:
-        """The machine is stalled until this time: it sends and receives nothing, and its disk does not respond."""
-        return self.host.wiring.stalled_until.get(self.node_id, 0.0)
+        """The process is paused until this time. Its machine still accepts connections and data."""
+        return self.pause.ends_at
 
     @stalled_until.setter
     def stalled_until(self, time: float) -> None:
-        self.host.wiring.stalled_until[self.node_id] = time
+        self.pause.last_until(time)
+
+    def abandon(self) -> None:
+        """Prepare the end of the process: its tasks may finish, but they have no effect any more."""
+        self.is_alive = False
+        self.node.abandon()
+        self.pause.ends_at = 0.0
+        self.pause.release()
 
     def peer_lost(self, node_id: str) -> None:
         """Break the connections to a peer."""
         self.host.wiring.reset(self.node_id, node_id)
+
+
+async def _serve_client(node: Node, port: int, connection: Connection) -> None:
+    ip, _, remote_port = connection.remote.rpartition(":")
+    await node.serve_stream(connection.stream, grpc=port == GRPC_PORT, remote_ip=ip, remote_port=int(remote_port))
+
+
+@asynccontextmanager
+async def _cancelled_at_exit() -> AsyncIterator[trio.Nursery]:
+    async with trio.open_nursery() as nursery:
+        yield nursery
+        nursery.cancel_scope.cancel()
 
 
 def _foreseen(error: BaseException) -> Exception:

@@ -1,4 +1,4 @@
-"""Simulated TCP streams between machines: delayed, stalled, broken or refused, but without missing bytes."""
+"""Simulated TCP streams between machines: delayed, throttled, broken or refused, but without missing bytes."""
 
 from collections import deque
 from collections.abc import Callable
@@ -14,6 +14,8 @@ from nacos_core.simulation.nodes.scheduling import TrioTimeline
 
 WINDOW_BYTES: Final = 256 * 1024
 """Data in transit after which a sender must wait."""
+PIECE_BYTES: Final = 64 * 1024
+"""Longer data arrives in several pieces."""
 RETRANSMISSION_SECONDS: Final = 0.2
 """First retransmission timeout. It doubles with each attempt."""
 UNACKNOWLEDGED_SECONDS: Final = 2.0
@@ -22,12 +24,12 @@ NOTICE_SECONDS: Final = (1.0, 3.0)
 """Time until one end notices, by probes or missing acknowledgements, that the other one is unreachable."""
 DIAL_AGAIN_SECONDS: Final = 1.0
 
-Watch = Callable[[str, str, int, bytes], None]
-"""Callback with sender, receiver, number of earlier sends on the connection, and the data: complete frames."""
+Watch = Callable[["End", bytes], None]
+"""Callback with the end of a connection and the data that it sends."""
 
 
 class Wiring:
-    """All links, ports and connections of a simulation. Machines are identified by node id."""
+    """All links, ports and connections of a simulation. Machines are identified by node id, clients by address."""
 
     def __init__(self, timeline: TrioTimeline, profile: LinkProfile, watch: Watch) -> None:
         self.sent_count = 0
@@ -35,8 +37,6 @@ class Wiring:
         """Node ids by host name."""
         self.unpowered: set[str] = set()
         """Machines without power. They do not respond to connection attempts."""
-        self.stalled_until: dict[str, float] = {}
-        """Machines that temporarily send and receive nothing."""
         self.ports: dict[PeerAddress, Port] = {}
         self.watch = watch
         self.timeline = timeline
@@ -45,6 +45,8 @@ class Wiring:
         self._cut_since: dict[tuple[str, str], float] = {}
         self._slow: dict[tuple[str, str], float] = {}
         self._lossy: dict[tuple[str, str], float] = {}
+        self._rates: dict[tuple[str, str], float] = {}
+        self._busy_until: dict[tuple[str, str], float] = {}
         self._open: dict[End, None] = {}
 
     # --- faults ----------------------------------------------------------------------------------------------------
@@ -62,6 +64,10 @@ class Wiring:
         """Delay data by up to ``extra_seconds``."""
         self._slow[sender_id, receiver_id] = extra_seconds
 
+    def throttle(self, sender_id: str, receiver_id: str, bytes_per_second: float) -> None:
+        """Limit the bandwidth of this direction. All its connections share it."""
+        self._rates[sender_id, receiver_id] = bytes_per_second
+
     def lose(self, sender_id: str, receiver_id: str, share: float) -> None:
         """Let this share of the data be retransmitted."""
         self._lossy[sender_id, receiver_id] = share
@@ -71,6 +77,7 @@ class Wiring:
         link = (sender_id, receiver_id)
         self._slow.pop(link, None)
         self._lossy.pop(link, None)
+        self._rates.pop(link, None)
         if self._cut_since.pop(link, None) is not None:
             for end in self._open:
                 if (end.owner, end.peer) == link:
@@ -78,9 +85,8 @@ class Wiring:
 
     def remove_faults(self) -> None:
         """Remove all faults of all links, and lose no more data."""
-        for link in list(dict.fromkeys([*self._cut_since, *self._slow, *self._lossy])):
+        for link in list(dict.fromkeys([*self._cut_since, *self._slow, *self._lossy, *self._rates])):
             self.mend(*link)
-        self.stalled_until.clear()
         self._profile = LinkProfile(self._profile.delay_min_seconds, self._profile.delay_max_seconds)
 
     def reset(self, receiver_id: str, sender_id: str) -> None:
@@ -90,7 +96,8 @@ class Wiring:
                 end.break_()
 
     def die(self, owner: str, *, is_power_cut: bool) -> None:
-        """End all connections of a process. Without a power cut, the operating system closes them properly."""
+        """End all ports and connections of a process. Without a power cut, the operating system closes them."""
+        self.ports = {address: port for address, port in self.ports.items() if port.owner != owner}
         for end in list(self._open):
             if end.owner == owner:
                 end.die()
@@ -118,9 +125,17 @@ class Wiring:
             wait *= 2
         return seconds
 
+    def occupy(self, sender_id: str, receiver_id: str, bytes_count: int) -> float:
+        """Queue data on a link. Return the time at which its last byte has left the sender."""
+        link, now = (sender_id, receiver_id), self.timeline.now
+        if link not in self._rates:
+            return now
+        self._busy_until[link] = max(now, self._busy_until.get(link, now)) + bytes_count / self._rates[link]
+        return self._busy_until[link]
+
     def connect(self, client_id: str, server_id: str, port: "Port") -> "End":
         """Open a connection and return the client's end."""
-        here, there = End(self, client_id, server_id), End(self, server_id, client_id)
+        here, there = End(self, client_id, server_id, port), End(self, server_id, client_id, port)
         here.other, there.other = there, here
         self._open[here] = self._open[there] = None
         port.waiting.send_nowait(Connection(there, f"{client_id}:1", False))
@@ -141,11 +156,11 @@ class End(trio.abc.Stream):
 
     other: "End"
 
-    def __init__(self, wiring: Wiring, owner: str, peer: str) -> None:
+    def __init__(self, wiring: Wiring, owner: str, peer: str, port: "Port") -> None:
         self.owner = owner
         self.peer = peer
+        self.port = port
         self._wiring = wiring
-        self._sends_count = 0
         self._sent: deque[bytes | None] = deque()
         """None marks the end of the stream."""
         self._held_count = 0
@@ -166,15 +181,15 @@ class End(trio.abc.Stream):
         """Implement ``trio.abc.SendStream``."""
         await trio.lowlevel.checkpoint()
         self._check()
-        while self._unread_by_other > WINDOW_BYTES:
-            self._writable = trio.Event()
-            await self._writable.wait()
-            self._check()
-        if not self._is_dead:
-            sent = bytes(data)
-            self._wiring.watch(self.owner, self.peer, self._sends_count, sent)
-            self._sends_count += 1
-            self.transmit(sent)
+        for start in range(0, len(data), PIECE_BYTES):
+            while self._unread_by_other > WINDOW_BYTES:
+                self._writable = trio.Event()
+                await self._writable.wait()
+                self._check()
+            if not self._is_dead:
+                piece = bytes(data[start : start + PIECE_BYTES])
+                self._wiring.watch(self, piece)
+                self.transmit(piece)
 
     async def wait_send_all_might_not_block(self) -> None:
         """Implement ``trio.abc.SendStream``."""
@@ -229,7 +244,7 @@ class End(trio.abc.Stream):
         if seconds > UNACKNOWLEDGED_SECONDS:
             wiring.timeline.at(now + UNACKNOWLEDGED_SECONDS, self._both_break)
             return
-        start = max(now, wiring.stalled_until.get(self.owner, 0.0))
+        start = wiring.occupy(self.owner, self.peer, len(piece or b""))
         self._last_arrival = max(self._last_arrival, start + seconds)
         wiring.timeline.at(self._last_arrival, self._arrive)
 
@@ -266,10 +281,6 @@ class End(trio.abc.Stream):
         if wiring.is_cut(self.owner, self.peer):
             self._held_count += 1
             return
-        stalled_until = wiring.stalled_until.get(self.peer, 0.0)
-        if wiring.timeline.now < stalled_until:
-            wiring.timeline.at(stalled_until, self._arrive)
-            return
         piece = self._sent.popleft()
         if piece is not None and (other._is_closed or other._is_broken or other._is_dead):
             # A closed receiver responds with a reset, unless its machine has no power.
@@ -290,7 +301,8 @@ class End(trio.abc.Stream):
 class Port:
     """A listening port of a machine."""
 
-    def __init__(self, wiring: Wiring, address: PeerAddress) -> None:
+    def __init__(self, wiring: Wiring, owner: str, address: PeerAddress) -> None:
+        self.owner = owner
         self.address = address
         """Implement ``Listener.address``."""
         self.waiting, self._accepted = trio.open_memory_channel[Connection](1000)
@@ -327,8 +339,7 @@ class SimulatedNetwork:
             if other_id is None:
                 raise OSError(0, "unknown host")
             is_reached = not wiring.is_cut(own_id, other_id) and other_id not in wiring.unpowered
-            is_stalled = trio.current_time() < wiring.stalled_until.get(other_id, 0.0)
-            if is_reached and not wiring.is_cut(other_id, own_id) and not is_stalled:
+            if is_reached and not wiring.is_cut(other_id, own_id):
                 break
             await trio.sleep(DIAL_AGAIN_SECONDS)
         await trio.sleep(wiring.delay_seconds(other_id, own_id))
@@ -341,5 +352,5 @@ class SimulatedNetwork:
         """Implement ``Network.listen``."""
         if address in self._wiring.ports:
             raise StartError(f"cannot listen on {address}: the port is in use")
-        port = self._wiring.ports[address] = Port(self._wiring, address)
+        port = self._wiring.ports[address] = Port(self._wiring, self._node_id, address)
         return port

@@ -1,8 +1,9 @@
 """Deterministic scheduling of trio tasks by a seed, with simulated time."""
 
 from collections.abc import Awaitable, Callable
+from contextvars import ContextVar
 from random import Random
-from typing import TypeVar
+from typing import Final, TypeVar
 
 import trio
 import trio.testing
@@ -22,7 +23,8 @@ def run(main: Callable[[], Awaitable[Result]], rng: Random, instrument: trio.abc
     setattr(_run, SWITCH, True)
     setattr(_run, RNG, rng)
     try:
-        return trio.run(main, clock=trio.testing.MockClock(autojump_threshold=0.0), instruments=[instrument])
+        clock = trio.testing.MockClock(autojump_threshold=0.0)
+        return trio.run(main, clock=clock, instruments=[_Pauses(), instrument])
     finally:
         for name, value in before.items():
             setattr(_run, name, value)
@@ -67,3 +69,45 @@ class TrioTimeline(Timeline):
     def _update_clock(self) -> None:
         if self._is_running:
             self.now = trio.current_time()
+
+
+class Pause:
+    """Stops all tasks of one process, as SIGSTOP does. Their timers expire meanwhile, but the tasks do not run."""
+
+    def __init__(self, timeline: Timeline) -> None:
+        self.ends_at = 0.0
+        self._timeline = timeline
+        self._held: list[trio.lowlevel.Task] = []
+
+    @property
+    def is_active(self) -> bool:
+        """Return whether the process is paused."""
+        return trio.current_time() < self.ends_at
+
+    def last_until(self, time: float) -> None:
+        """Pause the process until ``time``. A time in the past ends the pause."""
+        self.ends_at = time
+        self._timeline.at(max(time, trio.current_time()), self.release)
+
+    def hold(self, task: trio.lowlevel.Task) -> None:
+        """Take a task that has just become runnable out of trio's queue."""
+        task._runner.runq.remove(task)
+        self._held.append(task)
+
+    def release(self) -> None:
+        """Run the held tasks, unless the pause was extended."""
+        if not self.is_active:
+            for task in self._held:
+                task._runner.runq.append(task)
+            self._held.clear()
+
+
+current_pause: Final[ContextVar[Pause | None]] = ContextVar("current_pause", default=None)
+"""The pause of the process that has started the current task."""
+
+
+class _Pauses(trio.abc.Instrument):
+    def task_scheduled(self, task: trio.lowlevel.Task) -> None:
+        pause = task.context.get(current_pause)
+        if pause is not None and pause.ends_at and pause.is_active:
+            pause.hold(task)

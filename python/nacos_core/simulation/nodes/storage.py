@@ -15,17 +15,13 @@ class SimulatedSync:
     """Sync task of a log. It waits for written data, simulates the duration of the sync, and completes it.
 
     Args:
-        stalled_until: returns the end of the current stall of the machine.
         failed: callback for a failed sync, before the node learns of it.
     """
 
-    def __init__(
-        self, log: Log, disk: Disk, stalled_until: Callable[[], float], failed: Callable[[LogFailed], None]
-    ) -> None:
+    def __init__(self, log: Log, disk: Disk, failed: Callable[[LogFailed], None]) -> None:
         self.is_syncing = False
         self._log = log
         self._disk = disk
-        self._stalled_until = stalled_until
         self._failed = failed
         self._written = trio.Event()
 
@@ -44,7 +40,6 @@ class SimulatedSync:
             await self._written.wait()
         self.is_syncing = True
         await trio.sleep(self._disk.sync_seconds())
-        await trio.sleep_until(max(trio.current_time(), self._stalled_until()))
         self.is_syncing = False
         try:
             self._log.complete_sync()
@@ -56,21 +51,25 @@ class SimulatedSync:
 class SimulatedStorage(MemoryFiles):
     """Storage on one disk. A replaced disk gets a new storage."""
 
-    def __init__(
-        self, node_id: str, disk: Disk, stalled_until: Callable[[], float], failed: Callable[[LogFailed], None]
-    ) -> None:
+    def __init__(self, node_id: str, disk: Disk, failed: Callable[[LogFailed], None]) -> None:
         super().__init__()
         self.place = Path(node_id)
         """Implement ``Storage.place``."""
         self.log: Log | None = None
         """The log that was opened last."""
         self.sync: SimulatedSync | None = None
-        self._disk = disk
-        self._stalled_until = stalled_until
+        self.disk = disk
         self._failed = failed
 
     def open_log(self) -> tuple[Log, LogSync]:
         """Implement ``Storage.open_log``."""
-        self.log = self._disk.open_log()
-        self.sync = SimulatedSync(self.log, self._disk, self._stalled_until, self._failed)
+        self.log = self.disk.open_log()
+        self.sync = SimulatedSync(self.log, self.disk, self._failed)
         return self.log, self.sync
+
+    def copy(self) -> "SimulatedStorage":
+        """Return a copy of the data folder. Its log must be open."""
+        assert self.log is not None, "a node has used the folder"
+        copied = SimulatedStorage(self.place.name, self.disk.copy(self.log), self._failed)
+        copied._files = dict(self._files)
+        return copied

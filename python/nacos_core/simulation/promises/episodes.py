@@ -1,0 +1,325 @@
+"""Episodes: long faults and slips of operators, each with the checks that only it needs.
+
+The promises in ``users`` are checked all the time, and ``Day.recover`` follows each episode.
+"""
+
+from collections.abc import Awaitable, Callable
+from typing import Final, NamedTuple
+
+import trio
+
+from nacos_core.client.errors import ClientError
+from nacos_core.client.opening import Client
+from nacos_core.client.session import GrpcResponse
+from nacos_core.errors import NacosCoreError
+from nacos_core.simulation import cuts
+from nacos_core.simulation.invariants import NOTICE_SECONDS, Violation
+from nacos_core.simulation.node import NodeProfile
+from nacos_core.simulation.nodes.applications import open_application
+from nacos_core.simulation.promises.day import RECOVERY_SECONDS, Day
+from nacos_core.simulation.promises.users import STALE_SECONDS
+
+LONG_SECONDS: Final = 40.0
+"""Longer than every grace period."""
+LEAVE_SECONDS: Final = 5.0
+"""Maximum time until a removed member is not ready."""
+KIB: Final = 1024
+MIB: Final = 1024 * KIB
+
+
+class Episode(NamedTuple):
+    """A fault with its checks."""
+
+    play: Callable[[Day], Awaitable[None]]
+    node: NodeProfile | None = None
+    """None: chosen by the seed."""
+
+
+# --- links and processes ----------------------------------------------------------------------------------------------
+
+
+async def break_link(day: Day) -> None:
+    """Cut one link, in one or both directions. All other links work."""
+    one, end = day.victim(), trio.current_time() + LONG_SECONDS
+    links = cuts.single(day.rng, one.node_id, [host.node_id for host in day.others(one)])
+    day.cut(links)
+    await day.expect_problem(day.cluster.hosts[links[0][1]])
+    await trio.sleep_until(end)
+
+
+async def isolate(day: Day) -> None:
+    """Cut a minority off from the other members, in one or both directions. Heartbeats go to the majority."""
+    one, end = day.victim(), trio.current_time() + LONG_SECONDS
+    others = day.others(one)
+    size = day.rng.randrange(len(others) // 2)
+    minority, majority = [one, *others[:size]], others[size:]
+    choose = day.rng.choice([slice(None), slice(None), slice(0, None, 2), slice(1, None, 2)])
+    day.cut([link for host in minority for link in cuts.both_ways(host.node_id, [m.node_id for m in majority])[choose]])
+    day.users.avoided_ids = {host.node_id for host in minority}
+    await day.expect_problem(*minority, *majority)
+    await day.expect_write(majority[0])
+    await trio.sleep_until(end)
+
+
+async def lose_majority(day: Day) -> None:
+    """Stop a majority, or cut all links. The remaining members keep serving reads and registrations."""
+    one = day.victim()
+    if day.rng.random() < 0.5:
+        others = day.others(one)
+        for host in others[: len(others) // 2 + 1]:
+            day.kill(host)
+    else:
+        day.cut([(host.node_id, other.node_id) for host in day.cluster.hosts.values() for other in day.others(host)])
+    await trio.sleep(LONG_SECONDS)
+    await day.expect_problem(one)
+    for process in day.cluster.processes():
+        if not await day.is_ready(process.host) or await day.read(process.host) is None:
+            raise Violation("Service Without a Majority", f"{process.node_id} does not serve")
+    for application in day.users.applications:
+        try:
+            await application.client.naming.register("payments", application.ip, 80)
+        except ClientError as error:
+            raise Violation("Service Without a Majority", f"{application.ip} cannot register: {error}") from None
+
+
+async def pause(day: Day) -> None:
+    """Pause a member until its clients have moved. Their old connections have ended when it resumes."""
+    process = day.process_of(day.victim())
+    process.stalled_until = trio.current_time() + day.rng.uniform(12, 25)
+    day.note(f"pauses {process.node_id} until {process.stalled_until:.6f}")
+    await trio.sleep_until(process.stalled_until + 5)
+
+
+async def restart_in_turn(day: Day) -> None:
+    """Stop each member gracefully, and wait until it is ready again."""
+    one = day.victim()
+    for host in (one, *day.others(one)):
+        process = day.process_of(host)
+        host.stop()
+        await day.expect("Heals", f"{host.node_id} stops", RECOVERY_SECONDS, lambda p=process: not p.is_alive)
+        await day.expect_ready(host)
+        await trio.sleep(day.rng.uniform(1, 3))
+
+
+async def return_behind(day: Day) -> None:
+    """Start a member that has missed many writes, behind a slow link."""
+    host = day.follower()
+    day.kill(host)
+    await day.expect_problem(*day.others(host))
+    for number in range(day.rng.randrange(8, 16)):
+        await day.publish(day.leader(), f"missed{number}", 256 * KIB)
+    day.throttle(day.rng.choice([2, 10]) * MIB)
+    day.cluster.restart(host)
+    await day.expect_ready(host)
+
+
+async def return_alone(day: Day) -> None:
+    """Kill all members some seconds after the last write. The first one that returns must serve that write."""
+    host = day.victim()
+    day.users.avoided_ids = set(day.cluster.hosts)
+    day.users.live_ips = set()
+    await trio.sleep(5)
+    value = day.users.value_at(trio.current_time())
+    for each in day.cluster.hosts.values():
+        day.kill(each)
+    day.cluster.restart(host)
+    await day.expect_ready(host, "Service Without a Majority")
+    if (served := await day.read(host)) != value:
+        raise Violation("Ready Means Current", f"{host.node_id} serves {served}; it had applied {value}")
+
+
+# --- members ----------------------------------------------------------------------------------------------------------
+
+
+async def remove_running(day: Day) -> None:
+    """Remove a member, and let it run on."""
+    host = day.victim()
+    at = day.rng.choice([host, *day.others(host)])
+    await day.expect("Writes Go On", f"{host.node_id} is removed", RECOVERY_SECONDS, lambda: day.remove(host, at=at))
+
+    async def is_down() -> bool:
+        return not await day.is_ready(host)
+
+    await day.expect("Removed Is Not Ready", f"{host.node_id} is not ready", LEAVE_SECONDS, is_down)
+    await trio.sleep(STALE_SECONDS + 5)
+    day.kill(host)
+    del day.cluster.hosts[host.node_id]
+    # Two members are a problem of their own, because the next failure would stop them.
+    day.cluster.grow(is_learner=False)
+    await day.expect("Heals", "a new voter", RECOVERY_SECONDS, lambda: not day.cluster.tasks)
+
+
+async def remove_wrong(day: Day) -> None:
+    """Stop as many members as the cluster survives, and then remove one of the others by mistake."""
+    one = day.victim()
+    hosts = [one, *day.others(one)]
+    stopped, running = hosts[: (len(hosts) - 1) // 2], hosts[(len(hosts) - 1) // 2 :]
+    for host in stopped:
+        day.kill(host)
+    await trio.sleep(NOTICE_SECONDS + day.rng.random() * 3)
+    if day.rng.random() < 0.5:
+        # A new leader has not waited for any member yet.
+        day.cluster.hand_over("")
+        await trio.sleep(day.rng.uniform(0.1, 0.3))
+    wrong = day.rng.choice(running)
+    if await day.remove(wrong, at=day.rng.choice(running)):
+        wrong.crash(is_power_cut=False)
+        del day.cluster.hosts[wrong.node_id]
+        running.remove(wrong)
+    await day.expect_write(running[0], "Majority Survives")
+
+
+async def return_empty_in_turn(day: Day) -> None:
+    """Replace each member by an empty one as soon as the previous one is ready, as Kubernetes does without volumes."""
+    one = day.victim()
+    for host in (one, *day.others(one)):
+        await day.expect_ready(day.cluster.wipe(host), "Members Follow the List")
+        await trio.sleep(day.rng.uniform(1, 3))
+    await day.expect_write(day.rng.choice(list(day.cluster.hosts.values())), "Members Follow the List")
+
+
+async def lengthen_list(day: Day) -> None:
+    """Start two more members with a longer list. They must get votes, so that one more member may fail."""
+    cluster = day.cluster
+    old, names = list(cluster.hosts.values()), ["added1", "added2"]
+    listed = ",".join([*(host.address for host in old), *(f"{name}:8848" for name in names)])
+    added = [cluster.new_machine(name, name, cluster=listed) for name in names]
+    for host in (*old, *added):
+        host.cluster = listed
+        cluster.restart(host)
+    if day.rng.random() < 0.5:
+        await restart_in_turn(day)
+
+    def have_votes() -> bool:
+        configuration = cluster.configuration()
+        return configuration is not None and set(configuration.voters) == set(cluster.hosts)
+
+    await day.expect("Members Follow the List", "all listed members vote", RECOVERY_SECONDS, have_votes)
+
+
+async def change_all_addresses(day: Day) -> None:
+    """Restart all members at new addresses with the new list."""
+    cluster = day.cluster
+    hosts = list(cluster.hosts.values())
+    day.users.live_ips = set()
+    for host in hosts:
+        day.kill(host)
+        cluster.rename(host)
+    for host in hosts:
+        host.cluster = ",".join(each.address for each in hosts)
+        cluster.restart_later(host, day.rng.random() * 2)
+    day.users.applications.clear()
+    await day.expect("Members Follow the List", "a leader", RECOVERY_SECONDS, cluster.has_one_leader)
+
+
+# --- disks ------------------------------------------------------------------------------------------------------------
+
+
+async def return_old_folder(day: Day) -> None:
+    """Start a member from an earlier copy of its folder. It has written and restarted since the copy was made."""
+    host = day.follower()
+    restore = host.copy_folder()
+    for _ in range(day.rng.randrange(3)):
+        day.kill(host)
+        day.cluster.restart(host)
+        await day.expect_ready(host)
+        for _ in range(5):
+            await day.expect_write(host)
+    await trio.sleep(3)
+    log = day.process_of(host).log
+    last_index, term = log.last_index, log.term
+    day.kill(host)
+    await day.expect(
+        "Heals", "the others", RECOVERY_SECONDS, lambda: day.cluster.may_roll_back(host.node_id, last_index, term)
+    )
+    day.cluster.roll_back(host.node_id, restore)
+    day.cluster.restart(host)
+    await day.expect_ready(host)
+    await day.expect_write(host, "Heals")
+    _, value = day.users.acknowledged[-1]
+    if (served := await day.read(day.leader())) is None or served < value:
+        raise Violation("Acknowledged Stays", f"{host.node_id} acknowledged {value}, but the leader has {served}")
+
+
+async def damage_snapshot(day: Day) -> None:
+    """Damage the snapshot of the running leader. Then an empty member needs it."""
+    leader = day.leader()
+    process = day.process_of(leader)
+    await day.publish(leader, "large", 8 * KIB)
+    await day.expect("Heals", "a snapshot", RECOVERY_SECONDS, lambda: process.log.first_index > 1)
+    await trio.sleep(1)
+    day.note(leader.disk.damage("snap"))
+    await day.expect_ready(day.cluster.wipe(day.follower()))
+    if leader.process is not process:
+        raise Violation("Members Keep Running", f"{leader.node_id} has stopped because of its snapshot")
+
+
+async def publish_large(day: Day) -> None:
+    """Publish a large configuration over links of 100 Mbit/s or less."""
+    leader, elections_count = day.leader(), day.cluster.invariants.elections_count
+    day.throttle(day.rng.choice([8, 12]) * MIB)
+    is_done = await day.publish(day.victim(), "large", 9 * MIB)
+    await trio.sleep(3)
+    if day.cluster.invariants.elections_count != elections_count or day.leader() is not leader:
+        raise Violation("No Election While Bytes Flow", f"{leader.node_id} was deposed")
+    if not is_done:
+        raise Violation("Writes Go On", "the large configuration was not acknowledged")
+
+
+# --- locks ------------------------------------------------------------------------------------------------------------
+
+
+async def release_late(day: Day) -> None:
+    """Send a release to a paused member. When it resumes, the lease has ended and the lock has a new holder."""
+    host = day.victim()
+    other, process = day.others(host)[0], day.process_of(host)
+    wiring, lease_seconds = day.cluster.links, day.rng.uniform(1, 2)
+    async with (
+        open_application(wiring, "10.3.0.1", [host.host_name]) as first,
+        open_application(wiring, "10.3.0.2", [other.host_name]) as second,
+        open_application(wiring, "10.3.0.3", [other.host_name]) as third,
+        trio.open_nursery() as nursery,
+    ):
+        await day.expect("Free Locks Are Given", "a holder", 5, lambda: _operate_lock(first, "ACQUIRE", lease_seconds))
+        process.stalled_until = trio.current_time() + lease_seconds + 2.5
+        await trio.sleep(0.01)
+        nursery.start_soon(_operate_lock, first, "RELEASE", 0)
+        await day.expect("Free Locks Are Given", "the next holder", 10, lambda: _operate_lock(second, "ACQUIRE", 60))
+        await trio.sleep_until(process.stalled_until + 3)
+        if await _operate_lock(third, "ACQUIRE", 60):
+            raise Violation("Leases Hold", "a third client has acquired the lock during the lease of the second")
+
+
+class _LockResponse(GrpcResponse, rename="camel"):
+    result: bool = False
+
+
+async def _operate_lock(client: Client, operation: str, seconds: float) -> bool:
+    lock = {"key": "lock", "lockType": "NACOS_LOCK", "expiredTime": int(seconds * 1000)}
+    fields = {"lockInstance": lock, "lockOperationEnum": operation}
+    try:
+        return (
+            await client._session.request("LockOperationRequest", fields, _LockResponse, is_repeatable=False)
+        ).result
+    except NacosCoreError:
+        return False
+
+
+EPISODES: Final = {
+    "broken-link": Episode(break_link),
+    "isolation": Episode(isolate),
+    "lost-majority": Episode(lose_majority),
+    "pause": Episode(pause),
+    "rolling-restart": Episode(restart_in_turn),
+    "return-behind": Episode(return_behind),
+    "return-alone": Episode(return_alone),
+    "removal": Episode(remove_running),
+    "wrong-removal": Episode(remove_wrong),
+    "empty-folders": Episode(return_empty_in_turn),
+    "longer-list": Episode(lengthen_list),
+    "new-addresses": Episode(change_all_addresses),
+    "old-folder": Episode(return_old_folder),
+    "damaged-snapshot": Episode(damage_snapshot, NodeProfile(snapshot_log_bytes=4 * KIB, trailing_entries_count=0)),
+    "large-write": Episode(publish_large),
+    "late-release": Episode(release_late),
+}

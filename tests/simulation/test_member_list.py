@@ -1,0 +1,410 @@
+"""What happens when operators edit the member list, lose volumes or copy folders. Complete nodes in simulated time."""
+
+from __future__ import annotations
+
+import random
+from functools import wraps
+from typing import TYPE_CHECKING
+
+import pytest
+import trio
+
+from nacos_core.consensus.raft.configuration import AddMember, Member, RemoveMember
+from nacos_core.errors import CallRefused, MembershipRefused, NacosCoreError
+from nacos_core.simulation.links import LinkProfile
+from nacos_core.simulation.node import NodeProfile
+from nacos_core.simulation.nodes.machine import Machine, Process
+from nacos_core.simulation.nodes.network import Wiring
+from nacos_core.simulation.nodes.scheduling import TrioTimeline, run
+
+if TYPE_CHECKING:
+    from collections.abc import Awaitable, Callable
+
+    from nacos_core.consensus.membership.driver import ClusterDriver
+    from nacos_core.node import Node
+
+
+class Site(trio.abc.Instrument):
+    """Machines with host names of one letter. A member list is a string of such letters."""
+
+    def __init__(self) -> None:
+        self.timeline = TrioTimeline(1)
+        self.wiring = Wiring(self.timeline, LinkProfile(), lambda *sent: None)
+        self.nursery: trio.Nursery
+        self.machines: dict[str, Machine] = {}
+        self.errors: dict[str, str] = {}
+        """Why nodes have ended, by host."""
+        self.leading: set[str] = set()
+        """Hosts that have led since this was last cleared."""
+        self._count = 0
+
+    def __getitem__(self, host: str) -> Node:
+        process = self.machines[host].process
+        assert process is not None, f"{host} is not running: {self.errors}"
+        return process.node
+
+    def cluster(self, host: str) -> ClusterDriver:
+        cluster = self[host].cluster
+        assert cluster is not None
+        return cluster
+
+    def start(self, host: str, listed: str = "", *, folder: object = None, join: str | None = None) -> None:
+        """Start a node with an empty folder, or with one that ``copy`` has returned."""
+        self._count += 1
+        machine = self.machines[host] = Machine(
+            node_id=f"{host}{self._count}",
+            host_name=host,
+            wiring=self.wiring,
+            nursery=self.nursery,
+            profile=NodeProfile(),
+            owner=self,
+            cluster=",".join(f"{each}:8848" for each in listed) or None,
+            join=join and f"{join}:8848",
+        )
+        if folder is not None:
+            machine._storage = folder  # type: ignore[assignment]
+        machine.start()
+
+    async def form(self, listed: str) -> None:
+        for host in listed:
+            self.start(host, listed if len(listed) > 1 else "")
+        await self.ready(listed)
+        await self.write(listed[0], "first")
+        await trio.sleep(0.5)
+
+    def copy(self, host: str) -> object:
+        return self.machines[host]._storage.copy()
+
+    def stop(self, host: str) -> object:
+        """Kill a node and return its folder."""
+        folder = self.copy(host)
+        self.machines.pop(host).crash(is_power_cut=False)
+        return folder
+
+    def separate(self, one: str, other: str, *, is_cut: bool = True) -> None:
+        ids = self.machines[one].node_id, self.machines[other].node_id
+        for pair in (ids, ids[::-1]):
+            (self.wiring.cut if is_cut else self.wiring.mend)(*pair)
+
+    async def until(self, condition: Callable[[], object], seconds: float = 15) -> None:
+        with trio.fail_after(seconds):
+            while not condition():  # noqa: ASYNC110
+                await trio.sleep(0.005)
+
+    async def ready(self, hosts: str) -> None:
+        await self.until(lambda: all(self.machines[each].process and self[each].is_ready for each in hosts))
+
+    async def write(self, host: str, content: str) -> None:
+        with trio.fail_after(15):
+            while True:
+                try:
+                    await self[host].config.publish("app", content)
+                except NacosCoreError:
+                    await trio.sleep(0.1)
+                else:
+                    return
+
+    def read(self, host: str) -> str | None:
+        found = self[host].config.get("app")
+        return None if found is None else found.content
+
+    def voters(self, host: str) -> str:
+        configuration = self[host].raft.machine.state.configuration
+        assert configuration is not None
+        return "".join(sorted(each.address[0] for each in configuration.members if each.part == "voter"))
+
+    def troubles(self, host: str) -> list[tuple[str, str]]:
+        return [(each.kind, "".join(name[0] for name in each.members)) for each in self.cluster(host).troubles()]
+
+    def after_task_step(self, task: trio.lowlevel.Task) -> None:
+        for host, machine in self.machines.items():
+            if machine.process is not None:
+                machine.process.wake_sync()
+                if machine.process.replica.is_leader:
+                    self.leading.add(host)
+
+    def on_failed(self, machine: Machine, error: Exception) -> None:
+        self.errors[machine.host_name] = str(error)
+        machine.crash(is_power_cut=False)
+
+    def on_ready(self, process: Process, nursery: trio.Nursery) -> None:
+        pass
+
+    def on_started(self, process: object) -> None:
+        pass
+
+    on_stopped = on_left = on_started
+
+
+def simulated(story: Callable[..., Awaitable[None]]) -> Callable[..., None]:
+    """Run a test in simulated time, with the fixture ``site``."""
+
+    @wraps(story)
+    def test(site: Site, **parameters: object) -> None:
+        async def main() -> None:
+            async with trio.open_nursery() as site.nursery:
+                site.nursery.start_soon(site.timeline.run)
+                await story(site, **parameters)
+                for machine in site.machines.values():
+                    machine.crash(is_power_cut=False)
+                site.nursery.cancel_scope.cancel()
+
+        run(main, random.Random(1), site)
+
+    return test
+
+
+@pytest.fixture
+def site() -> Site:
+    return Site()
+
+
+# --- longer and shorter lists ----------------------------------------------------------------------------------------
+
+
+@pytest.mark.parametrize(("before", "after"), [("a", "abc"), ("c", "abc"), ("abc", "abcde")])
+@simulated
+async def test_longer_list_adds_voters(site: Site, before: str, after: str) -> None:
+    await site.form(before)
+    site.start(before[0], after, folder=site.stop(before[0]))
+    await site.ready(before)
+    await site.until(lambda: site.troubles(before[0]))
+    new = "".join(host for host in after if host not in before)
+    assert site.troubles(before[0]) == [("not_a_member", host) for host in new]
+    for host in new:
+        site.start(host, after)
+    await site.ready(after)
+    await site.until(lambda: site.voters(new[0]) == after and not site.troubles(before[0]))
+    assert site.read(new[0]) == "first"
+    for host in before[: len(after) // 2]:
+        site.stop(host)
+    await site.write(new[0], "second")
+
+
+@simulated
+async def test_shorter_list_removes_nobody_and_is_reported(site: Site) -> None:
+    await site.form("abc")
+    site.start("a", "ab", folder=site.stop("a"))
+    await site.ready("a")
+    await site.until(lambda: site.troubles("a"))
+    assert (site.troubles("a"), site.voters("a")) == ([("not_listed", "c")], "abc")
+    await site.write("a", "second")
+    await site.cluster("a").change_members(RemoveMember(site["c"].identity.node_id))
+    await trio.sleep(1)
+    assert site.troubles("a") == site.troubles("b") == [], "the list of b cannot know of the removal"
+
+
+@simulated
+async def test_learner_asks_for_its_vote(site: Site) -> None:
+    """Members of 0.1.0 that returned empty are learners."""
+    await site.form("abc")
+    site.start("d", "dx")
+    await site.until(lambda: site.machines["d"].process)
+    await site.cluster("a").change_members(AddMember(Member(site["d"].identity.node_id, "d:8848", 9849, "learner")))
+    await site.until(lambda: site.voters("a") == "abcd")
+
+
+# --- empty folders ---------------------------------------------------------------------------------------------------
+
+
+@pytest.mark.parametrize("listed", ["abc", "abcde"])
+@simulated
+async def test_members_return_empty_one_after_another(site: Site, listed: str) -> None:
+    """The next member stops as soon as the last one is ready, as in a rolling restart."""
+    await site.form(listed)
+    for host in reversed(listed):
+        site.stop(host)
+        site.start(host, listed)
+        await site.ready(host)
+        assert site.voters(host) == listed
+    assert site.read("a") == "first"
+    await site.write("a", "second")
+
+
+@simulated
+async def test_new_address_in_the_list_replaces_a_dead_member(site: Site) -> None:
+    await site.form("abc")
+    for old, new, listed in (("a", "d", "bcd"), ("b", "e", "cde"), ("c", "f", "def")):
+        site.stop(old)
+        site.start(new, listed)
+        await site.ready(new)
+        await site.until(lambda: site.voters(new) == listed, 0.5)  # noqa: B023
+    assert site.read("f") == "first"
+    await site.write("f", "second")
+
+
+@pytest.mark.parametrize(("down", "listed"), [("", "bcd"), ("a", "bd"), ("a", "bcdx"), ("a", "abcd")])
+@simulated
+async def test_doubtful_list_replaces_nobody(site: Site, down: str, listed: str) -> None:
+    await site.form("abc")
+    if down:
+        site.stop(down)
+    site.start("d", listed)
+    await site.ready("d")
+    await trio.sleep(1)
+    assert site.voters("d") == "abcd"
+
+
+@simulated
+async def test_majority_without_data_is_reported(site: Site) -> None:
+    await site.form("abc")
+    for host in "ab":
+        site.stop(host)
+        site.start(host, "abc")
+    await site.until(lambda: site.troubles("c"))
+    assert site.troubles("c") == [("lost_data", "ab")]
+    await site.until(lambda: "cluster recover" in site.cluster("a").waiting_for)
+    assert (site["a"].is_ready, site.read("c")) == (False, "first")
+
+
+# --- new addresses ---------------------------------------------------------------------------------------------------
+
+
+@pytest.mark.parametrize("after", ["xyz", "bca", "bac", "axy"])
+@simulated
+async def test_members_are_found_at_new_addresses(site: Site, after: str) -> None:
+    await site.form("abc")
+    ids = [site[host].identity.node_id for host in "abc"]
+    for host, folder in zip(after, [site.stop(host) for host in "abc"], strict=True):
+        site.start(host, after, folder=folder)
+    await site.ready(after)
+    await site.write(after[0], "second")
+    state = site[after[0]].raft.machine.state
+    wanted = [(node_id, f"{host}:8848", 9849) for node_id, host in zip(ids, after, strict=True)]
+    await site.until(lambda: all(state.configuration and state.configuration.has_at(*each) for each in wanted))
+    await site.until(lambda: not any(site.troubles(host) for host in after))
+    assert [site.read(host) for host in after] == ["second"] * 3
+
+
+@simulated
+async def test_empty_node_does_not_replace_a_member_that_has_moved(site: Site) -> None:
+    await site.form("abc")
+    moved_id = site["b"].identity.node_id
+    folders = [site.stop(host) for host in "abc"]
+    site.start("b", "abx")
+    site.start("a", "abx", folder=folders[0])
+    site.start("x", "abx", folder=folders[1])
+    await site.ready("abx")
+    await site.until(lambda: site.voters("a") == "abx")
+    assert site["x"].identity.node_id == moved_id
+    assert not site.cluster("x").is_removed
+
+
+# --- copies ----------------------------------------------------------------------------------------------------------
+
+
+@pytest.mark.parametrize(("source", "winner"), [("p", "a"), ("b", "b")])
+@pytest.mark.parametrize("pause_seconds", [0, 3])
+@simulated
+async def test_copies_of_one_folder_have_one_leader(site: Site, source: str, winner: str, pause_seconds: int) -> None:
+    await site.form(source)
+    folders = [site.copy(source), site.copy(source), site.stop(source)]
+    site.leading.clear()
+    for host, folder in zip("cba", folders, strict=True):
+        site.start(host, "abc", folder=folder)
+        await trio.sleep(pause_seconds)
+    await site.ready(winner)
+    assert site.leading == {winner}
+    assert site.errors.keys() == {*"abc"} - {winner}
+    for host, error in site.errors.items():
+        assert "copies of one data folder" in error
+        site.start(host, "abc")
+    await site.ready("abc")
+    assert [site.read(host) for host in "abc"] == ["first"] * 3
+
+
+@simulated
+async def test_copies_that_cannot_reach_each_other_have_one_leader(site: Site) -> None:
+    await site.form("p")
+    folders = [site.copy("p"), site.stop("p")]
+    site.leading.clear()
+    for host, folder in zip("ab", folders, strict=True):
+        site.start(host, "ab", folder=folder)
+    site.separate("a", "b")
+    await trio.sleep(10)
+    assert (site.leading, site["b"].is_ready) == ({"a"}, False)
+    assert site.cluster("b").waiting_for.startswith("waiting for a:8848")
+
+
+@pytest.mark.parametrize(("listed", "join"), [("abcd", None), ("", "b"), ("", None)])
+@simulated
+async def test_copy_of_a_running_member_does_not_start(site: Site, listed: str, join: str | None) -> None:
+    await site.form("abc")
+    site.start("d", listed, folder=site.copy("a"), join=join)
+    await site.until(lambda: site.errors)
+    assert "a:8848 have copies of one data folder" in site.errors["d"]
+    await site.write("a", "second")
+    assert site.voters("a") == "abc"
+
+
+@simulated
+async def test_member_stops_if_its_copy_has_taken_its_place(site: Site) -> None:
+    await site.form("abc")
+    copy, original = site.copy("a"), site.stop("a")
+    site.start("d", "bcd", folder=copy)
+    await site.until(lambda: site.voters("b") == "bcd")
+    site.start("a", "abc", folder=original)
+    await site.until(lambda: site.errors)
+    assert [*site.errors] == ["a"]
+    await site.write("d", "second")
+
+
+@simulated
+async def test_copy_from_before_the_growth_does_not_lead(site: Site) -> None:
+    await site.form("a")
+    old = site.copy("a")
+    for host in "bc":
+        site.start(host, "abc")
+    await site.ready("bc")
+    site.stop("a")
+    await site.write("b", "second")
+    site.leading.clear()
+    site.start("a", "abc", folder=old)
+    await site.until(lambda: site.errors)
+    assert "old copy" in site.errors["a"]
+    assert "a" not in site.leading
+
+
+@pytest.mark.parametrize("is_cut", [False, True])
+@simulated
+async def test_single_nodes_with_one_list_do_not_both_go_on(site: Site, is_cut: bool) -> None:
+    for host in "ab":
+        await site.form(host)
+    for host in "ab":
+        site.start(host, "abc", folder=site.stop(host))
+    if is_cut:
+        site.separate("a", "b")
+        await site.ready("ab")
+        site.separate("a", "b", is_cut=False)
+    await site.until(lambda: site.errors)
+    await site.ready("a")
+    assert "has that of cluster" in site.errors["b"]
+    await site.write("a", "second")
+
+
+@simulated
+async def test_other_cluster_in_the_list_is_reported(site: Site) -> None:
+    await site.form("abc")
+    await site.form("x")
+    site.start("a", "abcx", folder=site.stop("a"))
+    await site.ready("a")
+    await site.until(lambda: site.troubles("a"))
+    assert (site.troubles("a"), site.errors) == ([("other_cluster", "x")], {})
+
+
+# --- removal ---------------------------------------------------------------------------------------------------------
+
+
+@pytest.mark.parametrize("asked", ["leader", "follower"])
+@simulated
+async def test_removal_that_ends_the_majority_is_refused(site: Site, asked: str) -> None:
+    await site.form("abc")
+    leader, live, dead = sorted("abc", key=lambda host: not site[host].raft.is_leader)
+    ids = {host: site[host].identity.node_id for host in "abc"}
+    site.stop(dead)
+    cluster = site.cluster(leader if asked == "leader" else live)
+    for host in (leader, live):
+        with pytest.raises((MembershipRefused, CallRefused), match=f"`nacos-core cluster remove {dead}:8848`"):
+            await cluster.change_members(RemoveMember(ids[host]))
+    await cluster.change_members(RemoveMember(ids[dead]))
+    await site.write(live, "second")
