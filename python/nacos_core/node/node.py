@@ -326,7 +326,7 @@ class Node:
         announce(self)
         self._remember_cluster()
         start = self._host.keep_running
-        self._nursery.start_soon(self._raft.run)
+        self._nursery.start_soon(self._run_raft)
         if self._cluster is not None and self._peer_listener is not None:
             self._cluster.attach(self._raft)
             self._nursery.start_soon(self._cluster.run, self._peer_listener)
@@ -345,6 +345,8 @@ class Node:
         with self._state_machine.without_listeners() if self._cluster is None else nullcontext():
             await self._raft.wait_applied(self._raft.replica.is_caught_up)
         await self._distro.wait_serving()
+        if self._cluster is not None:
+            await self._cluster.wait_for_vote()
         start("budgets", partial(log_excesses, self._hub))
         start(
             "detection",
@@ -357,6 +359,11 @@ class Node:
         self._is_ready = True
         self._hub.set_ready(True)
         self._process_events()
+
+    async def _run_raft(self) -> None:
+        if self._cluster is not None:
+            await self._cluster.wait_admitted()
+        await self._raft.run()
 
     async def _hand_over(self) -> None:
         """Hand over the leadership and leave the cluster.
