@@ -1,4 +1,4 @@
-"""Cluster membership on trio: connects the replica with its peers, and forms or joins a cluster."""
+"""Cluster membership on trio: connects the replica and the features with the peers, and changes the members."""
 
 import logging
 import random
@@ -10,9 +10,7 @@ import trio
 
 from nacos_core._core import LogError, LogFailed
 from nacos_core.consensus.distro.messages import Load, Message
-from nacos_core.consensus.membership import member_list, rivals
-from nacos_core.consensus.membership.formation import Adopt, AskToJoin, Decision, Follow, Wait, decide
-from nacos_core.consensus.membership.lookout_driver import Lookout
+from nacos_core.consensus.membership.enrolment_driver import Enrolment
 from nacos_core.consensus.membership.requests import (
     ChangeMembers,
     Done,
@@ -42,7 +40,7 @@ from nacos_core.consensus.raft.configuration import (
 from nacos_core.consensus.raft.effects import RoleChanged
 from nacos_core.consensus.raft.replica import Listener
 from nacos_core.consensus.raft.state import Role, State
-from nacos_core.errors import MembershipRefused, NacosCoreError, NotReady, StartError
+from nacos_core.errors import MembershipRefused, NotReady, StartError
 from nacos_core.replication.versions import VERSION
 from nacos_core.system.troubles import Trouble
 
@@ -65,22 +63,8 @@ if TYPE_CHECKING:
 
 _logger = logging.getLogger(__name__)
 
-FORMATION_INTERVAL_SECONDS: Final = 0.1
-"""Interval at which a node without a cluster queries the others."""
-JOINING_PATIENCE_SECONDS: Final = 1.0
-"""A node that may not be a member yet asks to join again if it hears no leader for this time."""
-ADDRESS_INTERVAL_SECONDS: Final = 0.5
-"""Interval at which a node checks that the cluster has its current address."""
 LEAVE_SECONDS: Final = 0.2
 """How long a stopping node waits until its last message is sent."""
-_WATCH_SECONDS: Final = 0.5
-"""Interval at which a member compares its list with the members."""
-_ASK_SECONDS: Final = 5.0
-"""Interval at which it asks the other nodes while something is amiss. Without a leader it asks at each comparison."""
-_VOTE_POLL_SECONDS: Final = 0.02
-_REPLACE_SECONDS: Final = 10.0
-"""How long a new member tries to remove the one that it replaces."""
-_NO_VOTE: Final = "this node has joined its cluster, and gets a vote once it has caught up"
 
 
 class DistroPeer(Protocol):
@@ -103,18 +87,7 @@ class DistroPeer(Protocol):
 
 
 class ClusterDriver(Listener):
-    """Driver of a node that has peers.
-
-    Args:
-        own: address and ports of this node.
-        listed: the members of ``--cluster`` in canonical order; empty without this option.
-        join: the address given by ``--join``.
-        guest: see ``Lookout``.
-        has_joined: whether this node is known to be or to have been a member. It then does not ask to join, unless it
-            has lost its log.
-        joined: called once this node has become a member.
-        new_cluster_id: returns a new id at each call.
-    """
+    """Driver of a node that has peers. See ``Enrolment`` for the arguments."""
 
     def __init__(
         self,
@@ -133,28 +106,23 @@ class ClusterDriver(Listener):
         self._supervisor = supervisor
         self._node_id = node_id
         self._own = own
-        self._listed = listed
-        contacts = listed or ((join,) if join is not None else ())
-        self._contacts = tuple(member.name for member in contacts)
-        self._listed_names = tuple(member.name for member in listed)
         self._peers = peers
         self._envelopes = Envelopes(peers)
-        self._lookout = Lookout(contacts=contacts, listed=self._listed_names, guest=guest, introduce=self.introduce)
-        self._has_joined = has_joined
-        self._joined = joined
-        self._new_cluster_id = new_cluster_id
+        self._enrolment = Enrolment(
+            node_id=node_id,
+            own=own,
+            listed=listed,
+            join=join,
+            peers=peers,
+            guest=guest,
+            has_joined=has_joined,
+            joined=joined,
+            new_cluster_id=new_cluster_id,
+            change_members=self.change_members,
+        )
         self._raft: RaftDriver | None = None
         self._distro: DistroPeer | None = None
         self._cluster_id = ""
-        self._is_waiting = False
-        """Whether this node takes no part in the cluster, because it may have a rival."""
-        self._admitted = trio.Event()
-        self._rival: rivals.Stop | None = None
-        self._is_joining = False
-        """From the first request to join until this node has its vote."""
-        self._has_new_address = False
-        """Whether this node has joined at an address that no member had."""
-        self._last_status = ""
         self._connect_callbacks: list[Callable[[str], None]] = []
         callbacks = peers.callbacks
         callbacks.on_message = supervisor.guard("messages of members", self._handle_message)
@@ -179,12 +147,9 @@ class ClusterDriver(Listener):
         callbacks = self._peers.callbacks
         callbacks.process_events = self._supervisor.guard("messages of members", raft.process_messages)
         callbacks.on_lost = self._supervisor.guard("members", self._handle_disconnect)
-        self._is_waiting = rivals.may_have_rival(self.introduce(), self._contacts)
-        configuration = raft.replica.machine.state.configuration
-        if configuration is not None:
+        self._enrolment.attach(raft)
+        if (configuration := self._state.configuration) is not None:
             self._set_configuration(configuration)
-        else:
-            self._has_joined = False  # a power failure occurred before its log was durable
 
     @property
     def raft(self) -> "RaftDriver":
@@ -205,21 +170,11 @@ class ClusterDriver(Listener):
     @property
     def waiting_for(self) -> str:
         """Why this starting node is no full member yet; "" if it is one."""
-        if self._raft is None:
-            return ""
-        if self._lacks_vote() and self._hears_leader():
-            return _NO_VOTE
-        is_starting = self._is_waiting or self._is_joining or self._state.configuration is None
-        return self._last_status if is_starting else ""
+        return self._enrolment.waiting_for
 
     def troubles(self) -> list[Trouble]:
         """Return the current troubles of the member list."""
-        found = self._lookout.troubles
-        if self._raft is not None and self._shares_address():
-            name = self._own.name
-            text = f"{name} is the address of two members: give each its own with --advertise"
-            found.append(Trouble("address_taken", text, (name,)))
-        return found
+        return self._enrolment.troubles()
 
     def listen(self, kind: type[Notice], handler: Callable[[str, Any], None]) -> None:
         """Register a handler for a type of notice. Its arguments are the id of the sender and the notice."""
@@ -244,7 +199,7 @@ class ClusterDriver(Listener):
 
     def send(self, to: str, message: "ReplicaMessage | DistroMessage | Notice") -> int:
         """Queue a message, which may be lost, and return its size in bytes; 0 if it was dropped."""
-        if self._is_waiting:
+        if self._enrolment.is_waiting:
             return 0
         return self._envelopes.send(to, message) if isinstance(message, Notice) else self._peers.send(to, message)
 
@@ -268,17 +223,12 @@ class ClusterDriver(Listener):
         self._peers.require_version(minimum)
 
     async def wait_admitted(self) -> None:
-        """Wait until this node may take part in Raft. A node that may have a rival asks the others first."""
-        if self._is_waiting:
-            await self._admitted.wait()
+        """Wait until this node may take part in Raft."""
+        await self._enrolment.wait_admitted()
 
     async def wait_for_vote(self) -> None:
-        """Wait until a node that is joining has its vote.
-
-        A rolling restart goes on when a node is ready. Without that vote, the next restart could end the majority.
-        """
-        while self._is_joining or (self._lacks_vote() and self._hears_leader()):  # noqa: ASYNC110 - also by silence
-            await trio.sleep(_VOTE_POLL_SECONDS)
+        """Wait until a node that is joining has its vote."""
+        await self._enrolment.wait_for_vote()
 
     async def drain(self) -> None:
         """Wait up to ``LEAVE_SECONDS`` until all messages queued for members were passed to the network."""
@@ -291,18 +241,11 @@ class ClusterDriver(Listener):
         Raises:
             StartError: this node must stop, because a rival goes on.
         """
-        keep_running = partial(self._supervisor.keep_running, "members")
         async with trio.open_nursery() as nursery:
             nursery.start_soon(self._peers.run, listener)
-            await keep_running(self._admit)
-            if self._rival is None:
-                nursery.start_soon(keep_running, self._form)
-                nursery.start_soon(keep_running, self._keep_own_entry)
-                await keep_running(self._watch)
-            self._is_waiting = True  # its last messages would count as those of the rival
+            reason = await self._enrolment.run(self._supervisor)
             nursery.cancel_scope.cancel()
-        assert self._rival is not None, "only a rival ends these tasks"
-        raise StartError(self._rival.reason)
+        raise StartError(reason)
 
     # --- events of the replica ---------------------------------------------------------------------------------------
 
@@ -346,7 +289,7 @@ class ClusterDriver(Listener):
         if isinstance(change, RemoveMember) and configuration is not None and self.version_of(leader_id) == 0:
             # A leader of 0.1.0 would remove a member that its majority needs.
             try:
-                configuration.changed(change, [*filter(self._is_reached, configuration.node_ids)])
+                configuration.changed(change, [*filter(self._enrolment.is_reached, configuration.node_ids)])
             except MetadataChangeError as error:
                 raise MembershipRefused(str(error)) from None
         response: Members = await self._peers.ask(leader_id, ChangeMembers(change))
@@ -365,7 +308,7 @@ class ClusterDriver(Listener):
         if configuration is not None and (known := configuration.at(listed.name)) is not None:
             if known.part == "learner":
                 return await self.change_members(EnrolMember(known.node_id))
-            if self._is_reached(known.node_id):
+            if self._enrolment.is_reached(known.node_id):
                 return configuration
             remedy = "start it. If it has lost its data, it joins again when it is started with --cluster or --join"
             raise MembershipRefused(f"{address} is a member, but does not answer: {remedy}")
@@ -387,23 +330,11 @@ class ClusterDriver(Listener):
 
     def introduce(self) -> Introduction:
         """Return the identity and cluster of this node."""
-        state = self._state
-        return Introduction(
-            node_id=self._node_id,
-            address=self._own.name,
-            peer_port=self._own.peer_port,
-            listed=",".join(str(member) for member in self._listed),
-            configuration_index=state.configuration_index,
-            configuration=state.configuration,
-            is_waiting=self._is_waiting,
-        )
+        return self._enrolment.introduce()
 
     @property
     def _state(self) -> State:
         return self.raft.replica.machine.state
-
-    def _is_reached(self, node_id: str) -> bool:
-        return node_id == self._node_id or self._peers.is_connected(node_id)
 
     def _log_fields(self, node_id: str) -> str:
         """Return id and address of a member as fields of a log line."""
@@ -423,13 +354,7 @@ class ClusterDriver(Listener):
             self._peers.renew()
         if self._distro is not None:
             self._distro.set_members(configuration)
-        self._connect()
-
-    def _connect(self) -> None:
-        configuration = self._state.configuration
-        if configuration is not None and not self._is_waiting:
-            others = (member for member in configuration.members if member.node_id != self._node_id)
-            self._peers.set_members({member.node_id: self._lookout.address_of(member) for member in others})
+        self._enrolment.connect()
 
     # --- requests of peers -------------------------------------------------------------------------------------------
 
@@ -443,7 +368,7 @@ class ClusterDriver(Listener):
             self._distro.on_peer_disconnected(node_id)
 
     def _handle_message(self, sender_id: str, message: "ReplicaMessage | DistroMessage | NoticeEnvelope") -> None:
-        if self._is_waiting:
+        if self._enrolment.is_waiting:
             return
         if isinstance(message, NoticeEnvelope):
             self._envelopes.handle_notice(sender_id, message)
@@ -478,190 +403,6 @@ class ClusterDriver(Listener):
             raise NotReady("this node does not lead any more, try again")
         self.raft.transfer(request.node_id)
         return Done()
-
-    # --- becoming a member -------------------------------------------------------------------------------------------
-
-    async def _admit(self) -> None:
-        """Run until this node may take part in the cluster, or has found a rival that goes on."""
-        while self._is_waiting:
-            found = await self._lookout.ask_all()
-            match rivals.admit(self.introduce(), self._contacts, found):
-                case Wait(reason):
-                    self._log_once(reason)
-                    await trio.sleep(FORMATION_INTERVAL_SECONDS)
-                case rivals.Stop() as stop:
-                    self._rival = stop
-                    return
-                case None:
-                    self._is_waiting = False
-                    self._connect()
-                    self._admitted.set()
-
-    async def _form(self) -> None:
-        """Run until this node is a member with a vote."""
-        if not self._has_joined:
-            while not self._is_membership_certain():
-                if not self._hears_leader():
-                    found = await self._lookout.ask_all()
-                    others = {name: each for name, each in found.items() if each.address != self._own.name}
-                    await self._follow(decide(self.introduce(), self._contacts, others, self._new_cluster_id))
-                await trio.sleep(FORMATION_INTERVAL_SECONDS)
-            self._joined()
-            self._has_joined = True
-        while self._is_joining and self._lacks_vote():
-            self._last_status = _NO_VOTE
-            await trio.sleep(_VOTE_POLL_SECONDS)
-        if self._has_new_address and self._listed:
-            with trio.move_on_after(_REPLACE_SECONDS):
-                await self._remove_replaced()
-        self._is_joining = False
-
-    async def _remove_replaced(self) -> None:
-        """Remove the member that this new one replaces in the list. Dead voters would add up to a majority."""
-        while not self._state.is_removed:
-            found, configuration = await self._lookout.ask_all(), self._state.configuration
-            member = configuration and member_list.replaced_member(configuration, self._listed_names, found)
-            if member is None:
-                return
-            try:
-                await self.change_members(RemoveMember(member.node_id))
-            except NacosCoreError as error:
-                self._log_once(f"cannot remove {member.address} yet, which this node replaces: {error}")
-                await trio.sleep(FORMATION_INTERVAL_SECONDS)
-            else:
-                _logger.warning("this node replaces %s, which is not in its list and does not answer", member.address)
-                return
-
-    def _lacks_vote(self) -> bool:
-        """Return whether this node is a member, but no voter in the last committed configuration."""
-        state = self._state
-        if state.is_removed or state.configuration is None or state.configuration.find(self._node_id) is None:
-            return False
-        return self._node_id not in state.configurations[0][1].voters
-
-    def _is_membership_certain(self) -> bool:
-        """Return whether a committed configuration contains this node or has removed it.
-
-        A removed node does not join again.
-
-        A voter need not know the commit index: all initial members start with the same configuration, and a later
-        member becomes a voter only after the entry that added it is committed.
-        """
-        state = self._state
-        index, configuration = state.configurations[0] if state.configurations else (0, None)
-        member = configuration.find(self._node_id) if configuration is not None else None
-        is_certain = member is not None and (member.part == "voter" or index <= state.commit_index)
-        return state.is_removed or is_certain
-
-    def _hears_leader(self) -> bool:
-        """Return whether a leader already sends messages to this node, so that it need not ask to join."""
-        replica = self.raft.replica
-        state = replica.machine.state
-        if state.configuration is None:
-            return False
-        silent_seconds = trio.current_time() - state.leader_heard_at
-        return replica.is_leader or silent_seconds < JOINING_PATIENCE_SECONDS
-
-    async def _follow(self, decision: Decision) -> None:
-        match decision:
-            case Wait(reason):
-                self._log_once(reason)
-            case Adopt(configuration):
-                self.raft.bootstrap(configuration)
-                _logger.info("cluster created: cluster=%s members=%s", configuration.cluster_id, _names(configuration))
-            case Follow(configuration):
-                self._log_once(f"this node is a member, waiting for the leader: cluster={configuration.cluster_id}")
-            case AskToJoin(names, configuration):
-                self._is_joining = True
-                self._has_new_address = configuration.at(self._own.name) is None
-                self._lookout.remember(configuration)
-                refusals = await self._join(names)
-                lost = member_list.lost_majority(configuration, self._lookout.found)
-                if refusals:
-                    self._log_once("; ".join(refusals) if lost is None else lost.text)
-
-    async def _join(self, names: tuple[str, ...]) -> list[str]:
-        """Ask these nodes in turn, until one of them adds this node. Return their refusals if none does."""
-        member = Member(self._node_id, self._own.name, self._own.peer_port, "joining")
-        known = self._lookout.addresses()
-        refusals: list[str] = []
-        for name in names:
-            if name not in known:
-                continue
-            try:
-                response: Members = await self._peers.call(known[name], Join(member))
-            except NacosCoreError as error:
-                refusals.append(f"{name} refuses to add this node: {error}")
-            else:
-                _logger.info("joining cluster: node=%s cluster=%s", self._node_id, response.configuration.cluster_id)
-                return []
-        return refusals
-
-    # --- staying a member --------------------------------------------------------------------------------------------
-
-    async def _keep_own_entry(self) -> None:
-        """Ask the cluster to store a new address of this node, and to give it a vote if it is a learner."""
-        while True:
-            if (change := self._next_own_change()) is not None:
-                try:
-                    await self.change_members(change)
-                except NacosCoreError as error:
-                    self._log_once(f"cannot update this node in the cluster yet: {error}: address={self._own.name}")
-            await trio.sleep(ADDRESS_INTERVAL_SECONDS)
-
-    def _next_own_change(self) -> Change | None:
-        known, own = self._state.configuration, self._own
-        member = None if known is None else known.find(self._node_id)
-        if member is None or self._state.is_removed:
-            return None
-        if (member.address, member.peer_port) != (own.name, own.peer_port):
-            return MoveMember(self._node_id, own.name, own.peer_port, swaps=not self._shares_address())
-        return EnrolMember(self._node_id) if member.part == "learner" else None
-
-    def _shares_address(self) -> bool:
-        """Return whether another running member claims the address of this node."""
-        configuration = self._state.configuration
-        other = None if configuration is None else configuration.at(self._own.name)
-        peer = None if other is None else self._peers.identity_of(other.node_id)
-        return peer is not None and peer.address == self._own.name
-
-    async def _watch(self) -> None:
-        """Find members at new addresses and report on the list, until this node meets a rival that goes on."""
-        asked_at = float("-inf")
-        while self._rival is None:
-            if self._has_joined and not self._is_joining:
-                if self._is_in_order():
-                    self._lookout.found = {}
-                elif not self._hears_leader() or trio.current_time() - asked_at >= _ASK_SECONDS:
-                    found = await self._lookout.ask_all()
-                    asked_at = trio.current_time()
-                    self._rival = rivals.check(self.introduce(), self._contacts, found)
-                if (configuration := self._state.configuration) is not None:
-                    self._lookout.follow_moves(configuration, self._is_reached)
-                    self._lookout.compare(configuration, has_leader=self._hears_leader())
-                    self._connect()
-            if self._rival is None:
-                await trio.sleep(_WATCH_SECONDS)
-
-    def _is_in_order(self) -> bool:
-        """Return whether there is a leader, all members are connected, and all listed nodes are members."""
-        configuration = self._state.configuration
-        return (
-            configuration is not None
-            and self._hears_leader()
-            and all(map(self._is_reached, configuration.node_ids))
-            and all(map(configuration.at, self._contacts))
-        )
-
-    def _log_once(self, text: str) -> None:
-        """Log a status, unless it is the same as before."""
-        if text != self._last_status:
-            self._last_status = text
-            _logger.info(text)
-
-
-def _names(configuration: Configuration) -> str:
-    return ", ".join(member.address for member in configuration.members)
 
 
 def make_driver(
