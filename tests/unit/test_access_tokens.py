@@ -8,10 +8,8 @@ import msgspec
 import pytest
 
 from nacos_core import _core
-from nacos_core.consensus.membership.loads import ClientCount, MemberReport
 from nacos_core.errors import CommandRefused
 from nacos_core.features.accounts.access_tokens import ACCESS_TOKENS_COUNT_MAX, AccessToken, create_secret, digest_of
-from nacos_core.features.accounts.api.access_tokens import check_members
 from nacos_core.features.accounts.commands import AddToken, RemoveToken
 from nacos_core.features.accounts.rules import AccountRefused, check_new_token
 from nacos_core.features.accounts.state import Accounts, AccountsRecord, Permission
@@ -143,14 +141,6 @@ def test_snapshot_restores_tokens(hub: _core.Hub) -> None:
     other.restore(snapshot)
     assert list(other[Accounts].tokens) == [AccessToken("ci", "dev", digest_of(secret), 7, 100)]
     assert (may(other_hub, "ci"), may(other_hub, "old")) == (True, False)
-
-
-def test_token_is_refused_while_a_member_would_ignore_it() -> None:
-    report = MemberReport("1", term=1, commit_index=1, applied_index=1, memory_bytes=1, stalls_count=0)
-    newer, older = ClientCount(0, 0, 0.0, 0.0, report), ClientCount(0, 0, 0.0, 0.0)
-    check_members({"a": newer, "b": newer})
-    with pytest.raises(AccountRefused, match="upgrade them first: b, c"):
-        check_members({"a": newer, "b": older, "c": older})
 
 
 def test_snapshot_of_the_first_release_has_no_tokens() -> None:

@@ -10,11 +10,13 @@ from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from threading import Event, Thread
 from typing import TYPE_CHECKING
 
+import msgspec
 import pytest
 import trio
 
 import nacos_core
 from nacos_core import cli
+from nacos_core._core import Log
 from nacos_core.consensus.raft import snapshots
 from nacos_core.consensus.raft.snapshots import SNAPSHOT_VERSION, Snapshot
 from nacos_core.errors import NotReady
@@ -23,6 +25,7 @@ from nacos_core.features.backup.file_format import BackupRefused, Description
 from nacos_core.features.backup.restoration import RestorationFailed, restore
 from nacos_core.features.backup.tasks import BACKUPS_OPEN_COUNT_MAX, Backups
 from nacos_core.node.backup_content import BackupContent
+from nacos_core.system.storage import LOG_FOLDER
 from support.patience import PATIENCE_S
 
 if TYPE_CHECKING:
@@ -117,6 +120,28 @@ def test_unknown_state_names_version(tmp_path: Path) -> None:
     path.write_bytes(BACKUP)
     with path.open("rb") as file, pytest.raises(BackupRefused, match=r"version 1\.2\.3 has written it"):
         BackupContent(file)
+
+
+def test_each_restoration_starts_above_all_earlier_fencing_tokens(tmp_path: Path) -> None:
+    """Restore one backup twice, then a backup of the restored cluster twice, and then the first one again."""
+    now_ms, highest, newer = 1_800_000_000_000, SNAPSHOT.index + 10**9, SNAPSHOT
+    for number, is_newer in enumerate([False, False, True, True, False]):
+        restore(newer if is_newer else SNAPSHOT, tmp_path / str(number), os.urandom, lambda: now_ms)  # noqa: B023
+        log = Log.open(str(tmp_path / str(number) / LOG_FOLDER))
+        first = log.snapshot_index
+        log.close()
+        assert highest < first < 2**53
+        now_ms, highest = now_ms + 1000, first + 500_000
+        if number == 1:
+            newer = msgspec.structs.replace(SNAPSHOT, index=first + 5, last_stamp_ms=now_ms + 60_000)
+
+
+def test_restoration_with_a_clock_that_is_behind_still_raises_tokens(tmp_path: Path) -> None:
+    snapshot = msgspec.structs.replace(SNAPSHOT, index=2**50)
+    restore(snapshot, tmp_path / "data", os.urandom, lambda: 0)
+    log = Log.open(str(tmp_path / "data" / LOG_FOLDER))
+    assert log.snapshot_index >= 2**50 + 2**40
+    log.close()
 
 
 @pytest.mark.parametrize("exists", [False, True])

@@ -12,7 +12,7 @@ import pytest
 from nacos_core import _core
 from nacos_core.consensus.raft import entries
 from nacos_core.consensus.raft.entries import Entry
-from nacos_core.errors import AlreadyExists, CasMismatch, CommandRefused
+from nacos_core.errors import AlreadyExists, CasMismatch, CommandRefused, OutcomeUnknown
 from nacos_core.features.accounts.commands import SetAdministrator
 from nacos_core.features.accounts.state import Accounts, Administrator
 from nacos_core.features.ai.index import McpIndex
@@ -174,7 +174,7 @@ def test_publication_keeps_all_its_attributes(machine: StateMachine, hub: _core.
 def test_invalid_publication_does_not_affect_its_batch(machine: StateMachine, hub: _core.Hub) -> None:
     run = [(1, stamped_ms, msgspec.Raw(commands.encode(publication(str(stamped_ms))))) for stamped_ms in (1, -1, 3)]
     outcomes = [read_outcome(raw) for raw in machine.apply(run)]
-    assert [type(outcome) for outcome in outcomes] == [str, CommandRefused, str]
+    assert [type(outcome) for outcome in outcomes] == [str, OutcomeUnknown, str]
     view = hub.configs.get(*KEY)
     assert view is not None
     assert view.content == b"3"
@@ -254,7 +254,7 @@ def test_invalid_command_is_refused_and_the_next_one_applied(machine: StateMachi
     assert apply(machine, publication()) == MD5_OF_A1
 
 
-def test_unexpected_error_refuses_only_one_command(
+def test_unexpected_error_is_recorded_and_the_next_command_applied(
     machine: StateMachine, monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
 ) -> None:
     def fail(namespace: str) -> None:
@@ -262,23 +262,30 @@ def test_unexpected_error_refuses_only_one_command(
 
     monkeypatch.setattr(machine[Namespaces], "remove", fail)
     outcome = apply(machine, RemoveNamespace("dev"))
-    assert isinstance(outcome, CommandRefused)
-    assert "broken store for dev" in str(outcome)
-    assert "cannot apply a command of the log" in caplog.text
+    assert isinstance(outcome, OutcomeUnknown), "other members may have applied it"
+    assert "broken store for dev" in caplog.text
+    assert (machine.failures_count, list(machine.failed_indexes)) == (1, [1])
     assert apply(machine, publication()) == MD5_OF_A1
 
 
+def test_failing_watcher_does_not_stop_a_run_of_publications(machine: StateMachine) -> None:
+    machine.watch_group(KEY[1], lambda *key: 1 / 0)
+    assert machine.apply(as_run([commands.encode(publication())])) == [MD5_OF_A1]
+    assert list(machine.failed_indexes) == [1]
+
+
 @pytest.mark.parametrize("stamped_ms", [-1, 2**70])
-def test_invalid_timestamp_is_refused(machine: StateMachine, stamped_ms: int) -> None:
-    assert isinstance(apply(machine, publication(), stamped_ms), CommandRefused)
+def test_invalid_timestamp_fails_only_its_command(machine: StateMachine, stamped_ms: int) -> None:
+    assert isinstance(apply(machine, publication(), stamped_ms), OutcomeUnknown)
     assert apply(machine, publication()) == MD5_OF_A1
 
 
 @pytest.mark.parametrize("payload", [b"\xc1", b"junk", msgspec.msgpack.encode(["config.unheard", 1]), b"\x91\x01"])
-def test_unknown_command_is_refused_and_the_next_one_applied(machine: StateMachine, payload: bytes) -> None:
+def test_unknown_command_is_recorded_and_the_next_one_applied(machine: StateMachine, payload: bytes) -> None:
     batch = [(1, 1000, msgspec.Raw(payload)), (2, 1000, msgspec.Raw(commands.encode(publication())))]
-    refused, published = machine.apply(batch)
-    assert isinstance(read_outcome(refused), CommandRefused)
+    failed, published = machine.apply(batch)
+    assert isinstance(read_outcome(failed), OutcomeUnknown)
+    assert list(machine.failed_indexes) == [1]
     assert published == MD5_OF_A1
 
 
@@ -315,7 +322,7 @@ def test_snapshot_contains_all_state(machine: StateMachine) -> None:
 
 def test_snapshot_of_another_version_is_refused(machine: StateMachine) -> None:
     unreadable = msgspec.msgpack.encode([99, None, b""])
-    with pytest.raises(ValueError, match="99"):
+    with pytest.raises(ValueError, match="cluster version 98"):
         machine.restore(unreadable)
 
 

@@ -14,12 +14,13 @@ from nacos_core.errors import (
     CasMismatch,
     CommandRefused,
     GrayAbsent,
+    OutcomeUnknown,
     OverQuota,
     QuotaLevel,
     TooManyGrays,
 )
 
-Outcome: TypeAlias = str | int | bool | CommandRefused | None
+Outcome: TypeAlias = str | int | bool | CommandRefused | OutcomeUnknown | None
 """The outcome of a command: the md5 of a publication, the token of a lock, whether something changed, or a refusal."""
 
 RawOutcome: TypeAlias = str | int | bool | list[str] | None
@@ -34,8 +35,12 @@ class Command(msgspec.Struct, frozen=True, array_like=True, tag_field="command",
     In all methods, ``state`` is the ``StateMachine``.
     """
 
-    min_version: ClassVar[int] = 1
-    """The lowest cluster version whose members all know this command."""
+    min_version: ClassVar[int] = 0
+    """The first version that knows this command. A new command sets it to the present value of ``versions.VERSION``."""
+
+    def needed_version(self) -> int:
+        """Return the version that all members must have. Override this if a later version has added a field."""
+        return self.min_version
 
     def apply(self, state: Any, index: int, now_ms: int) -> RawOutcome:
         """Change the state, with the same result on every member.
@@ -84,6 +89,8 @@ def read_outcome(raw: RawOutcome) -> Outcome:
             return GrayAbsent(text)
         case [str(kind), text] if kind.startswith("quota."):
             return OverQuota(QuotaLevel(kind.removeprefix("quota.")), text)
+        case ["failed", text]:
+            return OutcomeUnknown(f"outcome unknown: {text}")
         case [_, text]:
             return CommandRefused(text)
         case str() | int() | None:

@@ -9,12 +9,13 @@ from typing import TYPE_CHECKING, Any, Final, Protocol, TypeVar, runtime_checkab
 
 import msgspec
 
-from nacos_core.replication import chunked_msgpack
+from nacos_core.replication import chunked_msgpack, digests, versions
 
 if TYPE_CHECKING:
     from nacos_core import _core
 
 SNAPSHOT_VERSION: Final = 2
+"""It rises with the used version (``versions``), so that programs refuse a state that is too new for them."""
 Saved = TypeVar("Saved", bound=msgspec.Struct)
 
 _ABSENT: Final = msgspec.Raw()
@@ -68,9 +69,15 @@ class Frozen:
 
     def encode(self) -> bytes:
         """Return the bytes for ``decode``."""
-        rest = {**self.pieces, "version": SNAPSHOT_VERSION, "stores": memoryview(self.stores.encode())}
+        version = max(SNAPSHOT_VERSION, self.pieces.get("used_version", 0) + 1)
+        rest = {**self.pieces, "version": version, "stores": memoryview(self.stores.encode())}
         placed = [rest.pop(name) for name in _PLACED]
         return chunked_msgpack.encode_array([*placed, rest] if rest else placed, _PLACED.index("stores"))
+
+    def digests(self) -> dict[str, bytes]:
+        """Return a digest of each store and piece, by name, for comparisons between members. This is slow too."""
+        compared = {name: value for name, value in self.pieces.items() if name != "member_versions"}
+        return self.stores.digests() | {name: digests.digest(value) for name, value in compared.items()}
 
 
 def decode(data: bytes | memoryview, types: Sequence[type[msgspec.Struct]]) -> tuple[memoryview, list[msgspec.Struct]]:
@@ -80,7 +87,9 @@ def decode(data: bytes | memoryview, types: Sequence[type[msgspec.Struct]]) -> t
         ValueError: the snapshot is invalid, or has a version or a piece that this program does not know.
     """
     version = msgspec.msgpack.decode(data, type=_Version).version
-    if version != SNAPSHOT_VERSION:
+    if version - 1 > versions.VERSION:
+        raise ValueError(versions.explain_too_old(version - 1))
+    if version < SNAPSHOT_VERSION:
         raise ValueError(f"the state has version {version}, this program reads {SNAPSHOT_VERSION}")
     layout = msgspec.msgpack.decode(data, type=_Layout)
     pieces = {name: getattr(layout, name) for name in _PLACED if name not in ("version", "stores")} | layout.by_name

@@ -2,27 +2,33 @@
 
 It is deterministic and uses no clock and no randomness.
 
-An invalid command results in a refusal as its outcome. It never prevents later commands.
+An invalid command results in a refusal as its outcome. A command that is unknown or fails unexpectedly does not prevent
+later ones either, because it may fail on every member. It is recorded, so that the members compare their state at once.
+Only a command of a newer version (``versions``) stops the node.
 """
 
 import logging
+from collections import deque
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import contextmanager
 from functools import cache
-from typing import TYPE_CHECKING, Any, TypeAlias, TypeVar, Union, cast
+from typing import TYPE_CHECKING, Any, Final, TypeAlias, TypeVar, Union, cast
 
 import msgspec
 
 from nacos_core._core import EntryRun
-from nacos_core.errors import DECODING_ERRORS, CommandRefused
+from nacos_core.errors import CommandRefused
 from nacos_core.replication import snapshot
 from nacos_core.replication.commands import Command, RawOutcome
+from nacos_core.replication.versions import VersionState
 
 if TYPE_CHECKING:
     from nacos_core._core import Hub
     from nacos_core.system.clock import WallClock
 
 _logger = logging.getLogger(__name__)
+
+FAILURES_KEPT_COUNT: Final = 1000
 
 ConfigKey: TypeAlias = tuple[str, str, str]
 """Namespace, group, data id."""
@@ -59,7 +65,13 @@ class StateMachine:
         self._group_watchers: dict[str, Callable[[str, str, str], None]] = {}
         self._only_group: str | None = None
         """If set, the core lists changed configurations only of this group."""
-        self._parts: dict[type, object] = {}
+        self.failures_count = 0
+        """Number of commands that were unknown or failed unexpectedly."""
+        self.failed_indexes: deque[int] = deque(maxlen=FAILURES_KEPT_COUNT)
+        """Log indexes of the latest of them."""
+        self.on_failure: Callable[[], None] = lambda: None
+        self.restorations_count = 0
+        self._parts: dict[type, object] = {VersionState: VersionState()}
         for create in parts:
             part = create(self)
             self._parts[type(part)] = part
@@ -77,12 +89,13 @@ class StateMachine:
             if isinstance(batch, EntryRun):  # the core reads publications itself
                 published, changed = self.hub.configs.publish_run(batch, len(outcomes), group=self._only_group)
                 outcomes += published
-                self._note_configs(changed)
+                try:
+                    self._note_configs(changed)
+                except Exception as error:
+                    self._fail(batch[len(outcomes) - 1][0], error)
                 if len(outcomes) == len(batch):
                     break
-            index, stamped_ms, encoded = batch[len(outcomes)]
-            command = self._decode(encoded)
-            outcomes.append(command if isinstance(command, list) else self.apply_command(command, index, stamped_ms))
+            outcomes.append(self._apply_entry(*batch[len(outcomes)]))
         return outcomes
 
     def apply_command(self, command: Command, index: int, stamped_ms: int) -> RawOutcome:
@@ -92,15 +105,25 @@ class StateMachine:
         except (ValueError, CommandRefused) as error:
             return ["refused", str(error)]
         except Exception as error:
-            _logger.exception("cannot apply a command of the log: index=%d", index)
-            return ["refused", f"cannot be applied: {error}"]
+            return self._fail(index, error)
 
-    def _decode(self, encoded: bytes | msgspec.Raw) -> Command | list[str]:
+    def _apply_entry(self, index: int, stamped_ms: int, entry: bytes | msgspec.Raw) -> RawOutcome:
+        encoded = self[VersionState].apply(entry)
+        if encoded is None:
+            return 0  # as older programs answer a record of versions
         try:
-            return self._decode_command(encoded)
-        except DECODING_ERRORS as error:
-            _logger.warning("unknown command in the log: %s", error)
-            return ["refused", f"not a known command: {error}"]
+            command = self._decode_command(encoded)
+        except Exception as error:
+            return self._fail(index, error)
+        return self.apply_command(command, index, stamped_ms)
+
+    def _fail(self, index: int, error: Exception) -> RawOutcome:
+        """Record an unexpected error. The command may be half applied here, and fully applied on other members."""
+        _logger.error("cannot apply a command of the log: index=%d", index, exc_info=error)
+        self.failures_count += 1
+        self.failed_indexes.append(index)
+        self.on_failure()
+        return ["failed", f"the change failed unexpectedly on this server ({type(error).__name__}), see its log"]
 
     # --- changed configurations
 
@@ -167,3 +190,4 @@ class StateMachine:
         self._note_configs(self.hub.restore_snapshot(stores, self._wall_clock(), group=self._only_group))
         for part, pieces in zip(self._stored, saved, strict=True):
             part.restore(pieces)
+        self.restorations_count += 1

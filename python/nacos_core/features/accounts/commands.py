@@ -5,6 +5,7 @@ from typing import TYPE_CHECKING, Final
 import msgspec
 
 from nacos_core.features.accounts.access_tokens import AccessToken
+from nacos_core.features.accounts.rules import ADMINISTRATOR_ROLE
 from nacos_core.features.accounts.state import Accounts, Administrator, Permission
 from nacos_core.replication.commands import Command, RawOutcome, digest_of, md5
 
@@ -114,6 +115,9 @@ class BindRole(_OfBinding, frozen=True, tag="role.bind"):
         state[Accounts].bind(self.role, self.user, is_built_in=self.is_built_in)
         return None
 
+    def needed_version(self) -> int:
+        return 1 if self.is_built_in or self.role == ADMINISTRATOR_ROLE else 0
+
 
 class UnbindRole(_OfBinding, frozen=True, tag="role.unbind"):
     """Remove a role from a user. If ``user`` is empty, remove the role from all users and delete its permissions."""
@@ -132,6 +136,9 @@ class PermitRole(_OfPermission, frozen=True, tag="permission.add"):
         state[Accounts].permit(Permission(self.role, self.resource, self.action), creates_role=self.creates_role)
         return None
 
+    def needed_version(self) -> int:
+        return 1 if self.creates_role else 0
+
 
 class ForbidRole(_OfPermission, frozen=True, tag="permission.remove"):
     """Remove exactly this permission from a role. A missing one has no effect."""
@@ -142,10 +149,9 @@ class ForbidRole(_OfPermission, frozen=True, tag="permission.remove"):
 
 
 class AddToken(Command, frozen=True, tag="token.add"):
-    """Add an access token, and its role if necessary. Refused if there is a valid token of this name.
+    """Add an access token, and its role if necessary. Refused if there is a valid token of this name."""
 
-    Members of the first release refuse this command and ``RemoveToken`` as unknown, and continue.
-    """
+    min_version = 1
 
     name: str
     role: str
@@ -166,7 +172,10 @@ class AddToken(Command, frozen=True, tag="token.add"):
 
 
 class RemoveToken(Command, frozen=True, tag="token.remove"):
-    """Remove an access token. The outcome tells whether it existed."""
+    """Remove an access token. The outcome tells whether it existed.
+
+    It needs no version: a member that does not know it has no tokens, and a revocation must never wait for an upgrade.
+    """
 
     name: str
 

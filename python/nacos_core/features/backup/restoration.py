@@ -11,6 +11,7 @@ from nacos_core.consensus.raft import snapshots
 from nacos_core.consensus.raft.configuration import Configuration, Member
 from nacos_core.consensus.raft.machine import BOOTSTRAP_TERM
 from nacos_core.errors import NacosCoreError
+from nacos_core.system.clock import WallClock, system_wall_clock
 from nacos_core.system.identity import IDENTITY_FILE, NODE_ID_BYTES, Identity
 from nacos_core.system.storage import Folder
 
@@ -18,9 +19,10 @@ if TYPE_CHECKING:
     from nacos_core.consensus.raft.snapshots import Snapshot
     from nacos_core.system.services import RandomBytes
 
-RESTORED_ENTRIES_SKIPPED_COUNT: Final = 2**40
-"""Log indexes that a restored node skips: more than its old cluster can have used since the backup."""
-
+ENTRIES_PER_MS_MAX: Final = 1000
+"""More log entries than any cluster writes. Indexes that follow from it stay below 2**53, which JavaScript can read."""
+SKIPPED_ENTRIES_COUNT: Final = 2**40
+"""More log entries than the old cluster can have written since the backup."""
 
 _PLACEHOLDER: Final = Member("", "127.0.0.1:8848", 0)
 """A member replaces this address with its own when it starts."""
@@ -49,7 +51,9 @@ def check_folder(folder: Path) -> None:
         raise RestorationFailed(text)
 
 
-def restore(snapshot: "Snapshot", folder: Path, random_bytes: "RandomBytes") -> str:
+def restore(
+    snapshot: "Snapshot", folder: Path, random_bytes: "RandomBytes", wall_clock: WallClock = system_wall_clock
+) -> str:
     """Write the state into an empty data folder, and return the id of the new cluster.
 
     Node and cluster get new ids, so members of the old cluster refuse the node, and it refuses them.
@@ -61,7 +65,7 @@ def restore(snapshot: "Snapshot", folder: Path, random_bytes: "RandomBytes") -> 
     existed = folder.exists()
     node_id, cluster_id = random_bytes(NODE_ID_BYTES).hex(), random_bytes(8).hex()
     try:
-        _write(snapshot, folder, node_id, cluster_id)
+        _write(snapshot, _first_index(snapshot, wall_clock()), folder, node_id, cluster_id)
     except BaseException as error:
         _clear(folder, existed)
         if isinstance(error, OSError | LogError | NacosCoreError):
@@ -70,9 +74,21 @@ def restore(snapshot: "Snapshot", folder: Path, random_bytes: "RandomBytes") -> 
     return cluster_id
 
 
-def _write(snapshot: "Snapshot", folder: Path, node_id: str, cluster_id: str) -> None:
-    # Tokens of locks are log indexes. They must be higher than those that the old cluster issued after the backup.
-    index = snapshot.index + RESTORED_ENTRIES_SKIPPED_COUNT
+def _first_index(snapshot: "Snapshot", now_ms: int) -> int:
+    """Return the log index at which the new cluster starts.
+
+    Fencing tokens are log indexes. They must exceed those of the old cluster, and those of every cluster that was
+    restored before, from any backup. Only the clock knows of these: no log grows as fast as its count of microseconds.
+    """
+    by_clock = now_ms * ENTRIES_PER_MS_MAX
+    if by_clock > snapshot.index:
+        return by_clock
+    # This clock is behind, or that of an earlier restoration was ahead.
+    elapsed = max(0, now_ms - snapshot.last_stamp_ms) * ENTRIES_PER_MS_MAX
+    return max(by_clock, snapshot.index + SKIPPED_ENTRIES_COUNT + elapsed)
+
+
+def _write(snapshot: "Snapshot", index: int, folder: Path, node_id: str, cluster_id: str) -> None:
     members = [msgspec.structs.replace(_PLACEHOLDER, node_id=node_id)]
     restored = msgspec.structs.replace(
         snapshot,

@@ -9,6 +9,7 @@ use super::{
 };
 use crate::registry::Content;
 use crate::registry::binary::{Reader, Write};
+use crate::replication::DigestWriter;
 use bytes::Bytes;
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -177,17 +178,20 @@ impl FrozenConfigs {
         out.put_u64(self.last_id);
         out.put_u64(self.scanned_to_id);
         out.put_count(kept.len());
-        for Entry { key, history, config, grays, .. } in kept {
-            for text in [key.namespace(), key.group(), key.name()] {
-                out.put_bytes(text.as_bytes());
-            }
-            let mut versions = VersionWriter { out, last: None };
-            versions.put_events(history.as_deref());
-            let has_config = if config.is_some() { HAS_CONFIG } else { 0 };
-            versions.out.put_u8(has_config | if grays.is_some() { HAS_GRAYS } else { 0 });
-            config.iter().for_each(|config| versions.put(config));
-            grays.iter().for_each(|grays| versions.put_grays(grays));
-        }
+        kept.into_iter().for_each(|entry| encode_entry(out, entry));
+    }
+
+    /// Return a digest of everything that `encode` writes, without sorting or copying it.
+    pub fn digest(&self) -> u128 {
+        let of_entry = |entry| {
+            let mut writer = DigestWriter::default();
+            encode_entry(&mut writer, entry);
+            writer.finish()
+        };
+        let mut writer = DigestWriter::default();
+        writer.put_u64(self.last_id);
+        writer.put_u64(self.scanned_to_id);
+        self.kept().map(of_entry).fold(writer.finish(), u128::wrapping_add)
     }
 
     /// Estimate the encoded size.
@@ -205,13 +209,25 @@ impl FrozenConfigs {
     }
 }
 
+fn encode_entry(out: &mut impl Write, Entry { key, history, config, grays, .. }: &Entry) {
+    for text in [key.namespace(), key.group(), key.name()] {
+        out.put_bytes(text.as_bytes());
+    }
+    let mut versions = VersionWriter { out, last: None };
+    versions.put_events(history.as_deref());
+    let has_config = if config.is_some() { HAS_CONFIG } else { 0 };
+    versions.out.put_u8(has_config | if grays.is_some() { HAS_GRAYS } else { 0 });
+    config.iter().for_each(|config| versions.put(config));
+    grays.iter().for_each(|grays| versions.put_grays(grays));
+}
+
 /// Writes the versions of one config. A version equal to the previous one is written as a reference.
-struct VersionWriter<'a> {
-    out: &'a mut Vec<u8>,
+struct VersionWriter<'a, W> {
+    out: &'a mut W,
     last: Option<&'a StoredConfig>,
 }
 
-impl<'a> VersionWriter<'a> {
+impl<'a, W: Write> VersionWriter<'a, W> {
     fn put_events(&mut self, events: Option<&'a VecDeque<Event>>) {
         self.out.put_count(events.map_or(0, VecDeque::len));
         for Event { id, change, gray } in events.into_iter().flatten() {
@@ -269,14 +285,14 @@ impl<'a> VersionWriter<'a> {
     }
 }
 
-fn encode_spec(out: &mut Vec<u8>, spec: &GraySpec) {
+fn encode_spec(out: &mut impl Write, spec: &GraySpec) {
     for text in [&*spec.name, spec.rule.kind(), spec.rule.text()] {
         out.put_bytes(text.as_bytes());
     }
     out.put_u32(spec.priority);
 }
 
-fn encode_attributes(out: &mut Vec<u8>, config: &Config) {
+fn encode_attributes(out: &mut impl Write, config: &Config) {
     for text in [&config.kind, &config.encrypted_data_key, &config.app_name] {
         out.put_bytes(text.as_bytes());
     }

@@ -3,9 +3,11 @@
 //! Python decides which writes are applied. This module lets it decide for many writes at once, and lets the core apply
 //! publications without a Python object for each. It reads only the usual form; Python handles everything else.
 
+mod digest;
 mod fields;
 mod publication;
 mod run;
 
+pub(crate) use digest::DigestWriter;
 pub use publication::read_publication;
 pub use run::{Run, split};

@@ -1,25 +1,18 @@
 """Endpoints of access tokens for programs, such as scrapers and pipelines. Nacos has none."""
 
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 import msgspec
 
 from nacos_core.features.accounts.access_tokens import AccessToken
 from nacos_core.features.accounts.api.parameters import List, apply
-from nacos_core.features.accounts.rules import AccountRefused
 from nacos_core.features.accounts.service import AccountService
 from nacos_core.features.accounts.state import Accounts
-from nacos_core.features.members.tasks.loads import Loads
 from nacos_core.server.call import Call
 from nacos_core.server.endpoint import DELETE, GET, POST, endpoint
 from nacos_core.server.numbers import integer
 from nacos_core.server.parameters import ALWAYS, Parameters, text
 from nacos_core.server.responses import Page, RestResult
-
-if TYPE_CHECKING:
-    from collections.abc import Mapping
-
-    from nacos_core.consensus.membership.loads import ClientCount
 
 _PATH: Final = "/nacos/v3/auth/token"
 
@@ -59,20 +52,8 @@ async def create_token(call: Call, asked: NewToken) -> CreatedToken:
     command, secret = context.own(AccountService).build_add_token(
         asked.name, asked.role, asked.expires, context.wall_clock()
     )
-    check_members(await context.own(Loads).everywhere())
     await apply(call, command, "")
     return CreatedToken(asked.name, asked.role, asked.expires, secret)
-
-
-def check_members(counts: "Mapping[str, ClientCount]") -> None:
-    """Raise ``AccountRefused`` if a member runs the first release.
-
-    It would ignore the token, and after its upgrade still lack it, while all others accept it.
-    """
-    older = [node_id for node_id, count in counts.items() if count.report is None]
-    if older:
-        text = f"access tokens need a newer version on these members, upgrade them first: {', '.join(older)}"
-        raise AccountRefused(text)
 
 
 class OneToken(Parameters):

@@ -1,0 +1,1 @@
+"""Guards against replicas that differ: the versions of the members, and comparisons of their data."""
