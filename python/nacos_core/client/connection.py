@@ -21,6 +21,8 @@ _logger = logging.getLogger(__name__)
 PushHandler = Callable[[str, bytes], None]
 _READ_BYTES: Final = 64 * 1024
 _NEVER_ACKNOWLEDGED: Final = frozenset({"SetupAckRequest"})
+_BETTER_MEMBER: Final = "better-member.invalid"
+"""The target with which a member of nacos-core reports that it is out of date, and that others may be better."""
 _RESOURCE_EXHAUSTED: Final = 8
 """gRPC status if a message is too large or there are too many calls. The server has not processed the request."""
 
@@ -132,6 +134,13 @@ class Connection:
         if self._push_stream is not None:
             self._engine.send(self._push_stream, "ConnectionSetupRequest", {}, to_json(setup))
             self._has_output.set()
+
+    def take_warning(self) -> bool:
+        """Return whether ``must_leave`` only says that the server is out of date. If so, clear it."""
+        if self.redirect is None or self.redirect[0] != _BETTER_MEMBER or self.ended.is_set():
+            return False
+        self.redirect, self.must_leave = None, anyio.Event()
+        return True
 
     def ignore_pushes(self) -> None:
         """Acknowledge further pushes, but do not handle them."""

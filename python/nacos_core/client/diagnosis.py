@@ -2,6 +2,7 @@
 
 import ssl
 from collections.abc import Mapping
+from contextlib import suppress
 from dataclasses import replace
 from datetime import UTC, datetime
 from email.utils import parsedate_to_datetime
@@ -40,6 +41,7 @@ Outcome: TypeAlias = Literal["ok", "note", "problem"]
 
 CLOCK_SECONDS_MAX: Final = 30.0
 _READINESS_PATH: Final = "/nacos/v1/console/health/readiness"
+_TROUBLES_PATH: Final = "/nacos/v3/console/health/troubles"
 _OK: Final = 200
 _UNREGISTERED: Final = "is unregistered"
 """Part of the message if no client is known at the connection of a request."""
@@ -56,6 +58,18 @@ class Finding(msgspec.Struct, frozen=True, kw_only=True):
     check: str
     outcome: Outcome
     text: str
+
+
+class _Trouble(msgspec.Struct):
+    text: str
+
+
+class _Troubles(msgspec.Struct):
+    data: list[_Trouble]
+
+
+class _Health(msgspec.Struct):
+    problems: list[str] = []
 
 
 async def diagnose(
@@ -133,7 +147,7 @@ def _check_proxy_variables(server: "ServerAddress", environment: Mapping[str, st
 async def _check_http(
     server: "ServerAddress", tls: "Tls | None", timeout_seconds: float, findings: list[Finding]
 ) -> dict[str, object] | None:
-    """Check the HTTP port, readiness and clock. Return the state of the server, or None if it is no Nacos server."""
+    """Check the HTTP port, health and clock. Return the state of the server, or None if it is no Nacos server."""
     port = server.http_port
     async with httpx.AsyncClient(timeout=timeout_seconds, trust_env=False, verify=http_context(tls)) as http:
         try:
@@ -149,13 +163,25 @@ async def _check_http(
             findings.append(_ok("HTTP", f"port {port} answers, version {version}{f', through {via}' if via else ''}"))
             findings.append(_check_clock(response.headers.get("date"), sent_at, received_at))
             ready = await http.get(server.url_of(_READINESS_PATH))
+            troubles = await _read_troubles(http, server)
         except (httpx.HTTPError, ssl.SSLError) as error:  # TLS 1.3 refuses a client after the handshake
             findings.append(_problem("HTTP", _explain_http_error(server, tls, error)))
             return None
-    if ready.status_code == 500:
+    if ready.status_code == 500 and ready.text not in troubles:
         reason = ready.text.strip()[:200]
         findings.append(_problem("ready", f"the server does not serve clients yet: {reason}. Wait, or read its log"))
+    findings += [_problem("health", each) for each in troubles]
     return state
+
+
+async def _read_troubles(http: httpx.AsyncClient, server: "ServerAddress") -> list[str]:
+    """Return the troubles that the server names. nacos-core 0.1.0 has them only in ``/health``; Nacos has none."""
+    with suppress(msgspec.MsgspecError):
+        response = await http.get(server.url_of(_TROUBLES_PATH))
+        return [each.text for each in msgspec.json.decode(response.content, type=_Troubles).data]
+    with suppress(msgspec.MsgspecError):
+        return msgspec.json.decode((await http.get(server.url_of("/health"))).content, type=_Health).problems
+    return []
 
 
 def _explain_foreign(server: "ServerAddress", response: httpx.Response) -> str:

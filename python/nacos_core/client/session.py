@@ -35,6 +35,7 @@ CLIENT_BACK_OFF_SECONDS_MAX: Final = 2.0
 _logger = logging.getLogger(__name__)
 
 _UNREGISTERED: Final = 301
+_NO_HANDLER: Final = 302
 _FORBIDDEN: Final = 403
 _OK: Final = 200
 OUTCOME_UNKNOWN: Final = "outcome unknown"
@@ -43,6 +44,9 @@ _SETUP_TRIES: Final = 20
 _SETUP_PAUSE_SECONDS: Final = 0.05
 _PREVIOUS_COUNT_MAX: Final = 8
 """Limit for the connections of a client whose servers redirect it again and again."""
+_SEARCH_PAUSE_SECONDS: Final = 0.5
+_SEARCH_PAUSE_SECONDS_MAX: Final = 10.0
+"""Pause between searches for a current member. It doubles up to the maximum."""
 
 Response = TypeVar("Response", bound="GrpcResponse")
 
@@ -53,6 +57,10 @@ class GrpcResponse(msgspec.Struct, rename="camel", kw_only=True):
     result_code: int = _OK
     error_code: int = 0
     message: str | None = None
+
+
+class _Standing(GrpcResponse):
+    is_current: bool = True
 
 
 @dataclass(frozen=True, slots=True)
@@ -74,6 +82,7 @@ class Session:
 
     When the server asks the client to use another one, the session first connects there, and ``on_move`` registers the
     instances. The old connection stays open until all servers know these registrations, so no list is ever incomplete.
+    When the server only reports that it is out of date, the session stays until it has found a current one.
     """
 
     def __init__(
@@ -131,7 +140,7 @@ class Session:
                 try:
                     connected = await self._connect(server, tasks)
                     await self._change_to(connected, tasks)
-                    await connected.connection.must_leave.wait()
+                    connected = await self._stay(connected, tasks)
                     redirect = self._index_of(connected.connection.redirect)
                     self._failures.clear()
                     pause_seconds = CLIENT_BACK_OFF_SECONDS
@@ -268,6 +277,45 @@ class Session:
         if isinstance(result, ClientError):
             raise result
         return result
+
+    async def _stay(self, connected: Connected, tasks: TaskGroup) -> Connected:
+        """Use a connection, or those to better members after it, until one must be left. Return that one."""
+        while True:
+            await connected.connection.must_leave.wait()
+            if not connected.connection.take_warning():
+                return connected
+            pause_seconds = _SEARCH_PAUSE_SECONDS
+            while not connected.connection.must_leave.is_set() and not await self._is_current(connected):
+                if better := await self._move_to_current_member(connected, tasks):
+                    connected = better
+                    break
+                with anyio.move_on_after(pause_seconds * self._rng.uniform(0.5, 1.0)):
+                    await connected.connection.must_leave.wait()
+                pause_seconds = min(2 * pause_seconds, _SEARCH_PAUSE_SECONDS_MAX)
+
+    async def _move_to_current_member(self, old: Connected, tasks: TaskGroup) -> Connected | None:
+        """Try each server once, and the present one last: a load balancer may lead to another member this time."""
+        count = len(self.servers)
+        for index in ((self._next + step) % count for step in range(1, count + 1)):
+            if old.connection.must_leave.is_set():
+                break
+            try:
+                new = await self._connect(self.servers[index], tasks)
+                if await self._is_current(new):
+                    await self._change_to(new, tasks)
+                    self._next = index
+                    return new
+                new.connection.drain("this member is out of date, too")
+            except ClientError as error:
+                _logger.debug("%s: %s", self.servers[index], error)
+        return None
+
+    async def _is_current(self, connected: Connected) -> bool:
+        """Return whether a server learns of all changes. A server that cannot tell counts as current."""
+        try:
+            return (await self.request("MemberStandingRequest", {}, _Standing, at=connected)).is_current
+        except ClientError as error:
+            return isinstance(error, ServerRefused) and error.code == _NO_HANDLER
 
     async def _change_to(self, new: Connected, tasks: TaskGroup) -> None:
         """Use a new connection from now on. If there is a current one, register the instances over the new one first.
