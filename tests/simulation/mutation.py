@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Protocol
+import inspect
+import textwrap
+from typing import TYPE_CHECKING, Any, Protocol
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable
@@ -29,6 +31,16 @@ class Mutant(Protocol):
     def rules(self) -> tuple[str, ...]: ...
     @property
     def seeds_count(self) -> int: ...
+
+
+def rewrite(patch: pytest.MonkeyPatch, function: Any, old: str, new: str) -> None:
+    """Replace a text in a function, method or property until the test ends. The text must occur exactly once."""
+    function = getattr(function, "fget", function)
+    source = inspect.getsource(function)
+    assert source.count(old) == 1, f"{function.__qualname__} contains {old!r} {source.count(old)} times"
+    module = compile(textwrap.dedent(source.replace(old, new)), function.__code__.co_filename, "exec")
+    (code,) = (each for each in module.co_consts if getattr(each, "co_name", "") == function.__name__)
+    patch.setattr(function, "__code__", code)
 
 
 def worlds_of(mutants: Iterable[Mutant]) -> dict[str, Callable[[int], World]]:

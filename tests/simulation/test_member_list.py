@@ -106,7 +106,7 @@ class Site(trio.abc.Instrument):
 
     def read(self, host: str) -> str | None:
         found = self[host].config.get("app")
-        return None if found is None else found.content
+        return None if found is None else found.content.decode()
 
     def voters(self, host: str) -> str:
         configuration = self[host].raft.machine.state.configuration

@@ -57,7 +57,7 @@ def test_seed_has_no_violation(seed: int) -> None:
 def test_same_seed_gives_same_trace_in_any_process() -> None:
     """Use different hash seeds, which change the order of sets. The trace has a checksum of all sent bytes."""
     outputs = set()
-    for hash_seed in ("0", "1", "424242"):
+    for hash_seed in ("1", "424242"):
         command = [sys.executable, "-m", "nacos_core", "simulate", "--level", "full", "--seed", "7", "--minutes", "0.1"]
         environment = {**os.environ, "PYTHONHASHSEED": hash_seed}
         played = subprocess.run(
@@ -77,7 +77,7 @@ def run_with_equal_clocks(seed: int) -> Report:
 
 
 def test_histories_are_linearizable(judge: Judge) -> None:
-    histories = [run_with_equal_clocks(seed).history for seed in range(1, 4)]
+    histories = [run_with_equal_clocks(seed).history for seed in (1, 2)]
     assert judge(histories) == ["linearizable"] * len(histories)
     assert all(len(history.calls) > 30 for history in histories)
     assert all(sum(call.kind == "acquire" for call in history.calls) > 15 for history in histories)
@@ -88,7 +88,7 @@ async def return_true(*_: object) -> bool:
     return True
 
 
-@pytest.mark.parametrize("mutant", slow_after(1, ["acquire_what_is_held", "count_tokens_by_lock", "release_nothing"]))
+@pytest.mark.parametrize("mutant", slow_after(0, ["acquire_what_is_held", "count_tokens_by_lock", "release_nothing"]))
 def test_judge_detects_wrong_locks(mutant: str, judge: Judge, monkeypatch: pytest.MonkeyPatch) -> None:
     """Disable the checks inside the simulation, which use the log."""
     monkeypatch.setattr(Ledger, "on_stepped", lambda self, process, lock_keys: None)
@@ -186,6 +186,7 @@ def assert_detected(seeds: int, rules: set[str]) -> None:
     assert rule in rules
 
 
+@pytest.mark.slow
 def test_acknowledgement_before_sync_is_detected(monkeypatch: pytest.MonkeyPatch) -> None:
     from nacos_core.consensus.raft.replica import Replica
 

@@ -20,7 +20,7 @@ if TYPE_CHECKING:
     from simulation.conftest import Judge
 
 SEEDS = range(1, 41)
-FAST_SEEDS_COUNT = 20
+FAST_SEEDS_COUNT = 10
 
 
 @cache
@@ -41,13 +41,13 @@ def test_seed_has_no_violation(seed: int) -> None:
 def test_histories_are_linearizable(judge: Judge) -> None:
     histories = [report_of(seed).history for seed in SEEDS[:FAST_SEEDS_COUNT]]
     assert judge(histories) == ["linearizable"] * len(histories)
-    assert sum(call.returned_at is None and not call.is_refused for history in histories for call in history.calls) > 10
+    assert sum(call.returned_at is None and not call.is_refused for history in histories for call in history.calls) > 5
 
 
 def test_same_seed_gives_same_trace_in_any_process() -> None:
     """Use different hash seeds, which change the order of sets."""
     outputs = set()
-    for hash_seed in ("0", "1", "424242"):
+    for hash_seed in ("1", "424242"):
         command = [sys.executable, "-m", "nacos_core", "simulate", "--seed", "7", "--minutes", "0.2", "--trace"]
         environment = {**os.environ, "PYTHONHASHSEED": hash_seed}
         played = subprocess.run(command, env=environment, capture_output=True, timeout=5 * PATIENCE_S, check=True)

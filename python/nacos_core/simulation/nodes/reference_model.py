@@ -105,6 +105,8 @@ def apply(state: State, index: int, stamped_ms: int, command: Command) -> tuple[
             return state._replace(locks={**state.locks, key: Held(index, stamped_ms + held_ms)}), index
         case ReleaseLock(key):
             return state._replace(locks=_without(state.locks, key)), _is_held(state, key, stamped_ms)
+        case ExpireLocks(0):  # the form in which the log records the versions of members
+            return state, 0
         case ExpireLocks():
             left = {key: held for key, held in state.locks.items() if stamped_ms < held.until_ms}
             return state._replace(locks=left), len(state.locks) - len(left)

@@ -10,7 +10,7 @@ import trio
 from nacos_core.simulation.cuts import Link
 from nacos_core.simulation.invariants import Violation
 from nacos_core.simulation.nodes.cluster import NodesCluster
-from nacos_core.simulation.nodes.http import OK, send_request
+from nacos_core.simulation.nodes.http import OK, Response, send_request
 from nacos_core.simulation.nodes.machine import Machine, Process
 from nacos_core.simulation.promises.users import CONFIG_PATH, GROUP, KEY, Users
 
@@ -111,9 +111,17 @@ class Day:
 
     async def read(self, host: Machine) -> int | None:
         """Read the counter at a member. Return None if the member does not serve it."""
-        fields = {"dataId": KEY, "group": GROUP}
-        response = None if host.process is None else await send_request(host.process, "GET", CONFIG_PATH, fields)
+        response = await self._get(host, KEY)
         return int(response.body) if response is not None and response.status == OK else None
+
+    async def status_of(self, host: Machine, key: str) -> int | None:
+        """Return the HTTP status with which a member answers a read; None if it does not answer."""
+        response = await self._get(host, key)
+        return None if response is None else response.status
+
+    async def _get(self, host: Machine, key: str) -> Response | None:
+        fields = {"dataId": key, "group": GROUP}
+        return None if host.process is None else await send_request(host.process, "GET", CONFIG_PATH, fields)
 
     # --- checks ----------------------------------------------------------------------------------------------------
 

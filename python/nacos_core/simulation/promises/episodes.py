@@ -12,19 +12,32 @@ from nacos_core.client.errors import ClientError
 from nacos_core.client.opening import Client
 from nacos_core.client.session import GrpcResponse
 from nacos_core.errors import NacosCoreError
+from nacos_core.features.config.commands import RemoveConfig
+from nacos_core.replication.commands import Command, RawOutcome
 from nacos_core.simulation import cuts
+from nacos_core.simulation.disks import SEGMENT_BYTES
 from nacos_core.simulation.invariants import NOTICE_SECONDS, Violation
 from nacos_core.simulation.node import NodeProfile
 from nacos_core.simulation.nodes.applications import open_application
+from nacos_core.simulation.nodes.http import ABSENT, OK, send_request
+from nacos_core.simulation.nodes.machine import Machine, Process
 from nacos_core.simulation.promises.day import RECOVERY_SECONDS, Day
-from nacos_core.simulation.promises.users import STALE_SECONDS
+from nacos_core.simulation.promises.users import CONFIG_PATH, GROUP, INSTANCE_PATH, STALE_SECONDS
 
 LONG_SECONDS: Final = 40.0
 """Longer than every grace period."""
 LEAVE_SECONDS: Final = 5.0
 """Maximum time until a removed member is not ready."""
+DOOMED_KEY: Final = "doomed"
 KIB: Final = 1024
 MIB: Final = 1024 * KIB
+SNAPSHOT_LOG_BYTES: Final = 16 * KIB
+FOLDER_BYTES_MAX: Final = 4 * SNAPSHOT_LOG_BYTES + 3 * SEGMENT_BYTES
+"""The log between two snapshots, its trailing entries and a snapshot; and segments that are only partly in use."""
+REPAIR_SECONDS: Final = 5.0
+"""Maximum time for which a member serves wrong data after a command has failed."""
+DRIFT_SECONDS: Final = 35.0
+"""The same for a difference that no error has announced."""
 
 
 class Episode(NamedTuple):
@@ -254,6 +267,26 @@ async def damage_snapshot(day: Day) -> None:
         raise Violation("Members Keep Running", f"{leader.node_id} has stopped because of its snapshot")
 
 
+async def overwrite_often(day: Day) -> None:
+    """Overwrite one persistent instance again and again. The data does not grow, so the folders must not either."""
+    fields = {"serviceName": "database", "ip": "10.4.0.1", "port": "80", "ephemeral": "false"}
+
+    async def register(client: int) -> None:
+        for number in range(25):
+            metadata = {"metadata": f"text={client}.{number}".ljust(1000, "x")}
+            response = await send_request(day.process_of(day.victim()), "POST", INSTANCE_PATH, fields | metadata)
+            if response is None or response.status != OK:
+                raise Violation("Writes Go On", f"a registration failed: {response}")
+
+    async with trio.open_nursery() as nursery:
+        for client in range(8):
+            nursery.start_soon(register, client)
+    await trio.sleep(1)
+    for host in day.cluster.hosts.values():
+        if host.disk.used_bytes > FOLDER_BYTES_MAX:
+            raise Violation("Disk Follows Data", f"{host.node_id} uses {host.disk.used_bytes} bytes for 1 KB of data")
+
+
 async def publish_large(day: Day) -> None:
     """Publish a large configuration over links of 100 Mbit/s or less."""
     leader, elections_count = day.leader(), day.cluster.invariants.elections_count
@@ -264,6 +297,66 @@ async def publish_large(day: Day) -> None:
         raise Violation("No Election While Bytes Flow", f"{leader.node_id} was deposed")
     if not is_done:
         raise Violation("Writes Go On", "the large configuration was not acknowledged")
+
+
+# --- replicas ---------------------------------------------------------------------------------------------------------
+
+
+class _Failing(Command, frozen=True):
+    def apply(self, state: object, index: int, now_ms: int) -> RawOutcome:
+        raise MemoryError
+
+
+def _spoil_removal(process: Process, *, is_silent: bool) -> None:
+    """Let the next removal of a configuration fail on one member, with an error or without."""
+    state = process.node.state_machine
+    apply = state.apply_command
+
+    def spoiled(command: Command, index: int, stamped_ms: int) -> RawOutcome:
+        if not isinstance(command, RemoveConfig):
+            return apply(command, index, stamped_ms)
+        del state.apply_command
+        return True if is_silent else apply(_Failing(), index, stamped_ms)
+
+    state.apply_command = spoiled  # type: ignore[method-assign]
+
+
+async def _remove_despite(day: Day, hosts: list[Machine], *, is_silent: bool) -> None:
+    await day.publish(day.leader(), DOOMED_KEY, 1)
+    for host in hosts:
+        _spoil_removal(day.process_of(host), is_silent=is_silent)
+    await send_request(day.process_of(day.victim()), "DELETE", CONFIG_PATH, {"dataId": DOOMED_KEY, "group": GROUP})
+
+
+async def _expect_repair(day: Day, seconds: float, *, is_silent: bool) -> None:
+    host = day.victim()
+    await _remove_despite(day, [host], is_silent=is_silent)
+
+    async def is_hidden() -> bool:
+        return await day.status_of(host, DOOMED_KEY) != OK
+
+    async def are_equal() -> bool:
+        return all([await day.status_of(each, DOOMED_KEY) == ABSENT for each in day.cluster.hosts.values()])
+
+    await day.expect("Replicas Agree", f"{host.node_id} stops serving wrong data", seconds, is_hidden)
+    await day.expect("Replicas Agree", f"{host.node_id} is repaired", RECOVERY_SECONDS, are_equal)
+
+
+async def fail_command(day: Day) -> None:
+    """Let a command fail on one member."""
+    await _expect_repair(day, REPAIR_SECONDS, is_silent=False)
+
+
+async def skip_command(day: Day) -> None:
+    """Let one member skip a command without any error."""
+    await _expect_repair(day, DRIFT_SECONDS, is_silent=True)
+
+
+async def fail_command_everywhere(day: Day) -> None:
+    """Let a command fail on all members. They are still equal, and go on."""
+    await _remove_despite(day, list(day.cluster.hosts.values()), is_silent=False)
+    await trio.sleep(REPAIR_SECONDS)
+    await day.expect_write(day.victim())
 
 
 # --- locks ------------------------------------------------------------------------------------------------------------
@@ -320,6 +413,12 @@ EPISODES: Final = {
     "new-addresses": Episode(change_all_addresses),
     "old-folder": Episode(return_old_folder),
     "damaged-snapshot": Episode(damage_snapshot, NodeProfile(snapshot_log_bytes=4 * KIB, trailing_entries_count=0)),
+    "many-writes": Episode(
+        overwrite_often, NodeProfile(snapshot_log_bytes=SNAPSHOT_LOG_BYTES, trailing_entries_count=10_000)
+    ),
     "large-write": Episode(publish_large),
+    "failed-command": Episode(fail_command),
+    "skipped-command": Episode(skip_command),
+    "poison-command": Episode(fail_command_everywhere),
     "late-release": Episode(release_late),
 }

@@ -1,0 +1,72 @@
+"""The episodes of `python -m nacos_core simulate --level promises`: no violations, and reproducible runs."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+import pytest
+import trio
+
+from nacos_core.simulation import command
+from nacos_core.simulation.promises import EPISODES, PromisesSimulation
+from nacos_core.simulation.timeline import Trace
+from support.distro_nodes import play
+
+if TYPE_CHECKING:
+    from support.distro_nodes import Nodes
+
+FAST_EPISODES = ("broken-link", "isolation", "pause", "wrong-removal", "old-folder", "failed-command", "late-release")
+
+
+def assert_promises_hold(episode: str, seed: int, nodes_count: int) -> None:
+    report = PromisesSimulation(seed, nodes_count=nodes_count, episode=episode).run()
+    replay = f"python -m nacos_core simulate --level promises --episode {episode} --seed {seed} --nodes {nodes_count}"
+    assert not report.failure, f"{replay}\n{report.details}"
+    assert report.faults == {episode: 1}
+
+
+@pytest.mark.parametrize("episode", FAST_EPISODES)
+def test_episode_keeps_promises(episode: str) -> None:
+    assert_promises_hold(episode, 1, 3)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("seed", "nodes_count"), [(2, 3), (3, 5)])
+@pytest.mark.parametrize("episode", EPISODES)
+def test_episode_with_other_details_keeps_promises(episode: str, seed: int, nodes_count: int) -> None:
+    assert_promises_hold(episode, seed, nodes_count)
+
+
+def test_same_seed_gives_same_trace() -> None:
+    digests = {PromisesSimulation(1, episode="poison-command", trace=Trace()).run().digest for _ in range(2)}
+    assert len(digests) == 1
+
+
+def test_paused_node_runs_no_task_until_it_resumes() -> None:
+    async def story(nodes: Nodes) -> None:
+        await nodes["n1"].config.publish("key", "before")
+        process = nodes.machines["n3"].process
+        assert process is not None
+        process.stalled_until = trio.current_time() + 3
+        await trio.sleep(1)
+        term = process.log.term
+        await nodes["n1"].config.publish("key", "after")
+        await trio.sleep_until(process.stalled_until - 0.01)
+        assert (process.log.term, getattr(process.node.config.get("key"), "content", None)) == (term, "before")
+        await trio.sleep(1)
+        assert getattr(process.node.config.get("key"), "content", None) == "after"
+
+    play(story)
+
+
+@pytest.mark.parametrize(
+    ("arguments", "message"),
+    [
+        (["--episode", "pause"], "--episode needs --level promises"),
+        (["--level", "promises", "--nodes", "4"], "an odd number of at least 3 nodes, got 4"),
+    ],
+)
+def test_unusable_options_are_refused(arguments: list[str], message: str, capsys: pytest.CaptureFixture[str]) -> None:
+    with pytest.raises(SystemExit):
+        command.main(arguments)
+    assert message in capsys.readouterr().err
