@@ -6,7 +6,7 @@ SHELL := /bin/sh
 .NOTPARALLEL:
 .DEFAULT_GOAL := build
 .PHONY: build test-build optimized serve verify fix bench compare threads cluster-bench scale load notices api clean
-.PHONY: generator tls-bench restart-bench regressions visibility-bench busy-bench site-bench
+.PHONY: generator tls-bench restart-bench site-bench
 
 # The first suitable interpreter on PATH: new enough, with TLS for downloads and with venv.
 PYTHON ?= $(shell IFS=:; for folder in $$PATH; do \
@@ -182,43 +182,31 @@ bench: build .venv/.test-tools
 generator:
 	cargo build --locked --release --package nacos-load
 
-## compare: measure this server and r-nacos with the same loads; writes benches/RESULTS.md
+## compare: measure this server and r-nacos with the same loads
 compare: build generator
 	$(BIN)/python benches/compare.py $(ARGS)
 
-## site-bench: play a site of up to 18,000 clients, also on r-nacos; writes benches/RESULTS.md and docs/site.svg
+## site-bench: play a site of up to 18,000 clients, also on r-nacos; writes docs/site.svg
 site-bench: build generator
 	$(BIN)/python benches/site.py $(ARGS)
 
-## threads: compare this server with one and with several threads; writes benches/RESULTS.md
+## threads: compare this server with one and with several threads
 threads: build generator
 	$(BIN)/python benches/threads.py $(ARGS)
 
-## tls-bench: compare encrypted connections with plain ones, r-nacos and nginx; writes benches/RESULTS.md
+## tls-bench: compare encrypted connections with plain ones, r-nacos and nginx
 tls-bench: build generator .venv/.test-tools
 	$(BIN)/python benches/tls.py $(ARGS)
 
-## restart-bench: measure the start, and a restart after a crash with 250,000 configurations; writes benches/RESULTS.md
+## restart-bench: measure the start, and a restart after a crash with 250,000 configurations
 restart-bench: build
 	$(BIN)/python benches/restart.py $(ARGS)
 
-## regressions: compare with an earlier version, given as ARGS="NAME PYTHON"; writes benches/RESULTS.md
-regressions: build generator
-	$(BIN)/python benches/regressions.py $(ARGS)
-
-## cluster-bench: measure leader failures, writes and recovery of a three-node cluster; writes benches/RESULTS.md
+## cluster-bench: measure leader failures, writes and recovery of a three-node cluster
 cluster-bench: build generator
 	$(BIN)/python benches/cluster.py $(ARGS)
 
-## visibility-bench: read each change at other members at once, and count old contents; writes benches/RESULTS.md
-visibility-bench: build
-	$(BIN)/python benches/one_server.py $(ARGS)
-
-## busy-bench: count elections while other programs use all processors; writes benches/RESULTS.md
-busy-bench: build
-	$(BIN)/python benches/busy_machine.py $(ARGS)
-
-## scale: list, search and export 100,000 configurations and 100,000 instances; writes benches/RESULTS.md
+## scale: list, search and export 100,000 configurations and 100,000 instances
 scale: build
 	$(BIN)/python benches/scale.py $(ARGS)
 

@@ -1,7 +1,6 @@
 """`make cluster-bench`: measure a cluster of three processes: leader failures, writes, false elections and catching up.
 
-Each part starts its own clusters and stops them. The results are printed and written into benches/RESULTS.md. Parts
-that `--only` excludes keep their previous results from benches/cluster.json.
+Each part starts its own clusters and stops them.
 """
 
 from __future__ import annotations
@@ -9,7 +8,6 @@ from __future__ import annotations
 import argparse
 import dataclasses
 import json
-import os
 import re
 import signal
 import statistics
@@ -25,18 +23,16 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 import cluster_report
-import compare_report
 from cluster_catch_up import catch_up_rows
 from cluster_distro import Tools, distro_rows
 from cluster_nodes import Cluster, Node, connect, publish_over, read, rnacos_cluster, this_cluster, wait_for
 from cluster_report import Row
-from compare_servers import commit, find_load, find_rnacos, machine_facts, raise_open_files_limit
+from compare_servers import find_load, find_rnacos, machine_facts, raise_open_files_limit
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
 CHECKOUT = Path(__file__).resolve().parent.parent
-KEPT = CHECKOUT / "benches" / "cluster.json"
 WRITER_TIMEOUT_SECONDS = 1.0
 WRITERS_PER_NODE = 3
 START_TRIES_COUNT = 3
@@ -66,7 +62,7 @@ def main() -> int:
     raise_open_files_limit()
     signal.signal(signal.SIGTERM, lambda _number, _frame: sys.exit(143))  # so that the nodes are stopped
     started_at = time.monotonic()
-    kept, measured = load_kept()
+    rows: list[Row] = []
     with tempfile.TemporaryDirectory(prefix="nacos-cluster-bench-", dir=arguments.folder) as folder:
         options = Options(
             generator=find_load(arguments.load, CHECKOUT),
@@ -83,35 +79,10 @@ def main() -> int:
         for part, measure in PARTS.items():
             if not arguments.only or part in arguments.only.split(","):
                 progress(f"--- {part}")
-                load_average = os.getloadavg()[0]
-                kept[part] = measure(options)
-                measured[part] = f"{facts['Date']} at {commit(CHECKOUT)}, load average before {load_average:.1f}"
-                for row in kept[part]:
-                    progress(" | ".join(row.cells()))
-    del facts["Date"], facts["Load average before"]
-    facts |= {f"Measured, {part}": measured[part] for part in PARTS if part in measured}
-    facts["The last run took"] = f"{(time.monotonic() - started_at) / 60:.1f} minutes ({arguments.only or 'all parts'})"
-    section = cluster_report.section(facts, [row for part in PARTS for row in kept.get(part, [])])
-    print(section)
-    if arguments.output:
-        output = Path(arguments.output)
-        before = output.read_text(encoding="utf-8") if output.exists() else ""
-        output.write_text(compare_report.with_section(before, "cluster", section), encoding="utf-8")
-        plain = {
-            part: {"measured": measured.get(part, ""), "rows": [dataclasses.asdict(row) for row in rows]}
-            for part, rows in kept.items()
-        }
-        KEPT.write_text(json.dumps(plain, indent=1) + "\n", encoding="utf-8")
+                rows += measure(options)
+    facts["Took"] = f"{(time.monotonic() - started_at) / 60:.1f} minutes"
+    print(cluster_report.section(facts, rows))
     return 0
-
-
-def load_kept() -> tuple[dict[str, list[Row]], dict[str, str]]:
-    """Return the stored rows of each part, and when and at which commit they were measured."""
-    if not KEPT.exists():
-        return {}, {}
-    kept = json.loads(KEPT.read_text("utf-8"))
-    rows = {part: [Row(**row) for row in found["rows"]] for part, found in kept.items()}
-    return rows, {part: found["measured"] for part, found in kept.items()}
 
 
 def parse_arguments() -> argparse.Namespace:
@@ -128,9 +99,6 @@ def parse_arguments() -> argparse.Namespace:
         "--entries", type=int, default=1_000_000, help="number of entries that the follower is missing (1,000,000)"
     )
     parser.add_argument("--folder", help="folder for the data of the nodes (default: the system's temporary folder)")
-    parser.add_argument(
-        "--output", default=str(CHECKOUT / "benches" / "RESULTS.md"), help="results file; '' writes none"
-    )
     return parser.parse_args()
 
 

@@ -2,7 +2,7 @@
 
 Both servers run all the time and are not pinned to processors. The load generator uses one thread. The runs of each
 load alternate between the two servers, so that other load on the machine affects both. Memory and start-up time are
-measured on fresh processes. The results are printed and written into benches/RESULTS.md.
+measured on fresh processes.
 """
 
 from __future__ import annotations
@@ -136,10 +136,6 @@ def main() -> int:
     took = time.monotonic() - started_at
     section = report.section(names(servers), facts, settings(options, took), loads, open_loads, pushes, figures)
     print(section)
-    if arguments.output:
-        output = Path(arguments.output)
-        before = output.read_text(encoding="utf-8") if output.exists() else ""
-        output.write_text(report.with_section(before, "compare", section), encoding="utf-8")
     if arguments.raw:
         raw = {"loads": loads, "open_loads": open_loads, "pushes": pushes, "figures": figures}
         Path(arguments.raw).parent.mkdir(parents=True, exist_ok=True)
@@ -170,9 +166,6 @@ def parse_arguments() -> argparse.Namespace:
     )
     parser.add_argument("--only", default="", help="only loads whose title contains this text")
     parser.add_argument("--no-memory", action="store_true", help="skip start-up time and memory")
-    parser.add_argument(
-        "--output", default=str(CHECKOUT / "benches" / "RESULTS.md"), help="results file; '' writes none"
-    )
     parser.add_argument(
         "--raw",
         default=str(CHECKOUT / "target" / "compare.json"),
@@ -365,13 +358,11 @@ def one_run(server: Server, options: Options, arguments: tuple[str, ...]) -> Run
     return run
 
 
-def save_section(name: str, title: str, facts: Facts, *parts: str) -> None:
-    """Print a section of the results, and write it into benches/RESULTS.md."""
+def print_section(title: str, facts: Facts, *parts: str) -> None:
+    """Print results with the facts of their run."""
     listed = "\n".join(f"- {name}: {value}" for name, value in facts.items())
     section = "\n\n".join(part.strip() for part in (f"## {title}", listed, *parts))
     print(section)
-    output = CHECKOUT / "benches" / "RESULTS.md"
-    output.write_text(report.with_section(output.read_text(encoding="utf-8"), name, section), encoding="utf-8")
 
 
 def progress(text: str) -> None:

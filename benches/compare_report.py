@@ -15,8 +15,6 @@ if TYPE_CHECKING:
 
 BUSY_LIMIT = 0.95  # processor usage of the generator at which it limits the result
 
-HEADING = "# Results\n\nEach section is written by the command in its heading. Manual changes are overwritten.\n"
-
 
 @dataclass(frozen=True)
 class Run:
@@ -337,19 +335,6 @@ def section(
     if figures:
         parts.append("### Start and memory\n\n" + figure_table(names, figures))
     return "\n".join(parts)
-
-
-def with_section(text: str, name: str, body: str) -> str:
-    """Replace or add the section `name` in the text of the results file. Other sections stay unchanged."""
-    begin, end = f"<!-- {name}: begin -->", f"<!-- {name}: end -->"
-    marked = f"{begin}\n{body.strip()}\n{end}"
-    before, is_present, rest = text.partition(begin)
-    if is_present:
-        _old, is_complete, after = rest.partition(end)
-        if not is_complete:
-            raise ValueError(f"the results file has no line {end}")
-        return before + marked + after
-    return (text.rstrip() or HEADING.rstrip()) + f"\n\n{marked}\n"
 
 
 def raw_json(value: object) -> str:

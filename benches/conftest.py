@@ -1,6 +1,4 @@
-"""Writes the results of `make bench` into RESULTS.md: the times of each group, and the ratio of plain Python to the
-core.
-"""
+"""Prints the summary of `make bench`: the times of each group, and the ratio of plain Python to the core."""
 
 import platform
 from collections import defaultdict
@@ -8,9 +6,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from benches.compare_report import with_section
 
-RESULTS = Path(__file__).parent / "RESULTS.md"
 AT_LEAST = {
     "log: append, 1,000 x 256 B, in memory": 8.0,
     "log: check_and_append, 1,000 x 256 B, in memory": 8.0,
@@ -22,7 +18,7 @@ AT_LEAST = {
 
 
 def pytest_sessionfinish(session: pytest.Session) -> None:
-    """Write the results, but only after a complete and successful run."""
+    """Print the summary, but only after a complete and successful run."""
     measured = getattr(session.config, "_benchmarksession", None)
     if measured is None or not measured.benchmarks or session.testsfailed or session.config.option.keyword:
         return
@@ -32,8 +28,8 @@ def pytest_sessionfinish(session: pytest.Session) -> None:
         groups[bench.group][str(parameters.get("kind", parameters.get("count", "")))] = bench.stats
     if not {*AT_LEAST} <= {*groups}:
         return
-    text = RESULTS.read_text() if RESULTS.exists() else ""
-    RESULTS.write_text(with_section(text, "bench", _section(groups)))
+    print(f"
+{_section(groups)}")
 
 
 def _section(groups: dict[str, dict[str, Any]]) -> str:

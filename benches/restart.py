@@ -52,7 +52,7 @@ def main() -> int:
     head = ["Start until ready", f"seconds, median of {ROUNDS_COUNT} (range)"]
     title = 'Start and restart (`make restart-bench ARGS="--beside PYTHON"`)'
     note = "The empty starts alternate. No node can start faster than the first row, because it runs on trio."
-    compare.save_section("restart", title, facts, report.table(head, rows), note)
+    compare.print_section(title, facts, report.table(head, rows), note)
     return 0
 
 

@@ -2,7 +2,7 @@
 
 The requests are all that list, search, page, export or import data. The results are their durations, the latency of
 heartbeats at the same time, the longest slice of long requests, and memory. Configurations are put directly into the
-store, services are registered over HTTP. The results are printed and written into benches/RESULTS.md.
+store, services are registered over HTTP.
 """
 
 from __future__ import annotations
@@ -186,9 +186,6 @@ def main() -> int:
     facts["Load average after"] = f"{os.getloadavg()[0]:.2f}"
     text = section(facts, arguments, rows, memory)
     print(text)
-    if arguments.output:
-        output = Path(arguments.output)
-        output.write_text(report.with_section(output.read_text() if output.exists() else "", "scale", text))
     return 0
 
 
@@ -228,9 +225,6 @@ def parse_arguments() -> argparse.Namespace:
     parser.add_argument("--long-rounds", type=int, default=5, help="requests for lists without pages (5)")
     parser.add_argument(
         "--only", default="", help="only requests whose names contain one of these words, separated by commas"
-    )
-    parser.add_argument(
-        "--output", default=str(CHECKOUT / "benches" / "RESULTS.md"), help="results file; '' writes none"
     )
     return parser.parse_args()
 

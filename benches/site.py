@@ -66,10 +66,10 @@ def main() -> int:
         print(*site_report.tables(results), sep="\n")
     elif arguments.largest:
         title = f'{LARGEST_CLIENTS:,} clients on three nodes (`make site-bench ARGS="--largest"`)'
-        compare.save_section("site-largest", title, facts, largest_method(runs), *site_report.tables(results))
+        compare.print_section(title, facts, largest_method(runs), *site_report.tables(results))
     else:
         title = "A whole site (`make site-bench`)"
-        compare.save_section("site", title, facts, site_report.METHOD, *site_report.tables(results))
+        compare.print_section(title, facts, site_report.METHOD, *site_report.tables(results))
         save_chart([result for result in results if result.clients_count == COMPARED_CLIENTS])
     is_clean = all(result.is_clean for run, result in zip(runs, results, strict=True) if run.rnacos is None)
     return 0 if is_clean else 1

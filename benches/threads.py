@@ -59,8 +59,7 @@ def main() -> int:
     head = ["Load", f"{name} /s", "one thread /s", "ratio, median (range)", "at least", ""]
     head += ["server cores", "generator busy", "processor time per request, ratio"]
     push_head = [f"One change for {SUBSCRIBERS_COUNT:,} subscribers", f"p50 / p99 / p99.9 ms, {name}", "one thread"]
-    compare.save_section(
-        "threads",
+    compare.print_section(
         f"{name} and one, side by side (`make threads`)",
         facts,
         report.table(head, [cells(row) for row in rows.values()]),

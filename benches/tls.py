@@ -65,7 +65,7 @@ def main() -> int:
     with tempfile.TemporaryDirectory(prefix="nacos-tls-") as folder:
         tables = measure(Path(folder), options, other)
     legend = "The columns and marks are those of `make compare`."
-    compare.save_section("tls", "Encrypted connections (`make tls-bench`)", facts, legend, *tables)
+    compare.print_section("Encrypted connections (`make tls-bench`)", facts, legend, *tables)
     return 0
 
 

@@ -72,7 +72,7 @@ def test_scale_benchmark_runs_against_a_node(
 ) -> None:
     scale = module("scale")
     monkeypatch.setattr(scale, "MEASURED_SECONDS_AT_LEAST", 0.0)
-    small = ["--configs", "3000", "--services", "100", "--rounds", "2", "--long-rounds", "1", "--output", ""]
+    small = ["--configs", "3000", "--services", "100", "--rounds", "2", "--long-rounds", "1"]
     some = "--only", "hostile,with instances,history,fuzzy,all c,export of,import,clone,removal,command"
     monkeypatch.setattr(sys, "argv", ["scale.py", *small, *some])
     assert scale.main() == 0

@@ -162,21 +162,6 @@ def test_open_table_names_server_that_fell_behind() -> None:
     assert "a load (other fell behind)" in report.open_table(("this", "other"), [row(runs(1), behind)])
 
 
-def test_with_section_replaces_only_that_section() -> None:
-    text = report.with_section("", "before", "results before")
-    text = report.with_section(text, "compare", "old")
-    text = report.with_section(text, "bench", "bench results")
-    text = report.with_section(text, "compare", "new")
-    assert text.startswith("# Results\n")
-    assert text.count("<!-- compare: begin -->") == 1
-    assert "results before" in text
-    assert "bench results" in text
-    assert "new" in text
-    assert "old" not in text
-    with pytest.raises(ValueError, match="compare: end"):
-        report.with_section("<!-- compare: begin -->\n", "compare", "new")
-
-
 def test_addresses_are_parsed() -> None:
     assert servers.Address.parse("http://127.0.0.1:8848/") == servers.Address("127.0.0.1", 8848, 9848)
     assert servers.Address.parse("host:8848/9000") == servers.Address("host", 8848, 9000)
