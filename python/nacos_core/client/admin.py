@@ -6,7 +6,7 @@ Requests use the API of Nacos 3.x (``V3``). If a server does not have it, they f
 import copy
 import ssl
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterator, Mapping, Sequence
-from contextlib import contextmanager
+from contextlib import aclosing, contextmanager
 from dataclasses import dataclass
 from functools import partial
 from types import TracebackType
@@ -22,6 +22,7 @@ from nacos_core.client.bulk import read_many
 from nacos_core.client.errors import AccessDenied, NotFound, ServerRefused, Unreachable
 from nacos_core.client.location import locate
 from nacos_core.client.login import Login, explain_denial
+from nacos_core.client.paging import read_pages
 from nacos_core.client.remedies import PATH_REMEDY, USES_TLS, demands_tls, explain
 from nacos_core.client.servers import ServerAddress
 from nacos_core.client.tls import Tls, http_context
@@ -173,31 +174,26 @@ class Admin:
         Raises:
             Unreachable, ServerRefused.
         """
-        number = 1
-        while True:
-            found = await self._send_with_fallback(
-                "GET",
-                "list",
-                {
-                    "search": "blur",
-                    "dataId": data_id,
-                    "$group": group,
-                    "$tags": tags,
-                    "appName": application,
-                    "types": types,
-                    "type": types,
-                    "configDetail": content,
-                    "config_detail": content,
-                    "pageNo": str(number),
-                    "pageSize": str(count or CLIENT_PAGE_COUNT),
-                },
-            )
-            items = found.get("pageItems") or []
-            for one in items:
-                yield _parse_config(one), int(found.get("totalCount") or 0)
-            if count or number >= int(found.get("pagesAvailable") or 0) or not items:
-                return
-            number += 1
+        filters = {
+            "search": "blur",
+            "dataId": data_id,
+            "$group": group,
+            "$tags": tags,
+            "appName": application,
+            "types": types,
+            "type": types,
+            "configDetail": content,
+            "config_detail": content,
+        }
+        pages = read_pages(
+            lambda page: self._send_with_fallback("GET", "list", filters | page), count or CLIENT_PAGE_COUNT
+        )
+        async with aclosing(pages):
+            async for items, total_count in pages:
+                for one in items:
+                    yield _parse_config(one), total_count
+                if count:
+                    return
 
     async def history(self, data_id: str, *, group: str = DEFAULT_GROUP, count: int = 100) -> list[HistoryEvent]:
         """Return the history of a configuration, newest event first.

@@ -4,13 +4,14 @@ Nacos 3.2 has only version 3 of the API, Nacos 1.x and 2.x have version 1, and f
 """
 
 from collections.abc import AsyncGenerator, Awaitable, Callable, Iterable
-from contextlib import suppress
+from contextlib import aclosing, suppress
 from typing import Any, Final, TypeVar
 
 import anyio
 
 from nacos_core.client.admin import V1, V3, Admin
 from nacos_core.client.errors import NotFound, ServerRefused
+from nacos_core.client.paging import read_pages
 from nacos_core.client.servers import DEFAULT_CONTEXT_PATH
 from nacos_core.migration.model import Namespace
 from nacos_core.names import DEFAULT_NAMESPACE, namespace_of
@@ -111,16 +112,11 @@ class Server:
         self, path: str, parameters: dict[str, str], count: int = PAGE_COUNT
     ) -> AsyncGenerator[list[Any], None]:
         """Yield the items of all pages of a list."""
-        number = 1
-        while True:
-            page = {"pageNo": str(number), "pageSize": str(count)}
-            found = await self.admin.request("GET", path, parameters | page) or {}
-            items = found.get("pageItems") or []
-            if items:
+        async with aclosing(
+            read_pages(lambda page: self.admin.request("GET", path, parameters | page), count)
+        ) as pages:
+            async for items, _ in pages:
                 yield items
-            if not items or number >= int(found.get("pagesAvailable") or 0):
-                return
-            number += 1
 
 
 async def open_server(admin: Admin) -> Server:

@@ -6,6 +6,7 @@ from functools import partial
 from typing import TYPE_CHECKING, Any, Final, TypeAlias
 
 from nacos_core import limits
+from nacos_core.client.paging import read_pages
 from nacos_core.names import DEFAULT_NAMESPACE
 from nacos_core.tools import remote
 from nacos_core.tools.parser import Parser
@@ -43,14 +44,11 @@ async def load_all(admin: "Admin", kind: str, **filters: str) -> list[dict[str, 
     Raises:
         ServerRefused, Unreachable: as ``Admin.request``.
     """
-    found: list[dict[str, Any]] = []
-    page_no, page_count = 1, 1
-    while page_no <= page_count:
-        page = {"pageNo": str(page_no), "pageSize": str(limits.ACCOUNTS_PAGE_SIZE_MAX), "search": "accurate"}
-        response = await admin.request("GET", f"{PATH}/{kind}/list", filters | page)
-        found += response.get("pageItems") or ()
-        page_no, page_count = page_no + 1, int(response.get("pagesAvailable") or 0)
-    return found
+    accurate = filters | {"search": "accurate"}
+    pages = read_pages(
+        lambda page: admin.request("GET", f"{PATH}/{kind}/list", accurate | page), limits.ACCOUNTS_PAGE_SIZE_MAX
+    )
+    return [item async for items, _ in pages for item in items]
 
 
 def report(args: argparse.Namespace, change: str, subject: str, sentence: str) -> int:
