@@ -1,7 +1,7 @@
 """The parts of a node that the request handlers of all features share."""
 
 from collections.abc import Callable, Iterable, Mapping
-from typing import TYPE_CHECKING, Protocol, TypeAlias, TypeVar, cast
+from typing import TYPE_CHECKING, Protocol, TypeAlias, TypeVar
 
 import msgspec
 
@@ -95,4 +95,4 @@ class Context(msgspec.Struct, kw_only=True):
 
     def own(self, kind: type[T]) -> T:
         """Return the object of this class that the caller's feature keeps (``Host.keep``)."""
-        return cast("T", self.objects[kind])
+        return self.objects[kind]  # type: ignore[return-value]

@@ -51,7 +51,7 @@ _is_path = re.compile(r"\.\.?|[a-zA-Z]:").fullmatch
 
 def is_path(group: str, data_id: str) -> bool:
     """Return whether ``group/data_id`` is unsafe as a file name: a parent folder, or another drive."""
-    return _is_path(group) is not None or data_id in (".", "..")
+    return (len(group) <= 2 and _is_path(group) is not None) or data_id in (".", "..")
 
 
 def check_new_key(group: str, data_id: str) -> None:

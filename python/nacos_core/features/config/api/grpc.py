@@ -20,6 +20,8 @@ if TYPE_CHECKING:
 
 _FIELDS: Final = {each.v1_name or each.name: field for field, each in ATTRIBUTES.items()}
 """Names of attributes in commands, by their names in requests."""
+_USUAL_NAMES: Final = frozenset({*_FIELDS, "type", "createOnly", "encryptedDataKey", "src_user"})
+"""Those that have nothing to do with gray releases."""
 
 
 class NamedConfig(GrpcParameters):
@@ -49,10 +51,12 @@ def publish_config(call: GrpcCall, asked: PublishedConfig) -> None:
     """Publish a configuration."""
     named = _named_attributes(asked.addition_map or {})
     get = named.get
-    refuse_own_rules(get)
     create_only, beta_ips, tag = get("createOnly"), get("betaIps"), get("tag") or asked.tag
-    terms = parse_terms(beta_ips, tag, lambda _: None) if beta_ips or tag else None
-    refuse_unused(terms, get)
+    terms = None
+    if tag or not _USUAL_NAMES.issuperset(named):
+        refuse_own_rules(get)
+        terms = parse_terms(beta_ips, tag, lambda _: None) if beta_ips or tag else None
+        refuse_unused(terms, get)
     command = build_publish_command(
         call.context,
         call.request,
