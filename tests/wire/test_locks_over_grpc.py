@@ -83,6 +83,19 @@ def test_lock_expires() -> None:
         assert acquire(connection, "lock")
 
 
+def test_late_release_does_not_free_the_next_holder() -> None:
+    with nacos_core.testing.server() as server, connect(server) as late, connect(server) as next_holder:
+        assert acquire(late, "lock", HELD_MS)
+        server.advance(seconds=HELD_MS / 1000)
+        token = acquire(next_holder, "lock")
+        assert release(late, "lock") is release(late, "lock") is False
+        assert server.locks.release("lock", token=token - 1) is False
+        assert server.locks.holder("lock").token == token
+        assert release(next_holder, "lock") is True
+        assert acquire(late, "lock")
+        assert release(next_holder, "lock") is False, "a repeated release"
+
+
 def test_response_contains_the_request_id(connection: GrpcConnection) -> None:
     asked = operation("ACQUIRE", phrases.unique("lock")) | {"requestId": "r-1"}
     assert connection.call("LockOperationRequest", asked).body["requestId"] == "r-1"
