@@ -2,7 +2,6 @@
 
 import platform
 from collections import defaultdict
-from pathlib import Path
 from typing import Any
 
 import pytest
@@ -28,8 +27,7 @@ def pytest_sessionfinish(session: pytest.Session) -> None:
         groups[bench.group][str(parameters.get("kind", parameters.get("count", "")))] = bench.stats
     if not {*AT_LEAST} <= {*groups}:
         return
-    print(f"
-{_section(groups)}")
+    print(f"\n{_section(groups)}")
 
 
 def _section(groups: dict[str, dict[str, Any]]) -> str:

@@ -1,7 +1,7 @@
 """`make site-bench`: play a whole site against this server and r-nacos, and measure how many clients a node carries.
 
-Without options: 4,000 clients on both servers, then 10,000 and 18,000 clients on one node and on three. The results are
-written into benches/RESULTS.md, and the comparison into docs/site.svg. With --clients, a single run is only printed.
+Without options: 4,000 clients on both servers, then 10,000 and 18,000 clients on one node and on three. This also draws
+docs/site.svg. With --clients, there is a single run.
 Other options are passed to `nacos-load site`, for example `--gzip off` or `--slow-every 20`.
 """
 
