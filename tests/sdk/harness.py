@@ -1,6 +1,7 @@
 """Runs real SDKs: one small client program per SDK, controlled with lines of JSON.
 
-A client program is started as `program host:port folder` and stores its logs and caches only in that folder. It prints
+A client program is started as `program host:port folder` and stores its logs and caches only in that folder. Those for
+Java and Go accept several addresses, separated by commas. A program prints
 `{"event": "ready"}` when its naming and configuration clients are connected. Then it reads one command per line from
 standard input and replies to each with one line on standard output, in any order:
 
@@ -250,6 +251,16 @@ class Client:
         """Return the events of this kind since `since`."""
         with self._changed:
             return [event for received, event in self._events if received >= since and event["event"] == kind]
+
+    def take_events(self) -> list[tuple[float, Event]]:
+        """Return the events with their times (monotonic), and forget them."""
+        with self._changed:
+            taken, self._events = self._events, []
+        return taken
+
+    @property
+    def is_running(self) -> bool:
+        return self._process.poll() is None
 
     def describe(self) -> str:
         errors = (self._folder / "stderr").read_text(errors="replace")[-3000:]

@@ -10,7 +10,7 @@ from __future__ import annotations
 import os
 import subprocess
 import sys
-from contextlib import ExitStack
+from contextlib import ExitStack, contextmanager
 from typing import TYPE_CHECKING, Self
 from unittest import mock
 
@@ -23,6 +23,7 @@ from support.own_network import own_network
 from support.tools import need
 
 if TYPE_CHECKING:
+    from collections.abc import Iterator
     from pathlib import Path
 
 PORT = 8848
@@ -48,7 +49,8 @@ def require_namespaces() -> None:
 class NamespaceCluster(ClusterProcess):
     """A cluster whose nodes have separate networks, like machines."""
 
-    def __init__(self, folder: Path, *arguments: str, count: int = 3) -> None:
+    def __init__(self, folder: Path, *arguments: str, count: int = 3, interpreter: str = sys.executable) -> None:
+        self.interpreter = interpreter
         self.folder = folder
         self.arguments = arguments
         self.count = count
@@ -79,6 +81,10 @@ class NamespaceCluster(ClusterProcess):
         """Return an address of the link between the test (`end` 1) and a node (`end` 2)."""
         return f"10.98.0.{4 * number + end}"
 
+    def advertised(self, node: NodeProcess) -> str:
+        """Return the address of a node in the member list. Clients reach it over the link that is never cut."""
+        return f"{self.inner_host(self.nodes.index(node))}:{PORT}"
+
     def cut(self, *nodes: NodeProcess) -> None:
         """Disconnect these nodes from all others and from each other."""
         for node in nodes:
@@ -92,6 +98,27 @@ class NamespaceCluster(ClusterProcess):
     def heal(self) -> None:
         for node in self.nodes:
             _ip("-n", self._switch, "link", "set", self._port(node), "master", "switch")
+
+    @contextmanager
+    def losing(self, sender: NodeProcess, receiver: NodeProcess) -> Iterator[None]:
+        """Lose the packets in one direction during the block: they go to a hardware address that no node has."""
+        neighbours = ("-n", self._name(self.nodes.index(sender)), "neighbour")
+        entry = (self.inner_host(self.nodes.index(receiver)), "dev", "inner")
+        _ip(*neighbours, "replace", *entry, "lladdr", "02:00:00:00:00:00", "nud", "permanent")
+        try:
+            yield
+        finally:
+            _ip(*neighbours, "delete", *entry)
+
+    @contextmanager
+    def slowed(self, rate: str) -> Iterator[None]:
+        """Limit the data that each node sends to the others during the block, for example to `50mbit`."""
+        with ExitStack() as stack:
+            for number in range(self.count):
+                queue, root = ("netns", "exec", self._name(number), "tc", "qdisc"), ("dev", "inner", "root")
+                _ip(*queue, "add", *root, "tbf", "rate", rate, "burst", "64kb", "latency", "50ms")
+                stack.callback(_ip, *queue, "delete", *root)
+            yield
 
     def _port(self, node: NodeProcess) -> str:
         return f"port-{self.nodes.index(node)}"
@@ -108,7 +135,7 @@ class NamespaceCluster(ClusterProcess):
             f"{self.inner_host(number)}:{PORT}",
             *self.arguments,
             environment={"NACOS_CORE_CLUSTER_SECRET": SECRET, NETWORKS: "10.99.0.0/24"},
-            command=("ip", "netns", "exec", self._name(number), sys.executable, "-m", "nacos_core"),
+            command=("ip", "netns", "exec", self._name(number), self.interpreter, "-m", "nacos_core"),
         )
         node.port, node.host = PORT, self._outer_host(number, 2)
         return node
@@ -132,6 +159,8 @@ class NamespaceCluster(ClusterProcess):
             _ip("link", "set", self._outer(number), "up")
             _ip("-n", name, "address", "add", f"{self._outer_host(number, 2)}/30", "dev", "outer")
             _ip("-n", name, "link", "set", "outer", "up")
+            _ip("-n", name, "route", "add", "10.98.0.0/24", "via", self._outer_host(number, 1))
+            _ip("route", "add", self.inner_host(number), "via", self._outer_host(number, 2))
 
     def _tear_down(self) -> None:
         for name in (self._switch, *(self._name(number) for number in range(self.count))):

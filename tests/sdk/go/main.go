@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"strconv"
+	"strings"
 	"sync"
 
 	"github.com/nacos-group/nacos-sdk-go/v2/clients"
@@ -228,15 +229,23 @@ func (p program) do(c command) (any, error) {
 	return nil, fmt.Errorf("unknown operation %q", c.Op)
 }
 
-func connect(server, folder string) (program, error) {
-	host, portText, err := net.SplitHostPort(server)
-	if err != nil {
-		return program{}, err
+func serverConfigs(addresses, scheme string) ([]constant.ServerConfig, error) {
+	var servers []constant.ServerConfig
+	for _, address := range strings.Split(addresses, ",") {
+		host, portText, err := net.SplitHostPort(address)
+		if err != nil {
+			return nil, err
+		}
+		port, err := strconv.ParseUint(portText, 10, 16)
+		if err != nil {
+			return nil, err
+		}
+		servers = append(servers, *constant.NewServerConfig(host, port, constant.WithScheme(scheme)))
 	}
-	port, err := strconv.ParseUint(portText, 10, 16)
-	if err != nil {
-		return program{}, err
-	}
+	return servers, nil
+}
+
+func connect(addresses, folder string) (program, error) {
 	scheme, encryption := "http", constant.TLSConfig{}
 	if folder := os.Getenv("CLIENT_TLS"); folder != "" {
 		scheme = "https"
@@ -259,7 +268,11 @@ func connect(server, folder string) (program, error) {
 		constant.WithPassword(os.Getenv("CLIENT_PASSWORD")),
 		constant.WithNamespaceId(os.Getenv("CLIENT_NAMESPACE")),
 	)
-	param := vo.NacosClientParam{ClientConfig: settings, ServerConfigs: []constant.ServerConfig{*constant.NewServerConfig(host, port, constant.WithScheme(scheme))}}
+	servers, err := serverConfigs(addresses, scheme)
+	if err != nil {
+		return program{}, err
+	}
+	param := vo.NacosClientParam{ClientConfig: settings, ServerConfigs: servers}
 	naming, err := clients.NewNamingClient(param)
 	if err != nil {
 		return program{}, err
