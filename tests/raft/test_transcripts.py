@@ -84,9 +84,7 @@ class Story:
 
     def run(self, milliseconds: str) -> None:
         """Advance the time and deliver all messages at once. Show only role changes and outcomes for clients."""
-        for _ in range(int(milliseconds) // 5):
-            self._cluster.wait(0.005)
-            self._cluster.deliver_all()
+        self._cluster.run(int(milliseconds) / 1000)
         self._lines = [line for line in self._lines if " -> " not in line]
 
     def rng(self, node_id: str, share: str) -> None:

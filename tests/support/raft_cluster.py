@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from contextlib import suppress
 from typing import TYPE_CHECKING, Any
 
 import msgspec
@@ -13,6 +14,7 @@ from nacos_core.consensus.raft.jobs import LoadSnapshot, RestoreSnapshot, SaveSn
 from nacos_core.consensus.raft.machine import BOOTSTRAP_TERM, bootstrap
 from nacos_core.consensus.raft.replica import Listener, Replica
 from nacos_core.consensus.raft.state import Timing
+from nacos_core.errors import NotReady
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
@@ -130,9 +132,9 @@ class Node(Listener):
         """Take a snapshot if entries were applied since the last one, and compact the log."""
         if self.replica.last_applied <= self.log.snapshot_index:
             return
-        self.replica._snapshot_log_bytes, self.replica._log_bytes = 0, 1
+        with suppress(NotReady):
+            self.replica.take_snapshot()
         self.work()
-        self.replica._snapshot_log_bytes = MANY_BYTES
 
     def sync(self) -> None:
         """Make all written entries durable, if tests control the syncs."""
@@ -253,6 +255,12 @@ class Cluster:
             self.tick(node.node_id)
         raise AssertionError("the timers never stop expiring")
 
+    def run(self, seconds: float) -> None:
+        """Advance the time, and deliver all messages at once."""
+        for _ in range(round(seconds / 0.005)):
+            self.wait(0.005)
+            self.deliver_all()
+
     def write(self, node_id: str, word: str, complete: Callable[[Any], None] | None = None) -> None:
         """Write at a node on behalf of a client."""
         on_complete = complete or (lambda outcome: None)
@@ -278,6 +286,18 @@ class Cluster:
         self.tick(node_id)
         self.deliver_all()
         assert self.leaders == [node_id]
+
+
+def a_cluster(*voters: str, learners: Sequence[str] = ()) -> Cluster:
+    """Return a running cluster that the first voter leads. Later voters have longer election timeouts."""
+    cluster = Cluster()
+    cluster.bootstrap(*voters, learners=learners)
+    for position, node in enumerate(cluster.nodes.values()):
+        node.rng = position / len(cluster.nodes)
+    cluster.start()
+    cluster.run(0.25)
+    assert cluster.leaders == [voters[0]]
+    return cluster
 
 
 def log_of(*terms: int, configuration: Configuration) -> Log:

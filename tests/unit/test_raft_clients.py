@@ -362,7 +362,7 @@ def test_leader_snapshot_waits_for_the_own_snapshot() -> None:
     """The log rejects a snapshot older than its latest one."""
     cluster = a_cluster()
     replica = cluster.nodes["b"].replica
-    replica._is_saving_snapshot = True
+    replica._schedule.begin()
     replica._to_restore = job = RestoreSnapshot(9, 2, b"")
     replica._restore_unless_saving()
     assert replica.take_jobs() == []

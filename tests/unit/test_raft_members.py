@@ -197,7 +197,7 @@ def test_readded_member_takes_part_again() -> None:
     assert server.state.is_removed
     leader = an_established_leader(*ABC)
     server.receives("a", AppendEntries(2, 1, 1, 2, 0, leader.log.pack(2, 2, 1000)[1]))
-    assert server.machine.deadline == float("inf"), "entries alone do not make it a member"
+    assert server.times_out() == [], "entries alone do not make it a member"
     change(leader, AddMember(D))
     server.receives("a", AppendEntries(2, 2, 2, 3, 0, leader.log.pack(3, 3, 1000)[1]))
     assert not server.state.is_removed

@@ -353,7 +353,7 @@ def test_log_is_unchanged_while_a_snapshot_is_restored() -> None:
     assert server.receives("b", entries(2, (1, 1), (2, b"x"), commit=2)) == []
     assert server.receives("b", Heartbeat(2, 1, 3)) == [("b", HeartbeatResponse(2, 3))]
     assert (server.log.last_index, server.state.commit_index) == (1, 0)
-    assert server.machine.deadline == float("inf"), "and it does not campaign"
+    assert server.times_out() == [], "and it does not campaign"
 
 
 def test_restored_snapshot_is_acknowledged_with_its_members() -> None:

@@ -1,4 +1,4 @@
-"""Identity of a node: an id that is created once and stored in the data folder, and the number of starts."""
+"""Identity of a node: an id that is created once and stored in the data folder, and the number of its start."""
 
 from collections.abc import Callable
 from typing import TYPE_CHECKING
@@ -12,6 +12,9 @@ if TYPE_CHECKING:
 
 IDENTITY_FILE = "node.json"
 NODE_ID_BYTES = 6
+INCARNATION_EPOCH_SECONDS = 1_600_000_000
+CLOCK_INCARNATION_MAX = 1_000_000_000
+"""A clock that gives more is ignored: ids of reads leave 30 bits for the incarnation."""
 
 
 class Identity(msgspec.Struct, frozen=True):
@@ -29,15 +32,22 @@ class Identity(msgspec.Struct, frozen=True):
     """
 
 
-def load_identity(storage: "Storage", random_bytes: Callable[[int], bytes], *, is_log_empty: bool) -> Identity:
+def load_identity(
+    storage: "Storage", random_bytes: Callable[[int], bytes], *, is_log_empty: bool, wall_ms: int = 0
+) -> Identity:
     """Load the identity for the next start, or create a new one. It is durable when this returns.
+
+    A member of a cluster passes ``wall_ms``, so that its incarnation follows the clock. Otherwise an older copy of its
+    folder would repeat an incarnation, and the others would take its writes and instances for those of the past.
 
     Raises:
         StartError: the file is invalid, or the log belongs to another node.
     """
     try:
         known = msgspec.json.decode(storage.read(IDENTITY_FILE), type=Identity)
-        identity = msgspec.structs.replace(known, incarnation=known.incarnation + 1)
+        seconds = wall_ms // 1000 - INCARNATION_EPOCH_SECONDS
+        incarnation = max(known.incarnation + 1, seconds if seconds <= CLOCK_INCARNATION_MAX else 0)
+        identity = msgspec.structs.replace(known, incarnation=incarnation)
     except FileNotFoundError:
         if not is_log_empty:  # a node with a new id is in none of the log's configurations and would wait for ever
             raise StartError(

@@ -359,6 +359,11 @@ impl Log {
         self.with(|log| log.indexes_starting_with(byte, first, last))
     }
 
+    /// Return the lowest index to compact to, so that the remaining entries up to `last` take at most `size_bytes`.
+    fn index_leaving(&self, last: u64, size_bytes: u64) -> PyResult<u64> {
+        self.with(|log| log.index_leaving(last, size_bytes))
+    }
+
     /// Return the last index of exactly this term, including the last compacted entry.
     fn last_index_of_term(&self, term: u64) -> PyResult<Option<u64>> {
         self.with(|log| log.last_index_of_term(term))

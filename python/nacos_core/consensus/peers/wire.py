@@ -27,6 +27,9 @@ PEER_CALLS_COUNT_MAX: Final = 1024
 
 _logger = logging.getLogger(__name__)
 
+RECEIVING_SECONDS: Final = 0.025
+"""Interval of ``Callbacks.on_receiving``."""
+
 RequestHandler: TypeAlias = Callable[[Identity, Any], msgspec.Struct | Awaitable[msgspec.Struct]]
 
 
@@ -43,6 +46,8 @@ class Callbacks:
 
     on_message: Callable[[str, Any], None] = _nothing
     """Arguments: node id of the sender, message. The sender is authenticated, but need not be a member."""
+    on_receiving: Callable[[str], None] = _nothing
+    """Argument: node id of a sender whose long frame is arriving. It is alive, but its messages wait behind it."""
     process_events: Callable[[], None] = _nothing
     """Called after all messages and requests of one read were handled."""
     on_connected: Callable[[str], None] = _nothing
@@ -132,6 +137,8 @@ class Wire:
         self._last_number = 0
         self._handling_count = 0
         self._is_over = False
+        self._report_at: float | None = None
+        """When to report the frame that is arriving; None: the last read ended between two frames."""
         self._scope = trio.CancelScope()
 
     def notify(self, message: msgspec.Struct) -> int:
@@ -215,8 +222,19 @@ class Wire:
                         callbacks.on_message(sender, frame.message)
                     else:
                         self._handle_frame(frame, nursery)
+                self._report_receiving()
             finally:
                 callbacks.process_events()
+
+    def _report_receiving(self) -> None:
+        if not self._reader.pending_bytes:
+            self._report_at = None
+            return
+        now, report_at = trio.current_time(), self._report_at
+        if report_at is None or now >= report_at:
+            self._report_at = now + RECEIVING_SECONDS
+            if report_at is not None:
+                self._callbacks.on_receiving(self.peer.node_id)
 
     def _handle_frame(self, frame: "AnyFrame", nursery: trio.Nursery) -> None:
         match frame:

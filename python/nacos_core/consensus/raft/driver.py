@@ -8,16 +8,19 @@ from typing import TYPE_CHECKING, Final
 import trio
 
 from nacos_core import limits
-from nacos_core._core import LogError, LogFull
+from nacos_core._core import LogError, LogFailed, LogFull
+from nacos_core.consensus.peers.back_off import PEER_BACK_OFF_SECONDS_MAX
 from nacos_core.consensus.raft import snapshots
+from nacos_core.consensus.raft.election_timeouts import TIMEOUT_SECONDS_MAX
 from nacos_core.consensus.raft.jobs import Job, LoadSnapshot, RestoreSnapshot, SaveSnapshot
 from nacos_core.consensus.raft.messages import Heartbeat, HeartbeatResponse
 from nacos_core.consensus.raft.replica import Replica
 from nacos_core.consensus.raft.visibility import Visibility
-from nacos_core.errors import ApplyFailed, DiskFull, NacosCoreError, NotReady
+from nacos_core.errors import ApplyFailed, DiskFull, MembershipRefused, NacosCoreError, NotReady
 from nacos_core.replication import commands
 from nacos_core.replication.commands import Outcome, read_outcome
 from nacos_core.system.stalls import NO_LEADER
+from nacos_core.system.troubles import Trouble
 
 if TYPE_CHECKING:
     from nacos_core._core import Log
@@ -35,6 +38,17 @@ VISIBILITY_WAIT_SECONDS: Final = 1.0
 
 
 _logger = logging.getLogger(__name__)
+
+COMMIT_IDLE_SECONDS: Final = 0.1
+"""The commit index is stored with the next entry, or after this time. A restart without a leader applies up to it."""
+POLL_SECONDS: Final = 0.01
+"""Interval at which rare operations check whether they can continue."""
+OLD_FOLDER: Final = Trouble(
+    "old_folder",
+    "this member was started from an older copy of its data folder and is catching up: if this lasts, transfer the "
+    "leadership or start it with an empty folder",
+    stops_serving=True,
+)
 
 
 class RaftDriver:
@@ -89,6 +103,10 @@ class RaftDriver:
         they were applied."""
         self._applying_since = 0.0
         self._has_leader = True
+        self.encode_command: Callable[[Command], bytes] = commands.encode
+        """Encodes a proposed command. It may refuse the command by raising a ``NacosCoreError``."""
+        self._has_lost_entries = False
+        self._stores_commit_at = float("inf")
         self.completed_write_applied_at = 0.0
         """When the write that is being completed was applied here."""
 
@@ -100,6 +118,11 @@ class RaftDriver:
             complete(NotReady("the node is stopping"))
             return
 
+        try:
+            encoded = self.encode_command(command)
+        except NacosCoreError as error:
+            complete(error)
+            return
         proposed = trio.current_time()
 
         def finish(result: object) -> None:
@@ -111,7 +134,7 @@ class RaftDriver:
                 outcome = read_outcome(result)  # type: ignore[arg-type]
                 self._invisible_outcomes.append((self.replica.last_applied, complete, outcome, self._applying_since))
 
-        self.replica.propose(commands.encode(command), finish, proposed)
+        self.replica.propose(encoded, finish, proposed)
 
     def read(self, confirmed: Callable[[NacosCoreError | None], None]) -> None:
         """Queue a linearizable read until ``flush``. Read the stores when ``confirmed`` is called with None."""
@@ -121,12 +144,13 @@ class RaftDriver:
             self.replica.read(self._supervisor.guard("reads", confirmed), trio.current_time())
 
     async def change(self, change: "Change") -> "Configuration":
-        """Change the membership; only at the leader. Cancelling this does not cancel the change.
+        """Change the membership; only at the leader. If this is cancelled, the outcome is unknown.
 
         Raises:
             MembershipRefused: the change was refused.
             NotReady: the node is stopping.
         """
+        await self._call_roll()
         results: list[Configuration | NacosCoreError] = []
         self.replica.change(change, results.append, trio.current_time())
         self._after_step()
@@ -135,6 +159,53 @@ class RaftDriver:
         if isinstance(result, NacosCoreError):
             raise result
         return result
+
+    async def hand_over(self, target_id: str) -> None:
+        """Transfer the leadership to a voter ("": the best one), and wait until this node no longer leads.
+
+        Raises:
+            MembershipRefused: the member cannot lead, or has not taken over.
+            NotReady: this node does not lead.
+        """
+        await self._call_roll()
+        leading = self.replica.machine.leading
+        if leading is None:
+            raise NotReady("this node does not lead any more, try again")
+        if target_id == self.replica.node_id:
+            return
+        if refusal := leading.why_no_transfer(target_id, trio.current_time()):
+            raise MembershipRefused(refusal)
+        self.transfer(target_id)
+        while self.replica.machine.leading is leading:
+            if not leading.is_handing_over:
+                raise MembershipRefused("the member has not taken over in time, so the leader continues: try again")
+            await trio.sleep(POLL_SECONDS)
+
+    async def _call_roll(self) -> None:
+        """Wait until each follower has answered a new heartbeat or is regarded as silent: it may have just failed."""
+        leading = self.replica.machine.leading
+        if leading is None:
+            return
+        round_number = leading.round + 1
+        with trio.move_on_after(TIMEOUT_SECONDS_MAX + self.replica.machine.timing.election_timeout_max_seconds):
+            while self.replica.is_leader and leading.awaits_response(round_number, trio.current_time()):  # noqa: ASYNC110
+                await trio.sleep(POLL_SECONDS)
+
+    def repair(self) -> bool:
+        """Replace the applied state by a snapshot of the leader; see ``Replica.repair``."""
+        is_possible = self.replica.repair(trio.current_time())
+        self._after_step()
+        return is_possible
+
+    def cancel_repair(self) -> None:
+        """Continue with the present state."""
+        self.replica.cancel_repair(trio.current_time())
+        self._wake_waiters()
+        self._after_step()
+
+    def troubles(self) -> list[Trouble]:
+        """Return the troubles that only Raft knows."""
+        return [OLD_FOLDER] if self.replica.has_lost_entries else []
 
     def flush(self) -> None:
         """Complete writes that are visible, append or forward new ones, and request the index for new reads."""
@@ -154,6 +225,12 @@ class RaftDriver:
         if isinstance(message, Heartbeat | HeartbeatResponse) and message.term == self.replica.machine.current_term:
             self._update_leader()
             self._visibility.received(sender_id, message)
+            if self._has_lost_entries != self.replica.has_lost_entries:
+                self._report_old_folder()
+
+    def receiving(self, sender_id: str) -> None:
+        """Handle a part of a long message of a peer. Call ``process_messages`` afterwards."""
+        self.replica.receiving(sender_id, trio.current_time())
 
     @property
     def applied_index(self) -> int:
@@ -190,7 +267,7 @@ class RaftDriver:
         self._after_step()
 
     def transfer(self, target_id: str) -> None:
-        """Transfer the leadership; only at the leader."""
+        """Begin to transfer the leadership, if this node leads and the member can take over."""
         self.replica.transfer(target_id, trio.current_time())
         self._after_step()
 
@@ -230,6 +307,37 @@ class RaftDriver:
         while not is_enough():
             await self._applied.wait()
 
+    async def catch_up(self) -> None:
+        """Wait until this node has applied its own log, and everything that the leader has committed.
+
+        Without a leader the wait is short, so that a minority serves what it has. A node that knows that it is behind
+        waits as long as it hears the leader.
+        """
+        replica, machine = self.replica, self.replica.machine
+        await self.wait_applied(replica.is_caught_up)
+        if machine.is_alone:
+            return
+        patience_seconds = PEER_BACK_OFF_SECONDS_MAX + 2 * machine.timing.election_timeout_max_seconds
+        gives_up_at = trio.current_time() + patience_seconds
+        answers: list[NacosCoreError | None] = []
+        asked_count = 0
+        replica.is_asking_leader = True
+        while None not in answers and trio.current_time() < gives_up_at:
+            if len(answers) == asked_count:
+                asked_count += 1
+                self.read(answers.append)
+                self.flush()
+            await trio.sleep(POLL_SECONDS)
+            state = machine.state
+            is_receiving = state.leader_heard_at > state.leader_message_at
+            if replica.leader_id and (replica.last_applied < replica.leader_commit_index or is_receiving):
+                gives_up_at = trio.current_time() + patience_seconds
+        replica.is_asking_leader = False
+        if None not in answers and not machine.state.is_removed:
+            _logger.warning(
+                "no leader answers, so this node serves the data that it has: index=%d", replica.last_applied
+            )
+
     def mute(self) -> None:
         """Stop sending messages to peers."""
         self._send = lambda to, message: None
@@ -267,6 +375,9 @@ class RaftDriver:
                 self._stalls.record_wakeup(self._sleeps_until, now)
             self.replica.tick(now)
             self._visibility.expire(now)
+            if now >= self._stores_commit_at:
+                self._stores_commit_at = float("inf")
+                self._log.mark_commit()
             self._process_events()
 
     async def _apply_backlog(self) -> None:
@@ -285,7 +396,7 @@ class RaftDriver:
         self._applying_since = trio.current_time()
         try:
             replica.apply_some(self._applying_since)
-        except LogError:
+        except (LogError, ApplyFailed):
             raise
         except Exception as error:
             raise ApplyFailed(f"cannot apply the log entries after index {before}: {error!r}") from error
@@ -294,7 +405,10 @@ class RaftDriver:
             self._nursery.start_soon(self._supervisor.run, "snapshots", self._run_job, job)
         if replica.last_applied != before:
             self._update_leader()
-            self._visibility.applied(replica.last_applied, trio.current_time())
+            now = trio.current_time()
+            self._visibility.applied(replica.last_applied, now)
+            if not replica.machine.is_alone:  # a single voter commits its whole log when it starts
+                self._stores_commit_at = now + COMMIT_IDLE_SECONDS
             self._wake_waiters()
         self._process_events()
         self._is_applying = False
@@ -310,13 +424,24 @@ class RaftDriver:
             case SaveSnapshot():
                 await self._save(job)
             case LoadSnapshot():
-                self.replica.snapshot_loaded(await self._run_in_thread(self._log.load_snapshot))
+                await self._load()
             case RestoreSnapshot():
                 await self._restore(job)
         self._after_step()
 
+    async def _load(self) -> None:
+        try:
+            self.replica.snapshot_loaded(await self._run_in_thread(self._log.load_snapshot))
+        except LogFailed:
+            raise
+        except LogError as error:
+            _logger.error("the stored snapshot is written again from memory; check the disk. The cause: %s", error)
+            self.replica.snapshot_unreadable()
+
     async def _save(self, job: SaveSnapshot) -> None:
         replica, log, run_in_thread = self.replica, self._log, self._run_in_thread
+        if job.damage:
+            _logger.error("a snapshot replaces damaged entries of the log; check the disk. The cause: %s", job.damage)
         self._snapshot_failure = NotReady("the snapshot could not be stored, see the log of this server")
         try:
             data = await run_in_thread(job.encode)
@@ -350,13 +475,30 @@ class RaftDriver:
             try:
                 await self._run_in_thread(self._log.save_snapshot, job.index, job.term, job.data)
                 break
-            except LogFull:
+            except LogFull as error:
+                was_full = self.replica.disk_full
+                self.replica.snapshot_delayed(str(error))
+                if not was_full:
+                    self._report_disk()
                 await trio.sleep(limits.DISK_FULL_RETRY_SECONDS)
         try:
             self.replica.snapshot_installed(job, trio.current_time())
         except ValueError as error:
             raise ApplyFailed(f"cannot apply the snapshot of the leader: {error}") from error
         _logger.info("installed a snapshot of the leader: bytes=%d index=%d", len(job.data), job.index)
+        self._update_leader()
+        self._visibility.applied(self.replica.last_applied, trio.current_time())
+        self._wake_waiters()
+        self._process_events()
+
+    def _report_old_folder(self) -> None:
+        self._has_lost_entries = self.replica.has_lost_entries
+        if self._has_lost_entries:
+            _logger.error(
+                "%s. Until then it votes only for members that have the entries which it lost", OLD_FOLDER.text
+            )
+        else:
+            _logger.info("this member has the entries again that its data folder had lost")
 
     def _report_disk(self) -> None:
         if self.replica.disk_full:
@@ -389,7 +531,7 @@ class RaftDriver:
 
     @property
     def _deadline(self) -> float:
-        return min(self.replica.deadline, self._visibility.deadline)
+        return min(self.replica.deadline, self._visibility.deadline, self._stores_commit_at)
 
     def _update_leader(self) -> None:
         state = self.replica.machine.state

@@ -70,6 +70,23 @@ class SendSnapshot(msgspec.Struct, frozen=True):
     offset: int
 
 
+class SnapshotWanted(msgspec.Struct, frozen=True):
+    """Take a snapshot once ``index`` is applied: a follower needs it. This is repeated until there is one."""
+
+    index: int
+
+
+class EntriesUnreadable(msgspec.Struct, frozen=True):
+    """Committed entries from ``index`` on are damaged on the disk: replace them by a snapshot."""
+
+    index: int
+    cause: str
+
+
+class Transferring(msgspec.Struct, frozen=True):
+    """A long message is under way, so writes take longer without being lost."""
+
+
 class KeepSnapshotPiece(msgspec.Struct, frozen=True):
     """Store a piece of the snapshot that a leader sends; ``offset`` 0 discards the earlier pieces."""
 
@@ -97,6 +114,9 @@ Effect: TypeAlias = (
     | ChangeResult
     | ConfigurationChanged
     | SendSnapshot
+    | SnapshotWanted
+    | EntriesUnreadable
+    | Transferring
     | KeepSnapshotPiece
     | InstallKeptSnapshot
     | Removed

@@ -20,13 +20,17 @@ class Elections:
     def handle_election_timeout(self, now: float) -> bool:
         """Start a pre-vote after an election timeout without a message from a leader."""
         server = self._server
-        state = server.state
-        if not server.can_campaign():
-            state.deadline = float("inf")
-            return False
         if server.extends_late_timer(now):
             return False
-        return self._request_votes(now, is_pre_vote=True)
+        if server.can_campaign():
+            return self._request_votes(now, is_pre_vote=True)
+        server.become_follower(server.current_term, "", now)
+        server.reset_election_timer(now)
+        if server.is_learner:
+            # It may have been removed while it was away. This pre-vote cannot win, but is answered by ``NotMember``.
+            for voter in server.voters:
+                server.send(voter, RequestVote(server.current_term, server.log.last_index, server.log.last_term, True))
+        return False
 
     def handle_leader_lost(self, now: float) -> None:
         """Start an election soon, because the connection to the leader has closed.
@@ -49,6 +53,8 @@ class Elections:
         """Grant at most one vote per term, only to an up-to-date log, and never against a live leader."""
         server = self._server
         state = server.state
+        if state.last_leader[1] == sender_id and request.term > state.last_leader[0]:
+            state.last_leader = (0, "")  # the leader has stepped down, whatever else it still sends
         is_held = server.hears_leader(now) and not request.is_transfer
         if request.term > server.current_term and not request.is_pre_vote and not is_held and state.configurations:
             server.become_follower(request.term, "", now)
@@ -127,7 +133,7 @@ class Elections:
         return request.term == server.current_term and self._is_vote_free(sender_id)
 
     def _is_vote_free(self, sender_id: str) -> bool:
-        voted_for = self._server.log.vote
+        voted_for = self._server.voted_for
         return voted_for in ("", sender_id) and self._server.state.leader_id == ""
 
     def _notify_if_removed(self, sender_id: str, request: RequestVote) -> None:

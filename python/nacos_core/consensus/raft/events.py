@@ -30,6 +30,18 @@ class Received(msgspec.Struct, frozen=True):
     message: Message
 
 
+class Receiving(msgspec.Struct, frozen=True):
+    """Bytes of a long message are arriving from another server. Its other messages wait behind it."""
+
+    sender_id: str
+
+
+class RepairRequested(msgspec.Struct, frozen=True):
+    """The applied state is wrong: replace it by a snapshot that ends at ``index`` or later. 0 cancels the repair."""
+
+    index: int
+
+
 class LogSynced(msgspec.Struct, frozen=True):
     """The log's entries up to ``index`` and its operations up to ``ticket`` are durable on this server."""
 
@@ -81,6 +93,8 @@ Event: TypeAlias = (
     | Bootstrapped
     | Tick
     | Received
+    | Receiving
+    | RepairRequested
     | LogSynced
     | Proposed
     | ReadRequested

@@ -1,8 +1,10 @@
 """How a follower handles entries, heartbeats and snapshots of its leader (figures 2 and 13 of the paper)."""
 
+from typing import Final
+
 from nacos_core._core import Appended, LogFull, unpack
 from nacos_core.consensus.raft.configuration import CONFIGURATION_BYTE, Configuration
-from nacos_core.consensus.raft.effects import InstallKeptSnapshot, KeepSnapshotPiece, Removed
+from nacos_core.consensus.raft.effects import InstallKeptSnapshot, KeepSnapshotPiece, Removed, Transferring
 from nacos_core.consensus.raft.messages import (
     AppendEntries,
     AppendResponse,
@@ -13,6 +15,10 @@ from nacos_core.consensus.raft.messages import (
     SnapshotResponse,
 )
 from nacos_core.consensus.raft.server import Server
+from nacos_core.consensus.raft.state import Role
+
+LONG_MESSAGE_SECONDS_MAX: Final = 300.0
+"""How long parts of a message count as signs of the leader's life. They do not prove that their sender still leads."""
 
 
 class Follower:
@@ -29,6 +35,7 @@ class Follower:
     def entries_sent(self, leader_id: str, message: AppendEntries) -> None:
         """Append new entries, truncate conflicting ones, and respond once the log is durable (section 5.3)."""
         server = self._server
+        server.note_leader_commit(message.leader_commit)
         if server.state.is_installing:
             return
         if message.prev_log_index < server.state.commit_index and message.last_index <= server.state.commit_index:
@@ -43,10 +50,7 @@ class Follower:
             else:  # a probe: the leader checks whether the logs match at this entry
                 result = server.log.try_append(prev_log_index, prev_log_term, ())
         except LogFull:
-            # Without a response the leader retries from time to time until there is space.
-            server.state.is_refusing = True
-            return
-        server.state.is_refusing = False
+            return  # without a response the leader retries from time to time until there is space
         if not isinstance(result, Appended):
             server.send(
                 leader_id,
@@ -67,21 +71,53 @@ class Follower:
         server.commit(min(message.leader_commit, result.last_index))
 
     def handle_heartbeat(self, leader_id: str, message: Heartbeat) -> None:
-        """Advance the commit index.
+        """Advance the commit index, and report the state of this server.
 
-        The leader sends an index only up to which it knows that this log matches its own.
+        The leader sends an index only up to which this server has acknowledged its entries. A log that ends before it
+        is an older copy. Such a copy may also hold other entries there, unless it ends with one of the leader's term.
         """
         server = self._server
-        if not server.state.is_installing:
+        state, log = server.state, server.log
+        server.note_leader_commit(message.commit_index)
+        if message.lost_index or message.commit_index > log.last_index:
+            server.remember_loss(leader_id, max(message.lost_index, message.commit_index))
+        if not state.is_installing and log.last_term == message.term:
             server.commit(message.commit_index)
+        if message.is_transferring:
+            server.effects.append(Transferring())
         if message.round:
-            server.send(leader_id, HeartbeatResponse(server.current_term, message.round))
+            response = HeartbeatResponse(
+                server.current_term,
+                message.round,
+                is_full=log.full is not None,
+                last_log_index=log.last_index if server.has_lost_entries else None,
+                wanted_snapshot_index=state.wanted_snapshot_index,
+            )
+            server.send(leader_id, response)
+
+    def handle_receiving(self, sender_id: str, now: float) -> None:
+        """Count bytes of the leader as a heartbeat, and respond: the real ones wait behind a long message."""
+        server = self._server
+        state, term = server.state, server.current_term
+        if state.last_leader != (term, sender_id) or now - state.leader_message_at > LONG_MESSAGE_SECONDS_MAX:
+            return
+        if state.is_removed:
+            return
+        if state.role is not Role.FOLLOWER or state.leader_id != sender_id:
+            server.become_follower(term, sender_id, now)
+        server.election_timeouts.record_pause(now - state.leader_heard_at, now)
+        state.leader_heard_at = now
+        server.reset_election_timer(now)
+        server.send(sender_id, HeartbeatResponse(term, 0, is_receiving=True))
+        server.effects.append(Transferring())
 
     def handle_install_snapshot(self, leader_id: str, message: InstallSnapshot) -> None:
         """Collect the pieces of a snapshot and install it after the last one."""
         server = self._server
         identity = (message.term, message.snapshot_index, message.snapshot_term)
-        if message.snapshot_index <= server.state.commit_index:
+        server.note_leader_commit(message.snapshot_index)
+        is_wanted = 0 < server.state.wanted_snapshot_index <= message.snapshot_index
+        if message.snapshot_index <= server.state.commit_index and not is_wanted:
             # Some of the committed entries may not be durable here yet, so the response waits for the log's ticket.
             response = SnapshotResponse(server.current_term, message.snapshot_index, 0, True)
             server.send(leader_id, response, server.log.ticket)
@@ -105,7 +141,7 @@ class Follower:
         """Continue after a snapshot: the log now begins after it, or matches it."""
         server = self._server
         state = server.state
-        state.is_installing = False
+        state.is_installing, state.wanted_snapshot_index = False, 0
         self._incoming, self._received_bytes = (0, 0, 0), 0
         state.commit_index = max(state.commit_index, index)
         server.log.commit(state.commit_index)
@@ -117,12 +153,14 @@ class Follower:
             server.send(state.leader_id, SnapshotResponse(server.current_term, index, 0, True), server.log.ticket)
 
     def handle_not_member(self, message: NotMember, now: float) -> None:
-        """Accept the removal only if it comes from a newer configuration than this server's.
+        """Accept the removal only if it comes from a newer configuration than this server's, or from the same.
 
         A removed server never campaigns.
         """
         server = self._server
-        if message.configuration_index > server.state.configuration_index and not server.state.is_removed:
+        index, own = server.state.configuration_index, server.state.configuration
+        is_same = message.configuration_index == index and own is not None and own.find(server.state.node_id) is None
+        if (message.configuration_index > index or is_same) and not server.state.is_removed:
             server.become_follower(server.current_term, "", now)
             server.state.is_removed = True
             server.state.deadline = float("inf")

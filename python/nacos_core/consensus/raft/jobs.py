@@ -7,7 +7,7 @@ import msgspec
 
 
 class LoadSnapshot(msgspec.Struct, frozen=True):
-    """Load the log's snapshot, then call ``Replica.snapshot_loaded``."""
+    """Load the log's snapshot, then call ``Replica.snapshot_loaded`` or ``Replica.snapshot_unreadable``."""
 
 
 class SaveSnapshot(msgspec.Struct, frozen=True):
@@ -18,6 +18,8 @@ class SaveSnapshot(msgspec.Struct, frozen=True):
     compact_index: int
     encode: Callable[[], bytes]
     """Slow; may run in another thread."""
+    damage: str = ""
+    """The damage in the log that this snapshot replaces, if any."""
 
 
 class RestoreSnapshot(msgspec.Struct, frozen=True):

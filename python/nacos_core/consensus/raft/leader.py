@@ -4,10 +4,21 @@ It handles replication, commits, heartbeats, snapshots, membership changes and l
 """
 
 from collections.abc import Sequence
+from contextlib import suppress
 from typing import Final
 
+from nacos_core._core import LogCorrupt
 from nacos_core.consensus.raft.configuration import Change, Configuration, MetadataChangeError, PromoteMember
-from nacos_core.consensus.raft.effects import ChangeResult, ProposalRefused, Removed, RoleChanged, SendSnapshot
+from nacos_core.consensus.raft.effects import (
+    ChangeResult,
+    EntriesUnreadable,
+    ProposalRefused,
+    Removed,
+    RoleChanged,
+    SendSnapshot,
+    SnapshotWanted,
+    Transferring,
+)
 from nacos_core.consensus.raft.messages import (
     AppendEntries,
     AppendResponse,
@@ -41,6 +52,8 @@ class Leader:
         self._synced_index = 0
         self._transfer_to = ""
         self._transfer_ends_at = 0.0
+        self._long_message_at = float("-inf")
+        """When a long message was last seen under way between this server and a voter."""
         self._removed: tuple[str, ...] = ()
         """Members that the newest configuration removes. They are notified once it is committed."""
         # The leader keeps the term in which it was elected: incrementing it again would break Election Safety.
@@ -89,6 +102,8 @@ class Leader:
                 self._send_commit_index(sender_id, progress)
                 self._promote_or_transfer(sender_id, progress, now)
         elif self._is_current_response(progress, response):
+            if response.prev_log_index <= progress.match_index:
+                progress.forget_match()
             progress.probe(self._next_index_after(response))
         self._send_entries(sender_id, now)
 
@@ -129,11 +144,19 @@ class Leader:
     def _send_one(self, node_id: str, progress: Progress, prev_log_term: int, now: float) -> None:
         server = self._server
         next_index = progress.next_index
-        last_index, entries = server.log.pack(next_index, server.log.last_index, APPEND_BYTES_MAX)
         commit_index = server.state.commit_index
+        try:
+            last_index, entries = server.log.pack(next_index, server.log.last_index, APPEND_BYTES_MAX)
+        except LogCorrupt as error:
+            if next_index > commit_index:
+                raise
+            server.effects.append(EntriesUnreadable(next_index, str(error)))
+            progress.probe(next_index)
+            progress.pause(now)
+            return
         message = AppendEntries(server.current_term, next_index - 1, prev_log_term, last_index, commit_index, entries)
         server.send(node_id, message)
-        progress.sent(last_index, now)
+        progress.sent(last_index, len(entries), now)
         progress.sent_commit_index = min(commit_index, last_index)
 
     def _check_within_log(self, sender_id: str, index: int) -> None:
@@ -188,9 +211,12 @@ class Leader:
             return
         if self._transfer_to and now >= self._transfer_ends_at:
             self._transfer_to = ""  # the transfer failed: accept proposals again
+            if server.state.wanted_snapshot_index:
+                self._resign(now)
+                return
         if self._is_only_own_disk_full():
             self.transfer("", now)
-        self.begin_round()
+        self.begin_round(is_transferring=now - self._long_message_at < server.timing.election_timeout_min_seconds)
         if not is_late:
             server.state.graces_count = 0
         self._set_deadline(now)
@@ -204,14 +230,14 @@ class Leader:
         # A single node has no followers that need heartbeats.
         self._server.state.deadline = now + self._server.timing.heartbeat_seconds if self.progress else float("inf")
 
-    def begin_round(self) -> int:
+    def begin_round(self, *, is_transferring: bool = False) -> int:
         """Send a heartbeat to all followers and return its round.
 
         A response proves that the follower still accepts this leader.
         """
         self._round += 1
         for node_id, progress in self.progress.items():
-            self._server.send(node_id, self._heartbeat(progress, self._round))
+            self._server.send(node_id, self._heartbeat(progress, self._round, is_transferring))
         return self._round
 
     def handle_heartbeat_response(self, sender_id: str, response: HeartbeatResponse, now: float) -> None:
@@ -220,11 +246,40 @@ class Leader:
         if progress is None:
             return
         self._record_contact(progress, now)
-        progress.acknowledged_round = max(progress.acknowledged_round, response.round)
+        if response.is_receiving:
+            self.handle_receiving(sender_id, now)
+        if response.round > progress.acknowledged_round:
+            progress.acknowledged_round = response.round
+            self._take_report(sender_id, progress, response, now)
         self.reads.complete_confirmed()
         self._promote_or_transfer(sender_id, progress, now)
         self._resend_lost(sender_id, progress, now)
         self._send_entries(sender_id, now)
+
+    def handle_receiving(self, node_id: str, now: float) -> None:
+        """Handle a long message under way from or to a follower: it is alive, and its responses are only late."""
+        progress = self.progress.get(node_id)
+        if progress is None:
+            return
+        self._record_contact(progress, now)
+        progress.advanced_at = now
+        if progress.pace is not ProgressState.SNAPSHOT:
+            self._long_message_at = now
+            self._server.effects.append(Transferring())
+
+    def _take_report(self, node_id: str, progress: Progress, response: HeartbeatResponse, now: float) -> None:
+        """Help a follower whose log is an older copy, or whose applied state is wrong."""
+        wanted_index = response.wanted_snapshot_index
+        progress.is_full, progress.is_repairing = response.is_full, bool(wanted_index)
+        if response.last_log_index is not None and response.last_log_index < progress.match_index:
+            progress.forget_match()
+            progress.probe(response.last_log_index + 1)
+        if not wanted_index or progress.pace is ProgressState.SNAPSHOT:
+            return
+        if self._server.log.snapshot_index >= wanted_index:
+            self._begin_snapshot(node_id, progress, now)
+        else:
+            self._server.effects.append(SnapshotWanted(wanted_index))
 
     def _record_contact(self, progress: Progress, now: float) -> None:
         if progress.is_connected:
@@ -237,9 +292,33 @@ class Leader:
         responded = {node_id for node_id, peer in self.progress.items() if peer.acknowledged_round >= round_number}
         return server.is_majority(responded | {server.state.node_id})
 
-    def _heartbeat(self, progress: Progress, round_number: int) -> Heartbeat:
+    @property
+    def round(self) -> int:
+        """The newest heartbeat round."""
+        return self._round
+
+    def awaits_response(self, round_number: int, now: float) -> bool:
+        """Return whether a follower has not responded to this round, but is not regarded as silent yet."""
+        timeout_seconds = self._server.election_timeouts.timeout_max_seconds
+        return any(
+            peer.acknowledged_round < round_number and now - peer.heard_at < timeout_seconds
+            for peer in self.progress.values()
+        )
+
+    def live_ids(self, now: float) -> frozenset[str]:
+        """Return the members that can store entries now, including this server."""
+        server = self._server
+        timeout_seconds = server.election_timeouts.timeout_max_seconds
+        live = {node_id for node_id, peer in self.progress.items() if not peer.why_unfit(now, timeout_seconds)}
+        if server.log.full is None:
+            live.add(server.state.node_id)
+        return frozenset(live)
+
+    def _heartbeat(self, progress: Progress, round_number: int, is_transferring: bool = False) -> Heartbeat:
         progress.sent_commit_index = self._known_commit_index(progress)
-        return Heartbeat(self._server.current_term, progress.sent_commit_index, round_number)
+        lost_index = progress.lost_index if progress.match_index < progress.lost_index else 0
+        term = self._server.current_term
+        return Heartbeat(term, progress.sent_commit_index, round_number, None, is_transferring, lost_index)
 
     def _known_commit_index(self, progress: Progress) -> int:
         # Never send a follower a commit index above its match index: later entries in its log may differ.
@@ -273,7 +352,7 @@ class Leader:
         self._send_snapshot(node_id, progress, now)
 
     def _send_snapshot(self, node_id: str, progress: Progress, now: float) -> None:
-        progress.is_paused, progress.advanced_at = True, now
+        progress.pause(now)
         self._server.effects.append(SendSnapshot(node_id, self._server.current_term, progress.snapshot_offset))
 
     def handle_snapshot_response(self, sender_id: str, response: SnapshotResponse, now: float) -> None:
@@ -307,12 +386,12 @@ class Leader:
     def change(self, change_id: int, change: Change, now: float) -> None:
         """Append a new configuration, which takes effect at once, or report why it was refused."""
         server = self._server
-        refusal = self._why_no_change()
+        refusal = self._why_no_change() or self._why_no_promotion(change)
         configuration = server.state.configuration
         assert configuration is not None, "a leader has a configuration"
         if not refusal:
             try:
-                self._append_configuration(configuration.changed(change), now)
+                self._append_configuration(configuration.changed(change, live=self.live_ids(now)), now)
             except MetadataChangeError as error:
                 refusal = str(error)
         server.effects.append(ChangeResult(change_id, server.state.configuration_index, refusal))
@@ -328,6 +407,15 @@ class Leader:
         if self._transfer_to:
             return "the leader is handing over, try again"
         return ""
+
+    def _why_no_promotion(self, change: Change) -> str:
+        progress = self.progress.get(change.node_id) if isinstance(change, PromoteMember) else None
+        if progress is None or self._has_caught_up(progress):
+            return ""
+        return "the member has not caught up with the leader yet, try again later"
+
+    def _has_caught_up(self, progress: Progress) -> bool:
+        return progress.pace is ProgressState.REPLICATE and progress.match_index >= self._server.state.commit_index
 
     def _append_configuration(self, configuration: Configuration, now: float) -> None:
         server = self._server
@@ -360,10 +448,7 @@ class Leader:
         self._removed = ()
         if server.state.node_id not in server.voters:
             # A leader that is removed keeps leading until its removal is committed (the thesis, section 4.2.2).
-            successor_id = self._best_voter(now)
-            if successor_id:
-                server.send(successor_id, TimeoutNow(server.current_term))
-            server.become_follower(server.current_term, "", now)
+            self._resign(now)
             server.state.is_removed = True
             server.effects.append(Removed())
 
@@ -376,31 +461,63 @@ class Leader:
             server.send(node_id, TimeoutNow(server.current_term))
         configuration = server.state.configuration
         member = configuration.find(node_id) if configuration is not None else None
-        has_caught_up = progress.pace is ProgressState.REPLICATE and progress.match_index >= server.state.commit_index
-        if configuration is None or member is None or member.part != "joining" or not has_caught_up:
+        if configuration is None or member is None or member.part != "joining" or not self._has_caught_up(progress):
             return
-        if not self._why_no_change():
-            self._append_configuration(configuration.changed(PromoteMember(node_id)), now)
+        if not self._why_no_change() and node_id in (live := self.live_ids(now)):
+            with suppress(MetadataChangeError):  # too few members are alive: the next response tries again
+                self._append_configuration(configuration.changed(PromoteMember(node_id), live=live), now)
 
     # --- leadership transfer ---------------------------------------------------------------------------------------
 
     def transfer(self, target_id: str, now: float) -> None:
-        """Transfer the leadership to a voter; "" selects the most up-to-date one (the thesis, section 3.10)."""
-        server = self._server
-        target_id = target_id or self._best_voter(now)
-        if target_id not in self.progress or target_id not in server.voters or self._transfer_to:
+        """Transfer the leadership to a voter; "" selects the most up-to-date one (the thesis, section 3.10).
+
+        Do nothing if ``why_no_transfer`` has a reason.
+        """
+        if self.why_no_transfer(target_id, now):
             return
-        self._transfer_to = target_id
-        self._transfer_ends_at = now + server.timing.election_timeout_max_seconds
-        self._promote_or_transfer(target_id, self.progress[target_id], now)
+        self._transfer_to = target_id or self._best_voter(now)
+        self._transfer_ends_at = now + self._server.timing.election_timeout_max_seconds
+        self._promote_or_transfer(self._transfer_to, self.progress[self._transfer_to], now)
+
+    def why_no_transfer(self, target_id: str, now: float) -> str:
+        """Return why the leadership cannot be transferred to this member ("": any); "" if it can."""
+        server = self._server
+        if self._transfer_to:
+            return "the leader is handing over already, try again"
+        best_id = self._best_voter(now)
+        if not target_id:
+            return "" if best_id else "no other voter can take over: start or repair one first"
+        progress = self.progress.get(target_id)
+        if progress is None or target_id not in server.voters:
+            reason = "is not a voter"
+        else:
+            reason = progress.why_unfit(now, server.election_timeouts.timeout_max_seconds)
+        if not reason:
+            return ""
+        remedy = f"choose {self._name(best_id)} instead" if best_id else "no other voter can take over either"
+        return f"{self._name(target_id)} cannot lead, because it {reason}: {remedy}"
+
+    def give_way(self, now: float) -> None:
+        """Stop leading within an election timeout, even if no other voter takes over."""
+        self.transfer("", now)
+        if not self._transfer_to:
+            self._resign(now)
+
+    def _resign(self, now: float) -> None:
+        """Step down at once, and ask the best voter to take over."""
+        server = self._server
+        if successor_id := self._best_voter(now):
+            server.send(successor_id, TimeoutNow(server.current_term))
+        server.become_follower(server.current_term, "", now)
 
     def _best_voter(self, now: float) -> str:
-        """Return the most up-to-date voter, preferring those that responded recently: a dead one never takes over."""
-        timeout_seconds = self._server.timing.election_timeout_max_seconds
+        """Return the most up-to-date live voter among the followers; "" if there is none."""
+        live = self.live_ids(now)
+        voters = [voter for voter in self._server.voters if voter in self.progress and voter in live]
+        return max(voters, key=lambda voter: self.progress[voter].match_index, default="")
 
-        def rank(voter: str) -> tuple[bool, int]:
-            progress = self.progress[voter]
-            return now - progress.heard_at < timeout_seconds, progress.match_index
-
-        voters = [voter for voter in self._server.voters if voter in self.progress]
-        return max(voters, key=rank, default="")
+    def _name(self, node_id: str) -> str:
+        configuration = self._server.state.configuration
+        member = configuration.find(node_id) if configuration is not None else None
+        return f"node {node_id}" if member is None else member.address

@@ -14,6 +14,8 @@ from nacos_core.consensus.raft.events import (
     Proposed,
     ReadRequested,
     Received,
+    Receiving,
+    RepairRequested,
     SnapshotInstalled,
     Started,
     Tick,
@@ -111,6 +113,16 @@ class Machine:
         """Whether this server is the only voter."""
         return self._server.voters == (self._server.state.node_id,)
 
+    @property
+    def timing(self) -> Timing:
+        """The configured intervals."""
+        return self._server.timing
+
+    @property
+    def has_lost_entries(self) -> bool:
+        """Whether the log is an older copy that still lacks entries which this server has acknowledged."""
+        return self._server.has_lost_entries
+
     def step(self, event: Event, now: float) -> list[Effect]:
         """Handle one event and return the resulting effects. ``now`` is in seconds and must never decrease.
 
@@ -125,8 +137,8 @@ class Machine:
             # Also after an invalid message of a newer leader: its term has been recorded, so this server no longer
             # leads.
             self._step_down()
-        if server.state.deadline == float("inf") and self._leader is None and server.can_campaign():
-            server.reset_election_timer(now)  # this server has just become a voter
+        if server.state.deadline == float("inf") and self._leader is None and server.needs_timer():
+            server.reset_election_timer(now)  # this server has just become a member, or can campaign again
         effects, server.effects = server.effects, []
         return effects
 
@@ -151,6 +163,13 @@ class Machine:
                     self._leader.peer_lost(node_id)
                 elif node_id == server.state.leader_id:
                     self._elections.handle_leader_lost(now)
+            case Receiving(sender_id):
+                if self._leader is not None:
+                    self._leader.handle_receiving(sender_id, now)
+                else:
+                    self._follower.handle_receiving(sender_id, now)
+            case RepairRequested(index):
+                self._repair(index, now)
             case SnapshotInstalled(index, _, payload):
                 self._follower.snapshot_installed(index, Configuration.decode(payload), now)
             case ChangeRequested(change_id, change):
@@ -176,6 +195,14 @@ class Machine:
             self._lead_if(self._elections.campaign(now, is_transfer=False), now)
         else:
             server.reset_election_timer(now)
+
+    def _repair(self, index: int, now: float) -> None:
+        server = self._server
+        server.state.wanted_snapshot_index = index
+        if index and self._leader is not None:
+            self._leader.give_way(now)
+        elif index and server.state.role is not Role.FOLLOWER:
+            server.become_follower(server.current_term, "", now)
 
     def _tick(self, now: float) -> None:
         if now < self.deadline:
@@ -235,6 +262,7 @@ class Machine:
             case ReadIndexRequest(read_ids):
                 server.send(sender_id, ReadIndexResponse(read_ids, None))
             case ReadIndexResponse(read_ids, index):
+                server.note_leader_commit(index or 0)
                 server.effects += [ReadIndexResult(read_id, index) for read_id in read_ids]
             case _:
                 is_promise = isinstance(message, VoteResponse) and message.is_pre_vote and message.is_granted
@@ -255,6 +283,7 @@ class Machine:
         if state.last_leader == (message.term, sender_id):
             server.election_timeouts.record_pause(now - state.leader_heard_at, now)
         state.last_leader, state.leader_heard_at = (message.term, sender_id), now
+        state.leader_message_at = now
         server.reset_election_timer(now)
         match message:
             case AppendEntries():

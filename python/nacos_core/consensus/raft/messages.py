@@ -79,15 +79,30 @@ class Heartbeat(_Message, frozen=True, tag="beat"):
     round: Number
     visible_index: Number | None = None
     """All live members have applied the log up to here (see ``visibility``); None: the leader runs an older version."""
+    is_transferring: bool = False
+    """A long message is under way between the leader and a voter, so writes take longer."""
+    lost_index: Number = 0
+    """The receiver has acknowledged the entries up to here, but no longer has them."""
 
 
 class HeartbeatResponse(_Message, frozen=True, tag="beaten"):
-    """The response to a heartbeat. It proves that the follower still accepted this leader in that round."""
+    """The response to a heartbeat. It proves that the follower still accepted this leader in that round.
+
+    ``round`` 0: no heartbeat asked for it, and only ``applied_index`` and ``is_receiving`` are set.
+    """
 
     term: Number
     round: Number
     applied_index: Number | None = None
     """Index up to which the sender has applied the log; None: it runs an older version."""
+    is_receiving: bool = False
+    """A long message of the leader is arriving. Heartbeats wait behind it."""
+    is_full: bool = False
+    """The sender's disk is full."""
+    last_log_index: Number | None = None
+    """The end of the sender's log, if it has lost entries that it had acknowledged."""
+    wanted_snapshot_index: Number = 0
+    """The sender's applied state is wrong. It needs a snapshot that ends at this index or later."""
 
 
 class InstallSnapshot(_Message, frozen=True, tag="snapshot"):

@@ -9,6 +9,9 @@ import msgspec
 APPENDS_IN_FLIGHT_MAX: Final = 64
 """Unacknowledged messages with entries, per follower."""
 
+IN_FLIGHT_BYTES_MAX: Final = 8 * 1024 * 1024
+"""Unacknowledged entries per follower. All other messages to it wait behind them."""
+
 
 class ProgressState(Enum):
     """The mode of replication to a follower (compare the progress states of etcd's raft)."""
@@ -34,8 +37,9 @@ class Progress(msgspec.Struct):
     """A probe or a piece of a snapshot is in flight."""
     advanced_at: float = 0.0
     """When the oldest unacknowledged message was sent, or the last response received; seconds."""
-    in_flight: deque[int] = msgspec.field(default_factory=deque)
-    """The last index of each unacknowledged message."""
+    in_flight: deque[tuple[int, int]] = msgspec.field(default_factory=deque)
+    """Last index and size of each unacknowledged message."""
+    in_flight_bytes: int = 0
     heard_at: float = float("-inf")
     """When the last message was received from it; seconds."""
     is_connected: bool = False
@@ -45,12 +49,28 @@ class Progress(msgspec.Struct):
     acknowledged_round: int = 0
     """The newest heartbeat round that it has responded to."""
     snapshot_offset: int = 0
+    lost_index: int = 0
+    """It had acknowledged the entries up to here before it was started from an older copy of its log."""
+    is_full: bool = False
+    """Its disk is full."""
+    is_repairing: bool = False
+    """Its applied state is wrong, and waits for a snapshot."""
+
+    def why_unfit(self, now: float, timeout_seconds: float) -> str:
+        """Return why the cluster cannot rely on this follower now, as the end of a sentence; "" if it can."""
+        if not self.is_connected or now - self.heard_at >= timeout_seconds:
+            return "does not answer the leader"
+        if self.is_full:
+            return "has a full disk"
+        if self.is_repairing or self.pace is ProgressState.SNAPSHOT or self.match_index < self.lost_index:
+            return "is still fetching the data of the cluster"
+        return ""
 
     def may_send(self) -> bool:
         """Return whether another message may be sent before the next response."""
         match self.pace:
             case ProgressState.REPLICATE:
-                return len(self.in_flight) < APPENDS_IN_FLIGHT_MAX
+                return len(self.in_flight) < APPENDS_IN_FLIGHT_MAX and self.in_flight_bytes < IN_FLIGHT_BYTES_MAX
             case _:
                 return not self.is_paused
 
@@ -60,6 +80,15 @@ class Progress(msgspec.Struct):
         self.next_index = max(next_index, self.match_index + 1)
         self.is_paused = False
         self.in_flight.clear()
+        self.in_flight_bytes = 0
+
+    def forget_match(self) -> None:
+        """Handle a follower that lacks entries which it has acknowledged. The commit index is not affected."""
+        self.lost_index, self.match_index = max(self.lost_index, self.match_index), 0
+
+    def pause(self, now: float) -> None:
+        """Send nothing until a response arrives or is overdue."""
+        self.is_paused, self.advanced_at = True, now
 
     def lost(self) -> None:
         """Assume that the messages in flight are lost, and send again after the last entry known to match.
@@ -69,16 +98,16 @@ class Progress(msgspec.Struct):
         if self.pace is not ProgressState.SNAPSHOT:
             self.probe(self.next_index if self.pace is ProgressState.PROBE else self.match_index + 1)
 
-    def sent(self, last_index: int, now: float) -> None:
+    def sent(self, last_index: int, size_bytes: int, now: float) -> None:
         """Record a sent message with entries up to ``last_index``."""
         if self.pace is ProgressState.REPLICATE:
             if not self.in_flight:
                 self.advanced_at = now
             self.next_index = last_index + 1
-            self.in_flight.append(last_index)
+            self.in_flight.append((last_index, size_bytes))
+            self.in_flight_bytes += size_bytes
         else:
-            self.is_paused = True
-            self.advanced_at = now
+            self.pause(now)
 
     def is_overdue(self, now: float, timeout_seconds: float) -> bool:
         """Return whether a message has been unacknowledged for ``timeout_seconds``, so that it must be lost."""
@@ -86,8 +115,8 @@ class Progress(msgspec.Struct):
 
     def matched(self, index: int, now: float) -> bool:
         """Record that the follower's log matches up to ``index``. Return whether this advances the match index."""
-        while self.in_flight and self.in_flight[0] <= index:
-            self.in_flight.popleft()
+        while self.in_flight and self.in_flight[0][0] <= index:
+            self.in_flight_bytes -= self.in_flight.popleft()[1]
         has_advanced = index > self.match_index
         self.advanced_at = now
         self.match_index = max(self.match_index, index)
@@ -103,4 +132,4 @@ class Progress(msgspec.Struct):
         self.pace = ProgressState.SNAPSHOT
         self.is_paused = False
         self.in_flight.clear()
-        self.snapshot_offset = 0
+        self.in_flight_bytes = self.snapshot_offset = 0

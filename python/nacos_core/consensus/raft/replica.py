@@ -17,6 +17,7 @@ from nacos_core.consensus.raft.effects import (
     Committed,
     ConfigurationChanged,
     Effect,
+    EntriesUnreadable,
     InstallKeptSnapshot,
     KeepSnapshotPiece,
     ProposalRefused,
@@ -25,6 +26,8 @@ from nacos_core.consensus.raft.effects import (
     RoleChanged,
     Send,
     SendSnapshot,
+    SnapshotWanted,
+    Transferring,
 )
 from nacos_core.consensus.raft.entries import Entry
 from nacos_core.consensus.raft.events import (
@@ -36,6 +39,8 @@ from nacos_core.consensus.raft.events import (
     Proposed,
     ReadRequested,
     Received,
+    Receiving,
+    RepairRequested,
     SnapshotInstalled,
     Started,
     Tick,
@@ -43,7 +48,7 @@ from nacos_core.consensus.raft.events import (
 )
 from nacos_core.consensus.raft.jobs import Job, LoadSnapshot, RestoreSnapshot, SaveSnapshot
 from nacos_core.consensus.raft.machine import BOOTSTRAP_INDEX, Machine
-from nacos_core.consensus.raft.messages import Forward, ForwardRefused, ReplicaMessage
+from nacos_core.consensus.raft.messages import Forward, ForwardRefused, NotMember, ReplicaMessage
 from nacos_core.consensus.raft.pending_reads import PendingReads, ReadCallback
 from nacos_core.consensus.raft.progress import ProgressState
 from nacos_core.consensus.raft.sessions import Outcome, Sessions, Verdict
@@ -58,18 +63,12 @@ APPLY_ENTRIES_COUNT: Final = 2048
 """Entries applied before other tasks run."""
 APPLY_BYTES: Final = 4 * 1024 * 1024
 """Bytes of entries read from the log at once while applying."""
-SNAPSHOT_LOG_BYTES: Final = 64 * 1024 * 1024
-"""Applied bytes after which a new snapshot is taken, or twice the size of the last snapshot if that is more."""
 DISK_FULL_PATIENCE_SECONDS: Final = 0.5
 """How long a leader with a full disk holds writes for a possible new leader. Then it refuses them."""
 HELD_MESSAGES_COUNT_MAX: Final = 1000
 """Messages to members that wait for free disk space. Further ones are dropped."""
-SNAPSHOT_RETRY_SECONDS: Final = 30.0
-"""Delay before the next snapshot after one could not be stored."""
 UNCOMMITTED_ENTRIES_MAX: Final = 100_000
 """Entries without a confirmation from a majority. Above this limit a leader refuses further ones."""
-TRAILING_ENTRIES_COUNT: Final = 10_000
-"""Entries that stay in the log after a snapshot, for followers that are slightly behind."""
 
 
 ChangeComplete = Callable[[Configuration | NacosCoreError], None]
@@ -126,8 +125,7 @@ class Listener:
 class Replica:
     """One Raft server. ``incarnation`` must increase with each start. Times are in seconds of one monotonic clock.
 
-    A snapshot is taken after ``snapshot_log_bytes`` have been applied since the last one. The log keeps
-    ``trailing_entries_count`` entries before it. The defaults are in ``limits``.
+    ``snapshots.Schedule`` explains ``snapshot_log_bytes`` and ``trailing_entries_count``.
 
     Raises:
         LogError: the log or its snapshot is damaged.
@@ -151,6 +149,9 @@ class Replica:
         self.node_id = node_id
         self.sessions = Sessions()
         self.last_applied = 0
+        self.restored_index = 0
+        """The index of the snapshot from which the state was last restored; 0 if none."""
+        self._call: tuple[int, Callable[[], None]] | None = None
         self.applied_configuration: tuple[int, Configuration] | None = None
         self._origin_ids: frozenset[str] = frozenset()
         self._incarnation = incarnation
@@ -159,19 +160,13 @@ class Replica:
         self._wall_clock = wall_clock
         self._listener = listener or Listener()
         self._last_stamp_ms = 0
-        self._snapshot_log_bytes = SNAPSHOT_LOG_BYTES if snapshot_log_bytes is None else snapshot_log_bytes
-        self._trailing_entries_count = (
-            TRAILING_ENTRIES_COUNT if trailing_entries_count is None else trailing_entries_count
-        )
-        self._log_bytes = 0
-        self._unsaved_log_bytes = 0
-        """Log bytes that the snapshot being saved covers."""
-        self._snapshot_bytes = 0
-        self._is_saving_snapshot = False
-        self._snapshot_retry_at = float("-inf")
+        self._schedule = snapshots.Schedule(snapshot_log_bytes, trailing_entries_count)
         self.disk_full = ""
         """The error of the log while the disk is full, else ""."""
         self._full_since = 0.0
+        self._no_room_for_snapshot = ""
+        self.is_asking_leader = False
+        """Set by the driver while this node starts and waits for a leader's commit index."""
         saved = log.load_snapshot()
         if saved is not None:
             self._restore(saved[2])
@@ -209,12 +204,46 @@ class Replica:
         return self.machine.state.commit_index
 
     @property
+    def last_log_index(self) -> int:
+        """The index of the last entry in the log, committed or not."""
+        return self._log.last_index
+
+    @property
     def has_to_apply(self) -> bool:
         """Whether there are committed entries that are not applied yet."""
-        return self.last_applied < self.commit_index and not self.machine.state.is_installing
+        state = self.machine.state
+        return self.last_applied < self.commit_index and not (state.is_installing or state.wanted_snapshot_index)
+
+    @property
+    def leader_commit_index(self) -> int:
+        """The highest index that a leader has reported as committed. This node may not have it yet."""
+        return max(self.commit_index, self.machine.state.leader_commit_index)
+
+    @property
+    def has_lost_entries(self) -> bool:
+        """Whether this node was started from an older copy of its log, and has not caught up yet."""
+        return self.machine.has_lost_entries
+
+    @property
+    def is_repairing(self) -> bool:
+        """Whether the applied state is wrong and waits for a snapshot of the leader; see ``repair``."""
+        return bool(self.machine.state.wanted_snapshot_index)
+
+    def catching_up_reason(self) -> str:
+        """Return what a starting node waits for; "" once it has caught up."""
+        if self.is_caught_up() and not self.is_asking_leader:
+            return ""
+        if self.machine.state.is_removed:
+            return "this node was removed from its cluster: to join again, start it with an empty data folder"
+        if self.machine.state.configuration is None:
+            return "this node does not belong to a cluster yet: start more than half of the members"
+        if self.is_asking_leader and self.last_applied >= self.leader_commit_index:
+            return "this node is asking the leader for changes that it has missed"
+        cause = "; the disk is full: free some space" if self.disk_full else ""
+        return f"the log is not applied yet: entry {self.last_applied} of {self.leader_commit_index}{cause}"
 
     def is_caught_up(self) -> bool:
-        """Return whether this node may serve clients. This never waits for a leader.
+        """Return whether this node has applied its own log. ``RaftDriver.catch_up`` also asks a leader.
 
         The node must have applied everything that was known to be committed before its start, and a node that joined
         must have applied its own addition. A single voter is caught up once it leads.
@@ -231,7 +260,9 @@ class Replica:
     @property
     def has_work(self) -> bool:
         """Whether ``apply_some`` or ``take_jobs`` has something to do."""
-        return self.has_to_apply or bool(self._jobs) or self._reads.has_ready_reads(self.last_applied)
+        if self.has_to_apply or self._jobs:
+            return True
+        return self._reads.has_ready_reads(self.last_applied) and not self.is_repairing
 
     @property
     def deadline(self) -> float:
@@ -261,10 +292,36 @@ class Replica:
         """Transfer the leadership to ``target_id`` ("": the best voter); only at the leader."""
         self._step(TransferRequested(target_id), now)
 
+    def repair(self, now: float) -> bool:
+        """Replace the applied state, which is wrong, by a snapshot of the leader. Return False for the only voter.
+
+        Until then this node applies nothing, takes no snapshot and does not lead. It still stores entries and votes.
+        """
+        configuration = self.machine.state.configuration
+        if configuration is None or self.machine.is_alone:
+            return False
+        if not self.is_repairing:
+            self._step(RepairRequested(max(self.last_applied, 1)), now)
+        return True
+
+    def call_at(self, index: int, callback: Callable[[], None]) -> None:
+        """Call ``callback`` when exactly the entries up to ``index`` are applied. This replaces an earlier request.
+
+        It is not called if the index has been passed, or a snapshot skips it.
+        """
+        self._call = (index, callback)
+        self._call_if_due()
+
+    def cancel_repair(self, now: float) -> None:
+        """Continue with the present state. A snapshot that has already arrived is still installed."""
+        self._step(RepairRequested(0), now)
+
     def flush(self, now: float) -> None:
         """Append or forward all writes, and request all reads, that were queued since the last call."""
         if self.disk_full:
             self._refuse_while_full(now)
+        elif self.machine.state.wanted_snapshot_index:
+            self._writes.refuse_unsent(NotReady("this member is repairing its data, try another member"))
         if self._writes.has_unsent or self._forwarded:
             if self.machine.leading is not None:
                 # During a leadership transfer the queue is kept: it is appended if the transfer fails, else sent to the
@@ -311,6 +368,10 @@ class Replica:
             case _:
                 self._step(Received(sender_id, message), now)
 
+    def receiving(self, sender_id: str, now: float) -> None:
+        """Handle a part of a long message."""
+        self._step(Receiving(sender_id), now)
+
     def peer_lost(self, node_id: str, now: float) -> None:
         """Handle a lost connection to a peer."""
         self._step(PeerLost(node_id), now)
@@ -318,7 +379,7 @@ class Replica:
     def poll_log(self, now: float) -> None:
         """Check which entries the log has synced. Raise LogFailed if the log has failed and the node must stop."""
         synced = self._log.poll()
-        was_full, self.disk_full = self.disk_full, self._log.full or ""
+        was_full, self.disk_full = self.disk_full, self._log.full or self._no_room_for_snapshot
         if self.disk_full and not was_full:
             self._full_since = now
         self.synced_ticket = synced.ticket
@@ -331,10 +392,17 @@ class Replica:
         """Apply a limited number of committed entries, and complete the writes and reads that waited for them."""
         if self.has_to_apply:
             last_index = min(self.commit_index, self.last_applied + APPLY_ENTRIES_COUNT)
+            if self._call is not None:
+                last_index = min(last_index, self._call[0])
             for run in self._log.runs(self.last_applied + 1, last_index, APPLY_BYTES):
-                self._apply(run)
-        self._reads.applied(self.last_applied)
-        self._take_snapshot_if_due(now)
+                self._apply(run, now)
+                if self.is_repairing:
+                    break
+            self._call_if_due()
+        if not self.is_repairing:
+            self._reads.applied(self.last_applied)
+        if self._schedule.is_due:
+            self._try_snapshot(now)
 
     def take_snapshot(self) -> bool:
         """Take a snapshot of the applied state now. Return False if the latest snapshot already contains it.
@@ -344,7 +412,7 @@ class Replica:
         """
         if not self._may_take_snapshot():
             raise NotReady("a snapshot is being taken or installed already, try again later")
-        if self.last_applied <= self._log.snapshot_index:
+        if self.last_applied <= self._log.snapshot_index and not self._schedule.is_damaged:
             return False
         self._take_snapshot()
         return True
@@ -381,22 +449,29 @@ class Replica:
         self._outgoing.loaded(snapshot)
         self._outbox += self._outgoing.take_pieces()
 
+    def snapshot_unreadable(self) -> None:
+        """Finish a failed ``LoadSnapshot``. The next request of a follower gets a new snapshot of the applied state."""
+        self._outgoing.loaded(None)
+        self._schedule.is_damaged = True
+
     def snapshot_saved(self, size_bytes: int) -> None:
         """Finish ``SaveSnapshot``."""
-        self._is_saving_snapshot = False
-        self._snapshot_bytes = size_bytes
+        self._schedule.saved(size_bytes)
         self._restore_unless_saving()
 
     def snapshot_not_saved(self, now: float) -> None:
         """Finish a failed ``SaveSnapshot``. The previous snapshot remains valid; a new one is taken after a delay."""
-        self._is_saving_snapshot = False
-        self._log_bytes += self._unsaved_log_bytes
-        self._snapshot_retry_at = now + SNAPSHOT_RETRY_SECONDS
+        self._schedule.not_saved(now)
         self._restore_unless_saving()
+
+    def snapshot_delayed(self, cause: str) -> None:
+        """Record that ``RestoreSnapshot`` waits for disk space."""
+        self.disk_full = self._no_room_for_snapshot = cause
 
     def snapshot_installed(self, job: RestoreSnapshot, now: float) -> None:
         """Finish ``RestoreSnapshot``. Raise ValueError if the snapshot cannot be read and the node must stop."""
         self._restore(job.data)
+        self._no_room_for_snapshot, self.disk_full = "", self._log.full or ""
         assert self.last_applied == job.index, "the snapshot must end with the entry that the job names"
         assert self.applied_configuration is not None, "a snapshot from a leader must contain a configuration"
         payload = self.applied_configuration[1].encode()
@@ -405,6 +480,7 @@ class Replica:
         for sequence in self._writes.open_sequences():
             if sequence in results:
                 self._writes.applied(sequence, results[sequence])
+        self._call_if_due()
 
     # --- writes ----------------------------------------------------------------------------------------------------
 
@@ -413,7 +489,7 @@ class Replica:
         oldest_open = self._writes.oldest_open
         own = [
             Entry(self.node_id, self._incarnation, sequence, oldest_open, stamped_ms, command)
-            for sequence, command in self._writes.take_unsent(now)
+            for sequence, command in self._writes.take_unsent(now, may_be_lost=False)
         ]
         forwarded, self._forwarded = self._forwarded, []
         stamped = [msgspec.structs.replace(entry, stamped_ms=stamped_ms) for entry in forwarded]
@@ -436,19 +512,12 @@ class Replica:
             self._forwarded.append(Entry(sender_id, incarnation, sequence, message.oldest_open, 0, message.command))
 
     def _refuse_while_full(self, now: float) -> None:
-        """Refuse writes that cannot be stored anywhere.
+        """Refuse writes: this node could not confirm them, even if the others stored them.
 
         A leader first waits a moment, because another node may take over.
         """
-        leading = self.machine.leading
-        if leading is None:
-            # A follower with a full disk still confirms writes that the others store. That ends when its log refuses
-            # entries or a snapshot, or cannot persist a new term: then it cannot respond to a leader any more.
-            state = self.machine.state
-            is_refused = state.is_refusing or state.is_installing or state.hard_state_ticket > self.synced_ticket
-        else:
-            is_refused = self.machine.is_alone or now - self._full_since >= DISK_FULL_PATIENCE_SECONDS
-        if not is_refused:
+        is_patient = now - self._full_since < DISK_FULL_PATIENCE_SECONDS
+        if is_patient and self.is_leader and not self.machine.is_alone:
             return
         reason = self.disk_full.rpartition(": ")[2]
         self._writes.refuse_unsent(
@@ -482,6 +551,16 @@ class Replica:
                 self._listener.configuration_changed(index, configuration)
             case ChangeResult(change_id, _, refusal):
                 self._complete_change(change_id, refusal)
+            case Transferring():
+                self._writes.extend(now)
+            case SnapshotWanted(index):
+                if self.last_applied >= index:
+                    self._try_snapshot(now)
+            case EntriesUnreadable(index, cause):
+                if self.last_applied >= index:
+                    self._try_snapshot(now, cause)
+            case SendSnapshot() if self._schedule.is_damaged:
+                self._try_snapshot(now)  # the leader asks again
             case SendSnapshot():
                 if self._outgoing.request_piece(effect, self._log.snapshot_index):
                     self._jobs.append(LoadSnapshot())
@@ -507,14 +586,20 @@ class Replica:
 
     # --- applying --------------------------------------------------------------------------------------------------
 
-    def _apply(self, run: "EntryRun") -> None:
+    def _call_if_due(self) -> None:
+        if self._call is not None and self._call[0] <= self.last_applied:
+            (index, callback), self._call = self._call, None
+            if index == self.last_applied:
+                callback()
+
+    def _apply(self, run: "EntryRun", now: float) -> None:
         """Apply writes that are certainly new at once, and all other entries one by one."""
-        self._log_bytes += run.payload_bytes
+        self._schedule.log_bytes += run.payload_bytes
         if not self._apply_writes(run):
             for index, _, payload in run.entries():
                 assert index == self.last_applied + 1, "entries must be applied in order"
                 self.last_applied = index
-                self._apply_entry(index, payload)
+                self._apply_entry(index, payload, now)
 
     def _apply_writes(self, run: "EntryRun") -> bool:
         """Apply the writes of one origin. Return False and apply nothing if some of them may not be new."""
@@ -533,11 +618,15 @@ class Replica:
                 self._writes.applied(sequence, outcome)
         return True
 
-    def _apply_entry(self, index: int, payload: bytes) -> None:
+    def _apply_entry(self, index: int, payload: bytes, now: float) -> None:
         if not payload:  # a leader's no-op
             return
         if payload[0] == CONFIGURATION_BYTE:
+            was_member = self.node_id in self._origin_ids
             self._know_configuration(index, Configuration.decode(payload))
+            if was_member and self.node_id not in self._origin_ids and index <= self._committed_before:
+                # A leader that removed itself has the entry in its own log, and no member tells it after a restart.
+                self._step(Received(self.node_id, NotMember(self.machine.current_term, index)), now)
             return
         entry = entries.decode(payload)
         if entry.origin_id not in self._origin_ids or self.sessions.begin(entry) is Verdict.DUPLICATE:
@@ -555,21 +644,18 @@ class Replica:
 
     # --- snapshots -------------------------------------------------------------------------------------------------
 
-    def _take_snapshot_if_due(self, now: float) -> None:
-        is_due = self._log_bytes > max(self._snapshot_log_bytes, 2 * self._snapshot_bytes)
-        if is_due and now >= self._snapshot_retry_at and self._may_take_snapshot():
-            self._take_snapshot()
+    def _try_snapshot(self, now: float, damage: str = "") -> None:
+        if now >= self._schedule.retry_at and self._may_take_snapshot():
+            self._take_snapshot(damage)
 
     def _may_take_snapshot(self) -> bool:
-        return not (self._is_saving_snapshot or self.machine.state.is_installing)
+        return not (self._schedule.is_saving or self.machine.state.is_installing or self.is_repairing)
 
-    def _take_snapshot(self) -> None:
+    def _take_snapshot(self, damage: str = "") -> None:
         frozen = self.freeze()
-        self._is_saving_snapshot = True
-        self._unsaved_log_bytes, self._log_bytes = self._log_bytes, 0
-        # Followers that are only slightly behind should receive entries, not a snapshot.
-        compact_index = max(0, frozen.index - self._trailing_entries_count)
-        self._jobs.append(SaveSnapshot(frozen.index, frozen.term, compact_index, frozen.encode))
+        self._schedule.begin()
+        compact_index = frozen.index if damage else self._schedule.compact_index(self._log, frozen.index)
+        self._jobs.append(SaveSnapshot(frozen.index, frozen.term, compact_index, frozen.encode, damage))
 
     def _describe(self) -> snapshots.Snapshot:
         index, configuration = self.applied_configuration or (0, None)
@@ -587,16 +673,15 @@ class Replica:
         snapshot = snapshots.decode(data)
         self._state_machine.restore(snapshot.state)
         self.sessions = Sessions.from_data(snapshot.sessions)
-        self.last_applied = snapshot.index
+        self.last_applied = self.restored_index = snapshot.index
         self._last_stamp_ms = snapshot.last_stamp_ms
-        self._snapshot_bytes = len(data)
-        self._log_bytes = 0
+        self._schedule.restored(len(data))
         if snapshot.configuration is not None:
             self._know_configuration(snapshot.configuration_index, snapshot.configuration)
 
     def _restore_unless_saving(self) -> None:
         # The log rejects a snapshot older than its latest one, so the snapshot being saved must be finished first.
-        if self._to_restore is not None and not self._is_saving_snapshot:
+        if self._to_restore is not None and not self._schedule.is_saving:
             self._jobs.append(self._to_restore)
             self._to_restore = None
 

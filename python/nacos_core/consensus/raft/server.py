@@ -34,6 +34,9 @@ class Server:
         self.peers: tuple[str, ...] = ()
         """All other members, with or without a vote."""
         self._name_members()
+        if note := log.vote.partition(" ")[2]:
+            term, _, index = note.partition(":")
+            state.lost_up_to = int(term), int(index)
 
     # --- terms and roles -------------------------------------------------------------------------------------------
 
@@ -42,8 +45,15 @@ class Server:
         """The latest term seen; durable once the log has reached ``hard_state_ticket``."""
         return self.log.term
 
+    @property
+    def voted_for(self) -> str:
+        """The candidate that got this server's vote in the current term; "" if none."""
+        return self.log.vote.partition(" ")[0]
+
     def save_hard_state(self, term: int, voted_for: str) -> None:
         """Write term and vote to the log. Messages that depend on them wait for the returned ticket."""
+        if self.state.lost_up_to is not None and self.has_lost_entries:
+            voted_for += " {}:{}".format(*self.state.lost_up_to)  # older versions see a vote for an unknown candidate
         self.state.hard_state_ticket = self.log.set_hard_state(term, voted_for)
 
     def become_follower(self, term: int, leader_id: str, now: float) -> None:
@@ -59,16 +69,29 @@ class Server:
             self.effects.append(RoleChanged(Role.FOLLOWER, term, leader_id))
 
     def reset_election_timer(self, now: float) -> None:
-        """Start a new random election timeout, or none if this server cannot campaign."""
+        """Start a new random election timeout, if this server needs one."""
         self.state.graces_count = 0
         timeout_seconds = self.election_timeouts.election_timeout_seconds(self.rng)
-        self.state.deadline = now + timeout_seconds if self.can_campaign() else float("inf")
+        self.state.deadline = now + timeout_seconds if self.needs_timer() else float("inf")
+
+    def needs_timer(self) -> bool:
+        """Return whether this server must notice that no leader sends messages."""
+        return bool(self.state.leader_id) or self.can_campaign() or self.is_learner
+
+    @property
+    def is_learner(self) -> bool:
+        """Whether this server is a member without a vote, according to a committed configuration."""
+        state = self.state
+        index, configuration = state.configurations[0] if state.configurations else (0, None)
+        is_member = configuration is not None and configuration.find(state.node_id) is not None
+        return is_member and index <= state.commit_index and not state.is_removed and state.node_id not in self.voters
 
     def can_campaign(self) -> bool:
-        """Return whether this server may campaign: only voters with an intact log that can store a vote."""
+        """Return whether this server may campaign: only voters with intact log and state that can store a vote."""
         state = self.state
         is_able = not state.is_removed and not state.is_installing and self.log.full is None
-        return is_able and state.node_id in self.voters
+        is_intact = not state.wanted_snapshot_index and not self.has_lost_entries
+        return is_able and is_intact and state.node_id in self.voters
 
     def hears_leader(self, now: float) -> bool:
         """Return whether the leader's lease is valid: it was heard within the shortest timeout, so this server votes
@@ -106,8 +129,35 @@ class Server:
     # --- log and commits -------------------------------------------------------------------------------------------
 
     def is_up_to_date(self, last_log_index: int, last_log_term: int) -> bool:
-        """Return whether a candidate's log is at least as up to date as this one (section 5.4.1)."""
-        return (last_log_term, last_log_index) >= (self.log.last_term, self.log.last_index)
+        """Return whether a candidate's log is at least as up to date as this one (section 5.4.1).
+
+        Lost entries count, because a leader may have committed them with this server's acknowledgement.
+        """
+        own = max((self.log.last_term, self.log.last_index), self.state.lost_up_to or (0, 0))
+        return (last_log_term, last_log_index) >= own
+
+    @property
+    def has_lost_entries(self) -> bool:
+        """Whether this log still lacks entries that this server has acknowledged."""
+        lost_up_to = self.state.lost_up_to
+        return lost_up_to is not None and (self.log.last_term, self.log.last_index) < lost_up_to
+
+    def remember_loss(self, leader_id: str, index: int) -> None:
+        """Store that this server had acknowledged the leader's entries up to ``index``, if it lacks them now.
+
+        It may also have forgotten a vote in this term, so it grants no other.
+        """
+        lost_up_to = (self.current_term, index)
+        if not self.is_up_to_date(index, self.current_term) or lost_up_to == self.state.lost_up_to:
+            return
+        self.state.lost_up_to = lost_up_to
+        if self.has_lost_entries:
+            self.save_hard_state(self.current_term, self.voted_for or leader_id)
+
+    def note_leader_commit(self, index: int) -> None:
+        """Record that a leader has committed the entries up to ``index``."""
+        if index > self.state.leader_commit_index:
+            self.state.leader_commit_index = index
 
     def commit(self, index: int) -> None:
         """Advance the commit index, at most to the end of this server's log."""

@@ -1,6 +1,6 @@
-"""Snapshot format, and transfer of snapshots in pieces."""
+"""Snapshots: their format, when they are taken, and their transfer in pieces."""
 
-from typing import Final
+from typing import TYPE_CHECKING, Final
 
 import msgspec
 
@@ -11,8 +11,17 @@ from nacos_core.consensus.raft.sessions import Outcome
 from nacos_core.errors import DECODING_ERRORS
 from nacos_core.replication import chunked_msgpack
 
+SNAPSHOT_LOG_BYTES: Final = 64 * 1024 * 1024
+"""Applied bytes after which a new snapshot is taken, or twice the size of the last snapshot if that is more."""
+SNAPSHOT_RETRY_SECONDS: Final = 30.0
+"""Delay before the next snapshot after one could not be stored."""
+TRAILING_ENTRIES_COUNT: Final = 10_000
+"""Entries that stay in the log after a snapshot, for followers that are slightly behind."""
 SNAPSHOT_PIECE_BYTES: Final = 1024 * 1024
 
+
+if TYPE_CHECKING:
+    from nacos_core._core import Log
 
 SNAPSHOT_VERSION = 1
 
@@ -47,6 +56,63 @@ def decode(data: bytes) -> Snapshot:
     if snapshot.version != SNAPSHOT_VERSION:
         raise ValueError(f"the snapshot has version {snapshot.version}, this program reads {SNAPSHOT_VERSION}")
     return snapshot
+
+
+class Schedule:
+    """When a snapshot is taken, and how much of the log stays.
+
+    A snapshot is due after ``log_bytes_min``, or after twice the size of the last snapshot if that is more. Before it,
+    the log keeps at most ``trailing_entries_count`` entries and a quarter of ``log_bytes_min``, so that followers that
+    are only slightly behind need no snapshot.
+    """
+
+    def __init__(self, log_bytes_min: int | None, trailing_entries_count: int | None) -> None:
+        self._log_bytes_min = SNAPSHOT_LOG_BYTES if log_bytes_min is None else log_bytes_min
+        self._trailing_entries_count = (
+            TRAILING_ENTRIES_COUNT if trailing_entries_count is None else trailing_entries_count
+        )
+        self.log_bytes = 0
+        """Bytes that were applied since the last snapshot."""
+        self.is_saving = False
+        self.is_damaged = False
+        """The stored snapshot cannot be read."""
+        self._unsaved_log_bytes = 0
+        """Log bytes that the snapshot being saved covers."""
+        self._snapshot_bytes = 0
+        self.retry_at = float("-inf")
+        """After a failure, no snapshot is taken before this time; seconds."""
+
+    @property
+    def is_due(self) -> bool:
+        """Whether the log has grown enough for a new snapshot."""
+        return self.log_bytes > max(self._log_bytes_min, 2 * self._snapshot_bytes)
+
+    def compact_index(self, log: "Log", index: int) -> int:
+        """Return the last entry to remove after a snapshot that ends at ``index``."""
+        if not hasattr(log, "index_leaving"):
+            return max(0, index - self._trailing_entries_count)
+        return max(index - self._trailing_entries_count, log.index_leaving(index, self._log_bytes_min // 4))
+
+    def begin(self) -> None:
+        """Record that a snapshot is being saved."""
+        self.is_saving = True
+        self._unsaved_log_bytes, self.log_bytes = self.log_bytes, 0
+
+    def saved(self, size_bytes: int) -> None:
+        """Record that a snapshot is durable."""
+        self.is_saving = self.is_damaged = False
+        self._snapshot_bytes = size_bytes
+
+    def not_saved(self, now: float) -> None:
+        """Record that a snapshot could not be stored."""
+        self.is_saving = False
+        self.log_bytes += self._unsaved_log_bytes
+        self.retry_at = now + SNAPSHOT_RETRY_SECONDS
+
+    def restored(self, size_bytes: int) -> None:
+        """Record that the state was replaced by a stored snapshot."""
+        self.saved(size_bytes)
+        self.log_bytes = 0
 
 
 class Incoming:

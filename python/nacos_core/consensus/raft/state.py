@@ -42,7 +42,11 @@ class State(msgspec.Struct):
     graces_count: int = 0
     """Number of consecutive timers that fired late and were extended."""
     leader_heard_at: float = float("-inf")
-    """When the last message of the leader arrived; seconds."""
+    """When the last message of the leader, or a part of one, arrived; seconds."""
+    leader_message_at: float = float("-inf")
+    """When the last complete message of the leader arrived; seconds."""
+    leader_commit_index: int = 0
+    """The highest commit index that a leader has announced. It may lie beyond the end of this log."""
     last_leader: tuple[int, str] = (0, "")
     """Term and id of the leader that sent that message. The id is "" if its connection was lost since."""
     hard_state_ticket: int = 0
@@ -50,8 +54,11 @@ class State(msgspec.Struct):
     configurations: list[tuple[int, Configuration]] = msgspec.field(default_factory=list)
     """Index and configuration of the last committed configuration and all later ones. The last element is in force."""
     is_removed: bool = False
-    is_refusing: bool = False
-    """The leader's last entries were refused: the disk is full and too many entries already wait for it."""
+    lost_up_to: tuple[int, int] | None = None
+    """Term and index up to which this server had acknowledged entries before it was started from an older copy of its
+    log. Stored with the vote."""
+    wanted_snapshot_index: int = 0
+    """If not 0, the applied state is wrong and waits for a snapshot that ends here or later."""
     is_installing: bool = False
     """A snapshot is being restored; the log must not change meanwhile."""
 

@@ -22,6 +22,9 @@ WRITE_RETRY_SECONDS: Final = 0.5
 Complete: TypeAlias = Callable[[Outcome | NacosCoreError], None]
 """Called with the outcome of a write, or with an error."""
 
+SLOW_LINK_BYTES_PER_SECOND: Final = 50_000
+"""While a long message is under way, pending writes get the extra time that their size needs at this rate."""
+
 
 class _Write(msgspec.Struct):
     command: msgspec.Raw
@@ -39,6 +42,8 @@ class Writes:
         self._unsent: dict[int, None] = {}
         self._next_sequence = 1
         self._waiting_bytes = 0
+        self._extended_until = float("-inf")
+        self._extension_seconds = 0.0
 
     def add(self, command: bytes, complete: Complete, now: float) -> None:
         """Queue a write until it is sent."""
@@ -61,14 +66,15 @@ class Writes:
         """Whether there are writes to send."""
         return bool(self._unsent)
 
-    def take_unsent(self, now: float) -> Iterator[tuple[int, msgspec.Raw]]:
-        """Return the writes to send and mark them as sent."""
+    def take_unsent(self, now: float, *, may_be_lost: bool = True) -> Iterator[tuple[int, msgspec.Raw]]:
+        """Return the writes to send and mark them as sent. ``expire`` retries them if they ``may_be_lost``."""
+        retry_at = now + WRITE_RETRY_SECONDS if may_be_lost else float("inf")
         unsent, self._unsent = self._unsent, {}
         for sequence in unsent:
             write = self._open.get(sequence)
             if write is not None:
                 write.sent_count += 1
-                write.retry_at = now + WRITE_RETRY_SECONDS
+                write.retry_at = retry_at
                 yield sequence, write.command
 
     def send_all_again(self) -> None:
@@ -109,13 +115,20 @@ class Writes:
         """Return the sequence numbers of all pending writes."""
         return list(self._open)
 
+    def extend(self, now: float) -> None:
+        """Give large writes more time, because a long message is under way. A retry would only queue behind it."""
+        if now >= self._extended_until:
+            self._extension_seconds = 0.0
+        self._extended_until = now + WRITE_WAIT_SECONDS
+        self._extension_seconds = max(self._extension_seconds, self._waiting_bytes / SLOW_LINK_BYTES_PER_SECOND)
+
     def expire(self, now: float) -> None:
         """Fail expired writes and retry those that may have been lost."""
         for sequence, write in list(self._open.items()):
-            if now >= write.expires_at:
+            if now >= self._extended(write.expires_at):
                 self._unsent.pop(sequence, None)
                 self.applied(sequence, _gave_up(write, "the write was not confirmed in time"))
-            elif now >= write.retry_at:
+            elif now >= self._extended(write.retry_at):
                 self._unsent[sequence] = None
 
     def fail_all(self, reason: str) -> None:
@@ -130,9 +143,11 @@ class Writes:
         if not self._open:
             return float("inf")
         sequence, oldest = next(iter(self._open.items()))
-        if sequence in self._unsent:
-            return oldest.expires_at
-        return min(oldest.expires_at, oldest.retry_at)
+        due_at = oldest.expires_at if sequence in self._unsent else min(oldest.expires_at, oldest.retry_at)
+        return self._extended(due_at)
+
+    def _extended(self, due_at: float) -> float:
+        return max(due_at, min(due_at + self._extension_seconds, self._extended_until))
 
 
 def _gave_up(write: _Write, reason: str) -> NacosCoreError:

@@ -13,7 +13,8 @@ pub enum LogError {
     /// Synced bytes have changed. The log never repairs this silently, because acknowledged entries may be lost.
     #[error(
         "{path} is damaged at offset {offset}: {what}. These bytes were synced, so acknowledged entries may be lost; \
-         restore the folder from a backup, or empty it and let the node fetch everything from its cluster"
+         start a member of a cluster with an empty data folder (never with an older copy), and it fetches everything \
+         from the others; restore a single node from a backup"
     )]
     Damaged { path: String, offset: u64, what: String },
     /// Another process uses the folder.

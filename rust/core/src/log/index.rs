@@ -112,6 +112,11 @@ impl Index {
         self.slots.get(usize::try_from(offset).ok()?).map(|slot| slot.position())
     }
 
+    /// Return the last entry whose record starts before `position`, or the base if there is none.
+    pub fn last_index_before(&self, position: u64) -> u64 {
+        self.base_index + self.slots.partition_point(|slot| slot.position() < position) as u64
+    }
+
     /// Add one entry. Its term must not be lower than the last term.
     #[inline]
     pub fn push(&mut self, term: u64, position: u64, payload: &[u8]) {

@@ -21,10 +21,17 @@ use crate::limits::{
 };
 
 /// The durable state of elections: the current term and the candidate that got this node's vote in it ("" if none).
+///
+/// A space and a note may follow the candidate. The note may change within a term, the candidate may not.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct HardState {
     pub term: u64,
     pub vote: String,
+}
+
+/// Return a vote without its note.
+fn candidate(vote: &str) -> &str {
+    vote.split_once(' ').map_or(vote, |(candidate, _)| candidate)
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -214,6 +221,12 @@ impl Log {
         self.index.starting_with(byte, first, last)
     }
 
+    /// Return the lowest index to compact to, so that the remaining entries up to `last` take at most `bytes`.
+    pub fn index_leaving(&self, last: u64, bytes: u64) -> u64 {
+        let end = self.index.position(last.saturating_add(1)).unwrap_or(self.end_position());
+        self.index.last_index_before(end.saturating_sub(bytes)).min(last)
+    }
+
     /// Return an error if a write or a sync has failed.
     pub fn check(&self) -> Result<(), LogError> {
         match &self.failed {
@@ -310,7 +323,8 @@ impl Log {
         if term < self.hard.term {
             return Err(LogError::TermWentBack { term, after: self.hard.term });
         }
-        if term == self.hard.term && !self.hard.vote.is_empty() && vote != self.hard.vote {
+        let given = candidate(&self.hard.vote);
+        if term == self.hard.term && !given.is_empty() && candidate(vote) != given {
             return Err(LogError::VoteChanged { term, given: self.hard.vote.clone(), wanted: vote.to_owned() });
         }
         self.hard = HardState { term, vote: vote.to_owned() };
