@@ -27,7 +27,7 @@ if TYPE_CHECKING:
 KEYS = 10_000
 CONTENT_BYTES = 256
 BATCH = 10_000
-WITHOUT_COMPACTION = "from nacos_core import limits; SNAPSHOT_LOG_BYTES = 1 << 50; "
+WITHOUT_COMPACTION = "from nacos_core.consensus.raft import snapshots; snapshots.SNAPSHOT_LOG_BYTES = 1 << 50; "
 MAIN = "import sys; from nacos_core.cli import main; sys.exit(main(sys.argv[1:]))"
 WITHIN_SECONDS = 240.0
 

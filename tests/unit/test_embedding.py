@@ -264,8 +264,8 @@ async def test_acknowledged_writes_survive_a_restart(tmp_path: Path) -> None:
 
 
 async def test_snapshot_replaces_the_log(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("nacos_core.consensus.raft.replica.SNAPSHOT_LOG_BYTES", 1000)
-    monkeypatch.setattr("nacos_core.consensus.raft.replica.TRAILING_ENTRIES_COUNT", 10)
+    monkeypatch.setattr("nacos_core.consensus.raft.snapshots.SNAPSHOT_LOG_BYTES", 1000)
+    monkeypatch.setattr("nacos_core.consensus.raft.snapshots.TRAILING_ENTRIES_COUNT", 10)
     with trio.fail_after(PATIENCE_S):
         async with nacos_core.open_node(port=None, data=tmp_path) as node:
             for number in range(200):

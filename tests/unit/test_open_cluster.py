@@ -197,8 +197,8 @@ async def ask(node: nacos_core.Node, path: str, **query: str) -> Any:
 async def test_namespaces_and_history_are_on_all_nodes(
     monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
 ) -> None:
-    monkeypatch.setattr("nacos_core.consensus.raft.replica.SNAPSHOT_LOG_BYTES", 20_000)
-    monkeypatch.setattr("nacos_core.consensus.raft.replica.TRAILING_ENTRIES_COUNT", 0)
+    monkeypatch.setattr("nacos_core.consensus.raft.snapshots.SNAPSHOT_LOG_BYTES", 20_000)
+    monkeypatch.setattr("nacos_core.consensus.raft.snapshots.TRAILING_ENTRIES_COUNT", 0)
     caplog.set_level(logging.INFO, "nacos_core.consensus.raft.driver")
     key = {"dataId": "a", "groupName": "DEFAULT_GROUP", "namespaceId": "dev"}
 

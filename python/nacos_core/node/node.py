@@ -183,7 +183,8 @@ class Node:
         )
         self._certificates = load_certificates(settings, self._hub, wall_clock)
         self._state_machine = make_state_machine(self._hub, wall_clock, runtime.features)
-        self.identity = load_identity(self._storage, random_bytes, is_log_empty=self._is_log_empty())
+        wall_ms = 0 if self._cluster_settings is None else wall_clock()
+        self.identity = load_identity(self._storage, random_bytes, is_log_empty=self._is_log_empty(), wall_ms=wall_ms)
         self._cluster, self._peer_listener = self._make_cluster(resources)
         self._distro = self._make_distro()
         self._bootstrap()
@@ -343,7 +344,7 @@ class Node:
             start("certificates", self._certificates.run)
         # A member needs the changed keys: it hides them from listeners until the other members have them.
         with self._state_machine.without_listeners() if self._cluster is None else nullcontext():
-            await self._raft.wait_applied(self._raft.replica.is_caught_up)
+            await self._raft.catch_up()
         await self._distro.wait_serving()
         if self._cluster is not None:
             await self._cluster.wait_for_vote()
