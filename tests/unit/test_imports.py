@@ -65,7 +65,7 @@ def is_pure(path: Path) -> bool:
             return name not in IMPURE_IN_FEATURES
         case ("consensus", "peers", name):
             return name in ("addresses", "declarations", "envelopes", "frames", "handshake", "protocol")
-        case ("consensus", *_, name) | ("server", "push", name) | ("replication", name):
+        case ("consensus", *_, name) | ("server", "push" | "standing", name) | ("replication", name):
             return not name.endswith(("driver", "saved_instances", "udp_port", "proposals")) and path.parts[-2:] != (
                 "membership",
                 "view.py",

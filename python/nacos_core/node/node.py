@@ -33,7 +33,6 @@ from nacos_core.features.audit.tasks import AuditLog
 from nacos_core.features.config.service import ConfigCommands
 from nacos_core.features.config.tasks.schemas import ContentValidator
 from nacos_core.features.locks.state import Locks
-from nacos_core.features.members.api.health import explain_start
 from nacos_core.node.embedded import ConfigService, LockService, Naming
 from nacos_core.node.features import find_routes, make_state_machine
 from nacos_core.node.runtime import Runtime, check_runs_on_trio
@@ -55,6 +54,7 @@ from nacos_core.server.feature import Host
 from nacos_core.server.push.driver import Pushes
 from nacos_core.server.push.udp_port import UdpPort
 from nacos_core.server.samples import Samples
+from nacos_core.server.standing.driver import Standing
 from nacos_core.settings import Settings, check
 from nacos_core.system.clock import SteppingClock
 from nacos_core.system.hosts import resolve
@@ -151,7 +151,6 @@ class Node:
         self._supervisor = Supervisor(is_strict=runtime.is_strict)
         self._runtime = runtime
         self._random_bytes = random_bytes = runtime.random_bytes
-        self._is_ready = False
         self._is_stopping = False
         self._is_abandoned = False
         self.generated_password: str | None = None
@@ -209,11 +208,20 @@ class Node:
             wall_clock=wall_clock,
             merge_seconds=settings.push_merge_ms / 1000,
             udp_port=self._udp_port,
-            is_ready=lambda: self._is_ready,
+            is_ready=lambda: self._standing.is_serving,
             applied_index=lambda: self._raft.applied_index,
             visible_index=lambda: self._raft.visible_index,
             is_threaded_member=self._cluster is not None and settings.threads > 1,
         )
+        self._standing = Standing(
+            hub=self._hub,
+            replica=self._raft.replica,
+            cluster=self._cluster,
+            distro=self._distro,
+            pushes=self._pushes,
+            process_events=self._process_events,
+        )
+        self._standing.sources.append(self._raft.troubles)
         self._samples = Samples(self._hub, self._pushes, wall_clock, runtime.cpu_seconds, self._raft)
         self._proposer = Proposer(self._raft)
         self._context = context = self._make_context()
@@ -313,9 +321,14 @@ class Node:
         return f"{self.host}:{self.http_port}"
 
     @property
+    def standing(self) -> Standing:
+        """Return whether this node is current, and its troubles, for inspection."""
+        return self._standing
+
+    @property
     def is_ready(self) -> bool:
         """Return whether this node has applied all committed entries and loaded all instances of the cluster."""
-        return self._is_ready
+        return self._standing.is_serving
 
     async def serve_stream(
         self, stream: trio.abc.Stream, *, grpc: bool = False, remote_ip: str = "127.0.0.1", remote_port: int = 0
@@ -334,6 +347,7 @@ class Node:
         else:
             self._distro.stand_alone(self._wall_clock())
         self._nursery.start_soon(self._distro.run)
+        start("standing", self._standing.run)
         send_pushes = self._flush if self._runtime.traffic is None else self._process_events  # they are events then
         start("pushes", partial(self._pushes.run, send_pushes))
         if self._reactor is not None and self._udp_port is not None:
@@ -357,8 +371,7 @@ class Node:
             if feature.start is not None:
                 await feature.start(self._host)
         self.generated_password = self._context.own(AdministratorPassword).generated
-        self._is_ready = True
-        self._hub.set_ready(True)
+        self._standing.open()
         self._process_events()
 
     async def _run_raft(self) -> None:
@@ -389,18 +402,14 @@ class Node:
         """Refuse clients, and save their registrations. Has an effect only once, and none after ``abandon``."""
         if self._is_stopping:
             return
-        self._refuse_clients()
+        self._is_stopping = True
+        self._standing.close()
         if self._is_abandoned:
             return
         if self._cluster is None:
             self.naming.close()
         self._distro.leave()
         self._distro.close()
-
-    def _refuse_clients(self) -> None:
-        self._is_ready = False
-        self._is_stopping = True
-        self._hub.set_ready(False)
 
     async def _stop(self) -> None:
         """Close all streams, then sync the log.
@@ -538,9 +547,6 @@ class Node:
             supervisor=self._supervisor,
         )
 
-    def _not_ready_reason(self) -> str:
-        return "this node is stopping" if self._is_stopping else explain_start(self.raft, self._distro)
-
     def _make_forwarding(self) -> "Forwarding | None":
         if self._cluster is None:
             return None
@@ -553,7 +559,7 @@ class Node:
             ask=self._cluster.ask,
             questions=self._distro,
             wall_clock=self._wall_clock,
-            is_ready=lambda: self._is_ready,
+            is_ready=lambda: self._standing.is_serving,
             process_events=self._process_events,
         )
         self._cluster.answer(Forward, forwarding.answer)
@@ -597,8 +603,8 @@ class Node:
             ),
             pushes=self._pushes,
             samples=self._samples.kept,
-            is_ready=lambda: self._is_ready,
-            why_not_ready=self._not_ready_reason,
+            is_ready=lambda: self._standing.is_serving,
+            standing=self._standing,
         )
 
     def _make_host(self, dispatcher: Dispatcher, resources: ExitStack) -> Host:
