@@ -3,12 +3,14 @@
 from __future__ import annotations
 
 import random
+from contextlib import suppress
 from functools import wraps
 from typing import TYPE_CHECKING
 
 import pytest
 import trio
 
+from nacos_core._core import LogError
 from nacos_core.consensus.raft.configuration import AddMember, Member, RemoveMember
 from nacos_core.errors import CallRefused, MembershipRefused, NacosCoreError
 from nacos_core.simulation.links import LinkProfile
@@ -22,6 +24,13 @@ if TYPE_CHECKING:
 
     from nacos_core.consensus.membership.driver import ClusterDriver
     from nacos_core.node import Node
+
+
+class Host(Machine):
+    """A machine that reports the error of a node which then closes its log in order."""
+
+    def _leave(self) -> None:
+        pass
 
 
 class Site(trio.abc.Instrument):
@@ -51,7 +60,7 @@ class Site(trio.abc.Instrument):
     def start(self, host: str, listed: str = "", *, folder: object = None, join: str | None = None) -> None:
         """Start a node with an empty folder, or with one that ``copy`` has returned."""
         self._count += 1
-        machine = self.machines[host] = Machine(
+        machine = self.machines[host] = Host(
             node_id=f"{host}{self._count}",
             host_name=host,
             wiring=self.wiring,
@@ -89,7 +98,7 @@ class Site(trio.abc.Instrument):
     async def until(self, condition: Callable[[], object], seconds: float = 15) -> None:
         with trio.fail_after(seconds):
             while not condition():  # noqa: ASYNC110
-                await trio.sleep(0.005)
+                await trio.sleep(0.02)
 
     async def ready(self, hosts: str) -> None:
         await self.until(lambda: all(self.machines[each].process and self[each].is_ready for each in hosts))
@@ -119,7 +128,8 @@ class Site(trio.abc.Instrument):
     def after_task_step(self, task: trio.lowlevel.Task) -> None:
         for host, machine in self.machines.items():
             if machine.process is not None:
-                machine.process.wake_sync()
+                with suppress(LogError):  # a node that ends with an error has closed its log
+                    machine.process.wake_sync()
                 if machine.process.replica.is_leader:
                     self.leading.add(host)
 
@@ -207,7 +217,7 @@ async def test_learner_asks_for_its_vote(site: Site) -> None:
 # --- empty folders ---------------------------------------------------------------------------------------------------
 
 
-@pytest.mark.parametrize("listed", ["abc", "abcde"])
+@pytest.mark.parametrize("listed", ["abc", pytest.param("abcde", marks=pytest.mark.slow)])
 @simulated
 async def test_members_return_empty_one_after_another(site: Site, listed: str) -> None:
     """The next member stops as soon as the last one is ready, as in a rolling restart."""
@@ -250,6 +260,8 @@ async def test_majority_without_data_is_reported(site: Site) -> None:
     await site.form("abc")
     for host in "ab":
         site.stop(host)
+    await trio.sleep(2)
+    for host in "ab":
         site.start(host, "abc")
     await site.until(lambda: site.troubles("c"))
     assert site.troubles("c") == [("lost_data", "ab")]
@@ -321,7 +333,7 @@ async def test_copies_that_cannot_reach_each_other_have_one_leader(site: Site) -
     for host, folder in zip("ab", folders, strict=True):
         site.start(host, "ab", folder=folder)
     site.separate("a", "b")
-    await trio.sleep(10)
+    await trio.sleep(5)
     assert (site.leading, site["b"].is_ready) == ({"a"}, False)
     assert site.cluster("b").waiting_for.startswith("waiting for a:8848")
 

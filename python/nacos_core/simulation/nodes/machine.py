@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Final, Protocol
 import msgspec
 import trio
 
-from nacos_core._core import Log, LogError, LogFailed, LogFull
+from nacos_core._core import Log, LogCorrupt, LogError, LogFailed, LogFull
 from nacos_core.consensus.peers.addresses import PeerAddress
 from nacos_core.consensus.peers.network import Connection
 from nacos_core.errors import NacosCoreError
@@ -242,7 +242,7 @@ class Machine:
         await trio.sleep(self.rng.random() * JOB_SECONDS_MAX)
         try:
             result = call(*arguments)
-        except LogFull:
+        except (LogFull, LogCorrupt):
             raise  # the node goes on
         except LogError as error:
             self.fail(error)
