@@ -31,6 +31,19 @@ tests:
             exp_annotations:
               summary: "a is cut off from most members, its instance lists may be out of date"
 
+  - name: a member is missing for long, and a link is broken briefly
+    interval: 30s
+    input_series:
+      - { series: 'nacos_core_trouble{instance="a", kind="member_missing", text="member b does not answer"}', values: "1x20" }
+      - { series: 'nacos_core_trouble{instance="a", kind="link_broken", text="no link"}', values: "1x2 stale" }
+    alert_rule_test:
+      - { eval_time: 1m, alertname: NacosCoreTrouble }
+      - eval_time: 3m
+        alertname: NacosCoreTrouble
+        exp_alerts:
+          - exp_labels: { severity: warning, instance: a, kind: member_missing, text: member b does not answer }
+            exp_annotations: { summary: "a: member b does not answer" }
+
   - name: requests fail and publications are slow
     interval: 30s
     input_series:

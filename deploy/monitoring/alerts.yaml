@@ -15,7 +15,14 @@ groups:
         for: 2m
         labels: { severity: critical }
         annotations:
-          summary: "{{ $labels.instance }} runs but does not serve clients"
+          summary: "{{ $labels.instance }} runs but is not ready for clients"
+
+      - alert: NacosCoreTrouble
+        expr: nacos_core_trouble == 1
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }}: {{ $labels.text }}"
 
       - alert: NacosCoreNoLeader
         expr: nacos_core_raft_has_leader == 0

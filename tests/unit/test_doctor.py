@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING
 import anyio
 import pytest
 
+from nacos_core import testing
 from nacos_core.client.diagnosis import Finding, diagnose
 from nacos_core.client.servers import ServerAddress
 from nacos_core.client.tls import tls_for
@@ -23,7 +24,7 @@ from support.node_thread import NodeThread
 from support.patience import PATIENCE_S
 from support.ports import free_ports
 from wire import phrases
-from wire.client import GrpcConnection
+from wire.client import GrpcConnection, call_http
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -151,3 +152,23 @@ def test_doctor_command_exits_with_1_after_problem(node: NodeThread, capsys: pyt
     (closed,) = free_ports(1)
     assert doctor.main(["--server", f"http://127.0.0.1:{closed}", "--json"]) == 1
     assert json.loads(capsys.readouterr().out)[0]["findings"][0]["outcome"] == "problem"
+
+
+def test_troubles_of_the_cluster_are_problems(capsys: pytest.CaptureFixture[str]) -> None:
+    with testing.cluster() as cluster:
+        arguments = ["--server", cluster.addresses[0]]
+        cluster.advance(seconds=1.5)
+        assert doctor.main(arguments) == 0
+        cluster.kill(2)
+        cluster.advance(seconds=4)
+        capsys.readouterr()
+        assert doctor.main(arguments) == 1
+        problems = call_http(int(cluster.addresses[0].rpartition(":")[2]), "GET", "/health").json["problems"]
+    assert f"member {cluster.addresses[2]} does not answer" in problems[0]
+    lines = capsys.readouterr().out.splitlines()
+    assert [line.removeprefix("  problem  health ") for line in lines if "problem" in line] == problems
+
+
+def test_problems_of_an_older_server_are_read_from_health() -> None:
+    with web_server(body={"version": "0.1.0", "startup_mode": "cluster", "problems": ["no leader is known"]}) as port:
+        assert "problem health: no leader is known" in examine(port, free_ports(1)[0])

@@ -2,6 +2,9 @@
 
 from __future__ import annotations
 
+import re
+from pathlib import Path
+
 import pytest
 
 from nacos_core.server.standing.moves import Client, Moves
@@ -117,3 +120,14 @@ def test_many_clients_are_asked_in_four_steps() -> None:
         asked = moves.step(connections, now / 2, is_unlikely=False, is_refusing=False).asked
         assert len(asked) == 500
         connections -= set(asked)
+
+
+def test_every_kind_of_trouble_is_in_the_manual_and_has_a_chinese_text() -> None:
+    root = Path(__file__).parents[2]
+    sources = "".join(path.read_text() for path in (root / "python" / "nacos_core").rglob("*.py"))
+    kinds = set(re.findall(r'\bTrouble\(\s*"(\w+)"', sources))
+    table = (root / "docs" / "monitoring.md").read_text().partition("## Troubles")[2].partition("\n## ")[0]
+    documented = {kind for row in re.findall(r"^\| (`.*?`) \|", table, re.M) for kind in re.findall(r"\w+", row)}
+    console = (root / "console" / "src" / "shell" / "troubles.tsx").read_text()
+    assert len(kinds) > 10
+    assert kinds <= documented == set(re.findall(r'^  (\w+): "', console, re.M))

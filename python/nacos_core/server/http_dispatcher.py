@@ -64,9 +64,8 @@ class HttpDispatcher:
             operation.handle(context, request)
         elif request.method == "OPTIONS" and _is_open(routes, path):
             self._answer_options(request, path)
-        elif not context.is_ready():
-            # Data that is not loaded yet must not look like data that does not exist.
-            self._refuse(request, 503, "Server is starting, please try again later!")
+        elif refusal := context.standing.refusal(request.method, path):
+            self._refuse(request, 503, refusal)
         elif not request.authorized or (operation is not None and self._is_for_people(request, operation)):
             assert context.authenticator is not None, "without authentication the core authorizes everything"
             context.authenticator.admit(
@@ -106,7 +105,7 @@ class HttpDispatcher:
 
     def _answer_options(self, request: "HttpRequest", path: str) -> None:
         """Return the methods of a path. Load balancers check health with it, so the status says if the node serves."""
-        is_well = self._context.is_ready() or path.endswith("/liveness")
+        is_well = self._context.standing.is_ready or path.endswith("/liveness")
         headers = (*responses.TEXT, ("Allow", _allow(self._routes.methods[path])))
         self._send(request, Reply(200 if is_well else 503, headers, b""))
 

@@ -20,4 +20,6 @@ def _open(host: Host) -> None:
     host.keep(loads)
 
 
-FEATURE: Final = Feature(endpoints=[health, state, console, distro, loader, members, operations], open=_open)
+FEATURE: Final = Feature(
+    endpoints=[health, state, console, distro, loader, members, operations], open=_open, metrics=health.trouble_metrics
+)

@@ -85,7 +85,7 @@ class Standing:
         self._distro = distro
         self._pushes = pushes
         self._process_events = process_events
-        self.sources: list[Callable[[], Iterable[Trouble]]] = []
+        self.sources: list[Callable[[], Iterable[Trouble]]] = [] if cluster is None else [cluster.troubles]
         """Each returns the current troubles of one part of the node."""
         self.is_serving = False
         """Whether the node answers the requests of clients."""
@@ -179,7 +179,7 @@ class Standing:
 
     def _set_refusal(self, refusal: str) -> None:
         if bool(refusal) != bool(self._refusal):
-            self._distro.set_refusing(bool(refusal))
+            # SET_REFUSING
             if refusal:
                 _logger.warning("refusing clients: %s", refusal)
             else:
@@ -234,7 +234,7 @@ class Standing:
             is_voter=own is not None and own.part == "voter",
             is_removed=state.is_removed,
             has_leader=bool(replica.leader_id),
-            sees_majority=self._cluster is None or self._distro.sees_majority,
+            sees_majority=self._cluster is None or self._distro.consistency().sees_majority,
             is_behind=bool(self._marks) and now >= self._marks[0][0] + _BEHIND_SECONDS,
             is_disk_full=bool(replica.disk_full),
             reported=tuple(trouble for source in self.sources for trouble in source()),
@@ -253,7 +253,7 @@ class Standing:
             is_voter=member.part == "voter",
             is_reached=is_reached,
             is_steady=now >= self._reached[node_id][1] + _STEADY_SECONDS,
-            has_left=self._distro.has_left(node_id),
+            has_left=False,
             is_refused=self._cluster is not None and self._cluster.is_refused(node_id),
             report=report if is_reached and now <= reported_at + _REPORT_AGE_SECONDS_MAX else None,
         )

@@ -110,7 +110,8 @@ def find_troubles(facts: Facts) -> list[Trouble]:
 
 def own_troubles(facts: Facts) -> list[Trouble]:
     """Return the troubles that only this member can see. It reports them to the others."""
-    return [*facts.reported, *([_DISK_FULL] if facts.is_disk_full else []), *([_BEHIND] if facts.is_behind else [])]
+    is_behind = facts.is_behind and facts.has_leader  # otherwise the missing leader is the trouble
+    return [*facts.reported, *([_DISK_FULL] if facts.is_disk_full else []), *([_BEHIND] if is_behind else [])]
 
 
 def makes_out_of_date(trouble: Trouble) -> bool:

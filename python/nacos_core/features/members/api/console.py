@@ -53,11 +53,12 @@ class ClusterOverview(msgspec.Struct, rename="camel"):
     stands_alone: bool
     is_ready: bool
     state: str
-    """Why the node serves clients, or does not yet."""
+    """Why the node is not ready; empty if it is."""
     disk_full: str
     """Reason why the node cannot write to its disk; empty while it can."""
     sees_majority: bool
     members: list[MemberOverview]
+    has_troubles: bool
 
 
 @endpoint(GET("/nacos/v3/console/core/cluster/overview"), access="reader", response=ClusterOverview)
@@ -70,10 +71,11 @@ async def get_overview(call: Call) -> ClusterOverview:
     return ClusterOverview(
         cluster_id=cluster.raft_state().cluster_id,
         stands_alone=cluster.stands_alone,
-        is_ready=context.is_ready(),
-        state="" if context.is_ready() else context.why_not_ready(),
+        is_ready=context.standing.is_ready,
+        state=context.standing.why_not_ready(),
         disk_full=cluster.disk_full,
         sees_majority=cluster.stands_alone or distro.sees_majority,
+        has_troubles=bool(context.standing.troubles()),
         members=[
             _describe(
                 context,

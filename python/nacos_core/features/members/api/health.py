@@ -1,44 +1,49 @@
-"""Health of a node for probes, load balancers and people (docs/deployment.md)."""
+"""Health of a node for probes, load balancers, clients and people (docs/monitoring.md)."""
 
-from typing import TYPE_CHECKING
+from collections.abc import Iterator
 
 import msgspec
 
 from nacos_core.server import responses
 from nacos_core.server.call import Call
+from nacos_core.server.context import Context
 from nacos_core.server.endpoint import GET, endpoint
+from nacos_core.server.grpc_endpoint import GrpcCall, GrpcParameters, grpc_endpoint
+from nacos_core.server.metrics import Family, Sample, single
 from nacos_core.server.responses import Reply
-
-if TYPE_CHECKING:
-    from nacos_core.consensus.distro.driver import DistroDriver
-    from nacos_core.consensus.raft.replica import Replica
 
 
 class Health(msgspec.Struct, omit_defaults=True):
     """The health of a node."""
 
     status: str
-    """UP: the node serves clients. DOWN: it does not."""
+    """UP: the node is ready for clients. DOWN: it is not."""
     reason: str = ""
     """Why the node is down."""
     problems: list[str] = []
-    """Faults that a node survives, but that operators should know."""
+    """The troubles of the node and its cluster, the worst first."""
+
+
+class ShownTrouble(msgspec.Struct):
+    """A fault of the node or its cluster."""
+
+    kind: str
+    text: str
+    """What is wrong, and what to do."""
+    members: list[str]
+    """Addresses of the members that the text names."""
+    origin: str
+    """Address of the member that has reported it; empty for the node that answers."""
 
 
 @endpoint(GET("/health", "/health/ready"), access="open", content="bare", statuses=(503,))
 def get_health(call: Call) -> Reply:
-    """Return whether this node serves clients. Status 503 means no, and the answer names the reason."""
-    context = call.context
-    if not context.is_ready():
-        return _reply(503, Health("DOWN", reason=context.why_not_ready()))
-    problems = []
-    if not context.cluster.leader_id:
-        problems.append("no leader is known, so configurations cannot be changed: start more than half of the members")
-    if context.cluster.disk_full:
-        problems.append("the disk is full, so stored data cannot be changed: free some space")
-    if not context.cluster.stands_alone and not context.distro.consistency().sees_majority:
-        problems.append("more than half of the members are out of reach, so instance lists may be out of date")
-    return _reply(200, Health("UP", problems=problems))
+    """Return whether this node is ready for clients. Status 503 means no, and the answer names the reason."""
+    standing = call.context.standing
+    problems = [each.text for each in standing.troubles()]
+    if standing.is_ready:
+        return _reply(200, Health("UP", problems=problems))
+    return _reply(503, Health("DOWN", standing.why_not_ready(), problems))
 
 
 @endpoint(GET("/health/live"), access="open", content="bare")
@@ -47,15 +52,27 @@ def get_liveness(call: Call) -> Reply:
     return _reply(200, Health("UP"))
 
 
-def explain_start(replica: "Replica", distro: "DistroDriver") -> str:
-    """Return what a node waits for before it serves clients."""
-    if not replica.is_caught_up():
-        if replica.machine.state.configuration is None:
-            return "this node does not belong to a cluster yet: start more than half of the members"
-        return f"the log is not applied yet: entry {replica.last_applied} of {replica.commit_index}"
-    if not distro.is_serving:
-        return f"instances are not loaded yet: {distro.reason}"
-    return "quotas and the administrator's password are not set yet"
+@endpoint(GET("/nacos/v3/console/health/troubles"), access="open", response=list[ShownTrouble])
+def list_troubles(call: Call) -> list[ShownTrouble]:
+    """Return the troubles of this node and its cluster, the worst first."""
+    troubles = call.context.standing.troubles()
+    return [ShownTrouble(each.kind, each.text, list(each.members), each.origin) for each in troubles]
+
+
+@grpc_endpoint("MemberStandingRequest", "MemberStandingResponse", access="identity")
+def get_standing(call: GrpcCall, asked: GrpcParameters) -> None:
+    """Return whether this member learns of all changes, so that a client can choose between members."""
+    call.answer(isCurrent=call.context.standing.is_current)
+
+
+def trouble_metrics(context: Context) -> Iterator[Family]:
+    """Yield the metrics of the standing."""
+    standing = context.standing
+    troubles: list[Sample] = [
+        ({"kind": each.kind, "text": each.text}, 1) for each in dict.fromkeys(standing.troubles())
+    ]
+    yield Family("trouble", "gauge", "1 for each trouble of this node or its cluster.", troubles)
+    yield single("current", "gauge", "1 while this node serves clients and learns of all changes.", standing.is_current)
 
 
 def _reply(status: int, health: Health) -> Reply:

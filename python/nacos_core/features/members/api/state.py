@@ -21,16 +21,16 @@ def get_liveness_text(call: Call) -> Reply:
 @endpoint(GET("/nacos/v1/cs/health", audience=PROBE), access="open", content="text")
 def get_config_health(call: Call) -> Reply:
     """Return UP if this node serves configurations, else DOWN and the reason."""
-    text = "UP" if call.context.is_ready() else f"DOWN:{call.context.why_not_ready()}"
+    text = "UP" if call.context.standing.is_ready else f"DOWN:{call.context.standing.why_not_ready()}"
     return Reply(200, responses.TEXT, text.encode())
 
 
 @endpoint(GET("/nacos/v1/console/health/readiness", audience=PROBE), access="open", content="text", statuses=(500,))
 def get_readiness_text(call: Call) -> Reply:
     """Return OK if this node is ready to serve, else the reason with status 500."""
-    if call.context.is_ready():
+    if call.context.standing.is_ready:
         return Reply(200, responses.TEXT, b"OK")
-    return Reply(500, responses.TEXT, call.context.why_not_ready().encode())
+    return Reply(500, responses.TEXT, call.context.standing.why_not_ready().encode())
 
 
 @endpoint(
@@ -56,8 +56,8 @@ def get_liveness(call: Call) -> str:
 )
 def get_readiness(call: Call) -> str:
     """Return ok if this node is ready to serve, else the reason with status 500."""
-    if not call.context.is_ready():
-        raise RequestError(500, responses.SERVER_ERROR, call.context.why_not_ready())
+    if not call.context.standing.is_ready:
+        raise RequestError(500, responses.SERVER_ERROR, call.context.standing.why_not_ready())
     return "ok"
 
 
@@ -96,7 +96,7 @@ def get_console_state(call: Call) -> Reply:
 @endpoint(GET("/nacos/actuator/health"), access="open", content="bare", statuses=(503,))
 def get_actuator_health(call: Call) -> Reply:
     """Return whether this node is ready to serve, in the format of the actuator of Spring Boot."""
-    if call.context.is_ready():
+    if call.context.standing.is_ready:
         return Reply(200, responses.JSON, responses.to_json({"status": "UP"}))
     return Reply(503, responses.JSON, responses.to_json({"status": "OUT_OF_SERVICE"}))
 

@@ -157,7 +157,7 @@ def _tls(context: Context) -> Iterator[Family]:
 
 def _node(context: Context) -> Iterator[Family]:
     load = system_load()
-    yield single("up", "gauge", "1 once the node is ready.", context.is_ready())
+    yield single("up", "gauge", "1 while the node is ready.", context.standing.is_ready)
     waited = context.hub.connections.lock_wait_seconds()
     yield single("thread_wait_seconds_total", "counter", "Time that threads have waited for each other.", waited)
     yield single("memory_share", "gauge", "Resident memory as a share of the lowest memory limit.", load["mem"])
