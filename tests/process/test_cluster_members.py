@@ -7,6 +7,7 @@ import random
 import shutil
 from typing import TYPE_CHECKING
 
+from nacos_core.tools import cluster as cluster_tool
 from support.cluster_process import (
     ask,
     free_ports,
@@ -22,6 +23,9 @@ from support.patience import PATIENCE_S
 
 if TYPE_CHECKING:
     from collections.abc import Callable
+    from pathlib import Path
+
+    import pytest
 
     from support.cluster_process import ClusterProcess
     from support.node_process import NodeProcess
@@ -101,11 +105,11 @@ def test_different_member_lists_are_reported(cluster_of: MakeCluster) -> None:
     for node in (cluster.nodes[0], cluster.nodes[2]):
         assert not is_ready(node)
         assert cluster_id(node) == ""
-    # The two nodes with the same list form a cluster. The third node is not in their list, so it joins as a learner.
+    # The two nodes with the same list form a cluster. The third node is not in their list, so it joins later.
     cluster.nodes[1].launch()
     for node in cluster.nodes[:2]:
         wait_ready(node)
-    wait_role(cluster.nodes[0], third, "learner")
+    wait_role(cluster.nodes[0], third, "voter")
 
 
 def test_joining_node_gets_a_vote(cluster_of: MakeCluster) -> None:
@@ -144,7 +148,7 @@ def test_removed_member_leaves_the_member_lists(cluster_of: MakeCluster) -> None
     wait_published(other, "after", "x")
 
 
-def test_node_with_a_lost_data_folder_rejoins_as_learner(cluster_of: MakeCluster) -> None:
+def test_node_with_a_lost_data_folder_rejoins_under_a_new_id(cluster_of: MakeCluster) -> None:
     cluster = cluster_of()
     cluster.start()
     wait_published(cluster.nodes[0], "kept", "x")
@@ -157,14 +161,11 @@ def test_node_with_a_lost_data_folder_rejoins_as_learner(cluster_of: MakeCluster
     new_id = node_id(lost)
     assert new_id != old_id
     cluster.wait_same(["kept"])
-    assert roles_by_id(cluster.leader())[new_id] == "learner", (
-        "a node that has lost its log may have voted before, so it must not vote again"
-    )
+    assert roles_by_id(lost)[new_id] == "voter", "it is ready only with its vote"
     assert old_id not in roles_by_id(cluster.leader()), "the new id replaces the old one"
     answer = ask(cluster.leader(), "POST", MEMBER, address=lost.address)
     assert answer is not None
     assert answer.status == 200, answer
-    wait_until(lambda: roles_by_id(lost).get(new_id) == "voter", PATIENCE_S, lambda: f"{roles_by_id(lost)}")
 
 
 def test_node_with_a_lost_log_does_not_start(cluster_of: MakeCluster) -> None:
@@ -227,7 +228,7 @@ def test_clusters_do_not_merge(cluster_of: MakeCluster) -> None:
     stray.arguments[:2] = ["--join", ours.nodes[0].address]
     stray.launch()
     wait_ready(stray)
-    wait_for_log(stray, f"the dialling side belongs to cluster {their_id}, the accepting side to cluster {our_id}")
+    wait_for_log(stray, f"{ours.nodes[0].address} belongs to cluster {our_id}, and this node to cluster {their_id}")
     assert len(roles_by_address(ours.leader())) == 3
     assert sorted(roles_by_address(stray)) == sorted(node.address for node in theirs.nodes)
     wait_published(stray, "where", "theirs")
@@ -272,3 +273,19 @@ def test_node_with_a_wrong_cluster_secret_cannot_join(cluster_of: MakeCluster) -
     for node in cluster.nodes:
         node.environment["NACOS_CORE_CLUSTER_SECRET"] = "a secret of sixteen"
     cluster.start()
+
+
+def test_recovery_is_refused_while_the_majority_runs(
+    cluster_of: MakeCluster, tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
+    cluster = cluster_of()
+    cluster.start()
+    wait_published(cluster.nodes[0], "kept", "x")
+    stopped, other = cluster.followers()
+    stopped.end()
+    other.end()
+    command = ["recover", str(stopped.data), "--data", str(tmp_path / "new")]
+    assert cluster_tool.main(command) == 1
+    assert "the majority is not lost" in capsys.readouterr().err
+    assert not (tmp_path / "new").exists()
+    assert cluster_tool.main([*command, "--force"]) == 0

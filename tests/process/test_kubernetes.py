@@ -9,9 +9,10 @@ from typing import TYPE_CHECKING, Any
 import pytest
 
 import nacos_core
-from support.cluster_process import ask, is_ready
+from support.cluster_process import ask, is_ready, wait_published
 from support.cluster_writers import Writers
 from support.network_namespaces import require_namespaces
+from support.patience import PATIENCE_S
 from support.pods import Pods
 
 if TYPE_CHECKING:
@@ -87,3 +88,24 @@ def test_scaling_and_restarts_lose_no_write_and_no_instance(tmp_path: Path) -> N
         assert watch.losses == []
         held = pods.wait_same(writers.data_ids)
         assert writers.complaints(held) == []
+
+
+@pytest.mark.slow
+def test_scale_down_removes_a_surplus_pod_that_is_down(tmp_path: Path) -> None:
+    require_namespaces()
+    with Pods(tmp_path, count=3) as pods:
+        pods.scale(3)
+        before = pods.wait_members()
+        pods.nodes[2].kill()
+        pods.replicas = 2  # nothing is left to stop of the third pod
+        pods.scale(1)
+        assert pods.wait_members().keys() == {"nacos-0"}
+        wait_published(pods.nodes[0], "after", "x")
+
+        pods.scale(2)
+        pods.replicas = 3
+        pods._launch(2)
+        assert pods.nodes[2].process.wait(PATIENCE_S) == 0, "it learns of its removal, and Kubernetes restarts it"
+        pods.nodes[2].stop()
+        pods._launch(2)
+        assert pods.wait_members()["nacos-2"] != before["nacos-2"]

@@ -5,7 +5,7 @@ from __future__ import annotations
 import random
 from contextlib import suppress
 from functools import wraps
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 import pytest
 import trio
@@ -164,6 +164,10 @@ def simulated(story: Callable[..., Awaitable[None]]) -> Callable[..., None]:
     return test
 
 
+def slow(*values: object) -> Any:
+    return pytest.param(*values, marks=pytest.mark.slow)
+
+
 @pytest.fixture
 def site() -> Site:
     return Site()
@@ -172,7 +176,7 @@ def site() -> Site:
 # --- longer and shorter lists ----------------------------------------------------------------------------------------
 
 
-@pytest.mark.parametrize(("before", "after"), [("a", "abc"), ("c", "abc"), ("abc", "abcde")])
+@pytest.mark.parametrize(("before", "after"), [("a", "abc"), ("c", "abc"), slow("abc", "abcde")])
 @simulated
 async def test_longer_list_adds_voters(site: Site, before: str, after: str) -> None:
     await site.form(before)
@@ -217,7 +221,7 @@ async def test_learner_asks_for_its_vote(site: Site) -> None:
 # --- empty folders ---------------------------------------------------------------------------------------------------
 
 
-@pytest.mark.parametrize("listed", ["abc", pytest.param("abcde", marks=pytest.mark.slow)])
+@pytest.mark.parametrize("listed", ["abc", slow("abcde")])
 @simulated
 async def test_members_return_empty_one_after_another(site: Site, listed: str) -> None:
     """The next member stops as soon as the last one is ready, as in a rolling restart."""
@@ -243,7 +247,7 @@ async def test_new_address_in_the_list_replaces_a_dead_member(site: Site) -> Non
     await site.write("f", "second")
 
 
-@pytest.mark.parametrize(("down", "listed"), [("", "bcd"), ("a", "bd"), ("a", "bcdx"), ("a", "abcd")])
+@pytest.mark.parametrize(("down", "listed"), [("", "bcd"), slow("a", "bd"), slow("a", "bcdx"), slow("a", "abcd")])
 @simulated
 async def test_doubtful_list_replaces_nobody(site: Site, down: str, listed: str) -> None:
     await site.form("abc")
@@ -272,7 +276,7 @@ async def test_majority_without_data_is_reported(site: Site) -> None:
 # --- new addresses ---------------------------------------------------------------------------------------------------
 
 
-@pytest.mark.parametrize("after", ["xyz", "bca", "bac", "axy"])
+@pytest.mark.parametrize("after", ["xyz", "bca", slow("bac"), slow("axy")])
 @simulated
 async def test_members_are_found_at_new_addresses(site: Site, after: str) -> None:
     await site.form("abc")
@@ -305,7 +309,7 @@ async def test_empty_node_does_not_replace_a_member_that_has_moved(site: Site) -
 # --- copies ----------------------------------------------------------------------------------------------------------
 
 
-@pytest.mark.parametrize(("source", "winner"), [("p", "a"), ("b", "b")])
+@pytest.mark.parametrize(("source", "winner"), [("p", "a"), slow("b", "b")])
 @pytest.mark.parametrize("pause_seconds", [0, 3])
 @simulated
 async def test_copies_of_one_folder_have_one_leader(site: Site, source: str, winner: str, pause_seconds: int) -> None:
@@ -338,7 +342,7 @@ async def test_copies_that_cannot_reach_each_other_have_one_leader(site: Site) -
     assert site.cluster("b").waiting_for.startswith("waiting for a:8848")
 
 
-@pytest.mark.parametrize(("listed", "join"), [("abcd", None), ("", "b"), ("", None)])
+@pytest.mark.parametrize(("listed", "join"), [("abcd", None), slow("", "b"), slow("", None)])
 @simulated
 async def test_copy_of_a_running_member_does_not_start(site: Site, listed: str, join: str | None) -> None:
     await site.form("abc")
@@ -407,7 +411,7 @@ async def test_other_cluster_in_the_list_is_reported(site: Site) -> None:
 # --- removal ---------------------------------------------------------------------------------------------------------
 
 
-@pytest.mark.parametrize("asked", ["leader", "follower"])
+@pytest.mark.parametrize("asked", [slow("leader"), "follower"])
 @simulated
 async def test_removal_that_ends_the_majority_is_refused(site: Site, asked: str) -> None:
     await site.form("abc")

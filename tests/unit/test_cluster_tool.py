@@ -10,6 +10,7 @@ import pytest
 import trio
 
 import nacos_core
+from nacos_core.consensus.membership.enrolment_driver import Enrolment
 from nacos_core.consensus.membership.view import ClusterView
 from nacos_core.node import run_node
 from nacos_core.node.embedded_cluster import _free_ports
@@ -172,8 +173,10 @@ async def test_adding_a_voter_succeeds_only_if_it_answers(
     monkeypatch.setattr(ClusterView, "state_of", lambda self, node_id: "UP")
     assert await add() == (0, f"nacos-core cluster add: {cluster.addresses[1]} is a voter already\n")
     monkeypatch.setattr(ClusterView, "state_of", lambda self, node_id: "DOWN")
+    assert await add() == (0, ""), "the server accepts it, too"
+    monkeypatch.setattr(Enrolment, "is_reached", lambda self, node_id: False)
     code, error = await add()
-    assert (code, "is a voter, but does not answer" in error) == (remote.REFUSED, True)
+    assert (code, "is a member, but does not answer" in error) == (remote.REFUSED, True)
 
 
 async def test_admin_password_in_environment_logs_in(

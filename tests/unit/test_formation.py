@@ -113,6 +113,13 @@ def test_node_unknown_to_the_cluster_asks_to_join_again() -> None:
     assert decided(introduction("c", 4, old)) == Wait("waiting for the other members of cluster the cluster")
 
 
+def test_copies_of_an_empty_folder_form_no_cluster() -> None:
+    for copy in "ab":
+        decision = decided(introduction("a"), introduction("b"), Introduction(copy, "c:8848", 9849, LISTED, 0, None))
+        assert isinstance(decision, Wait)
+        assert decision.reason.startswith(f"{copy}:8848 and c:8848 are both node {copy}")
+
+
 # --- requests ------------------------------------------------------------------------------------------------------
 
 
@@ -131,6 +138,9 @@ class Others:
 
     def set_members(self, addresses: object) -> None:
         pass
+
+    def is_connected(self, node_id: str) -> bool:
+        return False
 
     def renew(self) -> None:
         pass
@@ -166,6 +176,7 @@ class Asking:
             listed=(),
             join=parse_member("a:8848"),
             peers=others,  # type: ignore[arg-type]
+            guest=others,  # type: ignore[arg-type]
             has_joined=has_joined,
             joined=self._joined,
             new_cluster_id=lambda: "another",

@@ -8,6 +8,7 @@ import http.client
 import json
 import logging
 import os
+import re
 import shutil
 import signal
 from collections.abc import Callable, MutableMapping
@@ -18,7 +19,7 @@ from typing import TYPE_CHECKING, Final
 import msgspec
 import trio
 
-from nacos_core.consensus.raft.configuration import EnrolMember, RemoveMember
+from nacos_core.consensus.raft.configuration import Configuration, RemoveMember
 from nacos_core.errors import DECODING_ERRORS, NacosCoreError, SettingsError
 from nacos_core.system.authorities import trusting
 from nacos_core.system.identity import IDENTITY_FILE, Identity
@@ -36,6 +37,7 @@ LEFT_FILE: Final = "left-cluster"
 API_TIMEOUT_SECONDS: Final = 5.0
 LEAVE_SECONDS: Final = 30.0
 RETRY_SECONDS: Final = 0.2
+_REMOVAL_POLL_SECONDS: Final = 0.5
 _RESPONSE_BYTES_MAX: Final = 1_000_000
 
 
@@ -109,7 +111,7 @@ def prepare(environment: MutableMapping[str, str], data: Path, say: Callable[[st
     if ":" in environment.get("POD_IPS", "") and environment.get("NACOS_CORE_HOST") == "0.0.0.0":
         environment["NACOS_CORE_HOST"] = "::"  # includes IPv4; not the default, because some kernels lack IPv6
     if (data / LEFT_FILE).exists():
-        say("this member left the cluster when the StatefulSet was scaled down: it joins again as a new member")
+        say("this member has left its cluster: it joins again as a new member")
         _clear(data)
     if not _is_member(data):
         try:
@@ -150,12 +152,14 @@ class Pod:
         self._stateful_set = stateful_set
         self._number = number
         self._data = data
+        self._refusal = ""
+        """Why the last attempt to leave failed."""
 
     async def accompany(self, node: "Node") -> None:
-        """Get a vote for a pod that was added later, and hand over the leadership at SIGUSR1, which preStop sends."""
+        """Prepare the return of a removed pod, and hand over the leadership at SIGUSR1, which preStop sends."""
         with trio.open_signal_receiver(signal.SIGUSR1) as signals:
             async with trio.open_nursery() as nursery:
-                nursery.start_soon(self._get_vote, node)
+                nursery.start_soon(self._return_if_removed, node)
                 async for _ in signals:
                     await self._hand_over(node)
 
@@ -168,28 +172,29 @@ class Pod:
             return
         if not found.gives_up(self._number):
             return
+        self._refusal = "no leader has answered"
         with trio.move_on_after(LEAVE_SECONDS) as limit:
             await self._hand_over(node)
-            await self._leave(node)
+            await self._leave(node, found)
         if limit.cancelled_caught:
             _logger.error(
-                "this node could not leave its cluster within %d s: run `nacos-core cluster remove %s`",
+                "this node could not leave its cluster within %d s and stays a member: %s. Scale up again until all "
+                "pods are ready, or run `nacos-core cluster remove %s` while the cluster has a leader",
                 LEAVE_SECONDS,
+                self._refusal,
                 node.identity.node_id,
             )
 
-    async def _get_vote(self, node: "Node") -> None:
-        own_id = node.identity.node_id
-        while node.cluster is not None:
-            configuration = node.raft.machine.state.configuration
-            member = None if configuration is None else configuration.find(own_id)
-            if member is not None and member.part != "learner":
-                return
-            try:
-                await node.cluster.change_members(EnrolMember(own_id))
-            except NacosCoreError as error:
-                _logger.debug("no vote yet: %s", error)
-            await trio.sleep(RETRY_SECONDS)
+    async def _return_if_removed(self, node: "Node") -> None:
+        """Mark the folder of a removed member. Restart one that was removed while it was down: it is wanted again."""
+        was_member = False
+        while not node.raft.machine.state.is_removed:
+            was_member = was_member or bool(node.raft.leader_id)
+            await trio.sleep(_REMOVAL_POLL_SECONDS)
+        (self._data / LEFT_FILE).touch(mode=0o600)
+        if not was_member:
+            _logger.warning("this pod was removed from its cluster while it was down: it restarts as a new member")
+            signal.raise_signal(signal.SIGTERM)
 
     async def _hand_over(self, node: "Node") -> None:
         if node.cluster is None or not node.raft.is_leader or node.raft.machine.is_alone:
@@ -199,22 +204,27 @@ class Pod:
         except NacosCoreError as error:
             _logger.warning("cannot hand over the leadership: %s", error)
 
-    async def _leave(self, node: "Node") -> None:
-        own_id = node.identity.node_id
-        while node.cluster is not None:
-            state = node.raft.machine.state
-            if state.is_removed:
-                break
-            if state.configuration is not None and state.configuration.voters == (own_id,):
+    async def _leave(self, node: "Node", found: StatefulSet) -> None:
+        """Remove this member. The result of a change precedes its commit, so only the leader's notice is certain."""
+        own_id, state = node.identity.node_id, node.raft.machine.state
+        while node.cluster is not None and state.configuration is not None and not state.is_removed:
+            if state.configuration.voters == (own_id,):
                 _logger.warning("this node is the last voter and stays a member")
                 return
+            # Surplus pods that are down cannot leave by themselves, and the smaller cluster may not survive them.
+            surplus = self._surplus_ids(state.configuration, found)
+            down = [each for each in surplus if each != own_id and not node.cluster.is_connected(each)]
             try:
-                # The result precedes the commit, so ask until the removal is certain.
-                await node.cluster.change_members(RemoveMember(own_id))
+                await node.cluster.change_members(RemoveMember(down[0] if down else own_id))
             except NacosCoreError as error:
-                if f"there is no node {own_id}" in str(error):
-                    break
+                self._refusal = str(error)
                 _logger.debug("cannot leave yet: %s", error)
             await trio.sleep(RETRY_SECONDS)
         (self._data / LEFT_FILE).touch(mode=0o600)
         _logger.info("left the cluster, because StatefulSet %s was scaled down", self._stateful_set)
+
+    def _surplus_ids(self, configuration: Configuration, found: StatefulSet) -> list[str]:
+        """Return the members that are pods of this StatefulSet, and were scaled away."""
+        name = re.compile(rf"{re.escape(self._stateful_set)}-(\d+)\.[^.]+\.{re.escape(self._namespace)}\.svc:\d+")
+        pods = ((member.node_id, name.fullmatch(member.address)) for member in configuration.members)
+        return [node_id for node_id, pod in pods if pod is not None and found.gives_up(int(pod[1]))]

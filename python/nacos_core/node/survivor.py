@@ -46,6 +46,13 @@ class Survivor(msgspec.Struct, frozen=True):
         return tuple(member.address for member in members if member.node_id != self.node_id)
 
     @property
+    def voters(self) -> dict[str, str]:
+        """Return the addresses of all voters by their ids."""
+        configuration = self.snapshot.configuration
+        members = () if configuration is None else configuration.members
+        return {member.node_id: member.address for member in members if member.part == "voter"}
+
+    @property
     def was_removed(self) -> bool:
         """Return whether the cluster had removed this member, so that its data may be much older."""
         return self.snapshot.configuration is None or self.snapshot.configuration.find(self.node_id) is None

@@ -4,7 +4,6 @@ import argparse
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
-from nacos_core.client.errors import ServerRefused
 from nacos_core.names import DEFAULT_NAMESPACE
 from nacos_core.tools import recover, remote
 from nacos_core.tools.parser import Parser
@@ -33,11 +32,13 @@ def build_parser() -> Parser:
         return commands.add_parser(name, parents=[common], help=help, description=help, epilog=remote.EPILOG)
 
     command("list", "list the members, the leader, and the replication lag of each member")
-    add = command("add", "add an empty node, or promote a learner to voter")
+    add = command("add", "add an empty node that waits; nodes with --cluster or --join also join by themselves")
     add.add_argument(
         "member", metavar="HOST:PORT", help="address of the node, which was started with --join or --cluster"
     )
-    command("remove", "remove a member permanently").add_argument("member", metavar="ID|HOST:PORT")
+    command("remove", "remove a member permanently, unless the majority needs it").add_argument(
+        "member", metavar="ID|HOST:PORT"
+    )
     transfer = command("transfer", "transfer leadership to another voter")
     transfer.add_argument(
         "member", metavar="ID|HOST:PORT", nargs="?", default="", help="new leader (default: the most up-to-date voter)"
@@ -85,19 +86,12 @@ async def _request(admin: "Admin", args: argparse.Namespace) -> Any:
 
 
 async def _add(admin: "Admin", address: str) -> Any:
-    """Add a member. One that has a vote is no error, because ``--join`` may have been faster."""
-    try:
-        return await admin.request("POST", MEMBER_PATH, {"address": address})
-    except ServerRefused as error:
-        if "is a voter already" not in str(error):
-            raise
-        # A new node with an empty folder at the address of a lost voter is not that voter.
-        members = await admin.request("GET", _MEMBERS_PATH, {})
-        if not any((each["address"], each["state"]) == (address, "UP") for each in members):
-            remedy = "start it; if it has lost its data, start it with --join and repeat this command"
-            raise ServerRefused(f"{address} is a voter, but does not answer: {remedy}", error.code) from None
-    remote.print_message("cluster add", f"{address} is a voter already")
-    return "ok"
+    """Add a member. One that has a vote is no error, although servers of 0.1.0 refuse it."""
+    for member in await admin.request("GET", _MEMBERS_PATH, {}):
+        if (member["address"], member["state"], member["extendInfo"]["part"]) == (address, "UP", "voter"):
+            remote.print_message("cluster add", f"{address} is a voter already")
+            return "ok"
+    return await admin.request("POST", MEMBER_PATH, {"address": address})
 
 
 def _print_members(response: Any) -> None:

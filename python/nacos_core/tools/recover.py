@@ -1,11 +1,14 @@
 """``nacos-core cluster recover``: make a new cluster from one survivor after a majority was lost for good."""
 
 import argparse
+import http.client
 import os
+import ssl
+from contextlib import closing, suppress
 from pathlib import Path
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Final
 
-from nacos_core.errors import NacosCoreError
+from nacos_core.errors import MembershipRefused, NacosCoreError
 from nacos_core.tools.remote import DONE, REFUSED, print_json, print_line, print_message
 
 if TYPE_CHECKING:
@@ -13,9 +16,10 @@ if TYPE_CHECKING:
 
 DESCRIPTION = (
     "Make a new cluster from the data folder of one member, after a majority of the members was lost for good. Stop "
-    "the member first. Its folder stays as it is. Works without a server."
+    "the member first. Its folder stays as it is. Works without a server, and refuses if the majority still runs."
 )
-EPILOG = "Exit codes: 0 success, 1 a folder cannot be used, 2 invalid arguments, 130 interrupted."
+EPILOG = "Exit codes: 0 success, 1 a folder cannot be used or the majority runs, 2 invalid arguments, 130 interrupted."
+_PROBE_SECONDS: Final = 1.0
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
@@ -24,11 +28,12 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     actions = parser.add_mutually_exclusive_group(required=True)
     actions.add_argument("--data", metavar="DIR", type=Path, help="new data folder, for the first member")
     actions.add_argument("--inspect", action="store_true", help="only show how new the data is, to compare survivors")
+    parser.add_argument("--force", action="store_true", help="make a second cluster even if the first one still runs")
     parser.add_argument("--json", action="store_true", help="print JSON")
 
 
 def recover(args: argparse.Namespace) -> int:
-    """Run the command. Return 0, or 1 with a message if a folder cannot be used."""
+    """Run the command. Return 0, or 1 with a message if it is refused."""
     from nacos_core.features.backup.restoration import check_folder, restore
     from nacos_core.node.survivor import read_survivor
 
@@ -36,6 +41,8 @@ def recover(args: argparse.Namespace) -> int:
         if args.data is not None:
             check_folder(args.data)
         survivor = read_survivor(args.survivor)
+        if args.data is not None and not args.force:
+            _check_majority_is_lost(survivor)
         cluster_id = "" if args.data is None else restore(survivor.snapshot, args.data, os.urandom)
     except NacosCoreError as error:
         print_message("cluster recover", str(error))
@@ -56,6 +63,30 @@ def recover(args: argparse.Namespace) -> int:
         )
         print_line("all others with an empty data folder and --join HOST:PORT")
     return DONE
+
+
+def _check_majority_is_lost(survivor: "Survivor") -> None:
+    """Raise MembershipRefused if the voters that still serve clients are a majority together with the survivor."""
+    voters = survivor.voters
+    running = [address for node_id, address in voters.items() if node_id != survivor.node_id and _serves(address)]
+    if running and 2 * (len(running) + (survivor.node_id in voters)) > len(voters):
+        raise MembershipRefused(
+            f"the majority is not lost: the members at {', '.join(running)} still serve clients, and a new cluster "
+            "would compete with them. Start this member again, with an empty data folder if its own is unusable. "
+            "--force makes a second cluster anyway"
+        )
+
+
+def _serves(address: str) -> bool:
+    """Return whether a node is ready at this address. One that has returned without data is not."""
+    # No secret is sent, and the answer can only cause a refusal, so any certificate will do.
+    encrypted = http.client.HTTPSConnection(address, timeout=_PROBE_SECONDS, context=ssl._create_unverified_context())
+    for connection in (http.client.HTTPConnection(address, timeout=_PROBE_SECONDS), encrypted):
+        with closing(connection), suppress(OSError, http.client.HTTPException):
+            connection.request("GET", "/health/ready")
+            if connection.getresponse().status == 200:
+                return True
+    return False
 
 
 def _warnings(survivor: "Survivor") -> list[str]:

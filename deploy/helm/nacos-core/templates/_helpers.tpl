@@ -58,3 +58,24 @@ https
 {{- define "nacos-core.secret" -}}
 {{- default (include "nacos-core.name" .) .Values.auth.existingSecret -}}
 {{- end -}}
+
+{{- /* Refuse a smaller size at which the remaining pods have no ready majority. Without a cluster, lookup finds nothing. */ -}}
+{{- define "nacos-core.checkScale" -}}
+{{- $name := include "nacos-core.name" . -}}
+{{- $count := int .Values.replicaCount -}}
+{{- $running := dig "spec" "replicas" 0 (lookup "apps/v1" "StatefulSet" .Release.Namespace $name) | int -}}
+{{- if and (gt $count 0) (lt $count $running) -}}
+{{- $unready := list -}}
+{{- range until $count -}}
+{{- $pod := printf "%s-%d" $name . -}}
+{{- $isReady := false -}}
+{{- range dig "status" "conditions" list (lookup "v1" "Pod" $.Release.Namespace $pod) -}}
+{{- $isReady = or $isReady (and (eq .type "Ready") (eq .status "True")) -}}
+{{- end -}}
+{{- if not $isReady }}{{ $unready = append $unready $pod }}{{ end -}}
+{{- end -}}
+{{- if ge (mul 2 (len $unready)) $count -}}
+{{- fail (printf "replicaCount=%d would stop all writes, because the remaining pods have no ready majority: repair %s first" $count (join ", " $unready)) -}}
+{{- end -}}
+{{- end -}}
+{{- end -}}

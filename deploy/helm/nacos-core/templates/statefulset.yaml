@@ -1,4 +1,5 @@
 {{- $name := include "nacos-core.name" . }}
+{{- include "nacos-core.checkScale" . }}
 {{- $scheme := ternary "HTTPS" "HTTP" (ne .Values.tls.secret "") }}
 {{- $defaults := ternary (dict "auth" "on") (dict "auth" "off" "insecure" "on") .Values.auth.enabled }}
 {{- $settings := mergeOverwrite (dict "cluster-tls" "required") $defaults .Values.settings }}

@@ -40,7 +40,7 @@ from nacos_core.consensus.raft.configuration import (
 from nacos_core.consensus.raft.effects import RoleChanged
 from nacos_core.consensus.raft.replica import Listener
 from nacos_core.consensus.raft.state import Role, State
-from nacos_core.errors import MembershipRefused, NotReady, StartError
+from nacos_core.errors import MembershipRefused, NotReady, OutcomeUnknown, StartError
 from nacos_core.replication.versions import VERSION
 from nacos_core.system.troubles import Trouble
 
@@ -147,6 +147,7 @@ class ClusterDriver(Listener):
         callbacks = self._peers.callbacks
         callbacks.process_events = self._supervisor.guard("messages of members", raft.process_messages)
         callbacks.on_lost = self._supervisor.guard("members", self._handle_disconnect)
+        callbacks.on_receiving = self._supervisor.guard("messages of members", self._handle_receiving)
         self._enrolment.attach(raft)
         if (configuration := self._state.configuration) is not None:
             self._set_configuration(configuration)
@@ -292,7 +293,14 @@ class ClusterDriver(Listener):
                 configuration.changed(change, [*filter(self._enrolment.is_reached, configuration.node_ids)])
             except MetadataChangeError as error:
                 raise MembershipRefused(str(error)) from None
-        response: Members = await self._peers.ask(leader_id, ChangeMembers(change))
+        try:
+            response: Members = await self._peers.ask(leader_id, ChangeMembers(change))
+        except OutcomeUnknown:
+            # The entry that removes the leader closes the connection to it, and may arrive before its response.
+            configuration = self._state.configuration
+            if change != RemoveMember(leader_id) or configuration is None or configuration.find(leader_id) is not None:
+                raise
+            return configuration
         return response.configuration
 
     async def add(self, address: str) -> Configuration:
@@ -322,9 +330,9 @@ class ClusterDriver(Listener):
         return await self.change_members(AddMember(member))
 
     async def hand_over(self, node_id: str) -> None:
-        """Transfer the leadership to another voter. Raise NotReady or an exception of ``Peers.ask``."""
+        """Transfer the leadership to another voter. See ``change_members`` for the exceptions."""
         if self.raft.replica.is_leader:
-            self.raft.transfer(node_id)
+            await self.raft.hand_over(node_id)
         else:
             await self._peers.ask(self._leader_id(), TransferLeadership(node_id))
 
@@ -367,6 +375,10 @@ class ClusterDriver(Listener):
         if self._distro is not None:
             self._distro.on_peer_disconnected(node_id)
 
+    def _handle_receiving(self, sender_id: str) -> None:
+        if not self._enrolment.is_waiting:
+            self.raft.receiving(sender_id)
+
     def _handle_message(self, sender_id: str, message: "ReplicaMessage | DistroMessage | NoticeEnvelope") -> None:
         if self._enrolment.is_waiting:
             return
@@ -401,7 +413,7 @@ class ClusterDriver(Listener):
     async def _handle_transfer(self, peer: "PeerIdentity", request: TransferLeadership) -> Done:
         if not self.raft.replica.is_leader:
             raise NotReady("this node does not lead any more, try again")
-        self.raft.transfer(request.node_id)
+        await self.raft.hand_over(request.node_id)
         return Done()
 
 

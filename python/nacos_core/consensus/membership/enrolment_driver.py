@@ -163,6 +163,7 @@ class Enrolment:
 
         A rolling restart goes on when a node is ready. Without that vote, the next restart could end the majority.
         """
+        await self.wait_admitted()
         while self._is_joining or (self._lacks_vote() and self._hears_leader()):  # noqa: ASYNC110 - also by silence
             await trio.sleep(_VOTE_POLL_SECONDS)
 

@@ -139,8 +139,16 @@ class Lookout:
         try:
             found[name] = await self._guest.call(address, Introduce(), seconds=limits.PEER_DIAL_SECONDS)
         except HandshakeRefused as error:
-            if self._last_refusals.get(name) != str(error):
-                self._last_refusals[name] = str(error)
-                _logger.warning("a listed node does not belong to the same cluster: %s: address=%s", error, name)
+            self._warn_once(name, str(error))
         except NacosCoreError as error:
             _logger.debug("%s: %s", name, error)
+        else:
+            ours, theirs = self._introduce().configuration, found[name].configuration
+            if ours is not None and theirs is not None and ours.cluster_id != theirs.cluster_id:
+                text = f"{name} belongs to cluster {theirs.cluster_id}, and this node to cluster {ours.cluster_id}"
+                self._warn_once(name, text)
+
+    def _warn_once(self, name: str, text: str) -> None:
+        if self._last_refusals.get(name) != text:
+            self._last_refusals[name] = text
+            _logger.warning("a listed node does not belong to the same cluster: %s: address=%s", text, name)

@@ -1,0 +1,86 @@
+"""The Helm chart refuses a smaller size that ends the majority. It looks at a small API server on loopback."""
+
+from __future__ import annotations
+
+import json
+import subprocess
+import threading
+from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from pathlib import Path
+
+import pytest
+
+from support.tools import need
+
+CHART = Path(__file__).parents[2] / "deploy" / "helm" / "nacos-core"
+GROUPS = {
+    "apps": ["StatefulSet"],
+    "policy": ["PodDisruptionBudget"],
+    "networking.k8s.io": ["NetworkPolicy"],
+    "rbac.authorization.k8s.io": ["Role", "RoleBinding"],
+}
+
+
+def objects(ready: str) -> dict[str, object]:
+    """Return the answers by path. ``ready`` has one letter for each pod: y or n."""
+
+    def resources(version: str, *kinds: str) -> object:
+        listed = [{"name": f"{kind.lower()}s", "kind": kind, "namespaced": True, "verbs": ["get"]} for kind in kinds]
+        return {"kind": "APIResourceList", "groupVersion": version, "resources": listed}
+
+    found = {
+        "/version": {"major": "1", "minor": "31", "gitVersion": "v1.31.0"},
+        "/api": {"kind": "APIVersions", "versions": ["v1"]},
+        "/api/v1": resources("v1", "Pod", "Secret", "Service", "ServiceAccount"),
+        "/apis": {
+            "groups": [{"name": name, "versions": [{"groupVersion": f"{name}/v1", "version": "v1"}]} for name in GROUPS]
+        },
+        **{f"/apis/{name}/v1": resources(f"{name}/v1", *kinds) for name, kinds in GROUPS.items()},
+        "/apis/apps/v1/namespaces/prod/statefulsets/nacos-core": {
+            "apiVersion": "apps/v1",
+            "kind": "StatefulSet",
+            "spec": {"replicas": len(ready)},
+        },
+    }
+    for number, letter in enumerate(ready):
+        conditions = [{"type": "Ready", "status": str(letter == "y")}, {"type": "PodScheduled", "status": "True"}]
+        pod = {"apiVersion": "v1", "kind": "Pod", "status": {"conditions": conditions}}
+        found[f"/api/v1/namespaces/prod/pods/nacos-core-{number}"] = pod
+    return found
+
+
+@pytest.mark.parametrize(
+    ("ready", "count", "refusal"),
+    [("nyy", 1, "nacos-core-0"), ("ynnyy", 3, "nacos-core-1, nacos-core-2"), ("ynynn", 3, ""), ("nnn", 3, "")],
+)
+def test_chart_scales_down_only_to_a_ready_majority(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, ready: str, count: int, refusal: str
+) -> None:
+    need("helm")
+    monkeypatch.setenv("KUBECACHEDIR", str(tmp_path))
+    answers = objects(ready)
+
+    class Answer(BaseHTTPRequestHandler):
+        def do_GET(self) -> None:
+            found = answers.get(self.path.partition("?")[0])
+            self.send_response(200 if found else 404)
+            self.send_header("Content-Type", "application/json")
+            self.end_headers()
+            self.wfile.write(json.dumps(found or {}).encode())
+
+        def log_message(self, *_: object) -> None:
+            pass
+
+    with ThreadingHTTPServer(("127.0.0.1", 0), Answer) as server:
+        threading.Thread(target=server.serve_forever, args=(0.01,), daemon=True).start()
+        settings = {
+            "clusters": [{"name": "a", "cluster": {"server": f"http://127.0.0.1:{server.server_port}"}}],
+            "contexts": [{"name": "a", "context": {"cluster": "a"}}],
+            "current-context": "a",
+        }
+        (path := tmp_path / "kubeconfig").write_text(json.dumps(settings))
+        options = f"--namespace prod --dry-run=server --is-upgrade --disable-openapi-validation --set replicaCount={count}".split()
+        command = ["helm", "template", "nacos-core", str(CHART), "--kubeconfig", str(path), *options]
+        done = subprocess.run(command, capture_output=True, text=True, check=False)
+        server.shutdown()
+    assert (done.returncode != 0, f"repair {refusal} first" in done.stderr) == (bool(refusal),) * 2, done.stderr
