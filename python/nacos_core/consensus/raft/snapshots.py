@@ -89,8 +89,6 @@ class Schedule:
 
     def compact_index(self, log: "Log", index: int) -> int:
         """Return the last entry to remove after a snapshot that ends at ``index``."""
-        if not hasattr(log, "index_leaving"):
-            return max(0, index - self._trailing_entries_count)
         return max(index - self._trailing_entries_count, log.index_leaving(index, self._log_bytes_min // 4))
 
     def begin(self) -> None:
