@@ -474,6 +474,9 @@ def check_gray_rule(kind: str, rule: str) -> None:
 class Frozen:
     """State produced by the log at one moment: configs with their history, persistent instances, naming metadata."""
 
+    def digests(self) -> dict[str, bytes]:
+        """Return a digest of each store, by name. Like `encode`, this can take long and runs without the GIL."""
+
     def encode(self) -> bytes:
         """Encode the state for `Hub.restore_snapshot`.
 
@@ -1186,6 +1189,13 @@ class Distro:
 
         Call this every second. Return the number of publications of clients that have not returned.
         """
+    def report_state(self, is_current: bool, now_ms: int, valid_ms: int) -> None:
+        """Report that this node runs, and whether it knows the records of a majority of the members.
+
+        Nothing expires while it does not. Without a new report within ``valid_ms``, the node counts as paused.
+        """
+    def has_overdue(self, now_ms: int) -> bool:
+        """Return whether records of this node would have expired if it had been current."""
     def leave(self) -> None:
         """Stop recording before this node shuts down. So the other nodes keep the publications of its connections."""
     def take_changes(self, bytes_max: int) -> bytes | None:
@@ -1596,6 +1606,8 @@ class Log:
 
         Return the last packed index and the blob. With `last` = `first` - 1 the blob is empty.
         """
+    def index_leaving(self, last: int, size_bytes: int) -> int:
+        """Return the lowest index to compact to, so that the remaining entries up to `last` take at most `size_bytes`."""
     def indexes_starting_with(self, byte: int, first: int, last: int) -> list[int]:
         """Return the indexes from `first` to `last` of entries whose payload starts with `byte`.
 

@@ -4,6 +4,7 @@
 use super::Hub;
 use crate::configs::{DecodedConfigs, FrozenConfigs, Replaced};
 use crate::registry::DecodedMetadata;
+use crate::replication::DigestWriter;
 
 /// Reason for rejecting a snapshot.
 #[derive(Debug, thiserror::Error)]
@@ -28,6 +29,15 @@ pub struct Frozen {
 }
 
 impl Frozen {
+    /// Return name and digest of each section. Nodes with the same state return the same digests.
+    pub fn digests(&self) -> [(&'static str, u128); 3] {
+        [
+            ("configurations", self.configs.digest()),
+            ("persistent_instances", DigestWriter::digest_of(&self.instances)),
+            ("service_metadata", DigestWriter::digest_of(&self.metadata)),
+        ]
+    }
+
     /// Encode the state as three sections: configs, persistent instances, metadata. Each follows its length in 8 bytes
     /// (little-endian). Older snapshots have no third section.
     pub fn encode(&self) -> Vec<u8> {

@@ -255,7 +255,7 @@ fn explain(error: InputError, name: &str, is_allowed: fn(char) -> bool, allowed:
 }
 
 pub(crate) fn check_cluster(cluster: &str) -> Result<(), InputError> {
-    // The underscore is allowed because 1.x clients use it (protocol/lessons.md line 7).
+    // The underscore is allowed because 1.x clients use it.
     check_name_characters("cluster", cluster, limits::CLUSTER_CHARACTERS_MAX, |c| {
         c.is_ascii_alphanumeric() || matches!(c, '_' | '-')
     })
