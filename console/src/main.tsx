@@ -1,9 +1,9 @@
 import { render } from "preact";
 import { signal } from "@preact/signals";
+import { VIEWS } from "./all_views";
 import { Failure, toApiError } from "./components/data";
 import { address } from "./address";
 import { loadSession } from "./session";
-import { VIEWS } from "./views";
 import { App } from "./shell/shell";
 import type { ApiError } from "./api/client";
 import "./styles/base.css";

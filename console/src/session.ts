@@ -9,7 +9,7 @@
 
 import { computed, signal } from "@preact/signals";
 import { namespace } from "./address";
-import { ApiError, api, type Data, send, useLogin } from "./api/client";
+import { ApiError, api, type Data, useLogin } from "./api/client";
 import { MOUNT, mounted } from "./mount";
 
 export type Session = Data<"/nacos/v3/console/session">;
@@ -106,8 +106,7 @@ async function finishSignIn(): Promise<void> {
   signInProblem.value = hash === "#no-access" ? "noAccess" : hash === "#sign-in-failed" ? "failed" : undefined;
   if (hash !== "#signed-in") return;
   try {
-    const response = await send("POST", "/nacos/v3/auth/oidc/token", { credentials: "same-origin" });
-    keep(((await response.json()) as { accessToken: string }).accessToken);
+    keep((await api.post("/nacos/v3/auth/oidc/token", {}, { credentials: "same-origin" })).accessToken);
     tabs.postMessage({ type: "token", token });
   } catch {
     signInProblem.value = "failed";
@@ -141,9 +140,7 @@ export async function loadSession(): Promise<void> {
 
 /** Log in. Raises an `ApiError` if the password is wrong. */
 export async function logIn(username: string, password: string): Promise<void> {
-  const body = new URLSearchParams({ username, password });
-  const response = await send("POST", "/nacos/v3/auth/user/login", { body });
-  keep(((await response.json()) as { accessToken: string }).accessToken);
+  keep((await api.post("/nacos/v3/auth/user/login", { username, password })).accessToken);
   tabs.postMessage({ type: "token", token });
   await loadSession();
 }

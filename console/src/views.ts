@@ -40,18 +40,6 @@ export const SECTIONS = {
 } satisfies Record<string, Text>;
 export type Section = keyof typeof SECTIONS;
 
-/** Views that are not in the menu come last. */
-function placeOf(view: View): number {
-  const section = view.section ? Object.keys(SECTIONS).indexOf(view.section) : Infinity;
-  return section * 1000 + (view.place ?? 0);
-}
-
-const modules = import.meta.glob<{ default: View | View[] }>("./views/*/view.ts", { eager: true });
-
-export const VIEWS: readonly View[] = Object.values(modules)
-  .flatMap((module) => module.default)
-  .sort((a, b) => placeOf(a) - placeOf(b));
-
 export function isAllowed(view: View): boolean {
   if (view.needs === "all") return readsAll();
   if (view.needs === "password") return hasPassword.value;

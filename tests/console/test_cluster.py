@@ -55,6 +55,18 @@ def test_summary_claims_only_what_the_members_report(node: NodeProcess, open_vie
         expect(page.get_by_role("region", name="b:8848")).to_contain_text("Registered here1 instance")
 
 
+def test_header_shows_a_missing_member_in_both_languages(cluster: ClusterProcess, open_view: OpenView) -> None:
+    leader, lost = cluster.leader(), cluster.followers()[0]
+    lost.kill()
+    page = open_view("configs", leader)
+    troubles = page.get_by_role("banner").get_by_role("region", name="Troubles")
+    expect(troubles).to_contain_text(f"member {lost.address} does not answer", timeout=WITHIN_MS)
+    expect(troubles.get_by_role("paragraph")).to_have_text(call_http(leader.port, "GET", "/health").json["problems"])
+    assert accessibility_errors(page) == []
+    page.get_by_role("button", name="切换到中文").click()
+    expect(page.get_by_role("region", name="故障")).to_contain_text(f"成员 {lost.address} 没有响应")
+
+
 def test_leadership_is_handed_over_and_a_member_is_removed(cluster: ClusterProcess, open_view: OpenView) -> None:
     leader, follower = cluster.leader(), cluster.followers()[0]
     page = open_view("cluster", follower)

@@ -16,8 +16,10 @@ type QueryOf<O> = O extends { parameters: { query?: infer Q } }
   : never;
 type FormOf<O> = O extends { requestBody?: { content: { "application/x-www-form-urlencoded": infer F } } } ? F : object;
 type Content<O> = O extends { responses: { 200: { content: { "application/json": infer C } } } } ? C : unknown;
-/** Data of a response: results carry it in `data`. */
-type DataOf<O> = Content<O> extends { code: number } ? Exclude<Content<O>["data" & keyof Content<O>], undefined> : Content<O>;
+/** Data of a response: results carry it in `data`. Some endpoints also report errors with status 200, without a type. */
+type DataOf<O> = Content<O> extends { code: number } ? SuccessOf<Content<O>> : Content<O>;
+type SuccessOf<Result> = [TypedData<Result>] extends [never] ? unknown : Exclude<TypedData<Result>, undefined>;
+type TypedData<Result> = Result extends { data?: unknown } ? (unknown extends Result["data"] ? never : Result["data"]) : never;
 export type Data<P extends keyof paths, M extends Method = "get"> = DataOf<Operation<P, M>>;
 
 /** Everything that can go wrong with a request. */
@@ -130,7 +132,7 @@ async function read(response: Response): Promise<unknown> {
     throw error instanceof SyntaxError ? new ApiError(response.status, 0, t("notNode")) : new ApiError(0, 0, t("noAnswer"));
   });
   if (typeof body !== "object" || body === null || !("code" in body)) return body;
-  if (body.code !== 0) throw new ApiError(response.status, body.code, body.data || body.message);
+  if (body.code !== 0) throw new ApiError(response.status, body.code, typeof body.data === "string" && body.data ? body.data : body.message);
   return body.data;
 }
 
@@ -144,8 +146,18 @@ export const api = {
     const text = encode(query ?? {}).toString();
     return (await read(await send("GET", path + (text && `?${text}`), signal ? { signal } : {}))) as Data<P>;
   },
-  async post<P extends PathsWith<"post">>(path: P, form: FormOf<Operation<P, "post">>): Promise<Data<P, "post">> {
-    return (await read(await send("POST", path, { body: encode(form as object) }))) as Data<P, "post">;
+  async post<P extends PathsWith<"post">>(
+    path: P,
+    form: FormOf<Operation<P, "post">>,
+    init: RequestInit = {},
+  ): Promise<Data<P, "post">> {
+    return (await read(await send("POST", path, { ...init, body: encode(form as object) }))) as Data<P, "post">;
+  },
+  /** Send a file as the part `file` of a form. */
+  async upload<P extends PathsWith<"post">>(path: P, file: File, query: Values): Promise<Data<P, "post">> {
+    const body = new FormData();
+    body.append("file", file);
+    return (await read(await send("POST", `${path}?${encode(query)}`, { body }))) as Data<P, "post">;
   },
   async put<P extends PathsWith<"put">>(path: P, form: FormOf<Operation<P, "put">>): Promise<Data<P, "put">> {
     return (await read(await send("PUT", path, { body: encode(form as object) }))) as Data<P, "put">;

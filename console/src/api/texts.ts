@@ -10,4 +10,8 @@ export const t = textsOf({
     "The node, or a proxy in front of it, answers with HTTP {status}.",
     "节点或其前面的代理返回了 HTTP {status}。",
   ],
+  unexpected: [
+    "The answer of the node has an unexpected form. Reload the page: the node may have another version now.",
+    "节点的响应格式不符合预期。请刷新页面：节点的版本可能已经变更。",
+  ],
 });

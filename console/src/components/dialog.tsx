@@ -3,9 +3,9 @@
 import { signal } from "@preact/signals";
 import type { ComponentChildren } from "preact";
 import { useEffect, useId, useRef, useState } from "preact/hooks";
-import { IconButton } from "./buttons";
 import { titleOf, toApiError } from "./data";
 import { TextField } from "./fields";
+import { IconButton } from "./icon_button";
 import { NamespaceTag } from "./namespace";
 import { t } from "./texts";
 

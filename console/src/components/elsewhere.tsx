@@ -2,9 +2,9 @@
 
 import type { ComponentChildren } from "preact";
 import { ALL_NAMESPACES, address, href, namespace } from "../address";
+import { VIEWS } from "../all_views";
 import { api, type Data } from "../api/client";
 import { type Kind, namespaceName } from "../session";
-import { VIEWS } from "../views";
 import { Empty, Show, useData } from "./data";
 import { Icon } from "./icons";
 import { formatNumber } from "./numbers";

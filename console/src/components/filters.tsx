@@ -1,6 +1,6 @@
 import { type ComponentChildren, toChildArray } from "preact";
 import { useState } from "preact/hooks";
-import { IconButton } from "./buttons";
+import { IconButton } from "./icon_button";
 import { t } from "./texts";
 
 interface FiltersProps {

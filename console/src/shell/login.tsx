@@ -1,10 +1,10 @@
 /** The login. It covers the view, so the address and unsaved work stay, and the view appears after the login. */
 
 import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
-import { ApiError } from "../api/client";
+import { toApiError } from "../components/data";
 import { TextField } from "../components/fields";
 import { findSignIn, isExpired, logIn, signInProblem } from "../session";
-import { Brand } from "./shell";
+import { Brand } from "./brand";
 import { t } from "./texts";
 
 function describeProblem(): string {
@@ -27,9 +27,9 @@ export function Login() {
     setError("");
     try {
       await logIn(user, password);
-    } catch (failure) {
-      const isWrong = failure instanceof ApiError && failure.isForbidden;
-      setError(isWrong ? t("wrongPassword") : String((failure as Error).message));
+    } catch (thrown) {
+      const failure = toApiError(thrown);
+      setError(failure.isForbidden ? t("wrongPassword") : t("loginFailed", { reason: failure.message }));
       setIsRunning(false);
     }
   };

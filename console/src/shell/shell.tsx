@@ -3,30 +3,22 @@
 import type { ComponentType } from "preact";
 import { useEffect, useState } from "preact/hooks";
 import { ALL_NAMESPACES, address, href, namespace, queryValue, setQuery } from "../address";
-import { IconButton } from "../components/buttons";
+import { VIEWS } from "../all_views";
 import { Empty, Loading } from "../components/data";
 import { Overlays } from "../components/dialog";
+import { IconButton } from "../components/icon_button";
 import { Icon } from "../components/icons";
 import { isHelpOpen, ShortcutHelp, useShortcut } from "../components/shortcuts";
 import { isExpired, isLoggedIn, logOut, session } from "../session";
 import { language, setLanguage, translate } from "../texts";
-import { isAllowed, SECTIONS, type Section, type View, VIEWS } from "../views";
+import { isAllowed, SECTIONS, type Section, type View } from "../views";
+import { Brand } from "./brand";
 import { Login } from "./login";
 import { NamespaceChooser } from "./namespaces";
 import { Permitted } from "./permitted";
 import { t } from "./texts";
 import { isDark, switchTheme } from "./theme";
-
-export function Brand() {
-  return (
-    <span class="brand">
-      <svg width="20" height="20" viewBox="0 0 32 32" aria-hidden="true">
-        <path d="M9 23V9l14 14V9" />
-      </svg>
-      nacos-core
-    </span>
-  );
-}
+import { Troubles } from "./troubles";
 
 export function App() {
   if (session.value === undefined) return <Loading />;
@@ -94,6 +86,7 @@ function Shell() {
             <IconButton icon="logout" label={t("logOut", { name: username })} onClick={logOut} />
           </>
         )}
+        <Troubles />
       </header>
       <main id="content" tabIndex={-1}>
         {view ? (

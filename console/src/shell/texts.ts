@@ -11,6 +11,7 @@ export const t = textsOf({
   language: ["切换到中文", "Switch to English"],
   loggedIn: ["Logged in as {name}", "当前用户：{name}"],
   logIn: ["Log in", "登录"],
+  loginFailed: ["The login failed: {reason}", "登录失败：{reason}"],
   logOut: ["Log out {name}", "退出登录 {name}"],
   menu: ["Menu", "菜单"],
   namespace: ["Namespace", "命名空间"],
@@ -33,6 +34,7 @@ export const t = textsOf({
   themeDark: ["Dark colours", "深色主题"],
   themeLight: ["Light colours", "浅色主题"],
   toFirstView: ["Go to the start page", "返回首页"],
+  troubles: ["Troubles", "故障"],
   user: ["User", "用户名"],
   wrongPassword: ["User or password is wrong.", "用户名或密码错误。"],
 });

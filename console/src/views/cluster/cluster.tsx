@@ -42,16 +42,12 @@ export default function ClusterView() {
   );
 }
 
-/** Return everything that an operator should look at. */
+/** Return what an operator should look at, besides the troubles in the header. */
 function problemsOf(cluster: Cluster): string[] {
   const { members } = cluster;
   const versions = new Set(members.flatMap((each) => each.version ?? []));
   return [
-    ...(cluster.isReady ? [] : [t("notReady", { reason: cluster.state })]),
-    ...(cluster.diskFull ? [t("diskFull", { reason: cluster.diskFull })] : []),
-    ...(members.some((each) => each.isLeader) && cluster.seesMajority ? [] : [t("noLeader")]),
-    ...members.filter((each) => each.state === "DOWN").map((each) => t("down", { address: each.address })),
-    ...members.filter((each) => each.state === "SUSPICIOUS").map((each) => t("suspicious", { address: each.address })),
+    ...(cluster.isReady || cluster.hasTroubles ? [] : [t("notReady", { reason: cluster.state })]),
     ...members.filter((each) => each.state === "UP").flatMap(delaysOf),
     ...(versions.size > 1 ? [t("versions")] : []),
   ];
@@ -78,6 +74,7 @@ function Summary({ cluster }: { cluster: Cluster }) {
       </div>
     );
   }
+  if (cluster.hasTroubles) return null;
   const count = cluster.members.length;
   return (
     <p class="muted" role="status">

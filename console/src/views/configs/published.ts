@@ -2,6 +2,7 @@
 
 import { ApiError, api } from "../../api/client";
 import type { ConfigKey, ConfigVersion } from "../../api/configs";
+import { checked, fields, isNumber, isText, optional } from "../../api/shapes";
 
 export interface Published extends ConfigVersion {
   time: number;
@@ -13,6 +14,19 @@ const SHOWN = ["desc", "configTags", "appName", "schema"] as const;
 
 type Found = Record<(typeof SHOWN)[number] | "encryptedDataKey" | "createUser", string | null | undefined> &
   Record<"content" | "md5" | "type", string> & { modifyTime: number };
+
+const isFound = fields<Found>({
+  content: isText,
+  md5: isText,
+  type: isText,
+  modifyTime: isNumber,
+  encryptedDataKey: optional(isText),
+  createUser: optional(isText),
+  desc: optional(isText),
+  configTags: optional(isText),
+  appName: optional(isText),
+  schema: optional(isText),
+});
 
 /** The start of a new configuration. Without an md5, it does not exist. */
 export const UNPUBLISHED: Published = {
@@ -26,7 +40,7 @@ export const UNPUBLISHED: Published = {
 };
 
 export async function loadPublished(key: ConfigKey, signal?: AbortSignal): Promise<Published> {
-  const found = (await api.get("/nacos/v3/admin/cs/config", key, signal)) as unknown as Found;
+  const found = checked(isFound, await api.get("/nacos/v3/admin/cs/config", key, signal));
   return {
     content: found.content,
     md5: found.md5,

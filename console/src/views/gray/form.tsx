@@ -10,8 +10,7 @@ import { SelectField, TextField } from "../../components/fields";
 import { useUnsaved } from "../../components/unsaved";
 import { Encryption, findSyntaxError, PublishButton, SyntaxNotice } from "../configs/notices";
 import { SilentMembers } from "../delivery/silent";
-import type { GrayVersion } from "./releases";
-import { describe, fixedName, type Kind, parameterOf, type Rule, ruleOf } from "./rules";
+import { describe, fixedName, type GrayVersion, type Kind, parameterOf, type Rule, ruleOf } from "./rules";
 import { t } from "./texts";
 
 interface FormProps {

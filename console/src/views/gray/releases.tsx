@@ -16,11 +16,10 @@ import { PublishButton } from "../configs/notices";
 import { SilentMembers } from "../delivery/silent";
 import { ReleaseForm } from "./form";
 import { findGrayReleases, GrayNotice, type GrayReleases } from "./notice";
-import { describe, ruleOf } from "./rules";
+import { describe, type GrayVersion, ruleOf } from "./rules";
 import { t } from "./texts";
 import "./releases.css";
 
-export type GrayVersion = Data<"/nacos/v3/console/cs/config/gray/versions">[number];
 type Clients = Data<"/nacos/v3/console/cs/config/delivery">["clients"];
 
 const REFRESH_SECONDS = 5;

@@ -1,10 +1,13 @@
 /** The rules of gray releases: which clients get them. */
 
 import type { Data } from "../../api/client";
+import { checked, oneOf } from "../../api/shapes";
 import { t } from "./texts";
 
 export type Release = Data<"/nacos/v3/console/cs/config/gray/all">[number];
-export type Kind = "percent" | "beta" | "tag" | "label";
+export type GrayVersion = Data<"/nacos/v3/console/cs/config/gray/versions">[number];
+const KINDS = ["percent", "beta", "tag", "label"] as const;
+export type Kind = (typeof KINDS)[number];
 
 export interface Rule {
   kind: Kind;
@@ -12,7 +15,7 @@ export interface Rule {
 }
 
 export function ruleOf(release: Release): Rule {
-  return { kind: release.kind as Kind, text: release.rule };
+  return { kind: checked(oneOf(KINDS), release.kind), text: release.rule };
 }
 
 /** Return the parameter of requests that carries the rule. */

@@ -2,11 +2,11 @@
 
 import { queryValue, setQuery } from "../../address";
 import { api, type Data } from "../../api/client";
-import { IconButton } from "../../components/buttons";
 import { Empty, Show, useData } from "../../components/data";
 import { confirm, toast, toastError } from "../../components/dialog";
 import { SearchField } from "../../components/fields";
 import { Filters } from "../../components/filters";
+import { IconButton } from "../../components/icon_button";
 import { useLocalRows } from "../../components/rows";
 import { type Column, Table } from "../../components/table";
 import { Time } from "../../components/time";

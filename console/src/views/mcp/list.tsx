@@ -3,6 +3,7 @@
 import { useState } from "preact/hooks";
 import { href, namespace, open, queryValue, setQuery } from "../../address";
 import { api } from "../../api/client";
+import { checked } from "../../api/shapes";
 import { ActionButton } from "../../components/buttons";
 import { Empty } from "../../components/data";
 import { toast } from "../../components/dialog";
@@ -13,7 +14,7 @@ import { Table } from "../../components/table";
 import { may } from "../../session";
 import { NewServer } from "./new";
 import { t } from "./texts";
-import type { Server } from "./types";
+import { areServers } from "./types";
 
 export default function McpServersView() {
   const where = namespace();
@@ -23,7 +24,7 @@ export default function McpServersView() {
     async (page, signal) => {
       const query = { namespaceId: where, mcpName: name, search: "blur", ...page };
       const found = await api.get("/nacos/v3/console/ai/mcp/list", query, signal);
-      return { count: found.totalCount, rows: found.pageItems as Server[] };
+      return { count: found.totalCount, rows: checked(areServers, found.pageItems) };
     },
     [where, name],
   );

@@ -3,6 +3,7 @@
 import { useState } from "preact/hooks";
 import { namespace, open, queryValue, setQuery } from "../../address";
 import { api } from "../../api/client";
+import { checked } from "../../api/shapes";
 import { ActionButton, CopyButton } from "../../components/buttons";
 import { Show, useData } from "../../components/data";
 import { confirm, toast } from "../../components/dialog";
@@ -11,12 +12,12 @@ import { may } from "../../session";
 import { ChangeServer } from "./change";
 import "./mcp.css";
 import { t } from "./texts";
-import { endpointText, type ServerDetail, STDIO, type Tool } from "./types";
+import { endpointText, isServerDetail, type ServerDetail, STDIO, type Tool } from "./types";
 
 export default function McpServerView() {
   const query = { namespaceId: namespace(), mcpName: queryValue("name"), version: queryValue("version") };
   const server = useData(
-    async (signal) => (await api.get("/nacos/v3/console/ai/mcp", query, signal)) as unknown as ServerDetail,
+    async (signal) => checked(isServerDetail, await api.get("/nacos/v3/console/ai/mcp", query, signal)),
     [query.namespaceId, query.mcpName, query.version],
   );
   return (

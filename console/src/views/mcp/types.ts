@@ -1,34 +1,60 @@
 /** Documents of the registry of MCP servers. The API document leaves their shape open, as it belongs to the clients. */
 
+import { fields, isAnything, isNumber, isText, listOf, mapOf, optional } from "../../api/shapes";
+
 export interface Server {
   id: string;
   name: string;
-  protocol?: string;
+  protocol?: string | null;
   description?: string | null;
   version: string;
 }
 
 interface Endpoint {
-  protocol?: string;
+  protocol?: string | null;
   address: string;
   port: number;
-  path?: string;
+  path?: string | null;
+}
+
+interface InputSchema {
+  properties?: Record<string, unknown> | null;
+  required?: string[] | null;
 }
 
 export interface Tool {
   name: string;
   description?: string | null;
-  inputSchema?: { properties?: Record<string, unknown>; required?: string[] } | null;
+  inputSchema?: InputSchema | null;
 }
 
 export interface ServerDetail extends Server {
-  allVersions: { version: string; release_date?: string; is_latest?: boolean }[];
-  toolSpec?: { tools?: Tool[] } | null;
+  allVersions: { version: string }[];
+  toolSpec?: { tools?: Tool[] | null } | null;
   localServerConfig?: unknown;
   remoteServerConfig?: { serviceRef?: unknown } | null;
   backendEndpoints?: Endpoint[] | null;
-  frontendEndpoints?: Endpoint[];
+  frontendEndpoints?: Endpoint[] | null;
 }
+
+const SERVER = { id: isText, name: isText, protocol: optional(isText), description: optional(isText), version: isText };
+export const areServers = listOf(fields<Server>(SERVER));
+
+const areEndpoints = listOf(
+  fields<Endpoint>({ protocol: optional(isText), address: isText, port: isNumber, path: optional(isText) }),
+);
+const isInputSchema = fields<InputSchema>({ properties: optional(mapOf(isAnything)), required: optional(listOf(isText)) });
+const isTool = fields<Tool>({ name: isText, description: optional(isText), inputSchema: optional(isInputSchema) });
+
+export const isServerDetail = fields<ServerDetail>({
+  ...SERVER,
+  allVersions: listOf(fields<{ version: string }>({ version: isText })),
+  toolSpec: optional(fields<{ tools?: Tool[] | null }>({ tools: optional(listOf(isTool)) })),
+  localServerConfig: isAnything,
+  remoteServerConfig: optional(fields<{ serviceRef?: unknown }>({ serviceRef: isAnything })),
+  backendEndpoints: optional(areEndpoints),
+  frontendEndpoints: optional(areEndpoints),
+});
 
 export const STDIO = "stdio";
 export const PROTOCOLS = ["mcp-streamable", "mcp-sse", STDIO] as const;

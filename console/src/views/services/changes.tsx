@@ -1,11 +1,12 @@
 /** Changes of instances. Each asks first if it leaves the service without a serving instance. */
 
 import { api } from "../../api/client";
+import { checked } from "../../api/shapes";
 import { useData } from "../../components/data";
 import { confirm, toast } from "../../components/dialog";
 import { isServing } from "./health";
-import { addressOf, type Instance, keyOf, nameOf, type ServiceKey } from "./instances";
 import { t } from "./texts";
+import { addressOf, areInstances, type Instance, keyOf, nameOf, type ServiceKey } from "./types";
 
 const AT_ONCE_COUNT = 6;
 
@@ -73,7 +74,7 @@ function LastWarning({ name }: { name: string }) {
 /** Return whether no other instance serves. The node is asked, because the page may be some seconds behind. */
 async function areLastServing(key: ServiceKey, instances: readonly Instance[]): Promise<boolean> {
   const found = await api.get("/nacos/v3/console/ns/instance/all", key);
-  const serving = ((found.instances ?? []) as unknown as Instance[]).filter(isServing);
+  const serving = checked(areInstances, found.instances ?? []).filter(isServing);
   const keys = new Set(instances.map(keyOf));
   return serving.length > 0 && serving.every((each) => keys.has(keyOf(each)));
 }

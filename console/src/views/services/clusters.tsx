@@ -3,6 +3,7 @@
 import { useMemo, useState } from "preact/hooks";
 import { address, href, queryValue, setQuery } from "../../address";
 import { api } from "../../api/client";
+import { checked, fields, isNumber, isText, oneOf, optional } from "../../api/shapes";
 import { ActionButton } from "../../components/buttons";
 import { Empty } from "../../components/data";
 import { Dialog, toast } from "../../components/dialog";
@@ -12,19 +13,31 @@ import { type Column, Table } from "../../components/table";
 import { may } from "../../session";
 import type { ServiceDetail } from "./form";
 import { isServing, ServingTag } from "./health";
-import type { Instance, ServiceKey } from "./instances";
 import { MetadataField, metadataJson, metadataText } from "./metadata";
 import { t } from "./texts";
+import type { Instance, ServiceKey } from "./types";
+
+const CHECK_TYPES = ["NONE", "TCP", "HTTP", "MYSQL"] as const;
 
 interface HealthChecker {
-  type: "NONE" | "TCP" | "HTTP" | "MYSQL";
-  path?: string;
-  headers?: string;
-  expectedResponseCode?: number;
-  user?: string;
-  pwd?: string;
-  cmd?: string;
+  type: (typeof CHECK_TYPES)[number];
+  path?: string | null;
+  headers?: string | null;
+  expectedResponseCode?: number | null;
+  user?: string | null;
+  pwd?: string | null;
+  cmd?: string | null;
 }
+
+const isHealthChecker = fields<HealthChecker>({
+  type: oneOf(CHECK_TYPES),
+  path: optional(isText),
+  headers: optional(isText),
+  expectedResponseCode: optional(isNumber),
+  user: optional(isText),
+  pwd: optional(isText),
+  cmd: optional(isText),
+});
 
 type ClusterDetail = ServiceDetail["clusterMap"][string];
 
@@ -78,7 +91,7 @@ export function ClusterTable({ service, serviceKey, instances, reload }: Props) 
 }
 
 function checkText({ healthChecker, useInstancePortForCheck, healthyCheckPort }: ClusterDetail): string {
-  const { type } = healthChecker as HealthChecker;
+  const { type } = checked(isHealthChecker, healthChecker);
   if (type === "NONE") return t("noCheck");
   return `${type} · ${useInstancePortForCheck ? t("instancePort") : healthyCheckPort}`;
 }
@@ -111,7 +124,7 @@ interface FormProps {
 }
 
 function ClusterForm({ cluster, serviceKey, reload, onClose }: FormProps) {
-  const [checker, setChecker] = useState(cluster.healthChecker as HealthChecker);
+  const [checker, setChecker] = useState(checked(isHealthChecker, cluster.healthChecker));
   const [usesInstancePort, setUsesInstancePort] = useState(cluster.useInstancePortForCheck);
   const [port, setPort] = useState(String(cluster.healthyCheckPort));
   const [metadata, setMetadata] = useState(metadataText(cluster.metadata));

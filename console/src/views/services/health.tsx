@@ -1,7 +1,7 @@
 /** Whether instances get requests. A healthy instance gets none while it is offline or has the weight 0. */
 
-import type { Instance } from "./instances";
 import { t } from "./texts";
+import type { Instance } from "./types";
 
 type State = Pick<Instance, "enabled" | "healthy" | "weight">;
 

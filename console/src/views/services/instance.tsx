@@ -7,9 +7,9 @@ import { Dialog, toast } from "../../components/dialog";
 import { Checkbox, TextField } from "../../components/fields";
 import { may } from "../../session";
 import { changeInstances, removeInstances } from "./changes";
-import { addressOf, type Instance, isRemovable, type ServiceKey } from "./instances";
 import { MetadataField, metadataJson, metadataText } from "./metadata";
 import { t } from "./texts";
+import { addressOf, type Instance, isRemovable, type ServiceKey } from "./types";
 import { Reasons } from "./reasons";
 
 interface Props {

@@ -13,47 +13,10 @@ import { may } from "../../session";
 import { changeInstances, removeInstances } from "./changes";
 import { isServing, StateTag } from "./health";
 import { InstancePanel } from "./instance";
-import { type Metadata, metadataLine } from "./metadata";
+import { metadataLine } from "./metadata";
 import { t } from "./texts";
+import { addressOf, type Instance, isRemovable, keyOf, type ServiceKey } from "./types";
 import "./services.css";
-
-export interface ServiceKey {
-  namespaceId: string;
-  groupName: string;
-  serviceName: string;
-}
-
-export interface Instance {
-  ip: string;
-  port: number;
-  clusterName: string;
-  weight: number;
-  healthy: boolean;
-  enabled: boolean;
-  ephemeral: boolean;
-  metadata: Metadata;
-}
-
-/** Metadata of ephemeral instances that stay without heartbeats. */
-export const STAYS: Metadata = { enableClientBeat: "true" };
-
-/** Return whether an instance stays until someone removes it. Clients would register others again. */
-export function isRemovable(instance: Instance): boolean {
-  return !instance.ephemeral || instance.metadata["enableClientBeat"] === "true";
-}
-
-export function addressOf({ ip, port }: { ip: string; port: number }): string {
-  return ip.includes(":") ? `[${ip}]:${port}` : `${ip}:${port}`;
-}
-
-export function keyOf(instance: Instance): string {
-  return `${addressOf(instance)}/${instance.clusterName}`;
-}
-
-/** Parameters that name an instance in requests. */
-export function nameOf(key: ServiceKey, { ip, port, clusterName }: Instance) {
-  return { ...key, ip, port, clusterName };
-}
 
 /** Return a text by which addresses are in the order of their numbers. */
 function placeOf(instance: Instance): string {

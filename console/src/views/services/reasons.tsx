@@ -6,8 +6,8 @@ import { Show, useData } from "../../components/data";
 import { Time } from "../../components/time";
 import { readsAll } from "../../session";
 import { language } from "../../texts";
-import { type Instance, nameOf, type ServiceKey } from "./instances";
 import { t } from "./texts";
+import { type Instance, nameOf, type ServiceKey } from "./types";
 
 type Registration = Data<"/nacos/v3/console/ns/instance/registrations">[number];
 

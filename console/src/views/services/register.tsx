@@ -5,9 +5,9 @@ import { api } from "../../api/client";
 import { ActionButton } from "../../components/buttons";
 import { Dialog, toast } from "../../components/dialog";
 import { TextField } from "../../components/fields";
-import { type ServiceKey, STAYS } from "./instances";
 import { MetadataField, metadataJson } from "./metadata";
 import { t } from "./texts";
+import { type ServiceKey, STAYS } from "./types";
 
 interface Props {
   serviceKey: ServiceKey;

@@ -3,6 +3,7 @@
 import { useRef, useState } from "preact/hooks";
 import { namespace, open, queryValue } from "../../address";
 import { api } from "../../api/client";
+import { checked } from "../../api/shapes";
 import { ActionButton, CopyButton } from "../../components/buttons";
 import { Show, useData } from "../../components/data";
 import { confirm, toast } from "../../components/dialog";
@@ -12,10 +13,11 @@ import { may } from "../../session";
 import { ClusterTable } from "./clusters";
 import { ServiceForm, type ServiceDetail } from "./form";
 import { isServing, ServingTag } from "./health";
-import { type Instance, InstanceTable, type ServiceKey } from "./instances";
+import { InstanceTable } from "./instances";
 import { RegisterForm } from "./register";
 import { SubscriberTable } from "./subscribers";
 import { t } from "./texts";
+import { areInstances, type Instance, type ServiceKey } from "./types";
 
 const DETAIL_SECONDS = 10;
 const INSTANCES_SECONDS = 3;
@@ -62,7 +64,7 @@ function useInstances(key: ServiceKey) {
       const before = known.current?.name === name ? known.current : undefined;
       const found = await api.get("/nacos/v3/console/ns/instance/all", { ...key, digest: before?.digest ?? "" }, signal);
       if (before && !found.instances) return before.instances;
-      const instances = (found.instances ?? []) as unknown as Instance[];
+      const instances = checked(areInstances, found.instances ?? []);
       known.current = { name, digest: found.digest, instances };
       return instances;
     },

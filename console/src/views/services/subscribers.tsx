@@ -2,12 +2,13 @@
 
 import { href } from "../../address";
 import { api } from "../../api/client";
+import { checked, fields, isNumber, isText, listOf } from "../../api/shapes";
 import { Empty } from "../../components/data";
 import { useRemoteRows } from "../../components/rows";
 import { type Column, Table } from "../../components/table";
 import { readsAll } from "../../session";
-import type { ServiceKey } from "./instances";
 import { t } from "./texts";
+import type { ServiceKey } from "./types";
 
 interface Subscriber {
   ip: string;
@@ -17,13 +18,15 @@ interface Subscriber {
   appName: string;
 }
 
+const areSubscribers = listOf(fields<Subscriber>({ ip: isText, port: isNumber, agent: isText, appName: isText }));
+
 const REFRESH_SECONDS = 5;
 
 export function SubscriberTable({ serviceKey }: { serviceKey: ServiceKey }) {
   const rows = useRemoteRows<Subscriber>(
     async (page, signal) => {
       const found = await api.get("/nacos/v3/console/ns/service/subscribers", { ...serviceKey, ...page }, signal);
-      return { count: found.totalCount, rows: found.pageItems as Subscriber[] };
+      return { count: found.totalCount, rows: checked(areSubscribers, found.pageItems) };
     },
     [serviceKey],
     { refreshSeconds: REFRESH_SECONDS },

@@ -3,11 +3,13 @@
 import { useState } from "preact/hooks";
 import { queryValue, setQuery } from "../../address";
 import { api, type Data } from "../../api/client";
-import { ActionButton, CopyButton, IconButton } from "../../components/buttons";
+import { checked, fields, isNumber, isText, listOf } from "../../api/shapes";
+import { ActionButton, CopyButton } from "../../components/buttons";
 import { Empty, useData } from "../../components/data";
 import { confirm, Dialog, toast, toastError } from "../../components/dialog";
 import { SearchField, TextField } from "../../components/fields";
 import { Filters } from "../../components/filters";
+import { IconButton } from "../../components/icon_button";
 import { useRemoteRows } from "../../components/rows";
 import { type Column, Table } from "../../components/table";
 import { Time } from "../../components/time";
@@ -22,6 +24,8 @@ interface Token {
   expires: number;
 }
 
+const areTokens = listOf(fields<Token>({ name: isText, role: isText, created: isNumber, expires: isNumber }));
+
 const DAY_MS = 86_400_000;
 
 export default function TokensView() {
@@ -30,7 +34,7 @@ export default function TokensView() {
     async (page, signal) => {
       const query = { ...page, name: `*${part}*`, search: "blur" };
       const found = await api.get("/nacos/v3/auth/token/list", query, signal);
-      return { count: found.totalCount, rows: found.pageItems as Token[] };
+      return { count: found.totalCount, rows: checked(areTokens, found.pageItems) };
     },
     [part],
   );

@@ -1,32 +1,17 @@
 /** Archives of configurations: upload and download. */
 
-import { ApiError, api, type Data, send } from "../../api/client";
+import { api, type Data, send } from "../../api/client";
 
 export type Preview = Data<"/nacos/v3/console/cs/config/import/preview", "post">;
-/** The API document has no type for it, because the response may be an error with status 200. */
-export interface ImportResult {
-  succCount: number;
-  skipCount: number;
-  failData?: readonly { dataId: string; group: string; message?: string }[];
-}
 export type Policy = "SKIP" | "OVERWRITE";
 
-async function upload(path: string, file: File, query: Record<string, string>): Promise<unknown> {
-  const body = new FormData();
-  body.append("file", file);
-  const response = await send("POST", `${path}?${new URLSearchParams(query)}`, { body });
-  const { code, message, data } = await response.json();
-  if (code !== 0) throw new ApiError(response.status, code, message);
-  return data;
-}
-
 /** Compare an archive with the configurations of a namespace. */
-export async function previewImport(file: File, namespaceId: string): Promise<Preview> {
-  return (await upload("/nacos/v3/console/cs/config/import/preview", file, { namespaceId })) as Preview;
+export function previewImport(file: File, namespaceId: string): Promise<Preview> {
+  return api.upload("/nacos/v3/console/cs/config/import/preview", file, { namespaceId });
 }
 
-export async function importArchive(file: File, namespaceId: string, policy: Policy): Promise<ImportResult> {
-  return (await upload("/nacos/v3/console/cs/config/import", file, { namespaceId, policy })) as ImportResult;
+export function importArchive(file: File, namespaceId: string, policy: Policy) {
+  return api.upload("/nacos/v3/console/cs/config/import", file, { namespaceId, policy });
 }
 
 const PAGE_SIZE = 1000;

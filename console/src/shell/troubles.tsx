@@ -1,0 +1,57 @@
+/** The troubles of the node and its cluster, below the header of every view. */
+
+import { api, type Data } from "../api/client";
+import { useData } from "../components/data";
+import { Icon } from "../components/icons";
+import { translate } from "../texts";
+import { t } from "./texts";
+
+type Trouble = Data<"/nacos/v3/console/health/troubles">[number];
+
+/** Texts by kind. The English ones come from the node, so that they are the same everywhere. */
+const CHINESE: Record<string, string> = {
+  address_taken: "{first} 被两个成员同时使用：请用 --advertise 为每个成员指定各自的地址",
+  behind: "变更延迟到达或无法到达，存储的数据已过期：请检查磁盘、网络和日志",
+  command_failed: "一项变更在该成员上意外失败，且尚无其他成员确认其数据：请查看其日志",
+  copied_folder: "{first} 使用了 {second} 的数据目录的副本：请将其停止，并用空的数据目录启动",
+  disk_full: "磁盘已满，无法更改存储的数据：请释放空间",
+  leader_unreachable: "无法连接领导者，客户端将被转到其他成员：请修复网络",
+  link_broken: "成员 {first} 与 {second} 无法互通：请修复两者之间的网络",
+  lost_data: "{all} 恢复运行时没有数据，集群已失去多数：请放回数据目录，或用 `nacos-core cluster recover` 从一个成员重建集群",
+  member_missing: "成员 {first} 没有响应：请启动它、修复到它的网络，或将其移除",
+  member_without_vote: "成员 {first} 没有投票权：同步完成后即可获得；若持续如此，请查看其日志",
+  no_leader: "当前没有领导者，无法更改配置：请启动超过半数的成员",
+  no_majority: "超过半数的成员无法连接，实例列表可能已过期",
+  no_spare: "再发生一次故障就可能无法更改配置：请保持至少三个有投票权的成员运行且互通",
+  not_a_member: "{first} 在成员列表中，但不是成员：请用空的数据目录启动它，或将其从列表中删除",
+  not_listed: "{first} 是成员，但不在成员列表中：请将其加入列表，或运行 `nacos-core cluster remove {first}`",
+  old_folder: "该成员从较旧的数据目录副本启动，正在同步：若持续如此，请转移领导权或用空目录启动它",
+  other_cluster: "{first} 在成员列表中，但属于另一个集群：请用空的数据目录启动它，或将其从列表中删除",
+  removed: "该节点已从集群中移除：请将其停止，或用空的数据目录启动以重新加入",
+  state_differs: "该成员的数据与其他成员不一致：获取其他成员的数据后将恢复服务",
+  state_disputed: "成员之间的数据不一致，且没有多数可判定哪份正确：请启动所有成员；若仍未解决，请查阅手册",
+};
+
+function describe({ kind, text, members, origin }: Trouble): string {
+  const chinese = CHINESE[kind];
+  if (chinese === undefined) return text;
+  const [first = "", second = ""] = members;
+  return translate([text, origin ? `{origin}：${chinese}` : chinese], { first, second, all: members.join("、"), origin });
+}
+
+export function Troubles() {
+  const { data } = useData((signal) => api.get("/nacos/v3/console/health/troubles", {}, signal), [], {
+    refreshSeconds: 5,
+  });
+  if (!data?.length) return null;
+  return (
+    <section class="troubles" aria-label={t("troubles")} aria-live="polite" tabIndex={0}>
+      {data.map((each) => (
+        <p key={each.text}>
+          <Icon name="warning" />
+          <span>{describe(each)}</span>
+        </p>
+      ))}
+    </section>
+  );
+}

@@ -1,0 +1,55 @@
+/** Services and instances, and how requests name them. */
+
+import { fields, isFlag, isNumber, isText, listOf, mapOf } from "../../api/shapes";
+import type { Metadata } from "./metadata";
+
+export interface ServiceKey {
+  namespaceId: string;
+  groupName: string;
+  serviceName: string;
+}
+
+export interface Instance {
+  ip: string;
+  port: number;
+  clusterName: string;
+  weight: number;
+  healthy: boolean;
+  enabled: boolean;
+  ephemeral: boolean;
+  metadata: Metadata;
+}
+
+export const areInstances = listOf(
+  fields<Instance>({
+    ip: isText,
+    port: isNumber,
+    clusterName: isText,
+    weight: isNumber,
+    healthy: isFlag,
+    enabled: isFlag,
+    ephemeral: isFlag,
+    metadata: mapOf(isText),
+  }),
+);
+
+/** Metadata of ephemeral instances that stay without heartbeats. */
+export const STAYS: Metadata = { enableClientBeat: "true" };
+
+/** Return whether an instance stays until someone removes it. Clients would register others again. */
+export function isRemovable(instance: Instance): boolean {
+  return !instance.ephemeral || instance.metadata["enableClientBeat"] === "true";
+}
+
+export function addressOf({ ip, port }: { ip: string; port: number }): string {
+  return ip.includes(":") ? `[${ip}]:${port}` : `${ip}:${port}`;
+}
+
+export function keyOf(instance: Instance): string {
+  return `${addressOf(instance)}/${instance.clusterName}`;
+}
+
+/** Parameters that name an instance in requests. */
+export function nameOf(key: ServiceKey, { ip, port, clusterName }: Instance) {
+  return { ...key, ip, port, clusterName };
+}
