@@ -32,7 +32,7 @@ BLOCKS: dict[Any, str] = {
 """Statements for functions that return a context manager, by the type in their signature."""
 
 
-INTERNAL = ("cluster", "hub", "process_events", "raft", "state_machine")
+INTERNAL = ("cluster", "hub", "process_events", "raft", "standing", "state_machine")
 """Members of a node that only this project uses."""
 SAME_ATTRIBUTES = ("text", *(name for name in nacos_core.Config.__struct_fields__ if name != "content"))
 """Attributes that the configurations of clients and of nodes have in common."""

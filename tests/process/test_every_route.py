@@ -34,6 +34,7 @@ OPEN = (
         ("GET", f"/nacos/{path}")
         for path in (
             "actuator/health",
+            "v3/console/health/troubles",
             "v1/console/server/state",
             "v1/ns/operator/metrics",
             "v3/admin/core/state",
