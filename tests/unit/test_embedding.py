@@ -387,7 +387,7 @@ async def test_long_poll_ends_after_its_timeout(autojump_clock: trio.testing.Moc
 async def test_starting_node_answers_only_health_checks() -> None:
     async def use(stream: trio.abc.Stream) -> None:
         assert await ask(stream, get("/nacos/v1/cs/configs?dataId=a&group=G")) == (200, b"1")
-        node._is_ready = False
+        node.standing._has_started = node.standing.is_serving = False
         node._hub.set_ready(False)
         for path in ("/nacos/v1/cs/configs?dataId=a&group=G", "/nacos/v1/ns/instance/list?serviceName=orders"):
             assert (await ask(stream, get(path)))[0] == 503, "missing data may not be loaded yet"
