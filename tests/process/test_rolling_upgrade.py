@@ -6,21 +6,26 @@ NACOS_CORE_RELEASED is the path of an interpreter with the released version. `ma
 from __future__ import annotations
 
 import os
+import shutil
 import sys
 from typing import TYPE_CHECKING, Any
 
 import pytest
 
+from nacos_core.replication.versions import VERSION
 from released.content import differences, read, write
 from support.accounts import ADMINISTRATOR_PASSWORD
-from support.cluster_process import wait_ready, wait_until
+from support.cluster_process import wait_for_log, wait_ready, wait_until
 from support.cluster_writers import Writers
 from wire.client import GrpcConnection, call_http
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
+    from collections.abc import Callable, Sequence
+    from pathlib import Path
 
     from support.cluster_process import ClusterProcess
+    from support.node_process import NodeProcess
+    from wire.client import HttpAnswer
 
 RELEASED = os.environ.get("NACOS_CORE_RELEASED", "")
 WRITES_BETWEEN_RESTARTS = 50
@@ -44,12 +49,90 @@ def test_rolling_upgrade_and_downgrade_lose_no_acknowledged_write(cluster_of: Ca
         for interpreter in (sys.executable, RELEASED):
             for node in cluster.nodes:
                 writers.wait_acknowledged(WRITES_BETWEEN_RESTARTS, WITHIN_S)
-                node.end(within_s=WITHIN_S)
-                node.use(interpreter)
-                node.launch()
-                wait_ready(node, WITHIN_S)
+                restart(node, interpreter)
             writers.wait_acknowledged(WRITES_BETWEEN_RESTARTS, WITHIN_S)
     assert writers.complaints(cluster.wait_same(writers.data_ids, WITHIN_S)) == []
+    for node in cluster.nodes:
+        assert not [
+            text
+            for text in ("unknown command", "Traceback", "data of this member", "different data")
+            if text in node.errors
+        ]
+
+
+def gauge(node: NodeProcess, name: str) -> float:
+    lines = call_http(node.port, "GET", "/nacos/actuator/prometheus").text.splitlines()
+    return next(float(line.split()[-1]) for line in lines if line.startswith(f"nacos_core_{name}"))
+
+
+def wait_for_version(nodes: Sequence[NodeProcess], version: int) -> None:
+    def found() -> set[float]:
+        return {gauge(node, "cluster_version") for node in nodes}
+
+    wait_until(lambda: found() == {version}, WITHIN_S, lambda: str(found()))
+
+
+def restart(node: NodeProcess, interpreter: str) -> None:
+    node.end(within_s=WITHIN_S)
+    node.use(interpreter)
+    node.launch()
+    wait_ready(node, WITHIN_S)
+
+
+def test_command_of_a_new_version_waits_for_all_members_and_ends_the_way_back(
+    cluster_of: Callable[..., ClusterProcess], tmp_path: Path
+) -> None:
+    """The new members run a program in which creating a namespace needs the newest version."""
+    program = tmp_path / "python"
+    program.write_text(
+        f"#!{sys.executable}\n"
+        "import sys\n"
+        "from nacos_core import cli\n"
+        "from nacos_core.features.namespaces.commands import CreateNamespace\n"
+        f"CreateNamespace.min_version = {VERSION}\n"
+        "sys.exit(cli.main(sys.argv[3:]))\n"
+    )
+    program.chmod(0o700)
+    cluster = cluster_of()
+    first, second, last = cluster.nodes
+    for node, interpreter in zip(cluster.nodes, (program, program, RELEASED), strict=True):
+        node.use(str(interpreter))
+    cluster.start()
+
+    def create() -> HttpAnswer:
+        form = {"namespaceId": "dev", "namespaceName": "dev"}
+        return call_http(first.port, "POST", "/nacos/v2/console/namespace", form=form)
+
+    wait_for_version([first, second], VERSION - 1)
+    wait_until(lambda: gauge(first, "compared_index") > 0 or cluster.leader() is last, WITHIN_S, lambda: "no digests")
+    last.end(within_s=WITHIN_S)
+    assert f"upgrade and start {last.address}" in create().text
+    folder_before = shutil.copytree(last.data, tmp_path / "before")
+
+    last.use(str(program))
+    last.launch()
+    wait_for_version([first, second], VERSION)
+    wait_ready(last, WITHIN_S)
+    restart(last, RELEASED)
+    wait_for_version([first, second], VERSION - 1)
+    assert f"upgrade and start {last.address}" in create().text
+
+    restart(last, str(program))
+    wait_for_version([first, second], VERSION)
+    cluster.leader()
+    assert create().status == 200
+    wait_for_log(last, "no longer possible", WITHIN_S)
+    last.end(within_s=WITHIN_S)
+    last.use(RELEASED)
+    last.launch()
+    wait_for_log(last, "the state has version 3, this program reads 2", WITHIN_S)
+    assert last.process.wait(WITHIN_S) != 0
+
+    shutil.rmtree(last.data)
+    shutil.move(folder_before, last.data)
+    last.launch()
+    wait_for_log(last, "upgrade", WITHIN_S)
+    assert "unknown command" not in last.errors
 
 
 def wait_for_data(port: int, written: dict[str, Any]) -> None:
@@ -78,10 +161,7 @@ def test_members_of_both_versions_share_all_kinds_of_data(cluster_of: Callable[.
     written = read(others[0].port)
     for interpreter in (sys.executable, RELEASED):
         for node in cluster.nodes:
-            node.end(within_s=WITHIN_S)
-            node.use(interpreter)
-            node.launch()
-            wait_ready(node, WITHIN_S)
+            restart(node, interpreter)
             cluster.leader()
             for member in cluster.nodes:
                 wait_for_data(member.port, written)

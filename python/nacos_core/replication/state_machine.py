@@ -4,7 +4,7 @@ It is deterministic and uses no clock and no randomness.
 
 An invalid command results in a refusal as its outcome. A command that is unknown or fails unexpectedly does not prevent
 later ones either, because it may fail on every member. It is recorded, so that the members compare their state at once.
-Only a command of a newer version (``versions``) stops the node.
+The node stops only at a command of a newer version (``versions``), or one that damages the stores (``fatal_entries``).
 """
 
 import logging
@@ -17,9 +17,10 @@ from typing import TYPE_CHECKING, Any, Final, TypeAlias, TypeVar, Union, cast
 import msgspec
 
 from nacos_core._core import EntryRun
-from nacos_core.errors import CommandRefused
+from nacos_core.errors import ApplyFailed, CommandRefused
 from nacos_core.replication import snapshot
 from nacos_core.replication.commands import Command, RawOutcome
+from nacos_core.replication.fatal_entries import FatalEntries, FatalRecord
 from nacos_core.replication.versions import VersionState
 
 if TYPE_CHECKING:
@@ -70,6 +71,7 @@ class StateMachine:
         self.failed_indexes: deque[int] = deque(maxlen=FAILURES_KEPT_COUNT)
         """Log indexes of the latest of them."""
         self.on_failure: Callable[[], None] = lambda: None
+        self.fatal_entries = FatalEntries(FatalRecord(), lambda record: None)
         self.restorations_count = 0
         self._parts: dict[type, object] = {VersionState: VersionState()}
         for create in parts:
@@ -86,13 +88,8 @@ class StateMachine:
         """Apply commands, given with their log indexes and timestamps, in order."""
         outcomes: list[RawOutcome] = []
         while len(outcomes) < len(batch):
-            if isinstance(batch, EntryRun):  # the core reads publications itself
-                published, changed = self.hub.configs.publish_run(batch, len(outcomes), group=self._only_group)
-                outcomes += published
-                try:
-                    self._note_configs(changed)
-                except Exception as error:
-                    self._fail(batch[len(outcomes) - 1][0], error)
+            if isinstance(batch, EntryRun) and not self.fatal_entries.has_any_from(batch.last_index - len(batch) + 1):
+                outcomes += self._publish(batch, len(outcomes))
                 if len(outcomes) == len(batch):
                     break
             outcomes.append(self._apply_entry(*batch[len(outcomes)]))
@@ -107,7 +104,22 @@ class StateMachine:
         except Exception as error:
             return self._fail(index, error)
 
+    def _publish(self, run: EntryRun, first: int) -> Sequence[RawOutcome]:
+        """Let the core apply the publications from a position of a run up to the next other command."""
+        index = run.last_index - len(run) + 1 + first
+        try:
+            published, changed = self.hub.configs.publish_run(run, first, group=self._only_group)
+        except Exception as error:  # it is unknown how many of them were applied
+            raise self._stop(index, run.last_index, error) from error
+        try:
+            self._note_configs(changed)
+        except Exception as error:
+            self._fail(index + len(published) - 1, error)
+        return published
+
     def _apply_entry(self, index: int, stamped_ms: int, entry: bytes | msgspec.Raw) -> RawOutcome:
+        if index in self.fatal_entries.record.skipped:
+            return self._fail(index, ApplyFailed("this entry has stopped the node twice, so it is skipped"))
         encoded = self[VersionState].apply(entry)
         if encoded is None:
             return 0  # as older programs answer a record of versions
@@ -119,11 +131,17 @@ class StateMachine:
 
     def _fail(self, index: int, error: Exception) -> RawOutcome:
         """Record an unexpected error. The command may be half applied here, and fully applied on other members."""
+        if self.hub.damage is not None:
+            raise self._stop(index, index, error) from error
         _logger.error("cannot apply a command of the log: index=%d", index, exc_info=error)
         self.failures_count += 1
         self.failed_indexes.append(index)
         self.on_failure()
         return ["failed", f"the change failed unexpectedly on this server ({type(error).__name__}), see its log"]
+
+    def _stop(self, first: int, last: int, error: Exception) -> ApplyFailed:
+        self.fatal_entries.note(first, last)
+        return ApplyFailed(f"cannot apply the log from entry {first}: {error}. Start the node again")
 
     # --- changed configurations
 

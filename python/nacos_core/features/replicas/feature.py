@@ -1,0 +1,67 @@
+"""The cluster version, and comparisons of the replicated state (docs/upgrading.md, docs/replicas.md)."""
+
+from collections.abc import Iterator
+from typing import Final
+
+import msgspec
+
+from nacos_core._core import __version__
+from nacos_core.errors import DECODING_ERRORS, StartError
+from nacos_core.features.replicas.tasks.comparisons import Comparisons
+from nacos_core.features.replicas.tasks.versions import Versions
+from nacos_core.replication.fatal_entries import FatalEntries, FatalRecord
+from nacos_core.replication.versions import VersionState
+from nacos_core.server.context import Context
+from nacos_core.server.feature import Feature, Host
+from nacos_core.server.metrics import Family, single
+from nacos_core.system.storage import Storage
+
+FATAL_ENTRIES_FILE: Final = "fatal-entries.json"
+
+
+def _open(host: Host) -> None:
+    """Start the tasks at once: a member that is still catching up may already fail to apply a command, or lead."""
+    context = host.context
+    context.state.fatal_entries = _load_fatal_entries(host.storage)
+    versions = host.keep(Versions(host.raft, host.cluster, context.state[VersionState]))
+    host.raft.encode_command = versions.encode
+    host.keep_running("versions", versions.run)
+    if host.cluster is not None:
+        comparisons = Comparisons(
+            raft=host.raft,
+            cluster=host.cluster,
+            state_machine=context.state,
+            run_in_thread=host.run_in_thread,
+            changed=context.standing.refresh,
+        )
+        context.standing.sources.append(host.keep(comparisons).troubles)
+        host.keep_running("comparisons", comparisons.run)
+
+
+def _load_fatal_entries(storage: Storage) -> FatalEntries:
+    try:
+        record = msgspec.json.decode(storage.read(FATAL_ENTRIES_FILE), type=FatalRecord)
+    except FileNotFoundError:
+        record = FatalRecord()
+    except (OSError, *DECODING_ERRORS) as error:
+        raise StartError(f"cannot read {storage.place / FATAL_ENTRIES_FILE}: {error}. Remove it") from None
+    return FatalEntries(
+        record if record.program == __version__ else FatalRecord(__version__),
+        lambda changed: storage.replace(FATAL_ENTRIES_FILE, msgspec.json.encode(changed)),
+    )
+
+
+def _metrics(context: Context) -> Iterator[Family]:
+    text = "Version that all members are known to have, stopped ones included."
+    yield single("cluster_version", "gauge", text, context.own(Versions).cluster_version)
+    text = "Commands of the log that were unknown or failed unexpectedly."
+    yield single("failed_commands_total", "counter", text, context.state.failures_count)
+    if Comparisons in context.objects:
+        comparisons = context.own(Comparisons)
+        text = "Last log index at which another member had the same data."
+        yield single("compared_index", "gauge", text, comparisons.compared_index)
+        text = "Times that this member has replaced its data, because it differed."
+        yield single("repairs_total", "counter", text, comparisons.repairs_count)
+
+
+FEATURE: Final = Feature(open=_open, metrics=_metrics)

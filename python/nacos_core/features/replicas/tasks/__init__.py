@@ -1,0 +1,1 @@
+"""Tasks that watch over the replicas."""
