@@ -16,6 +16,7 @@ from nacos_core.features.locks import feature as locks
 from nacos_core.features.members import feature as members
 from nacos_core.features.namespaces import feature as namespaces
 from nacos_core.features.naming import feature as naming
+from nacos_core.features.replicas import feature as replicas
 from nacos_core.features.telemetry import feature as telemetry
 from nacos_core.replication.state_machine import StateMachine, make_decoder
 from nacos_core.server.feature import Feature
@@ -25,6 +26,7 @@ from nacos_core.system.clock import WallClock
 FEATURES: Final = (
     console.FEATURE,
     members.FEATURE,
+    replicas.FEATURE,
     namespaces.FEATURE,
     naming.FEATURE,
     config.FEATURE,
