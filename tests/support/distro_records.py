@@ -102,6 +102,7 @@ class FakeRecords:
         """Wall-clock time of the last heartbeat of each own address."""
         self.members: list[str] = []
         self.has_left = False
+        self._current_until_ms = 2**63
         self._revision = 0
         self._revisions: dict[tuple[str, int], int] = {}
         self._changed: dict[Key, None] = {}
@@ -125,6 +126,8 @@ class FakeRecords:
 
     def expire(self, now_ms: int) -> int:
         """Remove own addresses with expired heartbeats."""
+        if now_ms > self._current_until_ms:
+            return 0
         late = [key for key, beat_ms in self.beats.items() if now_ms - beat_ms >= DELETE_MS]
         for key in late:
             del self.beats[key]
@@ -263,6 +266,12 @@ class FakeRecords:
         for key in over:
             del self.records[key]
         return len(over)
+
+    def report_state(self, is_current: bool, now_ms: int, valid_ms: int) -> None:
+        self._current_until_ms = now_ms + valid_ms if is_current else 0
+
+    def has_overdue(self, now_ms: int) -> bool:
+        return any(now_ms - beat_ms >= DELETE_MS + 2000 for beat_ms in self.beats.values())
 
     def leave(self) -> None:
         self.has_left = True

@@ -152,7 +152,7 @@ def test_removals_are_not_kept_for_a_member_that_is_down() -> None:
     assert owner.removals() == []
     assert cluster["c"].listed() == ["10.0.0.1:80"], "it has not received the removal, and it sees no majority"
     cluster.heal()
-    cluster.run(2)
+    cluster.run(5)
     assert cluster["c"].listed() == []
 
 

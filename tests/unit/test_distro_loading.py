@@ -13,6 +13,7 @@ from nacos_core.consensus.distro.messages import (
     DistroMessage,
     Load,
     Page,
+    Relayed,
     Verified,
     Verify,
 )
@@ -170,7 +171,8 @@ def test_node_does_not_compare_before_loading() -> None:
     assert not [each for each in sent if isinstance(each, Verified | DigestsWanted)]
     own = cluster["b"].records.owners()[0]
     node.take(Received("b", Verify(1, own.revision, own.records, own.instances, own.digest)))
-    assert not [each for _, sender, _, each in cluster.sent if sender == "a" and isinstance(each, DigestsWanted)]
+    sent = [message for _, sender, _, message in cluster.sent[before:] if sender == "a"]
+    assert not [each for each in sent if isinstance(each, DigestsWanted)]
     assert not any(seen.node_id == "a" and seen.at > 2 for seen in cluster.seen["orders"])
 
 
@@ -197,7 +199,7 @@ def test_slow_load_continues_after_the_time_limit() -> None:
 
 
 def breaking_while_it_compares(cluster: Cluster, back_after_seconds: float) -> Node:
-    """Restart node a, which loads from b and loses its connection to c. Only c has a record unknown to b."""
+    """Restart node a, which loads from b and loses every path to c. Only c has a record unknown to b."""
     cluster.drop = lambda sender, to, message: (sender, to) == ("c", "b") and isinstance(message, Changes | Digests)
     cluster["c"].records.register("orders", 99, "10.0.0.99:80")
     cluster["c"].changed()
@@ -211,7 +213,7 @@ def breaking_while_it_compares(cluster: Cluster, back_after_seconds: float) -> N
         send(sender, to, message)
         if (sender.node_id, to) == ("a", "c") and isinstance(message, DigestsWanted) and not broken_at:
             broken_at.append(cluster.now)
-            cluster.at(cluster.now, lambda: cluster.unlink("a", "c"))
+            cluster.at(cluster.now, lambda: cluster.unlink("c", "a", "b"))
             cluster.at(cluster.now + back_after_seconds, cluster.heal)
 
     cluster.send = send_and_break  # type: ignore[method-assign]
@@ -261,6 +263,8 @@ def test_load_is_repeated_for_records_of_a_lost_member() -> None:
             cluster["c"].records.register("orders", 98, "10.0.0.98:80")
             cluster.at(cluster.now, lambda: cluster.unlink("a", "c"))
             cluster.at(cluster.now + 0.01, cluster["c"].changed)
+            cluster.drop = lambda sender, to, message: isinstance(message, Relayed)
+            cluster.at(cluster.now + 0.02, lambda: cluster.unlink("b", "c"))
 
     cluster.ask = note_and_ask  # type: ignore[method-assign]
     cluster.send = send_and_break  # type: ignore[method-assign]

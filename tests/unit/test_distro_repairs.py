@@ -15,6 +15,7 @@ from nacos_core.consensus.distro.messages import (
     DigestsWanted,
     RecordsSent,
     RecordsWanted,
+    Relayed,
     Versions,
     VersionsWanted,
 )
@@ -89,7 +90,7 @@ def test_only_lost_changes_are_repaired() -> None:
 
 def test_new_connection_starts_a_comparison_at_once() -> None:
     cluster = full_cluster(20)
-    cluster.unlink("a", "b")
+    cluster.unlink("a", "b", "c")
     cluster["a"].records.register("orders", 1, "10.9.0.1:80")
     cluster["a"].changed()
     cluster.run(0.2)
@@ -202,7 +203,7 @@ def test_many_differences_are_compared_in_parts(monkeypatch: pytest.MonkeyPatch)
 
 def test_large_records_are_compared_in_smaller_parts() -> None:
     cluster = Cluster(3)
-    cluster.run(0.1)
+    cluster.run(4.3)
     for number in range(20):
         instances = [f"10.{number}.{each // 250}.{each % 250}:80" for each in range(2000)]
         cluster["a"].records.register("orders", number, *instances)
@@ -231,7 +232,8 @@ def test_every_message_survives_encoding() -> None:
     cluster.run(VERIFY + 1)
     cluster.leave("a")
     reader = FrameReader(PROTOCOL.frame_type())
-    for _, _, _, message in cluster.sent:
+    direct = [message.content if isinstance(message, Relayed) else message for *_, message in cluster.sent]
+    for message in direct:
         (frame,) = reader.feed(encode(Notify(message)))
         assert frame.message == message
-    assert {type(message) for _, _, _, message in cluster.sent} == set(MESSAGES)
+    assert {type(message) for message in direct} == set(MESSAGES)

@@ -133,6 +133,14 @@ impl Distro {
         self.lock().registry_mut().distro_end_moves(now_ms)
     }
 
+    fn report_state(&self, is_current: bool, now_ms: u64, valid_ms: u64) {
+        self.lock().registry_mut().distro_report_state(is_current, now_ms, valid_ms);
+    }
+
+    fn has_overdue(&self, now_ms: u64) -> bool {
+        self.lock().registry().distro_has_overdue(now_ms)
+    }
+
     fn leave(&self) {
         self.lock().registry_mut().distro_prepare_stop();
     }

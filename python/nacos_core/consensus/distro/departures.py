@@ -66,14 +66,19 @@ class DepartedOwners:
             key: Absence(absence.reason, absence.since + seconds) for key, absence in self._absences.items()
         }
 
-    def check(self, now: float, now_ms: int) -> list[Effect]:
-        """Adopt addresses of departed owners, and drop their connections after the grace period."""
+    def check(self, now: float, now_ms: int, *, is_current: bool = True) -> list[Effect]:
+        """Adopt addresses of departed owners, and drop their connections after the grace period.
+
+        A node that is not current does neither: it may not know yet where the clients have gone.
+        """
         effects: list[Effect] = []
         for owner in self._update_absences(now):
             absence = self._absences[owner.node_id, owner.incarnation]
             if absence.reason is Reason.SUPERSEDED:
                 # The clients have reconnected. If they now deregister, their old publications must not be listed again.
                 self._records.drop_replaced(owner.node_id, owner.incarnation, now_ms)
+            if not is_current:
+                continue
             if self._may_adopt(now) and self._adopt(owner, now_ms):
                 effects.append(ListsChanged())
             if now >= self.ends_at(absence):

@@ -15,6 +15,7 @@ from nacos_core.consensus.distro.effects import (
     OwnerDeparted,
     OwnerForgotten,
     RequestPage,
+    RouteChanged,
     Save,
     Send,
     Serve,
@@ -27,6 +28,8 @@ from nacos_core.consensus.distro.events import (
     PageCame,
     PageRefused,
     Received,
+    Receiving,
+    Refusing,
     Stopping,
     Tick,
     Unlinked,
@@ -34,7 +37,7 @@ from nacos_core.consensus.distro.events import (
 from nacos_core.consensus.distro.forwarding import Forward
 from nacos_core.consensus.distro.machine import Machine
 from nacos_core.consensus.distro.members import Liveness
-from nacos_core.consensus.distro.messages import DistroMessage, Load, Page
+from nacos_core.consensus.distro.messages import DistroMessage, Load, Page, Relayed
 from nacos_core.consensus.distro.saved_instances import SavedInstances
 from nacos_core.consensus.distro.timing import Timing
 from nacos_core.errors import FrameError, InvalidParameter, NacosCoreError, NotReady
@@ -118,6 +121,16 @@ class DistroDriver:
         """Whether this node knows all records of the cluster."""
         return self._machine.sees_all
 
+    @property
+    def sees_majority(self) -> bool:
+        """Whether this node exchanges records with a majority of the voters, directly or through other members."""
+        return self._machine.members.majority_since is not None
+
+    def has_left(self, node_id: str) -> bool:
+        """Return whether another member has announced its stop."""
+        member = self._machine.members.find(node_id)
+        return member is not None and member.left_at is not None
+
     async def wait_serving(self) -> None:
         """Wait until this node serves clients."""
         await self._serving.wait()
@@ -179,6 +192,14 @@ class DistroDriver:
     def on_peer_disconnected(self, node_id: str) -> None:
         """Handle a lost connection to a member."""
         self._step(Unlinked(node_id))
+
+    def on_receiving(self, node_id: str) -> None:
+        """Handle a part of a long message as a sign of life."""
+        self._step(Receiving(node_id))
+
+    def set_refusing(self, is_refusing: bool) -> None:
+        """Tell the other members whether this node refuses clients. They then take over its addresses."""
+        self._step(Refusing(is_refusing), processes_events=False)
 
     def receive(self, sender_id: str, message: DistroMessage) -> None:
         """Handle a message of another node. The caller must then call ``process_events``."""
@@ -274,6 +295,8 @@ class DistroDriver:
             case MemberChanged(node_id, liveness):
                 level = logging.WARNING if liveness is Liveness.DOWN else logging.DEBUG
                 _logger.log(level, "member state changed: node=%s state=%s", node_id, liveness.value)
+            case RouteChanged(node_id, detour):
+                _logger.debug("route changed: node=%s via=%s", node_id, ",".join(detour) or "none")
             case OwnerForgotten():
                 if self._saved is not None:
                     self._saved.rewrite()
@@ -333,6 +356,7 @@ def make_driver(
         machine=machine, hub=hub, send=cluster.send, ask=ask, process_events=process_events, supervisor=supervisor
     )
     cluster.set_distro(driver)
+    cluster.listen(Relayed, driver.receive)
     return driver
 
 

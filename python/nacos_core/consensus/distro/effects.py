@@ -46,6 +46,13 @@ class MemberChanged(msgspec.Struct, frozen=True):
     liveness: Liveness
 
 
+class RouteChanged(msgspec.Struct, frozen=True):
+    """Messages to a member now pass through these members; none: they are sent directly."""
+
+    node_id: str
+    detour: tuple[str, ...]
+
+
 class OwnerDeparted(msgspec.Struct, frozen=True):
     """Records of a departed owner were dropped after the grace period."""
 
@@ -61,4 +68,6 @@ class OwnerForgotten(msgspec.Struct, frozen=True):
     incarnation: int
 
 
-Effect: TypeAlias = Send | Save | RequestPage | Serve | ListsChanged | MemberChanged | OwnerDeparted | OwnerForgotten
+Effect: TypeAlias = (
+    Send | Save | RequestPage | Serve | ListsChanged | MemberChanged | RouteChanged | OwnerDeparted | OwnerForgotten
+)

@@ -33,6 +33,18 @@ class Received(msgspec.Struct, frozen=True):
     message: DistroMessage
 
 
+class Receiving(msgspec.Struct, frozen=True):
+    """Bytes of a long message arrive from another node. Its heartbeats wait behind them."""
+
+    sender_id: str
+
+
+class Refusing(msgspec.Struct, frozen=True):
+    """This node stops serving clients although it has loaded, or serves them again."""
+
+    is_refusing: bool
+
+
 class OwnChanges(msgspec.Struct, frozen=True):
     """Records of this node may have changed."""
 
@@ -58,4 +70,16 @@ class Stopping(msgspec.Struct, frozen=True):
     """This node is about to shut down gracefully."""
 
 
-Event: TypeAlias = MembersListed | Linked | Unlinked | Received | OwnChanges | PageCame | PageRefused | Tick | Stopping
+Event: TypeAlias = (
+    MembersListed
+    | Linked
+    | Unlinked
+    | Received
+    | Receiving
+    | Refusing
+    | OwnChanges
+    | PageCame
+    | PageRefused
+    | Tick
+    | Stopping
+)

@@ -66,9 +66,9 @@ class Loading:
             return []
         if all(member.status == "starting" and member.liveness is not Liveness.DOWN for member in others):
             return self._serve("all other members are starting, too")
-        able = [member for member in others if member.is_serving and member.is_linked]
         if self._loaded_from:
-            return self._compare(able, now)
+            return self._compare([member for member in others if member.is_serving and member.has_route], now)
+        able = [member for member in others if member.is_serving and member.is_linked]
         self.reason = "loading from another member" if able else "no other member was found that has loaded"
         if able and now >= self._retry_at:
             return [self._ask(min(able, key=self._rank), b"")]
@@ -136,7 +136,7 @@ class Loading:
 
     def _is_member_expected_back(self, now: float) -> bool:
         """Return whether to wait for a member that was alive a moment ago but has no connection."""
-        heard = [member.heard_at for member in self._members.others if member.is_serving and not member.is_linked]
+        heard = [member.heard_at for member in self._members.others if member.is_serving and not member.has_route]
         until = max(heard, default=-inf) + self._timing.suspicious_seconds
         if now >= until:
             return False

@@ -4,8 +4,9 @@ import math
 from collections.abc import Callable, Sequence
 from typing import Final
 
+from nacos_core.consensus.distro.catch_up import CatchUp
 from nacos_core.consensus.distro.departures import DepartedOwners
-from nacos_core.consensus.distro.effects import Effect, ListsChanged, MemberChanged, Save, Send, Serve
+from nacos_core.consensus.distro.effects import Effect, ListsChanged, MemberChanged, RouteChanged, Save, Send, Serve
 from nacos_core.consensus.distro.events import (
     Event,
     Linked,
@@ -14,6 +15,8 @@ from nacos_core.consensus.distro.events import (
     PageCame,
     PageRefused,
     Received,
+    Receiving,
+    Refusing,
     Stopping,
     Tick,
     Unlinked,
@@ -25,6 +28,7 @@ from nacos_core.consensus.distro.messages import (
     Changes,
     Digests,
     DigestsWanted,
+    DirectMessage,
     DistroMessage,
     Heartbeat,
     Leaving,
@@ -32,6 +36,7 @@ from nacos_core.consensus.distro.messages import (
     Page,
     RecordsSent,
     RecordsWanted,
+    Relayed,
     Status,
     Verified,
     Verify,
@@ -48,6 +53,7 @@ FORWARD_AGE_MS_MAX: Final = 900
 
 The difference to ``FORWARD_SECONDS`` allows for the drift of both clocks between two heartbeats, with a large reserve.
 """
+_FOREVER_MS: Final = 2**63
 
 
 class Machine:
@@ -76,7 +82,7 @@ class Machine:
         self.incarnation = incarnation
         self.timing = timing = timing or Timing()
         self.records = records
-        """Read-only for others, like the next four."""
+        """Read-only for others, like the next five."""
         self._wall_clock = wall_clock
         self._changes_bytes_max = changes_bytes_max
         self.members = Members(node_id, timing)
@@ -85,7 +91,12 @@ class Machine:
         )
         self.repairs = Repairs(records, timing)
         self.loading = Loading(records, self.members, self.repairs, timing)
+        self.catch_up = CatchUp(self.members, self.repairs, timing)
         self._effects: list[Effect] = []
+        self._postponed: dict[str, RecordsWanted] = {}
+        """By member: its last request for records, which waits until overdue records have been removed."""
+        self._is_reported_current = True
+        self._is_refusing = False
         self._responsible: list[str] | None = None
         self._is_stopping = False
         self._now = 0.0
@@ -111,10 +122,15 @@ class Machine:
         return self.loading.is_serving
 
     @property
+    def is_current(self) -> bool:
+        """Whether this node has loaded, sees a majority and has caught up with it. Only then do instances expire."""
+        return self.is_serving and self.catch_up.is_current
+
+    @property
     def sees_all(self) -> bool:
         """Whether this node knows all records of the cluster: it has loaded, and all members are up and have loaded."""
         others = self.members.others
-        return self.is_serving and all(each.liveness is Liveness.UP and each.is_serving for each in others)
+        return self.is_current and all(each.liveness is Liveness.UP and each.is_serving for each in others)
 
     def step(self, event: Event, now: float) -> list[Effect]:
         """Handle one event and return the resulting effects. ``now`` is in seconds and must never decrease.
@@ -164,6 +180,8 @@ class Machine:
                 self.members.shift(gap)
                 self.departures.shift(gap)
                 self.repairs.shift(gap)
+                if self.is_serving:
+                    self.catch_up.fall_behind()
         self._stepped_at = now
 
     def _handle_event(self, event: Event, now: float) -> None:
@@ -174,7 +192,13 @@ class Machine:
                 self._flush(now)
                 return
             case Received(sender_id, message):
-                self._handle_message(sender_id, message, now)
+                self._receive(sender_id, message, now)
+            case Receiving(sender_id):
+                if (member := self.members.find(sender_id)) is not None:
+                    member.heard_at = member.heard_directly_at = now
+                return
+            case Refusing(is_refusing):
+                self._set_refusing(is_refusing)
             case Tick():
                 self._tick(now)
             case MembersListed(node_ids, voters):
@@ -186,6 +210,7 @@ class Machine:
             case Unlinked(node_id):
                 self.members.link(node_id, False)
                 self.loading.handle_disconnect(node_id)
+                self.catch_up.handle_disconnect(node_id)
                 self.repairs.forget(node_id)
             case PageCame(number, page):
                 try:
@@ -215,20 +240,53 @@ class Machine:
             self._verify(self.members.others)
 
     def _update_state(self, now: float) -> None:
-        """Update the derived state after an event: liveness, responsibility for addresses, and readiness."""
+        """Update the derived state after an event: routes, liveness, responsibility for addresses, and readiness."""
+        if self.members.watch_links(now):
+            self._reroute()
         changed = self.members.watch(now)
         self._effects += [MemberChanged(member.node_id, member.liveness) for member in changed]
         if (responsible := self.members.responsible()) != self._responsible:
             self._responsible = responsible
             self.records.set_members(responsible, own_id=self.node_id)
         self._add(self.loading.look(now))
-        if self._is_owner_check_due and self.is_serving:
-            self._is_owner_check_due = False
-            self._add(self.departures.check(now, self._wall_clock()))
+        if self.is_serving:
+            self._add(self.catch_up.look(now))
+            if self._is_owner_check_due or self.is_current != self._is_reported_current:
+                self._is_owner_check_due = False
+                self._report_state()
+                self._add(self.departures.check(now, self._wall_clock(), is_current=self.is_current))
         self._flush(now)  # includes adopted records
+        self._answer_postponed()
+
+    def _report_state(self) -> None:
+        """Tell the core whether instances may expire. The clients of a single node have nowhere to go in a pause."""
+        self._is_reported_current = self.is_current
+        valid_ms = _milliseconds(self.timing.suspicious_seconds) if self.members.others else _FOREVER_MS
+        self.records.report_state(self.is_current, self._wall_clock(), valid_ms)
+
+    def _reroute(self) -> None:
+        """Use the new paths, and spread the news about the links at once."""
+        others = self.members.others
+        rerouted = [member for member in others if member.detour != self.members.routes.detour(member.node_id)]
+        for member in rerouted:
+            member.detour = self.members.routes.detour(member.node_id)
+            self._effects.append(RouteChanged(member.node_id, member.detour))
+        self._beat(others)
+        if rerouted:
+            self._verify(rerouted)  # the old path may have lost changes
+
+    def _set_refusing(self, is_refusing: bool) -> None:
+        if self._is_refusing and not is_refusing:
+            self.catch_up.fall_behind()  # the others compare their records only with serving members
+        self._is_refusing = is_refusing
+        self._beat(self.members.others)
 
     def _add(self, effects: list[Effect]) -> None:
-        self._effects += effects
+        for effect in effects:
+            if isinstance(effect, Send) and not isinstance(effect.message, Relayed):
+                self._send(effect.to, effect.message)
+            else:
+                self._effects.append(effect)
         if any(isinstance(effect, Serve) for effect in effects):
             self._beat(self.members.others)
 
@@ -268,19 +326,48 @@ class Machine:
             self._effects.append(Save(batch))
 
     def _beat(self, members: Sequence[Member]) -> None:
-        status: Status = "serving" if self.is_serving else "starting"
+        status: Status = "serving" if self.is_serving and not self._is_refusing else "starting"
         revision = self.records.owners()[0].revision
-        heartbeat = Heartbeat(self.incarnation, status, revision, _milliseconds(self._now))
-        self._effects += [Send(member.node_id, heartbeat) for member in members]
+        for member in members:
+            reports = self.members.routes.make_reports(member.node_id, self.incarnation)
+            heartbeat = Heartbeat(
+                self.incarnation, status, revision, _milliseconds(self._now), self.is_current, reports
+            )
+            if member.detour:
+                self._effects.append(Send(member.node_id, heartbeat))  # to find out when the link works again
+            self._send(member.node_id, heartbeat)
 
     def _verify(self, members: Sequence[Member]) -> None:
         self._flush_all()  # the receiver can only compare correctly if it has received all earlier changes
         own = self.records.owners()[0]
         verify = Verify(self.incarnation, own.revision, own.records, own.instances, own.digest)
-        self._effects += [Send(member.node_id, verify) for member in members if member.is_serving]
+        for member in members:
+            if member.is_serving:
+                self._send(member.node_id, verify)
 
-    def _send_all(self, message: DistroMessage) -> None:
-        self._effects += [Send(member.node_id, message) for member in self.members.others]
+    def _send_all(self, message: DirectMessage) -> None:
+        for member in self.members.others:
+            self._send(member.node_id, message)
+
+    def _send(self, to: str, message: DirectMessage) -> None:
+        member = self.members.find(to)
+        if member is not None and member.detour:
+            self._effects.append(Send(member.detour[0], Relayed(self.node_id, (*member.detour[1:], to), message)))
+        else:
+            self._effects.append(Send(to, message))
+
+    def _answer_postponed(self) -> None:
+        """Answer requests for records, unless that would bring expired instances back to a member that knows better."""
+        if not self._postponed:
+            return
+        has_overdue = self.records.has_overdue(self._wall_clock())
+        postponed, self._postponed = self._postponed, {}
+        for node_id, request in postponed.items():
+            member = self.members.find(node_id)
+            if has_overdue and member is not None and member.is_current:
+                self._postponed[node_id] = request
+            else:
+                self._answer(node_id, request)
 
     def _forget_removals(self) -> None:
         """Forget removals that all live members know. Members that were away learn of them by comparing."""
@@ -299,10 +386,22 @@ class Machine:
 
     # --- incoming messages -------------------------------------------------------------------------------------------
 
-    def _handle_message(self, sender_id: str, message: DistroMessage, now: float) -> None:
-        member = self.members.find(sender_id)
-        if member is None:
+    def _receive(self, sender_id: str, message: DistroMessage, now: float) -> None:
+        sender = self.members.find(sender_id)
+        if sender is None:
             return  # not a member, or not known here yet: it repeats all of this later
+        sender.heard_directly_at = now
+        if not isinstance(message, Relayed):
+            self._handle_message(sender, message, now)
+        elif (origin := self.members.find(message.origin_id)) is None:
+            return
+        elif not message.path:
+            self._handle_message(origin, message.content, now)
+        elif self.members.find(message.path[0]) is not None:
+            self._effects.append(Send(message.path[0], Relayed(origin.node_id, message.path[1:], message.content)))
+
+    def _handle_message(self, member: Member, message: DirectMessage, now: float) -> None:
+        sender_id = member.node_id
         if isinstance(message, Heartbeat | Leaving | Verify) and not self._is_current_incarnation(member, message):
             return
         member.heard_at = now
@@ -325,11 +424,27 @@ class Machine:
             case Versions():
                 self._add(self.repairs.handle_versions(sender_id, message, now))
             case RecordsSent():
-                self._add(self.repairs.handle_records(sender_id, message, now, self._wall_clock()))
-            case DigestsWanted() | VersionsWanted() | RecordsWanted():
-                if message.incarnation == self.incarnation:
-                    self._flush_all()
-                    self._effects.append(Send(sender_id, self._respond(message)))
+                may_drop = self._may_drop_surplus(member)
+                self._add(self.repairs.handle_records(sender_id, message, now, self._wall_clock(), may_drop=may_drop))
+            case RecordsWanted():
+                self._postponed[sender_id] = message
+            case DigestsWanted() | VersionsWanted():
+                self._answer(sender_id, message)
+
+    def _may_drop_surplus(self, owner: Member) -> bool:
+        """Return whether records that their owner no longer has may go now.
+
+        Their clients may have moved to a member that this node is about to catch up with. Members of a lasting minority
+        have nobody to wait for.
+        """
+        if self.is_current or not self.is_serving:
+            return True
+        return not self.catch_up.is_running and not owner.is_current
+
+    def _answer(self, to: str, request: DigestsWanted | VersionsWanted | RecordsWanted) -> None:
+        if request.incarnation == self.incarnation:
+            self._flush_all()
+            self._send(to, self._respond(request))
 
     def _is_current_incarnation(self, member: Member, message: Heartbeat | Leaving | Verify) -> bool:
         """Return whether a message is valid: not from an earlier incarnation, and not sent before the node left."""
@@ -349,7 +464,11 @@ class Machine:
         is_news = member.status != heartbeat.status
         member.status = heartbeat.status
         member.revision = heartbeat.revision
+        member.is_current = heartbeat.is_current
         member.update_clock(heartbeat.clock_ms, now)
+        for report in heartbeat.reports:
+            if self.members.find(report.node_id) is not None:
+                self.members.routes.add_report(report, now)
         if is_news:
             # The member has just started or finished loading. Greet it now instead of at the next interval.
             self._greet(member)
@@ -359,7 +478,7 @@ class Machine:
         if applied.applied:
             self._effects.append(ListsChanged())
         if applied.ours and not is_response:
-            self._effects.append(Send(sender_id, Changes(applied.ours, is_response=True)))
+            self._send(sender_id, Changes(applied.ours, is_response=True))
 
     def _respond(self, message: DigestsWanted | VersionsWanted | RecordsWanted) -> Digests | Versions | RecordsSent:
         records, node_id, incarnation = self.records, self.node_id, self.incarnation

@@ -7,6 +7,7 @@ from enum import Enum
 import msgspec
 
 from nacos_core.consensus.distro.messages import Status
+from nacos_core.consensus.distro.routes import Routes
 from nacos_core.consensus.distro.timing import Timing
 
 
@@ -15,7 +16,7 @@ class Liveness(Enum):
 
     UP = "UP"
     SUSPICIOUS = "SUSPICIOUS"
-    """Silent for a while, or disconnected. It may only be slow, so its records stay unchanged."""
+    """Silent for a while, disconnected, or heard only through other members. Its records are kept."""
     DOWN = "DOWN"
     """Silent for a long time, or it announced that it leaves."""
 
@@ -25,7 +26,13 @@ class Member(msgspec.Struct):
 
     node_id: str
     heard_at: float
-    """When its last message arrived, or when it was listed if there was none."""
+    """When its last message arrived, on any path, or when it was listed if there was none."""
+    heard_directly_at: float = -math.inf
+    """When bytes last arrived over its own connection, unless that was lost since."""
+    detour: tuple[str, ...] = ()
+    """The members that relay messages to it, in order; none: they are sent directly."""
+    is_current: bool = False
+    """From its last heartbeat: it sees a majority and has caught up with it."""
     incarnation: int = 0
     """The newest known incarnation; 0: none yet."""
     status: Status | None = None
@@ -45,6 +52,15 @@ class Member(msgspec.Struct):
         """Whether it has loaded and serves clients."""
         return self.status == "serving" and self.left_at is None
 
+    @property
+    def has_route(self) -> bool:
+        """Whether there is a connection to it, or a detour."""
+        return self.is_linked or bool(self.detour)
+
+    def is_heard_directly(self, now: float, timing: Timing) -> bool:
+        """Return whether the link from it to this node works."""
+        return self.left_at is None and now - self.heard_directly_at <= timing.suspicious_seconds
+
     def update_clock(self, clock_ms: int, now: float) -> None:
         """Update the estimate of its clock."""
         self.clock_ahead_ms = clock_ms - math.ceil(now * 1000)
@@ -60,10 +76,9 @@ class Member(msgspec.Struct):
     def watch(self, now: float, timing: Timing) -> bool:
         """Update the liveness and return whether it has changed."""
         before = self.liveness
-        silent_seconds = self.silent_seconds(now)
-        if self.left_at is not None or silent_seconds >= timing.down_seconds:
+        if self.left_at is not None or self.silent_seconds(now) >= timing.down_seconds:
             self.liveness = Liveness.DOWN
-        elif silent_seconds > timing.suspicious_seconds or not self.incarnation or not self.is_linked:
+        elif not self.is_heard_directly(now, timing) or self.detour or not self.incarnation or not self.is_linked:
             self.liveness = Liveness.SUSPICIOUS
         else:
             self.liveness = Liveness.UP
@@ -79,6 +94,7 @@ class Members:
         """Whether the member list is known."""
         self.majority_since: float | None = None
         """When a majority became visible without interruption since; None: no majority is visible."""
+        self.routes = Routes(node_id, timing)
         self._timing = timing
         self._others: dict[str, Member] = {}
         self._connected: set[str] = set()
@@ -109,7 +125,15 @@ class Members:
         member = self._others.get(node_id)
         if member is not None:
             member.is_linked = is_linked
+            if not is_linked:
+                member.heard_directly_at = -math.inf
         return member
+
+    def watch_links(self, now: float) -> bool:
+        """Update the routes, and return whether any link in the cluster has changed."""
+        present = [member for member in self._others.values() if member.left_at is None]
+        heard = tuple(member.node_id for member in present if member.is_heard_directly(now, self._timing))
+        return self.routes.update([member.node_id for member in present], heard, now)
 
     def watch(self, now: float) -> list[Member]:
         """Update the liveness of all members and return those that have changed."""
@@ -124,13 +148,18 @@ class Members:
         """Ignore the time for which this node was paused: the other members were not silent."""
         for member in self._others.values():
             member.heard_at += seconds
+            member.heard_directly_at += seconds
             if member.left_at is not None:
                 member.left_at += seconds
         if self.majority_since is not None:
             self.majority_since += seconds
+        self.routes.shift(seconds)
 
     def responsible(self) -> list[str]:
         """Return the nodes that share the responsibility for addresses: this one, and all that serve and are not DOWN.
+
+        Members with a broken link are left out if others remain: requests are not forwarded over detours, and such a
+        member may be unable to send the results of its health checks to the leader.
 
         The result is empty if there are no other members.
         """
@@ -139,21 +168,22 @@ class Members:
         able = [
             each.node_id for each in self._others.values() if each.is_serving and each.liveness is not Liveness.DOWN
         ]
+        troubled = {node_id for link in self.routes.broken_links for node_id in link}
+        if not troubled.issuperset([self.node_id, *able]):
+            able = [node_id for node_id in able if node_id not in troubled]
         return sorted([self.node_id, *able])
+
+    def is_seen(self, member: Member, now: float) -> bool:
+        """Return whether messages pass between this node and a member in both directions, directly or not."""
+        return (
+            bool(member.incarnation)
+            and member.left_at is None
+            and member.silent_seconds(now) <= self._timing.suspicious_seconds
+            and not self.routes.is_unreachable(member.node_id)
+        )
 
     def _sees_majority(self, now: float) -> bool:
         # Suspicious members do not count. Members behind a partition fall silent together, but are marked DOWN one
         # after the other. Until the last one is, they would otherwise seem to be a majority.
-        seen = sum(self._is_seen(node_id, now) for node_id in self._voters)
-        return seen * 2 > len(self._voters)
-
-    def _is_seen(self, node_id: str, now: float) -> bool:
-        if node_id == self.node_id:
-            return True
-        member = self._others.get(node_id)
-        return (
-            member is not None
-            and bool(member.incarnation)
-            and member.left_at is None
-            and member.silent_seconds(now) <= self._timing.suspicious_seconds
-        )
+        seen = {self.node_id, *(member.node_id for member in self._others.values() if self.is_seen(member, now))}
+        return len(seen.intersection(self._voters)) * 2 > len(self._voters)

@@ -8,6 +8,7 @@ from typing import Annotated, Final, Literal, TypeAlias, get_args
 import msgspec
 
 from nacos_core import limits
+from nacos_core.consensus.peers.declarations import Notice
 
 Number: TypeAlias = Annotated[int, msgspec.Meta(ge=0, le=2**62)]
 """An incarnation, a revision or a count."""
@@ -26,17 +27,29 @@ class Message(msgspec.Struct, frozen=True, array_like=True, tag_field="message",
     """Base of all messages."""
 
 
+class Report(msgspec.Struct, frozen=True, array_like=True, gc=False):
+    """The members that a node hears directly. Its later reports have higher numbers."""
+
+    node_id: str
+    incarnation: Number
+    number: Number
+    hears: tuple[str, ...]
+
+
 class Heartbeat(Message, frozen=True, tag="d-beat"):
     """A sign of life.
 
     ``status`` is ``starting`` until the sender has loaded and serves clients. ``revision`` is that of its records.
-    ``clock_ms`` is its monotonic clock, which has no meaning on other nodes.
+    ``clock_ms`` is its monotonic clock, which has no meaning on other nodes. ``is_current`` is false while the sender
+    sees no majority or catches up. Version 0.1.0 neither sends nor reads the last two fields.
     """
 
     incarnation: Number
     status: Status
     revision: Number
     clock_ms: Number
+    is_current: bool = True
+    reports: tuple[Report, ...] = ()
 
 
 class Leaving(Message, frozen=True, tag="d-leave"):
@@ -121,7 +134,7 @@ class RecordsSent(Message, frozen=True, tag="d-records"):
     batch: bytes
 
 
-DistroMessage: TypeAlias = (
+DirectMessage: TypeAlias = (
     Heartbeat
     | Leaving
     | Changes
@@ -134,7 +147,19 @@ DistroMessage: TypeAlias = (
     | RecordsWanted
     | RecordsSent
 )
-MESSAGES: Final[tuple[type[msgspec.Struct], ...]] = get_args(DistroMessage)
+MESSAGES: Final[tuple[type[msgspec.Struct], ...]] = get_args(DirectMessage)
+"""The messages that all versions understand."""
+
+
+class Relayed(Notice, frozen=True, tag_field="message", tag="distro.relayed", gc=False):
+    """A message on a detour. ``path`` has the members after the receiver; the last one handles the message."""
+
+    origin_id: str
+    path: tuple[str, ...]
+    content: DirectMessage
+
+
+DistroMessage: TypeAlias = DirectMessage | Relayed
 
 
 class Load(msgspec.Struct, frozen=True, array_like=True, tag_field="question", tag="d-load", gc=False):

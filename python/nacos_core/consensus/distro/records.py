@@ -159,5 +159,11 @@ class Records(Protocol):
     def forget_removals(self, now_ms: int, up_to_revision: int) -> int:
         """Forget own removals up to a revision that all members know, and old removals of other nodes."""
 
+    def report_state(self, is_current: bool, now_ms: int, valid_ms: int) -> None:
+        """Report whether instances may expire. Without a new report within ``valid_ms``, this node counts as paused."""
+
+    def has_overdue(self, now_ms: int) -> bool:
+        """Return whether own records would have expired if this node had been current."""
+
     def leave(self) -> None:
         """Stop recording changes."""

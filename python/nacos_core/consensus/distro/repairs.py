@@ -72,6 +72,8 @@ class Repairs:
         self._timing = timing
         self._repairs: dict[str, _Repair] = {}
         self._checked: dict[str, Checked] = {}
+        self._leaves_at_once: dict[str, int] = {}
+        """By owner: as many as fit into a message, according to its last summary."""
 
     def checked(self, node_id: str) -> Checked:
         """Return the result of the last comparison with this member."""
@@ -88,11 +90,13 @@ class Repairs:
 
     def compare(self, owner_id: str, verify: Verify, now: float) -> list[Effect]:
         """Compare the copy with the owner's summary. Confirm it if they are equal, otherwise start a repair."""
+        leaf_bytes = 1 + _INSTANCE_BYTES * verify.instances // max(1, min(verify.records, DISTRO_LEAVES_COUNT))
+        self._leaves_at_once[owner_id] = max(1, min(DISTRO_LEAVES_AT_ONCE, DISTRO_BATCH_BYTES_MAX // leaf_bytes))
         checked = self.checked(owner_id)
         checked.incarnation, checked.revision, checked.at = verify.incarnation, verify.revision, now
         checked.is_equal = self._summarize_copy(owner_id, verify.incarnation) == (verify.records, verify.digest)
         if checked.is_equal:
-            self._repairs.pop(owner_id, None)
+            # A repair in progress continues: this summary may have waited here during a pause.
             return [Send(owner_id, Verified(verify.incarnation, verify.revision))]
         current = self._repairs.get(owner_id)
         if (
@@ -101,14 +105,11 @@ class Repairs:
             and now - current.progressed_at < self._timing.verify_seconds / 2
         ):
             return []
-        leaf_bytes = 1 + _INSTANCE_BYTES * verify.instances // max(1, min(verify.records, DISTRO_LEAVES_COUNT))
-        at_once = max(1, min(DISTRO_LEAVES_AT_ONCE, DISTRO_BATCH_BYTES_MAX // leaf_bytes))
-        self._repairs[owner_id] = _Repair(verify.incarnation, now, at_once)
-        return [Send(owner_id, DigestsWanted(verify.incarnation, _ROOT))]
+        return self.begin(owner_id, verify.incarnation, now)
 
     def begin(self, owner_id: str, incarnation: int, now: float) -> list[Effect]:
-        """Start a repair without a summary from the owner."""
-        self._repairs[owner_id] = _Repair(incarnation, now, DISTRO_LEAVES_AT_ONCE)
+        """Start a repair."""
+        self._repairs[owner_id] = _Repair(incarnation, now, self._leaves_at_once.get(owner_id, DISTRO_LEAVES_AT_ONCE))
         return [Send(owner_id, DigestsWanted(incarnation, _ROOT))]
 
     def progressed_at(self, owner_id: str) -> float | None:
@@ -156,8 +157,10 @@ class Repairs:
         repair.versions = versions.versions
         return [Send(owner_id, RecordsWanted(repair.incarnation, repair.compared, found.wanted))]
 
-    def handle_records(self, owner_id: str, sent: RecordsSent, now: float, now_ms: int) -> list[Effect]:
-        """Apply the received records, then drop those that the owner does not have.
+    def handle_records(
+        self, owner_id: str, sent: RecordsSent, now: float, now_ms: int, *, may_drop: bool = True
+    ) -> list[Effect]:
+        """Apply the received records, then drop those that the owner does not have, if ``may_drop`` is set.
 
         The order matters: an address that another node has adopted meanwhile is among the received records and now
         belongs to that node. Records that are newer here are sent back to the owner.
@@ -175,7 +178,9 @@ class Repairs:
             repaired = applied.applied
             if applied.ours:
                 effects.append(Send(owner_id, Changes(applied.ours, is_response=True)))
-        repaired += self._records.drop_surplus(owner_id, repair.incarnation, list(sent.leaves), repair.versions, now_ms)
+        if may_drop:
+            leaves = list(sent.leaves)
+            repaired += self._records.drop_surplus(owner_id, repair.incarnation, leaves, repair.versions, now_ms)
         self.checked(owner_id).repaired_records += repaired
         repair.progressed_at = now
         if repaired:

@@ -27,6 +27,8 @@ class MemberView(msgspec.Struct, frozen=True, rename="camel"):
     """It has confirmed this node's records up to this revision."""
     sent_bytes: int
     """Size of all registration messages sent to it since this node started."""
+    via: tuple[str, ...] = ()
+    """The members that relay messages to it, because the link is broken."""
 
 
 class OwnerView(msgspec.Struct, frozen=True, rename="camel"):
@@ -68,6 +70,8 @@ class Consistency(msgspec.Struct, frozen=True, rename="camel"):
     """Nodes that share the responsibility for addresses."""
     members: list[MemberView]
     owners: list[OwnerView] = msgspec.field(name="holders")
+    is_current: bool = True
+    """Whether it sees a majority and has caught up with it. Only then do instances expire."""
 
 
 class PublisherView(msgspec.Struct, frozen=True, rename="camel"):
@@ -103,6 +107,7 @@ def consistency(machine: Machine, now: float, sent_bytes: Mapping[str, int]) -> 
         responsible=machine.members.responsible() or [machine.node_id],
         members=[_member(member, now, sent_bytes.get(member.node_id, 0)) for member in machine.members.others],
         owners=[_owner(machine, owner, now) for owner in machine.records.owners()],
+        is_current=machine.is_current,
     )
 
 
@@ -128,6 +133,8 @@ def publisher(machine: Machine, found: Publisher, now: float) -> PublisherView:
 def _why(machine: Machine, found: Publisher, absence: Absence | None, now: float) -> str:
     is_connection = found.kind == "connection"
     if (found.node_id, found.incarnation) == (machine.node_id, machine.incarnation):
+        if not machine.is_current:
+            return "this node holds it, and nothing expires until it has caught up with a majority of the voters"
         return "its connection to this node is open" if is_connection else "this node hears its beats"
     if absence is None:
         liveness = machine.members.find(found.node_id)
@@ -152,6 +159,7 @@ def _member(member: Member, now: float, sent_bytes: int) -> MemberView:
         heard_ms_ago=_ms(member.silent_seconds(now)) if member.incarnation else None,
         verified_revision=member.verified_revision,
         sent_bytes=sent_bytes,
+        via=member.detour,
     )
 
 

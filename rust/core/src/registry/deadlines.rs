@@ -111,6 +111,10 @@ impl Deadlines {
         self.slots.iter().filter(|slot| slot.is_due_before(moment_ms)).map(Slot::deadline).collect()
     }
 
+    pub(super) fn has_due_before(&self, moment_ms: u64) -> bool {
+        self.slots.iter().any(|slot| slot.is_due_before(moment_ms))
+    }
+
     /// Return the owners of the deadlines that have passed.
     pub(super) fn overdue_owners(&self, now_ms: u64) -> Vec<u32> {
         self.slots.iter().filter(|slot| slot.is_due_before(now_ms)).map(|slot| slot.owner).collect()

@@ -12,12 +12,15 @@ use std::collections::HashSet;
 
 impl Registry {
     /// Return the metadata whose service or instance has been missing for `after_ms`, grouped by service. Call this
-    /// every few seconds.
+    /// every few seconds. A node that is not current finds none: the instances may have returned at other nodes.
     ///
     /// `has_full_view`: this node knows the instances of all nodes, so an instance that it does not know does not
     /// exist.
     pub fn expired_metadata(&mut self, now_ms: u64, after_ms: u64, has_full_view: bool) -> Vec<(ResourceKey, Expiry)> {
         let mut found = Vec::new();
+        if !self.is_current(now_ms) {
+            return found;
+        }
         let mut count = 0;
         for (key, service) in &self.services_with_metadata {
             if count >= EXPIRED_COUNT_MAX {

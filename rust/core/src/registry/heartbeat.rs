@@ -75,11 +75,13 @@ impl Registry {
 
     /// Mark instances with late heartbeats as unhealthy. Remove instances whose delete timeout has passed, if
     /// `remove_late` is set. Remove publishers that have published nothing for a long time. One call changes at most
-    /// `limits::EXPIRED_COUNT_MAX` publications.
+    /// `limits::EXPIRED_COUNT_MAX` publications, and none on a node that is not current: the heartbeats may go to
+    /// other nodes.
     pub fn expire(&mut self, now_ms: u64, remove_late: bool) -> Expired {
         let mut expired = Expired::default();
         let mut acted = 0;
-        for link in self.beats.overdue_owners(now_ms) {
+        let overdue = if self.is_current(now_ms) { self.beats.overdue_owners(now_ms) } else { Vec::new() };
+        for link in overdue {
             if acted == EXPIRED_COUNT_MAX {
                 expired.more = true;
                 break;

@@ -15,6 +15,7 @@
 //! earlier incarnation.
 
 mod apply;
+mod awareness;
 mod batch;
 mod differences;
 mod error;
@@ -39,6 +40,7 @@ pub(super) use removals::EXPLICIT_REMOVAL;
 pub(super) use visibility::visible;
 
 use super::Registry;
+use awareness::Awareness;
 use foldhash::fast::FixedState;
 use hashbrown::HashSet;
 use instance_index::InstanceIndex;
@@ -61,6 +63,7 @@ pub(super) struct Distro {
     /// Entries (publication and index) that are hidden by a newer publication of the same instance.
     hidden: HashSet<(u32, u32), FixedState>,
     moves: Moves,
+    awareness: Awareness,
     /// This node is about to stop.
     is_stopping: bool,
     /// No other node compares records with this one.
@@ -97,6 +100,7 @@ impl Registry {
             instance_index: InstanceIndex::new(self.names),
             hidden: HashSet::default(),
             moves: Moves::default(),
+            awareness: Awareness::default(),
             is_stopping: false,
             is_standalone,
         }));
@@ -140,6 +144,7 @@ impl Distro {
     pub(super) fn clock_stepped(&mut self, by_ms: i64) {
         self.removals.clock_stepped(by_ms);
         self.moves.clock_stepped(by_ms);
+        self.awareness.clock_stepped(by_ms);
     }
 
     /// Release memory after most records were removed.

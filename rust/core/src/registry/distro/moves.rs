@@ -1,10 +1,11 @@
-//! Keeps the instances of clients that this node has asked to connect to another one.
+//! Keeps the instances of clients that move to another node: this node has asked them to, or it was paused.
 //!
 //! Nacos clients close their old connection before they register again, up to 3 s later. Their instances stay listed
 //! until then, or until the grace period ends. A standalone node has no other node for its clients and keeps nothing.
 
 use super::super::Registry;
 use super::super::model::{Publisher, PublisherRef};
+use super::Distro;
 use super::owners::THIS_NODE;
 use super::removals::EXPLICIT_REMOVAL;
 use super::visibility::same_instance;
@@ -39,9 +40,15 @@ impl Registry {
 
     /// Keep the instances of a connection if it closes soon, because its client was asked to connect to another node.
     pub fn distro_expect_move(&mut self, connection: u64) {
-        let links = self.links_of_connection(connection);
         let Some(distro) = self.distro.as_deref_mut().filter(|distro| distro.moves.grace_ms > 0) else { return };
         distro.moves.redirected.insert(connection, None);
+        self.begin_move(connection);
+    }
+
+    /// Forget that the publications of a connection were hidden earlier: only a later registration ends this move.
+    fn begin_move(&mut self, connection: u64) {
+        let links = self.links_of_connection(connection);
+        let Some(distro) = self.distro.as_deref_mut() else { return };
         for link in links {
             let stamp = &mut distro.stamps[link as usize];
             stamp.was_hidden = stamp.hidden_count > 0;
@@ -50,14 +57,12 @@ impl Registry {
 
     /// Remove the publications of a closed connection, except those that are kept because the client is moving.
     pub fn close_connection(&mut self, connection: u64, now_ms: u64) {
-        let redirected = self.distro.as_deref_mut().and_then(|distro| distro.moves.redirected.remove(&connection));
-        let is_moving = redirected.is_some_and(|until_ms| until_ms.is_none_or(|until_ms| now_ms < until_ms));
+        let moving_until_ms = self.take_move(connection, now_ms);
         for link in self.links_of_connection(connection) {
-            let is_to_keep = is_moving && !self.is_replaced(link);
-            match &mut self.distro {
-                Some(distro) if distro.moves.kept.contains_key(&link) => {}
-                Some(distro) if is_to_keep => {
-                    let due_ms = now_ms.saturating_add(distro.moves.grace_ms);
+            let kept_until_ms = moving_until_ms.filter(|_| !self.is_replaced(link));
+            match (&mut self.distro, kept_until_ms) {
+                (Some(distro), _) if distro.moves.kept.contains_key(&link) => {}
+                (Some(distro), Some(due_ms)) => {
                     distro.moves.kept.insert(link, Kept { due_ms, has_returned: false });
                 }
                 _ => self.remove_moved(link, now_ms),
@@ -66,12 +71,27 @@ impl Registry {
         self.remove_idle_connection(connection);
     }
 
+    /// Return until when the client of a closed connection may register elsewhere, or `None` if it is not moving.
+    fn take_move(&mut self, connection: u64, now_ms: u64) -> Option<u64> {
+        let distro = self.distro.as_deref_mut().filter(|distro| distro.moves.grace_ms > 0)?;
+        let grace_ms = distro.moves.grace_ms;
+        let redirected = distro.moves.redirected.remove(&connection);
+        if redirected.is_some_and(|until_ms| until_ms.is_none_or(|until_ms| now_ms < until_ms)) {
+            return Some(now_ms.saturating_add(grace_ms));
+        }
+        // The other nodes also count the grace period from the start of the pause.
+        let paused_since_ms = distro.awareness.paused_since_ms(now_ms)?;
+        self.begin_move(connection);
+        Some(paused_since_ms.saturating_add(grace_ms))
+    }
+
     /// Remove kept publications whose clients have registered again or have not returned in time. Return the number of
-    /// the latter. Call this every second.
+    /// the latter. Only a current node can know that a client has not returned. Call this every second.
     pub fn distro_end_moves(&mut self, now_ms: u64) -> usize {
         let Some(distro) = self.distro.as_deref_mut() else { return 0 };
         let grace_ms = distro.moves.grace_ms;
         distro.moves.redirected.retain(|_, until_ms| now_ms < *until_ms.get_or_insert(now_ms.saturating_add(grace_ms)));
+        let is_current = distro.awareness.is_current(now_ms);
         let mut ended = Vec::new();
         let mut lost = 0;
         for (link, kept) in &mut distro.moves.kept {
@@ -81,7 +101,7 @@ impl Registry {
                 *kept = Kept { due_ms: now_ms.saturating_add(DISTRO_MOVED_MS), has_returned: true };
             }
             let is_deregistered = kept.has_returned && stamp.hidden_count == 0;
-            if is_deregistered || now_ms >= kept.due_ms {
+            if is_deregistered || (now_ms >= kept.due_ms && (kept.has_returned || is_current)) {
                 lost += usize::from(!kept.has_returned);
                 ended.push(*link);
             }
@@ -133,7 +153,22 @@ impl Registry {
         owner.map(|owner| self.publications.of_owner(owner).collect()).unwrap_or_default()
     }
 
+    /// Send the registrations that hide a publication ahead of its removal. A node with a broken link to their owner may
+    /// not have them yet.
+    fn pass_on_replacements(&mut self, link: u32) {
+        let is_shared = |distro: &&Distro| !distro.is_standalone && !distro.is_stopping;
+        let stamp = self.distro.as_deref().filter(is_shared).and_then(|distro| distro.stamp(link));
+        if stamp.is_none_or(|stamp| stamp.hidden_count == 0) {
+            return;
+        }
+        let replacements = self.duplicates(link);
+        if let Some(distro) = self.distro.as_deref_mut() {
+            replacements.into_iter().for_each(|replacement| distro.changes.pass_on(replacement));
+        }
+    }
+
     fn remove_moved(&mut self, link: u32, now_ms: u64) {
+        self.pass_on_replacements(link);
         let owner = self.remove_publication(link, EXPLICIT_REMOVAL, now_ms);
         if let Publisher::Connection(connection) = self.publishers.get(owner).publisher {
             self.remove_idle_connection(connection);
@@ -149,6 +184,11 @@ impl Registry {
 }
 
 impl Moves {
+    /// Return whether a publication was to be removed before `moment_ms`.
+    pub(super) fn has_due_before(&self, moment_ms: u64) -> bool {
+        self.kept.values().any(|kept| kept.due_ms < moment_ms)
+    }
+
     /// Forget a removed publication.
     pub(super) fn forget(&mut self, link: u32) {
         self.kept.remove(&link);

@@ -5,7 +5,7 @@ use super::super::digest::Digest;
 use super::batch::Batch;
 use super::error::DistroError;
 use super::owners::THIS_NODE;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// A change of one of this node's records.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -16,35 +16,49 @@ pub(super) enum Change {
     Removal(Digest),
 }
 
-/// Changes by revision. Another change of the same record replaces the earlier one, so each record appears at most
-/// once.
+/// The content of the next batches.
 #[derive(Debug, Default)]
-pub(super) struct Changes(BTreeMap<u64, Change>);
+pub(super) struct Changes {
+    /// By revision. Another change of the same record replaces the earlier one, so each record appears at most once.
+    own: BTreeMap<u64, Change>,
+    /// Publications of other owners that go ahead of the changes.
+    passed_on: BTreeSet<u32>,
+}
 
 impl Changes {
     pub(super) fn insert(&mut self, revision: u64, change: Change) {
-        self.0.insert(revision, change);
+        self.own.insert(revision, change);
     }
 
     pub(super) fn remove(&mut self, revision: u64) {
-        self.0.remove(&revision);
+        self.own.remove(&revision);
+    }
+
+    pub(super) fn pass_on(&mut self, link: u32) {
+        self.passed_on.insert(link);
     }
 }
 
 impl Registry {
     /// Return whether `distro_take_changes` has work to do.
     pub fn distro_has_changes(&self) -> bool {
-        self.distro.as_ref().is_some_and(|distro| !distro.changes.0.is_empty())
+        self.distro.as_ref().is_some_and(|distro| !distro.changes.own.is_empty())
     }
 
     /// Return a batch of this node's records and removals that changed since the last call, in the order of their last
     /// change and with their current state. The batch contains at least one change and about `bytes_max` bytes. Return
     /// `None` if there are no changes.
     pub fn distro_take_changes(&mut self, bytes_max: usize) -> Option<Vec<u8>> {
-        let distro = self.distro.as_deref_mut().filter(|distro| !distro.changes.0.is_empty())?;
+        let distro = self.distro.as_deref_mut().filter(|distro| !distro.changes.own.is_empty())?;
         let mut batch = Batch::default();
         while batch.is_below(bytes_max) {
-            let Some((_, change)) = distro.changes.0.pop_first() else { break };
+            let Some(link) = distro.changes.passed_on.pop_first() else { break };
+            if distro.stamp(link).is_some_and(|stamp| stamp.owner != THIS_NODE) {
+                batch.record(&self.publications, &self.publishers, &self.services, distro, link);
+            }
+        }
+        while batch.is_below(bytes_max) {
+            let Some((_, change)) = distro.changes.own.pop_first() else { break };
             match change {
                 Change::Record(link) => {
                     batch.record(&self.publications, &self.publishers, &self.services, distro, link)

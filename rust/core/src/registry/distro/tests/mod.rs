@@ -1,5 +1,6 @@
 //! Tests of the replication with two or three registries that exchange batches.
 
+mod awareness;
 mod conflicts;
 mod invalid_input;
 mod invariants;

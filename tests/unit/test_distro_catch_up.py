@@ -1,0 +1,77 @@
+"""A member that was paused or cut off catches up before it removes anything."""
+
+from __future__ import annotations
+
+import pytest
+
+from nacos_core.consensus.distro.messages import Digests
+from support.distro_cluster import Cluster
+
+CATCH_UP_SECONDS = 5.0
+"""The manual promises that a member is current this soon after its return."""
+
+
+def settled(count: int = 3) -> Cluster:
+    cluster = Cluster(count)
+    cluster.run(4.3)
+    return cluster
+
+
+def test_minority_expires_no_address_until_it_has_caught_up() -> None:
+    cluster = settled()
+    cluster["c"].records.register_address("orders", "10.0.0.1", 80, cluster.wall_clock())
+    cluster.cut("c", "a", "b")
+    cluster["c"].changed()
+    cluster.run(40)
+    assert cluster["c"].listed() == ["10.0.0.1:80"]
+    cluster.heal()
+    cluster.run(CATCH_UP_SECONDS + 1)
+    assert cluster["c"].listed() == []
+    assert {seen.node_id for seen in cluster.seen["orders"]} == {"c"}, "the dead instance has not reached the others"
+
+
+def test_returning_member_keeps_a_moved_instance_until_it_has_its_new_registration() -> None:
+    cluster = settled()
+    cluster["a"].records.register("orders", 1, "10.0.0.1:80")
+    cluster["a"].changed()
+    cluster.run(0.1)
+    cluster.unlink("c", "a", "b")
+    cluster["b"].records.register("orders", 1, "10.0.0.1:80")
+    cluster["a"].records.close(1)
+    cluster.run(20)
+    late_until = cluster.now + 1.5
+    cluster.drop = lambda sender, to, message: sender == "b" and cluster.now < late_until
+    cluster.heal()
+    cluster.run(CATCH_UP_SECONDS)
+    assert [seen.instances for seen in cluster.seen["orders"] if seen.node_id == "c"] == [("10.0.0.1:80",)]
+    assert cluster.are_equal()
+
+
+@pytest.mark.parametrize(("is_answered", "seconds"), [(True, 3.0), (False, 10.0)])
+def test_resumed_member_is_current_after_its_comparisons(is_answered: bool, seconds: float) -> None:
+    cluster = settled()
+    cluster.pause("c")
+    cluster.run(6)
+    cluster.drop = lambda sender, to, message: isinstance(message, Digests) and not is_answered
+    cluster.resume("c")
+    cluster.run(seconds - 0.5)
+    assert not cluster["c"].machine.is_current
+    assert not cluster["c"].machine.sees_all
+    cluster.run(2)
+    assert cluster["c"].machine.sees_all
+
+
+def test_members_of_a_lasting_minority_repair_each_other() -> None:
+    cluster = settled(5)
+    cluster["a"].records.register("orders", 1, "10.0.0.1:80")
+    cluster["a"].changed()
+    for name in "cde":
+        cluster.kill(name)
+    cluster.run(5)
+    cluster.drop = lambda sender, to, message: True
+    cluster["a"].records.close(1)
+    cluster["a"].changed()
+    cluster.drop = lambda sender, to, message: False
+    assert cluster["b"].listed() == ["10.0.0.1:80"]
+    cluster.run(6)
+    assert cluster["b"].listed() == []
