@@ -103,7 +103,7 @@ test_both = $(OTHER_MAKE) rust-tests ARGS="$(1)" >.venv/rust-tests.log 2>&1 & ru
 	wait $$rust && grep '^test result' .venv/rust-tests.log || { cat .venv/rust-tests.log; status=1; }; \
 	exit $$status
 
-.PHONY: check test test-upgrade test-all chaos release macos-check rust-tests races python-tests
+.PHONY: check test test-upgrade test-all chaos release macos-check rust-tests races fuzz python-tests
 
 ## check: linters, type checks and tests without servers
 check: verify
@@ -165,6 +165,15 @@ rust-tests:
 races:
 	RUSTC_BOOTSTRAP=1 RUSTFLAGS=-Zsanitizer=thread cargo test -Zbuild-std --target $$(rustc --print host-tuple) \
 		--target-dir target/races --locked --package nacos-core --lib -- threads_tests lock_waits log::tests::threads parallel snapshot_reader
+
+FUZZ_TARGETS ?= http1 http2 hpack log snapshot
+FUZZ_SECONDS ?= 600
+
+## fuzz: fuzz the parsers, ten minutes each; needs `cargo install cargo-fuzz` and a C++ compiler
+fuzz:
+	for name in $(FUZZ_TARGETS); do mkdir -p target/fuzz/corpus/$$name \
+		&& RUSTC_BOOTSTRAP=1 cargo fuzz run --fuzz-dir rust/fuzz --target-dir target/fuzz --sanitizer none $$name \
+		target/fuzz/corpus/$$name rust/fuzz/seeds/$$name -- -max_total_time=$(FUZZ_SECONDS) || exit; done
 
 python-tests: test-build .venv/.test-tools
 	$(PYTEST)

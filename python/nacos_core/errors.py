@@ -89,6 +89,16 @@ class ApplyFailed(NacosCoreError):
     """An entry of the log could not be applied. The state no longer matches the log, so the node must stop."""
 
 
+class StoreDamaged(NacosCoreError):
+    """A panic of the core interrupted a change. The stores may be half changed, so the node must stop."""
+
+    def __init__(self, reason: str) -> None:
+        super().__init__(
+            f"the node stopped, because an internal error may have left its data in memory half changed: {reason}. "
+            "The data on disk is intact. Start the node again, and report the error with the lines before this one"
+        )
+
+
 class OutcomeUnknown(NacosCoreError):
     """The node stopped or the connection ended before the result was known. The write may or may not take effect."""
 

@@ -16,7 +16,6 @@ from hypothesis import strategies as st
 
 from nacos_core import _core, limits
 from nacos_core.features.config import archive, metadata_yaml
-from nacos_core.features.config.api.multipart import parts
 from nacos_core.features.config.archive import (
     ARCHIVE_ABSENT_COUNT_MAX,
     ARCHIVE_PART_BYTES,
@@ -386,23 +385,3 @@ PACKED = zipped(("G/a", b"1" * 100), metadata(("G", "a")))
 def test_damaged_archive_is_read_or_refused(at: int, noise: bytes) -> None:
     with contextlib.suppress(ArchiveRefused, MetadataIllegal):
         archive.unpack(PACKED[:at] + noise + PACKED[at + len(noise) :])
-
-
-TYPE = "multipart/form-data; boundary=xyz"
-BODY = (
-    b'--xyz\r\nContent-Disposition: form-data; name="file"; filename="a.zip"\r\nContent-Type: a/b\r\n\r\n1\r\n--2\r\n'
-)
-BODY += b'--xyz\r\ncontent-disposition: form-data; name="policy"\r\n\r\nSKIP\r\n--xyz--\r\n'
-
-
-def test_parts_of_an_upload_are_parsed() -> None:
-    assert parts(TYPE, BODY) == {"file": b"1\r\n--2", "policy": b"SKIP"}
-    assert parts(TYPE, b"preamble\r\n" + BODY) == parts(TYPE, BODY)
-    assert parts('multipart/form-data; boundary="xyz"', BODY) == parts(TYPE, BODY)
-    assert parts(TYPE, BODY[:-10]) == {"file": b"1\r\n--2"}
-    assert parts("text/plain", BODY) == parts("multipart/form-data", BODY) == parts(TYPE, b"") == {}
-
-
-@given(st.binary(max_size=60), st.integers(0, len(BODY)), st.integers(0, len(BODY)))
-def test_damaged_upload_does_not_raise(noise: bytes, start: int, end: int) -> None:
-    parts(TYPE, BODY[:start] + noise + BODY[end:])

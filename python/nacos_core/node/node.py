@@ -27,7 +27,7 @@ from nacos_core.consensus.raft.configuration import Member
 from nacos_core.consensus.raft.driver import RaftDriver
 from nacos_core.consensus.raft.machine import bootstrap
 from nacos_core.consensus.raft.replica import Replica
-from nacos_core.errors import StartError
+from nacos_core.errors import StartError, StoreDamaged
 from nacos_core.features.accounts.tasks.administrator import AdministratorPassword
 from nacos_core.features.audit.tasks import AuditLog
 from nacos_core.features.config.service import ConfigCommands
@@ -177,6 +177,7 @@ class Node:
             self._storage, settings.cluster_secret, random_bytes, is_alone=self._cluster_settings is None
         )
         self._hub = make_hub(settings, routes, compatibility, digest_key, shows_traffic=runtime.traffic is not None)
+        self._supervisor.hub = self._hub
         self._wall_clock = wall_clock = SteppingClock(
             runtime.wall_clock, runtime.steady_seconds, self._hub.naming.clock_stepped
         )
@@ -225,7 +226,7 @@ class Node:
         self._samples = Samples(self._hub, self._pushes, wall_clock, runtime.cpu_seconds, self._raft)
         self._proposer = Proposer(self._raft)
         self._context = context = self._make_context()
-        dispatcher = Dispatcher(context, routes, compatibility, self._make_forwarding(), self._stalls)
+        dispatcher = Dispatcher(context, routes, compatibility, self._make_forwarding(), self._stalls, self._supervisor)
         self._dispatch = dispatcher.dispatch
         self._host = self._make_host(dispatcher, resources)
         for feature in runtime.features:
@@ -416,9 +417,16 @@ class Node:
 
         Raises:
             LogFailed: the last writes may not be durable.
+            StoreDamaged: the node ends as after a crash, because nothing of its stores may be saved or sent.
         """
         if os.getpid() != self._process_id:
             return  # in a fork of the process that runs the node
+        if (damage := self._hub.damage) is not None:
+            self.abandon()
+            if self._reactor is not None:
+                self._reactor.close(0)
+            self._raft.stop()
+            raise StoreDamaged(damage)
         self._leave()  # if the block was cancelled, nothing was handed over
         if self._reactor is not None:
             self._reactor.stop_listening()

@@ -20,6 +20,7 @@ if TYPE_CHECKING:
     from nacos_core._core import ConnectionReady, Event, PushAcknowledged
     from nacos_core.consensus.distro.forwarding_driver import Forwarding
     from nacos_core.system.stalls import Stalls
+    from nacos_core.system.supervision import Supervisor
 
 _logger = logging.getLogger(__name__)
 
@@ -38,6 +39,7 @@ class Dispatcher:
         compatibility: Compatibility,
         forwarding: "Forwarding | None",
         stalls: "Stalls",
+        supervisor: "Supervisor",
     ) -> None:
         self._context = context
         self._stalls = stalls
@@ -52,6 +54,7 @@ class Dispatcher:
             _core.FuzzyWatched: pushes.start_fuzzy_watch,
             _core.ConnectionReady: _log_connection,
             _core.ConnectionClosed: lambda event: pushes.drop_connection(event.connection),
+            _core.InternalError: supervisor.guard("clients", _raise_error),
             _core.PushAcknowledged: self._acknowledge,
         }
         """Handlers by the type of the event."""
@@ -87,6 +90,10 @@ def _describe(event: "Event") -> str:
             return event.type[: limits.LOGGED_PATH_CHARACTERS]
         case _:
             return type(event).__name__
+
+
+def _raise_error(event: _core.InternalError) -> None:
+    raise RuntimeError(event.reason)
 
 
 def _log_connection(event: "ConnectionReady") -> None:

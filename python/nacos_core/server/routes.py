@@ -4,26 +4,13 @@ from collections import defaultdict
 from collections.abc import Iterable, Iterator
 from functools import cached_property
 from types import ModuleType
-from typing import Final
 
-from nacos_core._core import __version__
+from nacos_core._core import RESPONSE_TYPES, __version__
 from nacos_core.server import responses
 from nacos_core.server.call import Call
 from nacos_core.server.endpoint import GET, Endpoint, Operation, PathOperations, Route, Variant, endpoint
 from nacos_core.server.grpc_endpoint import GrpcEndpoint
 from nacos_core.server.responses import Reply
-
-_ANSWERED_BY_THE_CORE: Final = {
-    "ConfigBatchListenRequest": "ConfigChangeBatchListenResponse",
-    "InstanceRequest": "InstanceResponse",
-    "BatchInstanceRequest": "BatchInstanceResponse",
-    "PersistentInstanceRequest": "InstanceResponse",
-    "SubscribeServiceRequest": "SubscribeServiceResponse",
-    "ServiceQueryRequest": "QueryServiceResponse",
-    "ServiceListRequest": "ServiceListResponse",
-    "NamingFuzzyWatchRequest": "NamingFuzzyWatchResponse",
-    "ConfigFuzzyWatchRequest": "ConfigFuzzyWatchResponse",
-}
 
 
 class Routes:
@@ -35,7 +22,7 @@ class Routes:
         """By method and path."""
         self.grpc_endpoints = {each.request_type: each for each in values if isinstance(each, GrpcEndpoint)}
         """By request type."""
-        self.response_types = _ANSWERED_BY_THE_CORE | {
+        self.response_types = dict(RESPONSE_TYPES) | {
             request_type: each.response_type for request_type, each in self.grpc_endpoints.items()
         }
         """By request type."""

@@ -1,7 +1,7 @@
 """Supervision of a node's tasks, so that errors caused by external input cannot end the node.
 
 Each task runs under a name. An unexpected error is logged and counted under that name, and all other tasks continue.
-Only a log that can no longer be trusted ends the node.
+Only a log or a store that can no longer be trusted ends the node.
 """
 
 import logging
@@ -12,8 +12,8 @@ from typing import Any, Final, Protocol, TypeVarTuple
 
 import trio
 
-from nacos_core._core import LogCorrupt, LogFailed
-from nacos_core.errors import ApplyFailed
+from nacos_core._core import Hub, LogCorrupt, LogFailed
+from nacos_core.errors import ApplyFailed, StoreDamaged
 
 RESTART_MIN_SECONDS: Final = 0.1
 """Delay before a failed task is restarted. It doubles with each failure."""
@@ -48,6 +48,8 @@ class Supervisor:
     def __init__(self, *, is_strict: bool = False) -> None:
         self.failures: Counter[str] = Counter()
         """Number of errors by the name of the part that failed."""
+        self.hub: Hub | None = None
+        """Any error ends the node if the stores of this hub are damaged."""
         self._is_strict = is_strict
         self._logged: dict[str, tuple[float, int]] = {}
 
@@ -120,6 +122,8 @@ class Supervisor:
         return True
 
     def _note(self, name: str, error: Exception) -> None:
+        if self.hub is not None and self.hub.damage is not None:
+            raise StoreDamaged(self.hub.damage) from error
         if self._is_strict:
             raise error
         if (fatal := _find_fatal(error)) is not None:

@@ -10,7 +10,6 @@ from nacos_core import _core
 from nacos_core.errors import ConfigRefused, InvalidParameter, ParameterRefused
 from nacos_core.features.config import copies
 from nacos_core.features.config.api.copies import CopyTarget, NotCopied, check_target, check_write, refuse, write_copies
-from nacos_core.features.config.api.multipart import parts as parts_of
 from nacos_core.features.config.api.parameters import (
     NAMESPACE_INPUT,
     OPTIONAL_GROUP_INPUT,
@@ -157,26 +156,23 @@ async def import_configs(call: Call, asked: Import) -> Reply | RestResult[BulkRe
         return refuse(call, NotCopied(responses.METADATA_ILLEGAL, str(error)))
 
 
-async def read_upload(call: Call, asked: Import) -> tuple[bytes, Policy]:
+def read_upload(call: Call, asked: Import) -> tuple[bytes, Policy]:
     """Return the uploaded archive and the policy.
 
     Raises:
         NotCopied: there is no archive, or the namespace does not exist.
     """
-    content_type = call.request.headers.get("content-type", "")
-    uploaded = await call.context.background.run_in_thread(parts_of, content_type, asked.body)
-    packed = uploaded.pop("file", None)
     policy = check_target(call, asked)
-    if packed is None and asked.body.startswith(_ZIP_SIGNATURE):
-        packed = asked.body  # as `curl --data-binary @x.zip` sends it
-    if not packed:
+    # The body is the part "file" of a form, or the archive alone, as `curl --data-binary @x.zip` sends it.
+    is_form = call.request.headers.get("content-type", "").lower().startswith("multipart/form-data")
+    if not asked.body or not (is_form or asked.body.startswith(_ZIP_SIGNATURE)):
         text = "send an archive as the part 'file' of a multipart/form-data body (curl -F file=@x.zip), or alone"
         raise NotCopied(responses.DATA_EMPTY, text)
-    return packed, policy
+    return asked.body, policy
 
 
 async def _import(call: Call, asked: Import) -> BulkResult:
-    packed, policy = await read_upload(call, asked)
+    packed, policy = read_upload(call, asked)
     async with call.context.background.archive:
         return await _unpack(call, asked, packed, policy)
 

@@ -49,7 +49,7 @@ async def preview_import(call: Call, asked: Import) -> ImportPreview:
     from nacos_core.features.config.metadata_yaml import MetadataIllegal
 
     try:
-        packed, _ = await read_upload(call, asked)
+        packed, _ = read_upload(call, asked)
         async with call.context.background.archive:
             return await _compare(call, asked, packed)
     except NotCopied as error:

@@ -1,4 +1,4 @@
-"""Endpoints of naming that the core answers itself (rust/core/src/serve/naming_http.rs)."""
+"""Endpoints of naming that the core answers itself (rust/core/src/serve/routing/naming_http.rs)."""
 
 from typing import Final
 
