@@ -169,17 +169,18 @@ class Standing:
         now, troubles = trio.current_time(), find_troubles(facts)
         self._set_refusal(next((each.text for each in troubles if each.stops_serving), ""))
         cause = next((each.text for each in troubles if makes_out_of_date(each)), "")
-        self.is_current = self.is_serving and not cause
+        self.is_current = self.is_serving and (self._cluster is None or not cause)
         self._out_of_date_since = min(self._out_of_date_since, now) if cause else inf
         prospects = judge_prospects(facts) if now >= self._out_of_date_since + _PATIENCE_SECONDS else Prospects.NONE
+        was_outdone = bool(self._outdone)
         self._outdone = cause if prospects is Prospects.CERTAIN else ""
-        if self.is_current:
+        if self.is_current or (self._outdone and not was_outdone):  # clients that came back get a new chance
             self._moves, self._connection_ids = None, {}
         return prospects
 
     def _set_refusal(self, refusal: str) -> None:
         if bool(refusal) != bool(self._refusal):
-            # SET_REFUSING
+            self._distro.set_refusing(bool(refusal))
             if refusal:
                 _logger.warning("refusing clients: %s", refusal)
             else:
@@ -234,7 +235,7 @@ class Standing:
             is_voter=own is not None and own.part == "voter",
             is_removed=state.is_removed,
             has_leader=bool(replica.leader_id),
-            sees_majority=self._cluster is None or self._distro.consistency().sees_majority,
+            sees_majority=self._cluster is None or self._distro.sees_majority,
             is_behind=bool(self._marks) and now >= self._marks[0][0] + _BEHIND_SECONDS,
             is_disk_full=bool(replica.disk_full),
             reported=tuple(trouble for source in self.sources for trouble in source()),
@@ -253,7 +254,7 @@ class Standing:
             is_voter=member.part == "voter",
             is_reached=is_reached,
             is_steady=now >= self._reached[node_id][1] + _STEADY_SECONDS,
-            has_left=False,
+            has_left=self._distro.has_left(node_id),
             is_refused=self._cluster is not None and self._cluster.is_refused(node_id),
             report=report if is_reached and now <= reported_at + _REPORT_AGE_SECONDS_MAX else None,
         )

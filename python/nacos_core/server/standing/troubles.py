@@ -88,7 +88,7 @@ class Prospects(Enum):
 
     NONE = "none"
     UNLIKELY = "unlikely"
-    """Only if a firewall rejects the connections of this member; the others seem to have stopped."""
+    """So many members seem to have stopped that the rest is no majority."""
     POSSIBLE = "possible"
     """A partition and failed machines look the same from here. Only the clients can find out."""
     CERTAIN = "certain"
@@ -125,10 +125,12 @@ def judge_prospects(facts: Facts) -> Prospects:
         return Prospects.CERTAIN
     voters = [each for each in facts.others if each.is_voter]
     majority = (len(voters) + facts.is_voter) // 2 + 1
-    able = [each for each in voters if not each.has_left and (each.report is None or each.report.has_leader)]
-    if len(able) < majority:
-        return Prospects.NONE
-    return Prospects.POSSIBLE if sum(not each.is_refused for each in able) >= majority else Prospects.UNLIKELY
+    able = [each for each in voters if each.report is None or each.report.has_leader]
+    if sum(not (each.has_left or each.is_refused) for each in able) >= majority:
+        return Prospects.POSSIBLE
+    # Either sign alone may deceive: a member that has left may have started again behind a partition.
+    is_thinkable = sum(not (each.has_left and each.is_refused) for each in able) >= majority
+    return Prospects.UNLIKELY if is_thinkable else Prospects.NONE
 
 
 def _troubles_of_members(facts: Facts) -> Iterator[Trouble]:
