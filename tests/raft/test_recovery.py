@@ -6,6 +6,7 @@ import pytest
 
 from nacos_core._core import Log
 from nacos_core.consensus.raft.configuration import RemoveMember
+from nacos_core.consensus.raft.messages import RequestVote
 from nacos_core.errors import NotReady
 from support.raft_cluster import Cluster, a_cluster
 
@@ -60,7 +61,9 @@ def test_old_folder_helps_no_member_that_lacks_its_lost_entries() -> None:
     assert b.replica.has_lost_entries
     a.crash()
     cluster.cut_off.clear()
-    c.log.set_hard_state(7, "")
+    cluster.send("c", "b", RequestVote(7, c.log.last_index, c.log.last_term, is_transfer=True))
+    cluster.deliver_all()
+    assert b.log.vote == " 2:3", "a new term, and no vote"
     for _ in range(2):
         restart(cluster, "b")
         cluster.run(1)

@@ -415,3 +415,21 @@ def test_closed_log_refuses_operations(log: Log) -> None:
 def test_errors_share_base_class() -> None:
     for error in (_core.LogCorrupt, _core.LogLocked, _core.LogFailed):
         assert issubclass(error, LogError)
+
+
+def test_index_leaving_limits_the_bytes_before_an_entry() -> None:
+    log = Log.in_memory()
+    log.append(1, [b"x" * 1000] * 10)
+    assert [log.index_leaving(8, size_bytes) for size_bytes in (0, 900, 2500, 1 << 40)] == [8, 8, 6, 0]
+    log.save_snapshot(8, 1, b"")
+    log.compact(7)
+    assert [log.index_leaving(10, size_bytes) for size_bytes in (1500, 1 << 40)] == [9, 7]
+
+
+def test_note_of_a_vote_may_change_but_not_its_candidate() -> None:
+    log = Log.in_memory()
+    for vote in (" 1:5", "a 1:5", "a 1:7", "a"):
+        log.set_hard_state(1, vote)
+    for vote in ("b 1:5", " 1:5", "ab"):
+        with pytest.raises(LogError, match="cannot vote"):
+            log.set_hard_state(1, vote)

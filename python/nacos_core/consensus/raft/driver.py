@@ -295,6 +295,7 @@ class RaftDriver:
             self._nursery = nursery
             self._is_applying = False
             self.replica.start(trio.current_time())
+            self._wake_waiters()
             self._after_step()
             for task in (self._follow_log, self._keep_time, self._apply_backlog):
                 nursery.start_soon(self._supervisor.keep_running, "raft", task)
@@ -314,7 +315,7 @@ class RaftDriver:
         waits as long as it hears the leader.
         """
         replica, machine = self.replica, self.replica.machine
-        await self.wait_applied(replica.is_caught_up)
+        await self.wait_applied(lambda: self._nursery is not None and replica.is_caught_up())
         if machine.is_alone:
             return
         patience_seconds = PEER_BACK_OFF_SECONDS_MAX + 2 * machine.timing.election_timeout_max_seconds

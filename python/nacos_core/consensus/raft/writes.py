@@ -17,13 +17,13 @@ WRITE_WAIT_SECONDS: Final = 2.5
 """Timeout for a write. Clients of the protocol give up after 3 s."""
 WRITE_RETRY_SECONDS: Final = 0.5
 """Delay before a write is sent to the leader again if there is no response."""
-
+LARGE_BYTES: Final = 256 * 1024
+"""Size of the pending writes from which a retry waits longer."""
+SLOW_LINK_BYTES_PER_SECOND: Final = 50_000
+"""While a long message is under way, pending writes get the extra time that their size needs at this rate."""
 
 Complete: TypeAlias = Callable[[Outcome | NacosCoreError], None]
 """Called with the outcome of a write, or with an error."""
-
-SLOW_LINK_BYTES_PER_SECOND: Final = 50_000
-"""While a long message is under way, pending writes get the extra time that their size needs at this rate."""
 
 
 class _Write(msgspec.Struct):
@@ -68,7 +68,9 @@ class Writes:
 
     def take_unsent(self, now: float, *, may_be_lost: bool = True) -> Iterator[tuple[int, msgspec.Raw]]:
         """Return the writes to send and mark them as sent. ``expire`` retries them if they ``may_be_lost``."""
-        retry_at = now + WRITE_RETRY_SECONDS if may_be_lost else float("inf")
+        # The leader needs a moment to report that a large write is arriving (see ``extend``).
+        pause_seconds = WRITE_RETRY_SECONDS * (3 if self._waiting_bytes > LARGE_BYTES else 1)
+        retry_at = now + pause_seconds if may_be_lost else float("inf")
         unsent, self._unsent = self._unsent, {}
         for sequence in unsent:
             write = self._open.get(sequence)
