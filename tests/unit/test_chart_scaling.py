@@ -79,7 +79,8 @@ def test_chart_scales_down_only_to_a_ready_majority(
             "current-context": "a",
         }
         (path := tmp_path / "kubeconfig").write_text(json.dumps(settings))
-        options = f"--namespace prod --dry-run=server --is-upgrade --disable-openapi-validation --set replicaCount={count}".split()
+        options = f"--namespace prod --set replicaCount={count}".split()
+        options += ["--dry-run=server", "--is-upgrade", "--disable-openapi-validation"]
         command = ["helm", "template", "nacos-core", str(CHART), "--kubeconfig", str(path), *options]
         done = subprocess.run(command, capture_output=True, text=True, check=False)
         server.shutdown()

@@ -141,9 +141,15 @@ def test_pod_leaves_only_when_it_was_scaled_away(stateful_set: StatefulSet, leav
     assert [number for number in range(5) if stateful_set.gives_up(number)] == leaving
 
 
-def test_pod_asks_api_server_only_until_it_is_a_member(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_pod_needs_api_server_only_until_it_is_a_member(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     sizes = [StatefulSet(3)]
-    monkeypatch.setattr(kubernetes, "load_stateful_set", lambda namespace, name: sizes.pop())
+
+    def load(namespace: str, name: str) -> StatefulSet:
+        if not sizes:
+            raise OSError("no answer")
+        return sizes.pop()
+
+    monkeypatch.setattr(kubernetes, "load_stateful_set", load)
 
     def start() -> dict[str, str]:
         pod = {"POD_NAME": "nacos-3", "POD_NAMESPACE": "prod"}
@@ -154,7 +160,11 @@ def test_pod_asks_api_server_only_until_it_is_a_member(tmp_path: Path, monkeypat
     first = start()
     assert first["NACOS_CORE_ADVERTISE"] == "nacos-3.members.prod.svc:8848"
     assert first["NACOS_CORE_CLUSTER"].count(",") == 3
+    with pytest.raises(OSError, match="cannot read the size"):
+        start()
     (tmp_path / "node.json").write_text('{"node_id": "ab", "boot": 1, "cluster_id": "cd"}')
+    sizes.append(StatefulSet(4))
+    assert "NACOS_CORE_CLUSTER" in start(), "the volume may be a copy of another one"
     assert "NACOS_CORE_CLUSTER" not in start()
     (tmp_path / LEFT_FILE).touch()
     (tmp_path / "log").mkdir()

@@ -1,7 +1,7 @@
 """A node as a pod of a StatefulSet.
 
-The pod's DNS name identifies the member, because its address changes. When a pod starts for the first time, the size of
-the StatefulSet determines the members. When the StatefulSet is scaled down, a pod leaves the cluster before it stops.
+The pod's DNS name identifies the member, because its address changes. When a pod starts, the size of the StatefulSet
+determines its member list. When the StatefulSet is scaled down, a pod leaves the cluster before it stops.
 """
 
 import http.client
@@ -113,13 +113,16 @@ def prepare(environment: MutableMapping[str, str], data: Path, say: Callable[[st
     if (data / LEFT_FILE).exists():
         say("this member has left its cluster: it joins again as a new member")
         _clear(data)
-    if not _is_member(data):
-        try:
-            found = load_stateful_set(namespace, name)
-        except OSError as error:
+    # A member needs the list only to find copies of its volume in other pods, so it also starts without one.
+    try:
+        found = load_stateful_set(namespace, name)
+    except OSError as error:
+        if not _is_member(data):
             raise OSError(f"cannot read the size of StatefulSet {name}: {error}") from None
-        numbers = sorted({*found.numbers(), number})
-        environment["NACOS_CORE_CLUSTER"] = ",".join(map(address, numbers))
+        say(f"cannot read the size of StatefulSet {name}, so this member starts without a list: {error}")
+    else:
+        if "NACOS_CORE_JOIN" not in environment:
+            environment["NACOS_CORE_CLUSTER"] = ",".join(map(address, sorted({*found.numbers(), number})))
     return Pod(namespace, name, number, data)
 
 

@@ -79,6 +79,9 @@ class DistroPeer(Protocol):
     def on_peer_disconnected(self, node_id: str) -> None:
         """Handle the end of a connection."""
 
+    def on_receiving(self, node_id: str) -> None:
+        """Handle a part of a long message, behind which the other messages of its sender wait."""
+
     def receive(self, sender_id: str, message: "DistroMessage") -> None:
         """Handle a message."""
 
@@ -378,6 +381,8 @@ class ClusterDriver(Listener):
     def _handle_receiving(self, sender_id: str) -> None:
         if not self._enrolment.is_waiting:
             self.raft.receiving(sender_id)
+            if self._distro is not None:
+                self._distro.on_receiving(sender_id)
 
     def _handle_message(self, sender_id: str, message: "ReplicaMessage | DistroMessage | NoticeEnvelope") -> None:
         if self._enrolment.is_waiting:
