@@ -39,6 +39,8 @@ class NodeProfile:
     disk: DiskProfile = field(default_factory=DiskProfile)
     snapshot_log_bytes: int = 4096
     trailing_entries_count: int = 20
+    has_quotas: bool = True
+    """Complete nodes limit the number and size of configurations."""
 
 
 class Checker(Protocol):

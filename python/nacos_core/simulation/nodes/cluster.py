@@ -178,7 +178,7 @@ class NodesCluster(Members[Process]):
         self._remove(host.node_id, lambda: None)
 
     def grow(self, *, is_learner: bool) -> None:
-        """Add a node. It gets a vote once it has caught up; a learner gets it from the operator."""
+        """Add a node, which gets a vote once it has caught up. ``is_learner``: by a list, not by ``--join``."""
         self._slots_count += 1
         name = f"n{self._slots_count}"
         members = self.configuration()

@@ -145,6 +145,11 @@ class Day:
             rule, f"a write at {host.node_id}", WRITE_SECONDS, lambda: self.users.publish(self.process_of(host))
         )
 
+    async def expect_published(self, key: str, bytes_count: int) -> None:
+        """Check that the leader accepts a content of this size at the first attempt."""
+        if not await self.publish(self.leader(), key, bytes_count):
+            raise Violation("Writes Go On", f"{key} was not acknowledged: {self.cluster.describe()}")
+
     async def expect_problem(self, *hosts: Machine) -> None:
         """Check that each of these members soon reports trouble."""
 

@@ -120,7 +120,7 @@ async def return_behind(day: Day) -> None:
     day.kill(host)
     await day.expect_problem(*day.others(host))
     for number in range(day.rng.randrange(8, 16)):
-        await day.publish(day.leader(), f"missed{number}", 256 * KIB)
+        await day.expect_published(f"missed{number}", 256 * KIB)
     day.throttle(day.rng.choice([2, 10]) * MIB)
     day.cluster.restart(host)
     await day.expect_ready(host)
@@ -186,8 +186,11 @@ async def return_empty_in_turn(day: Day) -> None:
     """Replace each member by an empty one as soon as the previous one is ready, as Kubernetes does without volumes."""
     one = day.victim()
     for host in (one, *day.others(one)):
-        await day.expect_ready(day.cluster.wipe(host), "Members Follow the List")
-        await trio.sleep(day.rng.uniform(1, 3))
+        empty = day.cluster.wipe(host)
+        empty.disk.slowness = day.rng.choice([1.0, 300.0])  # it applies entries long before it confirms them
+        await day.expect_ready(empty, "Members Follow the List")
+        empty.disk.slowness = 1.0
+        await trio.sleep(day.rng.choice([0, 0, 2]))
     await day.expect_write(day.rng.choice(list(day.cluster.hosts.values())), "Members Follow the List")
 
 
@@ -258,7 +261,7 @@ async def damage_snapshot(day: Day) -> None:
     """Damage the snapshot of the running leader. Then an empty member needs it."""
     leader = day.leader()
     process = day.process_of(leader)
-    await day.publish(leader, "large", 8 * KIB)
+    await day.expect_published("large", 8 * KIB)
     await day.expect("Heals", "a snapshot", RECOVERY_SECONDS, lambda: process.log.first_index > 1)
     await trio.sleep(1)
     day.note(leader.disk.damage("snap"))
@@ -322,7 +325,7 @@ def _spoil_removal(process: Process, *, is_silent: bool) -> None:
 
 
 async def _remove_despite(day: Day, hosts: list[Machine], *, is_silent: bool) -> None:
-    await day.publish(day.leader(), DOOMED_KEY, 1)
+    await day.expect_published(DOOMED_KEY, 1)
     for host in hosts:
         _spoil_removal(day.process_of(host), is_silent=is_silent)
     await send_request(day.process_of(day.victim()), "DELETE", CONFIG_PATH, {"dataId": DOOMED_KEY, "group": GROUP})

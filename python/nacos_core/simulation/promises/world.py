@@ -29,7 +29,8 @@ class PromisesSimulation(Runner):
         self.episode = episode or list(EPISODES)[seed % len(EPISODES)]
         # The episode is the only fault, so that each bound of a promise applies.
         links = LinkProfile(self.profile.links.delay_min_seconds, self.profile.links.delay_max_seconds)
-        self.profile = replace(self.profile, links=links, node=EPISODES[self.episode].node or self.profile.node)
+        node = replace(EPISODES[self.episode].node or self.profile.node, has_quotas=False)
+        self.profile = replace(self.profile, links=links, node=node)
         self._due: dict[Process, int] = {}
         """For each process: the entry that a leader had committed when the process started."""
 

@@ -1,0 +1,166 @@
+"""Mutants that break a promise to clients: versions of the code without one rule. An episode must detect each."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import dataclass
+from typing import TYPE_CHECKING
+
+import trio
+
+from nacos_core.client.session import Session
+from nacos_core.consensus.membership.enrolment_driver import Enrolment
+from nacos_core.consensus.membership.lookout_driver import Lookout
+from nacos_core.consensus.raft import driver, snapshots
+from nacos_core.consensus.raft.configuration import Configuration
+from nacos_core.consensus.raft.driver import RaftDriver
+from nacos_core.consensus.raft.leader import Leader
+from nacos_core.consensus.raft.replica import Replica
+from nacos_core.features.locks.acquisitions import Acquisitions
+from nacos_core.server.standing import driver as standing
+from nacos_core.server.standing import troubles
+from nacos_core.simulation.promises import PromisesSimulation
+from simulation.mutation import rewrite
+
+if TYPE_CHECKING:
+    import pytest
+
+Patch = Callable[["pytest.MonkeyPatch"], None]
+
+# --- lists of instances -----------------------------------------------------------------------------------------------
+
+# --- clients and readiness --------------------------------------------------------------------------------------------
+
+
+def keep_clients_for_ever(patch: pytest.MonkeyPatch) -> None:
+    patch.setattr(standing, "_PATIENCE_SECONDS", 300.0)
+
+
+def move_to_any_member(patch: pytest.MonkeyPatch) -> None:
+    rewrite(patch, Session._move_to_current_member, "if await self._is_current(new):", "if True:")
+
+
+def serve_after_removal(patch: pytest.MonkeyPatch) -> None:
+    rewrite(patch, troubles.find_troubles, "return [_REMOVED]", "return []")
+
+
+def be_unready_without_majority(patch: pytest.MonkeyPatch) -> None:
+    rewrite(patch, standing.Standing._judge, 'cause if prospects is Prospects.CERTAIN else ""', "cause")
+
+
+def serve_before_catching_up(patch: pytest.MonkeyPatch) -> None:
+    patch.setattr(RaftDriver, "catch_up", lambda self: self.wait_applied(self.replica.is_caught_up))
+
+
+def store_commit_index_only_with_entries(patch: pytest.MonkeyPatch) -> None:
+    patch.setattr(driver, "COMMIT_IDLE_SECONDS", 300.0)
+
+
+def hide_troubles_of_members(patch: pytest.MonkeyPatch) -> None:
+    patch.setattr(troubles, "_troubles_of_members", lambda facts: ())
+
+
+# --- members ----------------------------------------------------------------------------------------------------------
+
+
+def ignore_who_is_alive(patch: pytest.MonkeyPatch) -> None:
+    patch.setattr(Configuration, "_check_majority", lambda self, live: None)
+
+
+def leave_listed_members_without_vote(patch: pytest.MonkeyPatch) -> None:
+    rewrite(patch, Enrolment._join, '"joining"', '"learner"')
+    rewrite(patch, Enrolment._next_own_change, 'member.part == "learner"', "False")
+
+
+def be_ready_without_vote(patch: pytest.MonkeyPatch) -> None:
+    patch.setattr(Enrolment, "wait_for_vote", lambda self: trio.lowlevel.checkpoint())
+
+
+def dial_only_stored_addresses(patch: pytest.MonkeyPatch) -> None:
+    rewrite(patch, Lookout.address_of, "real if before == stored else stored", "stored")
+
+
+# --- disks and links --------------------------------------------------------------------------------------------------
+
+
+def trust_old_acknowledgements(patch: pytest.MonkeyPatch) -> None:
+    """Never go back before the last entry that a follower has acknowledged."""
+    rewrite(patch, Leader._take_report, "response.last_log_index is not None", "False")
+    is_current = "self._is_current_response(progress, response)"
+    is_later = "response.prev_log_index > progress.match_index"
+    rewrite(patch, Leader.handle_append_response, is_current, f"{is_current} and {is_later}")
+
+
+def repeat_incarnations(patch: pytest.MonkeyPatch) -> None:
+    patch.setattr("nacos_core.system.identity.CLOCK_INCARNATION_MAX", 0)
+
+
+def keep_damaged_snapshot(patch: pytest.MonkeyPatch) -> None:
+    patch.setattr(Replica, "snapshot_unreadable", lambda self: None)
+
+
+def trim_log_by_count_only(patch: pytest.MonkeyPatch) -> None:
+    rewrite(patch, snapshots.Schedule.compact_index, "self._log_bytes_min // 4", "1 << 40")
+
+
+def count_only_whole_messages(patch: pytest.MonkeyPatch) -> None:
+    patch.setattr(Replica, "receiving", lambda self, sender_id, now: None)
+
+
+# --- replicas and locks -----------------------------------------------------------------------------------------------
+
+
+def release_any_acquisition(patch: pytest.MonkeyPatch) -> None:
+    patch.setattr(Acquisitions, "find", lambda self, connection, key, found: found(None))
+
+
+# --- the list ---------------------------------------------------------------------------------------------------------
+
+
+@dataclass(frozen=True)
+class Mutant:
+    """A patch, the episode that reveals it, and the invariants that may detect it."""
+
+    patch: Patch
+    episode: str
+    rules: tuple[str, ...]
+    seeds_count: int = 8
+    """One of this number of seeds must detect the error. Some errors show only with some details of an episode."""
+
+    @property
+    def name(self) -> str:
+        return f"{self.patch.__name__}-{self.episode}"
+
+    def world(self, seed: int) -> PromisesSimulation:
+        return PromisesSimulation(seed, episode=self.episode)
+
+
+LISTS = "Live Instances Stay"
+CURRENT = "Clients Stay Current"
+READY = "Ready Means Current"
+MEMBERS = "Members Follow the List"
+
+MUTANTS = [
+    # Clients and readiness
+    Mutant(keep_clients_for_ever, "isolation", (LISTS, CURRENT)),
+    Mutant(keep_clients_for_ever, "broken-link", (CURRENT,)),
+    Mutant(move_to_any_member, "lost-majority", ("No Circles",)),
+    Mutant(serve_after_removal, "removal", ("Removed Is Not Ready",)),
+    Mutant(be_unready_without_majority, "lost-majority", ("Service Without a Majority",)),
+    Mutant(serve_before_catching_up, "return-behind", (READY,)),
+    Mutant(store_commit_index_only_with_entries, "return-alone", (READY,)),
+    Mutant(hide_troubles_of_members, "return-behind", ("Trouble Is Visible",)),
+    # Members
+    Mutant(ignore_who_is_alive, "wrong-removal", ("Majority Survives",)),
+    Mutant(leave_listed_members_without_vote, "longer-list", (MEMBERS,)),
+    Mutant(be_ready_without_vote, "empty-folders", (MEMBERS,)),
+    Mutant(dial_only_stored_addresses, "new-addresses", (MEMBERS,)),
+    # Disks and links
+    Mutant(trust_old_acknowledgements, "old-folder", ("Heals", READY)),
+    Mutant(repeat_incarnations, "old-folder", ("Heals", "Acknowledged Stays", LISTS)),
+    Mutant(keep_damaged_snapshot, "damaged-snapshot", ("Heals",)),
+    Mutant(trim_log_by_count_only, "many-writes", ("Disk Follows Data",)),
+    Mutant(count_only_whole_messages, "large-write", ("No Election While Bytes Flow",)),
+    # Replicas and locks
+    Mutant(release_any_acquisition, "late-release", ("Leases Hold",)),
+]
