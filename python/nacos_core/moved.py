@@ -10,14 +10,13 @@ _MODULES: Final = {
     "embedded": "node.embedded",
     "embedded_cluster": "node.embedded_cluster",
     "runtime": "node.runtime",
-    "config": "features.config",
     "config.validation": "options",
-    "naming": "features.naming",
     "naming.model": "features.naming.model",
-    "locks": "features.locks",
     "locks.state": "features.locks.state",
 }
 _NEW_NAMES: Final = {f"nacos_core.{old}": f"nacos_core.{new}" for old, new in _MODULES.items()}
+_PACKAGES: Final = {name.rpartition(".")[0] for name in _NEW_NAMES} - {"nacos_core"}
+"""They stay empty. With the folder of the new package, other finders would load its modules a second time."""
 
 
 class MovedModules:
@@ -25,6 +24,8 @@ class MovedModules:
 
     def find_spec(self, name: str, path: object = None, target: object = None) -> ModuleSpec | None:
         """Return None for modules that have not moved."""
+        if name in _PACKAGES:
+            return ModuleSpec(name, None, is_package=True)
         return ModuleSpec(name, self) if name in _NEW_NAMES else None  # type: ignore[arg-type]
 
     def create_module(self, spec: ModuleSpec) -> None:
