@@ -2,16 +2,21 @@
 
 from __future__ import annotations
 
+from contextlib import nullcontext
 from typing import TYPE_CHECKING
 
+import msgspec
 import pytest
 import trio
 
-from nacos_core.errors import OutcomeUnknown
+from nacos_core import open_node
+from nacos_core.consensus.membership.driver import ClusterDriver
+from nacos_core.errors import NacosCoreError, OutcomeUnknown
 from nacos_core.features.accounts.commands import AddToken
+from nacos_core.features.members.tasks.loads import Loads
 from nacos_core.features.namespaces.commands import CreateNamespace
 from nacos_core.features.namespaces.state import Namespace, Namespaces
-from nacos_core.features.replicas.tasks.comparisons import Comparisons
+from nacos_core.features.replicas.tasks.comparisons import Comparisons, Judged
 from nacos_core.features.replicas.tasks.versions import Versions
 from nacos_core.replication.versions import VERSION, MembersTooOld, VersionState, encode_record
 from support import distro_nodes
@@ -19,6 +24,7 @@ from support.distro_nodes import NAMES, Nodes, play
 
 if TYPE_CHECKING:
     from collections.abc import Callable
+    from pathlib import Path
 
     from nacos_core.node import Node
     from nacos_core.replication.commands import Command
@@ -175,6 +181,27 @@ def test_data_that_changes_without_an_entry_decides_between_two_members(monkeypa
     play(story)
 
 
+def test_failure_remains_evidence_if_its_member_misses_the_verdict(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(distro_nodes, "NAMES", NAMES[:2])
+
+    async def story(nodes: Nodes) -> None:
+        leader, follower = await settle(nodes)
+        send, lost = leader.cluster.send, []
+
+        def lose_first_verdict(to: str, message: object) -> int:
+            if isinstance(message, Judged) and message.verdict.wrong and not lost:
+                lost.append(message)
+                return 0
+            return send(to, message)
+
+        leader.cluster.send = lose_first_verdict
+        break_namespaces(follower)
+        await apply(leader, CREATE)
+        await until(lambda: lost and repairs([leader, follower]) == [0, 1])
+
+    play(story)
+
+
 def test_members_serve_again_if_the_only_right_one_dies_during_their_repair() -> None:
     async def story(nodes: Nodes) -> None:
         leader, *others = await settle(nodes)
@@ -233,6 +260,27 @@ def test_versions_of_stopped_members_are_remembered_by_the_log() -> None:
     play(story)
 
 
+@pytest.mark.parametrize("version", [0, 1])
+def test_preview_is_told_from_its_successor(version: int, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Neither announces a version. Only 0.1.0 adds a report to its number of clients."""
+    version_of, count = ClusterDriver.version_of, Loads._count_local
+
+    def announced(self: ClusterDriver, node_id: str) -> int | None:
+        found = version_of(self, node_id)
+        return 0 if found and node_id == "n3" else found
+
+    monkeypatch.setattr(ClusterDriver, "version_of", announced)
+    if version == 0:
+        monkeypatch.setattr(Loads, "_count_local", lambda self: msgspec.structs.replace(count(self), report=None))
+
+    async def story(nodes: Nodes) -> None:
+        await until(lambda: nodes["n1"]._context.own(Versions).by_address()["n3:8848"] == version)
+        with pytest.raises(MembersTooOld, match="n3:8848") if version == 0 else nullcontext():
+            await apply(nodes["n1"], AddToken("a", "", b"a", 2**50))
+
+    play(story)
+
+
 def test_first_command_of_a_new_version_is_marked_in_every_snapshot(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(CreateNamespace, "min_version", VERSION, raising=False)
 
@@ -246,3 +294,21 @@ def test_first_command_of_a_new_version_is_marked_in_every_snapshot(monkeypatch:
             assert nodes.machines[node.raft.node_id].process.log.snapshot_index == node.raft.last_applied
 
     play(story)
+
+
+async def test_entry_that_damages_the_stores_is_skipped_at_the_third_start(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(CreateNamespace, "apply", lambda self, state, *entry: state.hub.provoke_panic(in_change=True))
+
+    async def write() -> None:
+        async with open_node(port=None, data=tmp_path) as node:
+            await node.config.publish("before", "1")
+            await apply(node, CREATE)
+
+    for _ in range(2):
+        with pytest.raises(NacosCoreError, match="panic"):
+            await write()
+    async with open_node(port=None, data=tmp_path) as node:
+        await node.config.publish("after", "2")
+        assert (node.state_machine.failures_count, node.hub.counts()["configs"]) == (1, 2)

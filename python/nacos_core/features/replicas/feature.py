@@ -58,7 +58,7 @@ def _metrics(context: Context) -> Iterator[Family]:
     yield single("failed_commands_total", "counter", text, context.state.failures_count)
     if Comparisons in context.objects:
         comparisons = context.own(Comparisons)
-        text = "Last log index at which another member had the same data."
+        text = "Last log index at which the compared members had the same data."
         yield single("compared_index", "gauge", text, comparisons.compared_index)
         text = "Times that this member has replaced its data, because it differed."
         yield single("repairs_total", "counter", text, comparisons.repairs_count)

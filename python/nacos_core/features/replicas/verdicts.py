@@ -20,8 +20,8 @@ class Report(msgspec.Struct, frozen=True, array_like=True):
     """Entries whose commands failed unexpectedly on this member."""
     since_index: int = 0
     """The member knows nothing of failures up to here: they precede its snapshot, or a comparison has settled them."""
-    has_drifted: bool = False
-    """Its state has changed although it applied no entry."""
+    is_faulty: bool = False
+    """Its state has changed although it applied no entry, or an earlier verdict has found it wrong."""
 
 
 class Verdict(msgspec.Struct, frozen=True, array_like=True):
@@ -71,9 +71,7 @@ def _find_right(
     }
     failed_everywhere = set.intersection(*failed.values())
     trusted = {
-        node_id
-        for node_id, report in reports.items()
-        if failed[node_id] == failed_everywhere and not report.has_drifted
+        node_id for node_id, report in reports.items() if failed[node_id] == failed_everywhere and not report.is_faulty
     }
     # A known fault explains every other result. This outweighs a majority: the same large entry may exhaust the memory
     # of two members, while the third has confirmed it to its client.

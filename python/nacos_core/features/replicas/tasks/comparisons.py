@@ -79,7 +79,7 @@ class Comparisons:
         changed: Callable[[], None],
     ) -> None:
         self.compared_index = 0
-        """The last index at which another member confirmed the data of this one."""
+        """The last index at which this member and all others that reported had the same data."""
         self.repairs_count = 0
         self._raft, self._replica = raft, raft.replica
         self._cluster = cluster
@@ -91,6 +91,7 @@ class Comparisons:
         """Another member wants a comparison."""
         self._is_unchecked = True
         """This member has got no verdict since its start or repair."""
+        self._judged_index = 0
         self._differs = False
         self._is_repairing = False
         self._has_drifted = False
@@ -118,7 +119,7 @@ class Comparisons:
                 await self._wake.wait()
             self._wake = trio.Event()
             replica = self._replica
-            is_needed = self._is_unchecked or (bool(self._failed_indexes()) and not self._disputed)
+            is_needed = self._is_unchecked or max(self._failed_indexes(), default=0) > self._judged_index
             if self._is_repairing:
                 await self._await_repair()
             elif replica.is_leader and (is_needed or self._is_asked or trio.current_time() >= due_at):
@@ -205,7 +206,7 @@ class Comparisons:
         digests = await self._run_in_thread(state.digests)
         if self._last is not None and self._last[:2] == (index, restorations_count):
             self._has_drifted |= self._last[2].digests != digests
-        report = Report(__version__, digests, failed_indexes, since_index, self._has_drifted)
+        report = Report(__version__, digests, failed_indexes, since_index, self._has_drifted or self._differs)
         self._last = (index, restorations_count, report)
         return report
 
@@ -213,9 +214,10 @@ class Comparisons:
         if self._last is None or self._last[:2] != (notice.index, self._state_machine.restorations_count):
             return  # the verdict is about a state that this member no longer has
         own_id, verdict = self._replica.node_id, notice.verdict
-        self._is_unchecked = False
+        self._is_unchecked, self._judged_index = False, notice.index
         if own_id in verdict.right:
-            self.compared_index = notice.index
+            if not verdict.wrong:  # otherwise earlier failures remain evidence, in case a member misses this verdict
+                self.compared_index = notice.index
             self._differs, self._has_drifted, self._disputed = False, False, ()
         elif own_id in verdict.wrong:
             self._start_repair(notice.index, verdict)
