@@ -49,7 +49,7 @@ if TYPE_CHECKING:
 
     import msgspec
 
-    from nacos_core.consensus.distro.messages import DistroMessage, Page
+    from nacos_core.consensus.distro.messages import DirectMessage, DistroMessage, Page
     from nacos_core.consensus.membership.settings import ClusterSettings
     from nacos_core.consensus.peers.network import Listener as PeerListener
     from nacos_core.consensus.peers.network import Network
@@ -384,7 +384,7 @@ class ClusterDriver(Listener):
             if self._distro is not None:
                 self._distro.on_receiving(sender_id)
 
-    def _handle_message(self, sender_id: str, message: "ReplicaMessage | DistroMessage | NoticeEnvelope") -> None:
+    def _handle_message(self, sender_id: str, message: "ReplicaMessage | DirectMessage | NoticeEnvelope") -> None:
         if self._enrolment.is_waiting:
             return
         if isinstance(message, NoticeEnvelope):
@@ -446,7 +446,7 @@ def make_driver(
         rng=random.Random(random_bytes(8)),
         supervisor=supervisor,
     )
-    driver = ClusterDriver(
+    driver: ClusterDriver = ClusterDriver(
         node_id=identity.node_id,
         own=own,
         listed=cluster_settings.listed,

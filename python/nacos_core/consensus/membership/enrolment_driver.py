@@ -231,7 +231,8 @@ class Enrolment:
         """Remove the member that this new one replaces in the list. Dead voters would add up to a majority."""
         while not self._state.is_removed:
             found, configuration = await self._lookout.ask_all(), self._state.configuration
-            member = configuration and member_list.replaced_member(configuration, self._listed_names, found)
+            assert configuration is not None, "a member has a configuration"
+            member = member_list.replaced_member(configuration, self._listed_names, found)
             if member is None:
                 return
             try:
