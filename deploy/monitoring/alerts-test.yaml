@@ -44,6 +44,19 @@ tests:
           - exp_labels: { severity: warning, instance: a, kind: member_missing, text: member b does not answer }
             exp_annotations: { summary: "a: member b does not answer" }
 
+  - name: a member repairs its data between two scrapes
+    interval: 1m
+    input_series:
+      - { series: 'nacos_core_failed_commands_total{instance="a"}', values: "0x10" }
+      - { series: 'nacos_core_repairs_total{instance="a"}', values: "0x5 1x5" }
+    alert_rule_test:
+      - { eval_time: 4m, alertname: NacosCoreDataDiffered }
+      - eval_time: 8m
+        alertname: NacosCoreDataDiffered
+        exp_alerts:
+          - exp_labels: { severity: warning, instance: a }
+            exp_annotations: { summary: "a failed to apply a change, or had to repair its data" }
+
   - name: requests fail and publications are slow
     interval: 30s
     input_series:

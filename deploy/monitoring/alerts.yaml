@@ -24,6 +24,12 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: {{ $labels.text }}"
 
+      - alert: NacosCoreDataDiffered
+        expr: increase(nacos_core_failed_commands_total[1h]) > 0 or increase(nacos_core_repairs_total[1h]) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} failed to apply a change, or had to repair its data"
+
       - alert: NacosCoreNoLeader
         expr: nacos_core_raft_has_leader == 0
         for: 30s
