@@ -132,9 +132,12 @@ class Comparisons:
                 await self._rest()
 
     async def _rest(self) -> None:
-        """Limit the rate of comparisons, even if many commands fail."""
-        if not self._is_repairing:
-            await trio.sleep(RETRY_SECONDS)
+        """Limit the rate of comparisons, even if many commands fail. Only a repair ends the pause."""
+        with trio.move_on_after(RETRY_SECONDS):
+            while not self._is_repairing:
+                await self._wake.wait()
+                self._wake = trio.Event()
+        self._wake_up()
 
     def _wake_up(self) -> None:
         self._wake.set()
