@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Any
 
 from released import content
 from support.accounts import ADMINISTRATOR_PASSWORD
-from support.cluster_process import is_published, publish, read, wait_for_log, wait_published, wait_ready, wait_until
+from support.cluster_process import is_published, publish, read, wait_published, wait_ready, wait_until
 from support.forks import run_command
 from support.node_process import NodeProcess, clean_environment
 from support.patience import PATIENCE_S
@@ -163,7 +163,7 @@ def test_only_the_administrator_gets_a_backup(start_node: StartNode) -> None:
 
 
 def test_cluster_is_restored_as_another_cluster(tmp_path: Path, cluster_of: Callable[..., ClusterProcess]) -> None:
-    """A restored member replaces one whose old cluster still runs with the same settings. Neither joins the other."""
+    """A restored member replaces one whose old cluster still runs. Neither joins the other."""
     old = cluster_of()
     old.start()
     wait_published(old.nodes[0], "app.yaml", "before")
@@ -177,9 +177,13 @@ def test_cluster_is_restored_as_another_cluster(tmp_path: Path, cluster_of: Call
     first.folder = tmp_path / "first"
     first.folder.mkdir()
     cluster_id = json.loads(run_ok("restore", path, "--data", first.data, "--json"))["clusterId"]
-    first.start()
     old.nodes[0] = first
-    wait_for_log(first, "does not belong to the same cluster")
+    first.launch()
+    assert first.process.wait(PATIENCE_S) == 1, "one member list must not have two leaders"
+    assert f"has that of cluster {saved['clusterId']}" in first.errors
+    first.stop()
+    first.arguments[:2] = ["--advertise", first.address]
+    first.start()
     [port] = free_ports(1)
     second = old.make_node(port, "--join", first.address)
     old.nodes.append(second)
