@@ -10,6 +10,7 @@ from dataclasses import dataclass
 from math import inf
 from typing import TYPE_CHECKING, Any
 
+from nacos_core.consensus.distro.catch_up import CatchUp
 from nacos_core.consensus.distro.departures import DepartedOwners
 from nacos_core.consensus.distro.effects import Send
 from nacos_core.consensus.distro.loading import Loading
@@ -17,6 +18,7 @@ from nacos_core.consensus.distro.machine import Machine
 from nacos_core.consensus.distro.members import Members
 from nacos_core.consensus.distro.messages import Changes, Leaving, Verify
 from nacos_core.consensus.distro.repairs import Repairs
+from nacos_core.consensus.distro.routes import Routes
 from nacos_core.simulation.distro import DistroSimulation, node
 from nacos_core.simulation.distro.clients import ClientProfile
 from nacos_core.simulation.distro.faults import FaultProfile
@@ -33,6 +35,7 @@ Patch = Callable[["pytest.MonkeyPatch"], None]
 # --- simulations that reveal errors quickly ---------------------------------------------------------------------------
 
 BUSY = ClientProfile(connections_count=8, addresses_count=6, pause_seconds=1.0)
+CALM = ClientProfile(connections_count=8, addresses_count=8, pause_seconds=12.0)
 
 
 def default(seed: int) -> DistroSimulation:
@@ -79,6 +82,37 @@ def many_addresses(seed: int) -> DistroSimulation:
     faults = FaultProfile(pause_seconds=3.0, lasting_seconds=20.0, kinds=("cut link", "one-way cut", "crash"))
     clients = ClientProfile(connections_count=1, addresses_count=20, pause_seconds=3.0)
     return DistroSimulation(seed, profile=DistroProfile(clients=clients, faults=faults))
+
+
+def broken_links(seed: int) -> DistroSimulation:
+    """Break single links for longer than the grace period. Clients act rarely."""
+    faults = FaultProfile(pause_seconds=15.0, lasting_seconds=40.0, kinds=("broken link",))
+    return DistroSimulation(seed, profile=DistroProfile(clients=CALM, faults=faults))
+
+
+def chains(seed: int) -> DistroSimulation:
+    """Leave only a chain of links between five nodes."""
+    faults = FaultProfile(pause_seconds=20.0, lasting_seconds=40.0, kinds=("chain",))
+    return DistroSimulation(seed, nodes_count=5, profile=DistroProfile(clients=CALM, faults=faults))
+
+
+def absences(seed: int) -> DistroSimulation:
+    """Isolate single nodes for a long time, while the others keep their majority and clients move."""
+    faults = FaultProfile(pause_seconds=10.0, lasting_seconds=40.0, kinds=("long isolation",))
+    clients = ClientProfile(connections_count=10, addresses_count=8, pause_seconds=8.0)
+    return DistroSimulation(seed, profile=DistroProfile(clients=clients, faults=faults))
+
+
+def pauses(seed: int) -> DistroSimulation:
+    """Pause single nodes, while the others keep their majority."""
+    faults = FaultProfile(pause_seconds=15.0, lasting_seconds=40.0, kinds=("stall",))
+    return DistroSimulation(seed, profile=DistroProfile(clients=CALM, faults=faults))
+
+
+def removals(seed: int) -> DistroSimulation:
+    """Remove running members, and redirect clients."""
+    faults = FaultProfile(pause_seconds=8.0, lasting_seconds=40.0, kinds=("removal", "redirect"))
+    return DistroSimulation(seed, profile=DistroProfile(clients=CALM, faults=faults))
 
 
 # --- the mutants ------------------------------------------------------------------------------------------------------
@@ -136,6 +170,27 @@ class KeepsAbandoned(RecordsProxy):
         return self.hub.distro.drop_owner(node_id, incarnation, now_ms)
 
 
+class AlwaysCurrent(RecordsProxy):
+    """Expires instances without a majority, and before it has caught up."""
+
+    def report_state(self, is_current: bool, now_ms: int, valid_ms: int) -> None:
+        self.hub.distro.report_state(True, now_ms, valid_ms)
+
+
+class NeverPaused(RecordsProxy):
+    """Takes the connections that were closed during a pause for clients that are gone."""
+
+    def report_state(self, is_current: bool, now_ms: int, valid_ms: int) -> None:
+        self.hub.distro.report_state(is_current, now_ms, 1 << 60)
+
+
+class NothingOverdue(RecordsProxy):
+    """Offers records that are about to expire to the majority."""
+
+    def has_overdue(self, now_ms: int) -> bool:
+        return False
+
+
 def method(owner: type, name: str, wrong: Callable[..., Any]) -> Patch:
     """Replace a method."""
     return lambda patcher: patcher.setattr(owner, name, wrong)
@@ -162,6 +217,7 @@ def _superseded_stay(self: DepartedOwners, owner: Any, newest_incarnation: int, 
 LOOK_AT = DepartedOwners._look_at
 SEND_ALL = Machine._send_all
 FLUSH = Machine._flush
+MAKE_REPORTS = Routes.make_reports
 
 
 def _skip_one_peer(self: Machine, message: Any) -> None:
@@ -194,6 +250,15 @@ def _all_is_equal(self: Repairs, owner_id: str, verify: Verify, now: float) -> l
     return []
 
 
+def _redirect_unannounced(self: node.Process) -> None:
+    for on_redirect in list(self.connections.values()):
+        on_redirect()
+
+
+def _own_report_only(self: Routes, to: str, incarnation: int) -> Any:
+    return MAKE_REPORTS(self, to, incarnation)[:1]
+
+
 @dataclass(frozen=True, slots=True)
 class Mutant:
     """A missing rule, and the invariants that detect it."""
@@ -211,10 +276,34 @@ def _keep_talking(self: Machine) -> None:
     self._send_all(Leaving(self.incarnation))
 
 
-STAY = ("Live Instances Stay", "Live Instances Are Listed", "Load Before Serve", "Grace Is Kept")
-STALE = ("Gone Instances Go", "Converges", "Lists Are True", "Subscribers Know")
+HEARD = ("Heard Instances Stay", "Live Instances Are Listed")
+MOVING = ("Moving Instances Stay",)
+STAY = (*HEARD, *MOVING, "Live Instances Stay", "Load Before Serve", "Grace Is Kept")
+STALE = ("Dead Instances Stay Away", "Gone Instances Go", "Converges", "Lists Are True", "Subscribers Know")
 
 MUTANTS = [
+    Mutant("messages take no detour", method(Routes, "detour", lambda self, node_id: ()), broken_links, 5, HEARD),
+    Mutant("reports are not passed on", method(Routes, "make_reports", _own_report_only), chains, 5, HEARD),
+    Mutant("a minority expires instances", wrong_records(AlwaysCurrent), absences, 10, (*HEARD, *MOVING)),
+    Mutant("a resumed node removes its moved clients", wrong_records(NeverPaused), pauses, 10, MOVING),
+    Mutant(
+        "a node does not catch up", method(CatchUp, "fall_behind", lambda self: None), absences, 10, (*HEARD, *MOVING)
+    ),
+    Mutant(
+        "a returning node drops surplus records at once",
+        method(Machine, "_may_drop_surplus", lambda self, owner: True),
+        absences,
+        20,
+        MOVING,
+    ),
+    Mutant("a returning node offers overdue records", wrong_records(NothingOverdue), absences, 40, STALE),
+    Mutant(
+        "redirected clients are not awaited",
+        method(node.Process, "redirect_clients", _redirect_unannounced),
+        removals,
+        5,
+        MOVING,
+    ),
     Mutant("a node serves before it has loaded", method(Loading, "look", _serve_at_once), restarts, 5, STAY),
     Mutant(
         "a node serves the records of only one member", method(Loading, "_compare", _serve_uncompared), splits, 10, STAY

@@ -9,6 +9,7 @@ import trio.testing
 
 from nacos_core import limits
 from nacos_core.consensus.membership.driver import ClusterDriver
+from nacos_core.simulation.nodes.applications import open_application
 from support.distro_nodes import NAMES, Nodes, play
 
 if TYPE_CHECKING:
@@ -18,10 +19,29 @@ if TYPE_CHECKING:
 
 GRACE = limits.DISTRO_CONNECTION_GRACE_SECONDS
 DOWN = limits.DISTRO_DOWN_SECONDS
-REGISTER = (
-    b"POST /nacos/v1/ns/instance?serviceName=orders&ip=10.0.0.2&port=80&ephemeral=true HTTP/1.1\r\n"
-    b"Host: n1\r\nContent-Length: 0\r\n\r\n"
-)
+ADDRESSES = [f"10.0.1.{number}" for number in range(1, 10)]
+"""Enough for every member to be responsible for some."""
+
+
+async def send(nodes: Nodes, name: str, method: str, path: str) -> bytes:
+    """Send a request without a body to a node, and return the response."""
+    client, server = trio.testing.memory_stream_pair()
+    async with client, trio.open_nursery() as serving:
+        serving.start_soon(nodes[name].serve_stream, server)
+        await client.send_all(f"{method} {path} HTTP/1.1\r\nHost: {name}\r\nContent-Length: 0\r\n\r\n".encode())
+        response = await client.receive_some()
+        serving.cancel_scope.cancel()
+    return response
+
+
+async def beat(nodes: Nodes, name: str, ips: list[str]) -> None:
+    """Register addresses at a node, and send their heartbeats there until cancelled."""
+    for ip in ips:
+        await send(nodes, name, "POST", f"/nacos/v1/ns/instance?serviceName=orders&ip={ip}&port=80")
+    while True:
+        await trio.sleep(5)
+        for ip in ips:
+            await send(nodes, name, "PUT", f"/nacos/v1/ns/instance/beat?serviceName=orders&ip={ip}&port=80")
 
 
 async def until_listed(nodes: Nodes, name: str, wanted: list[str], within_seconds: float = 2) -> None:
@@ -109,6 +129,69 @@ def test_minority_keeps_all_instances_during_partition() -> None:
     play(story)
 
 
+def test_broken_link_removes_nothing_and_passes_changes() -> None:
+    async def story(nodes: Nodes) -> None:
+        async with trio.open_nursery() as nursery:
+            nursery.start_soon(beat, nodes, "n1", ADDRESSES)
+            await nodes["n1"].naming.register("orders", "10.0.0.1", 80)
+            await nodes["n3"].naming.register("orders", "10.0.0.3", 80)
+            everything = ["10.0.0.1", "10.0.0.3", *ADDRESSES]
+            for name in NAMES:
+                await until_listed(nodes, name, everything)
+            observers = [each async for each in consumers(nodes, nursery, *NAMES)]
+            nodes.separate("n1", "n3")
+            await nodes["n3"].naming.register("prices", "10.0.0.3", 80)
+            await trio.sleep(5)
+            assert nodes.listed("n1", "prices") == ["10.0.0.3"]
+            await trio.sleep(GRACE + 5)
+            assert [[ips for _, ips in consumer.pushes] for consumer in observers] == [[everything]] * 3
+            await nodes["n3"].naming.deregister("orders", "10.0.0.3", 80)
+            await until_listed(nodes, "n1", ["10.0.0.1", *ADDRESSES], 0.1)
+            nursery.cancel_scope.cancel()
+
+    play(story)
+
+
+def test_minority_keeps_addresses_whose_heartbeats_go_to_the_majority() -> None:
+    async def story(nodes: Nodes) -> None:
+        async with trio.open_nursery() as nursery:
+            nursery.start_soon(beat, nodes, "n1", ADDRESSES)
+            for name in NAMES:
+                await until_listed(nodes, name, ADDRESSES)
+            assert nodes["n3"].hub.distro.owners()[0].records
+            observers = [each async for each in consumers(nodes, nursery, *NAMES)]
+            nodes.isolate("n3")
+            await trio.sleep(35)
+            nodes.heal()
+            await trio.sleep(10)
+            assert [[ips for _, ips in consumer.pushes] for consumer in observers] == [[ADDRESSES]] * 3
+            nursery.cancel_scope.cancel()
+
+    play(story)
+
+
+def test_resumed_member_keeps_the_instance_of_a_client_that_has_moved() -> None:
+    async def story(nodes: Nodes) -> None:
+        async with open_application(nodes.wiring, "app", NAMES) as client, trio.open_nursery() as nursery:
+            await client.naming.register("orders", "10.0.0.1", 80)
+            for name in NAMES:
+                await until_listed(nodes, name, ["10.0.0.1"])
+            observers = [each async for each in consumers(nodes, nursery, *NAMES)]
+            await trio.sleep(1)
+            paused = nodes.machines["n1"].process
+            assert paused is not None
+            paused.stalled_until = trio.current_time() + 20
+            nodes.isolate("n1")  # so that it reads the end of the connection first
+            await trio.sleep(21)
+            nodes.heal()
+            await trio.sleep(10)
+            assert nodes["n1"].hub.distro.owners()[0].records == 0
+            assert [[ips for _, ips in consumer.pushes] for consumer in observers] == [[["10.0.0.1"]]] * 3
+            nursery.cancel_scope.cancel()
+
+    play(story)
+
+
 def test_short_partition_causes_no_push() -> None:
     async def story(nodes: Nodes) -> None:
         async with trio.open_nursery() as nursery:
@@ -175,12 +258,7 @@ def test_stopping_node_refuses_registrations_and_pushes_nothing(monkeypatch: pyt
             await trio.sleep(1)
             nodes.machines["n1"].stop()
             await is_draining.wait()
-            client, server = trio.testing.memory_stream_pair()
-            async with client, trio.open_nursery() as serving:
-                serving.start_soon(node.serve_stream, server)
-                await client.send_all(REGISTER)
-                response = await client.receive_some()
-                serving.cancel_scope.cancel()
+            response = await send(nodes, "n1", "POST", "/nacos/v1/ns/instance?serviceName=orders&ip=10.0.0.2&port=80")
             assert response.startswith(b"HTTP/1.1 503 "), response
             await node.naming.deregister("orders", "10.0.0.1", 80)
             await trio.sleep(5)

@@ -7,7 +7,7 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Final
 
-from nacos_core.simulation.distro.facts import Facts, Registration
+from nacos_core.simulation.distro.facts import Facts, Move, Registration
 from nacos_core.simulation.distro.node import GROUP, NAMESPACE, Listing, Process
 
 if TYPE_CHECKING:
@@ -94,14 +94,25 @@ class GrpcPublisher(Client):
                 if self.connection is not None:
                     self.connection.register(service)
             case "remove":
-                self.wanted.discard(service)
+                self._give_up({service})
                 if self.connection is not None:
                     self.connection.deregister(service)
             case "roam":
                 self._roam()
             case _:
-                self.wanted.clear()
+                self._give_up(set(self.wanted))
                 self.drop_connection()
+
+    def follow_redirect(self, connection: "Connection") -> None:
+        """Close the connection, and open the next one up to a second later, as the official clients do."""
+        if connection is self.connection:
+            self.connection = None
+            connection.close_later(0.0, moves_since=self.timeline.now)
+
+    def _give_up(self, services: set[str]) -> None:
+        self.wanted -= services
+        for service in services:
+            self.facts.give_up((service, f"{self.ip}:80"))
 
     def drop_connection(self) -> None:
         """Drop the connection. The node notices this later."""
@@ -130,7 +141,11 @@ class GrpcPublisher(Client):
                 connection.seen_at = self.timeline.now
             elif not connection.process.is_alive or self.timeline.now - connection.seen_at > PATIENCE_SECONDS:
                 self.timeline.note(self.name, "loses its connection")
-                self.drop_connection()
+                if connection.process.is_alive and not connection.process.is_running:
+                    self.connection = None
+                    connection.close_later(0.0, moves_since=connection.process.stalled_at)
+                else:
+                    self.drop_connection()
         if self.connection is None and (self.wanted or not self.is_idle):
             self._connect()
 
@@ -151,8 +166,7 @@ class Connection:
         self.process = process
         self.seen_at = client.timeline.now
         self._client = client
-        self._publisher = process.hub.naming.open_publisher()
-        process.local_publishers.append(self._publisher)
+        self._publisher = process.accept(client.ip, lambda: client.follow_redirect(self))
         self._registrations: dict[str, Registration] = {}
 
     def register(self, service: str) -> None:
@@ -163,9 +177,21 @@ class Connection:
         """Remove the instance."""
         self.process.run(self._deregister, service)
 
-    def close_later(self, delay_seconds: float) -> None:
-        """Close the connection. The node notices this after ``delay_seconds``."""
-        self._client.timeline.after(delay_seconds, self.process.run, self._close)
+    def close_later(self, delay_seconds: float, *, moves_since: float | None = None) -> None:
+        """Close the connection. The node notices this after ``delay_seconds``.
+
+        Args:
+            moves_since: time of the redirect, or start of the node's pause; None: the client has its own reasons.
+        """
+        process = self.process
+        if (
+            moves_since is not None
+            and not process.is_running
+            and process.stalled_until - moves_since <= PATIENCE_SECONDS
+        ):
+            moves_since = None  # too short to be noticed
+        move = None if moves_since is None else Move(process, moves_since)
+        self._client.timeline.after(delay_seconds, process.run, self._close, move)
 
     def _register(self, service: str, version: int) -> None:
         client, process = self._client, self.process
@@ -189,12 +215,11 @@ class Connection:
             self._client.facts.end(known)
             self.process.process_events()
 
-    def _close(self) -> None:
-        if self._publisher in self.process.local_publishers:
-            self.process.hub.connections.close(self._publisher)
-            self.process.local_publishers.remove(self._publisher)
-        for known in self._registrations.values():
-            self._client.facts.end(known)
+    def _close(self, move: Move | None) -> None:
+        if self.process.connections.pop(self._publisher, None) is not None:
+            self.process.hub.connections.closed(self._publisher, self.process.wall_clock())
+        for service, known in self._registrations.items():
+            self._client.facts.close(known, move if service in self._client.wanted else None)
         self._registrations.clear()
         self.process.process_events()
 
@@ -292,6 +317,7 @@ class HttpPublisher(Client):
             if is_known and process is not None and self.registration is not None:
                 self.registration.beat_at = self.timeline.now
                 self.registration.process = process
+                self.cluster.checker.client_view.on_beat(self.registration.key, process)
             if round_number == self._round and body is not None and not is_known:
                 self.timeline.note(self.name, "must register again")
                 self._register(round_number)
@@ -311,6 +337,7 @@ class HttpPublisher(Client):
         self.registration = self.facts.registered(key, process, version, is_address=True)
         if known is not None:
             self.facts.end(known)
+        self.cluster.checker.client_view.on_beat(key, process)
         if not self.version:
             # The response arrived after the client had removed its instance.
             self.facts.end(self.registration, is_silent=True)

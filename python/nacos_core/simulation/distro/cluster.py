@@ -1,11 +1,14 @@
 """The nodes of a simulated cluster, and their reachability."""
 
 from collections.abc import Sequence
+from math import inf
 
+from nacos_core.consensus.distro.events import MembersListed
 from nacos_core.simulation.distro.facts import Facts
 from nacos_core.simulation.distro.invariants import Invariants
 from nacos_core.simulation.distro.network import Network
 from nacos_core.simulation.distro.node import Host, NodeProfile, Process
+from nacos_core.simulation.distro.reach import Reach
 from nacos_core.simulation.links import LinkProfile
 from nacos_core.simulation.timeline import Timeline
 
@@ -16,7 +19,7 @@ CLOSE_SECONDS = 0.2
 
 
 class Cluster:
-    """Hosts by node id. All of them are voters."""
+    """Hosts by node id. All of them are voters, except one that was removed."""
 
     def __init__(
         self,
@@ -44,9 +47,12 @@ class Cluster:
         """When the last process ended. Data that only this process had may be lost."""
         self.disturbed_at = 0.0
         """Time of the last start or end of a fault."""
+        self.lossy_until = -inf
+        """End of the last fault that loses or delays messages on a link that seems to work."""
+        self.members = tuple(f"n{number}" for number in range(1, nodes_count + 1))
+        self.reach = Reach(self)
         self.checker = Invariants(self, facts)
-        self._names = tuple(f"n{number}" for number in range(1, nodes_count + 1))
-        for name in self._names:
+        for name in self.members:
             self.hosts[name] = Host(timeline, self.network, self.checker, node, name)
 
     def start(self) -> None:
@@ -63,13 +69,13 @@ class Cluster:
 
     def is_reachable(self, process: Process) -> bool:
         """Return whether clients can reach the process."""
-        return self.unreachable.get(process.node_id, 0.0) <= self.timeline.now
+        return not process.is_removed and self.unreachable.get(process.node_id, 0.0) <= self.timeline.now
 
     def good_since(self) -> float:
         """Return the time since which all nodes have been running and connected; infinite if they are not."""
         processes = self.processes()
         if len(processes) < len(self.hosts):
-            return float("inf")
+            return inf
         pairs = ((one, other) for one in processes for other in processes if one is not other)
         return max(self.network.good_since(*pair) for pair in pairs)
 
@@ -81,10 +87,30 @@ class Cluster:
     # --- changes of hosts ------------------------------------------------------------------------------------------
 
     def restart(self, host: Host) -> None:
-        """Start a host that is not running."""
+        """Start a host that is not running. One that was removed joins again."""
         if host.process is None:
             self.disturbed_at = self.timeline.now
-            host.start(self._names)
+            if host.node_id not in self.members:
+                self._set_members(tuple(self.hosts))
+            host.start(self.members)
+
+    def remove(self, process: Process) -> None:
+        """Remove a running member. It sends its clients away and takes no new ones."""
+        process.is_removed = True
+        self._set_members(tuple(name for name in self.members if name != process.node_id))
+        process.run(process.redirect_clients)
+
+    def replace_removed(self) -> None:
+        """End a removed process, and let its host join again."""
+        for process in self.processes():
+            if process.is_removed:
+                self.crash(process.host)
+                self.restart(process.host)
+
+    def _set_members(self, members: tuple[str, ...]) -> None:
+        self.members = members
+        for process in self.processes():
+            process.handle_event(MembersListed(members, members))
 
     def restart_later(self, host: Host, delay_seconds: float) -> None:
         """Restart a host after a delay."""
@@ -117,7 +143,7 @@ class Cluster:
             self.crash(host)
 
     def _is_good(self, one: Process, other: Process) -> bool:
-        return one is not other and self.network.good_since(one, other) < float("inf")
+        return one is not other and self.network.good_since(one, other) < inf
 
 
 def _repairs(process: Process) -> int:

@@ -4,6 +4,7 @@ from collections.abc import Iterable
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Final
 
+from nacos_core import limits
 from nacos_core.simulation.timeline import Timeline
 
 if TYPE_CHECKING:
@@ -11,6 +12,8 @@ if TYPE_CHECKING:
 
 BEATING_SECONDS: Final = 14.0
 """An address is certainly alive if its last heartbeat was confirmed within this time. Nodes wait for 30 s."""
+MOVE_SECONDS: Final = limits.DISTRO_CONNECTION_GRACE_SECONDS - 2.0
+"""Time that a client certainly has to register again after a redirect, or after a pause of its node has begun."""
 
 Key = tuple[str, str]
 """Service and address."""
@@ -32,6 +35,14 @@ class Registration:
     """Time when the process learned the end of the registration."""
 
 
+@dataclass(frozen=True, slots=True)
+class Move:
+    """A client that has left a process because that was paused or has redirected it."""
+
+    process: "Process"
+    since: float
+
+
 @dataclass(slots=True)
 class Instance:
     """State of one address of a service."""
@@ -41,6 +52,10 @@ class Instance:
     """Time when the last registration ended."""
     is_silent: bool = False
     """The registration ended without a deregistration. Nodes notice the missing heartbeats."""
+    move: Move | None = None
+    """Set until the client registers again."""
+    first_version: int = 0
+    """From this registration on, each one has replaced the one before without a gap that a node had to show."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -74,6 +89,9 @@ class Facts:
         instance = self.instances.setdefault(key, Instance())
         now = self._timeline.now
         registration = Registration(key, process, version, now, is_address, now)
+        move, instance.move = instance.move, None
+        if not instance.registrations and (move is None or now > move.since + MOVE_SECONDS):
+            instance.first_version = version
         instance.registrations.append(registration)
         self.owners[version] = (process.node_id, process.incarnation)
         return registration
@@ -89,6 +107,25 @@ class Facts:
         if not instance.registrations:
             instance.gone_at = now
 
+    def close(self, registration: Registration, move: Move | None) -> None:
+        """Record that a process has noticed the end of the connection of a registration."""
+        if registration.ended_at is not None:
+            return
+        self.end(registration)
+        instance, (service, address) = self.instances[registration.key], registration.key
+        shown = registration.process.lists.get(service, {}).get(address)
+        is_replaced = shown is not None and shown.version > registration.version
+        if not instance.registrations:
+            instance.move = move
+        elif not is_replaced and (move is None or instance.registrations[0].since > move.since + MOVE_SECONDS):
+            instance.first_version = instance.registrations[0].version
+
+    def give_up(self, key: Key) -> None:
+        """Record that a client no longer wants an instance to be listed."""
+        if key in self.instances:
+            self.instances[key].move = None
+            self.instances[key].first_version = self._versions_count + 1
+
     def process_ended(self, process: "Process", reached: Iterable["Process"]) -> None:
         """End all registrations over connections to this process. Addresses send their heartbeats to other nodes."""
         orphan = Orphan(self._timeline.now, frozenset(reached))
@@ -97,6 +134,7 @@ class Facts:
                 if not registration.is_address:
                     self.orphans[registration.version] = orphan
                     self.end(registration)
+                    instance.first_version = max(instance.first_version, registration.version + 1)
 
     def live(self, key: Key) -> Registration | None:
         """Return the latest registration if its client is certainly alive."""

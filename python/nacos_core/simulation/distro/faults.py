@@ -10,6 +10,8 @@ from nacos_core.simulation.distro.cluster import CLOSE_SECONDS, LEAVE_SECONDS, C
 from nacos_core.simulation.distro.node import Host
 
 JUMP_MS_MAX: Final = 10_000
+REDIRECT_SECONDS: Final = 6.0
+"""Time after which an isolated node sends its clients away."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -40,9 +42,14 @@ class Faults:
             "leave": (6, self._leave),
             "stall": (6, self._stall),
             "isolation": (8, self._isolate),
+            "long isolation": (3, self._isolate_long),
             "split": (5, self._split),
             "one-way cut": (4, self._cut_one_way),
             "cut link": (6, self._cut_link),
+            "broken link": (6, self._break_link),
+            "chain": (2, self._leave_chain),
+            "removal": (3, self._remove),
+            "redirect": (3, self._redirect),
             "lost connection": (4, self._disconnect),
             "slow links": (4, self._slow_links),
             "lossy links": (4, self._lose_messages),
@@ -61,6 +68,8 @@ class Faults:
         cluster.network.links.remove_faults()
         cluster.unreachable.clear()
         cluster.disturbed_at = self._timeline.now
+        cluster.lossy_until = min(cluster.lossy_until, self._timeline.now)
+        cluster.replace_removed()
         for host in cluster.hosts.values():
             cluster.restart(host)
             # Nodes that are stopping now must be started again, too.
@@ -81,6 +90,9 @@ class Faults:
     def _seconds(self, low: float) -> float:
         """Return a random duration that is more often short than long."""
         return low + max(0.0, self._profile.lasting_seconds - low) * self._rng.random() ** 2
+
+    def _long_seconds(self) -> float:
+        return self._profile.lasting_seconds * self._rng.uniform(0.5, 1.0)
 
     # --- processes -------------------------------------------------------------------------------------------------
 
@@ -109,6 +121,20 @@ class Faults:
         host.process.stall(min(seconds, self._profile.lasting_seconds, self._seconds_max - self._timeline.now))
         return True
 
+    def _remove(self, host: Host) -> bool:
+        cluster = self._cluster
+        if host.process is None or len(cluster.members) < max(2, len(cluster.hosts)):
+            return False
+        cluster.remove(host.process)
+        self._timeline.after(self._long_seconds(), cluster.replace_removed)
+        return True
+
+    def _redirect(self, host: Host) -> bool:
+        if host.process is None or not host.process.is_running:
+            return False
+        host.process.redirect_clients()
+        return True
+
     def _jump(self, host: Host) -> bool:
         host.wall_offset_ms += self._rng.randrange(-JUMP_MS_MAX, JUMP_MS_MAX)
         self._cluster.has_jumped = True
@@ -126,19 +152,24 @@ class Faults:
     def _links_of(self, host: Host) -> list[Link]:
         return cuts.both_ways(host.node_id, self._others(host))
 
-    def _cut(self, links: list[Link]) -> bool:
+    def _cut(self, links: list[Link], seconds: float | None = None) -> bool:
         network = self._cluster.network
         for link in links:
             network.links.cut(*link)
             if self._rng.random() < 0.5:
                 # The nodes may notice the end of the connection.
                 network.disconnect(*link, notice_seconds_max=2.0)
-        self._mend_later(links, self._seconds(0.5))
+        self._mend_later(links, seconds or self._seconds(0.5))
         return bool(links)
 
     def _mend_later(self, links: list[Link], seconds: float) -> None:
         for link in links:
             self._timeline.after(seconds, self._mend, link)
+
+    def _mend_impaired_later(self, links: list[Link]) -> None:
+        seconds = self._seconds(0.5)
+        self._cluster.lossy_until = max(self._cluster.lossy_until, self._timeline.now + seconds)
+        self._mend_later(links, seconds)
 
     def _mend(self, link: Link) -> None:
         self._cluster.disturbed_at = self._timeline.now
@@ -149,6 +180,15 @@ class Faults:
             self._cut_clients_off(host)
         return self._cut(self._links_of(host))
 
+    def _isolate_long(self, host: Host) -> bool:
+        """Isolate one node of an otherwise healthy cluster."""
+        if self._cluster.good_since() > self._timeline.now:
+            return False
+        seconds = self._long_seconds()
+        if seconds > REDIRECT_SECONDS:
+            self._timeline.after(REDIRECT_SECONDS, self._redirect, host)
+        return self._cut(self._links_of(host), seconds)
+
     def _split(self, host: Host) -> bool:
         return self._cut(cuts.split(self._rng, host.node_id, self._others(host)))
 
@@ -157,6 +197,16 @@ class Faults:
 
     def _cut_link(self, host: Host) -> bool:
         return self._cut(cuts.single(self._rng, host.node_id, self._others(host)))
+
+    def _break_link(self, host: Host) -> bool:
+        return self._cut(cuts.single(self._rng, host.node_id, self._others(host)), self._long_seconds())
+
+    def _leave_chain(self, host: Host) -> bool:
+        """Cut all links except those between neighbours in a random order."""
+        order = list(self._cluster.hosts)
+        self._rng.shuffle(order)
+        links = [link for place, one in enumerate(order) for link in cuts.both_ways(one, order[place + 2 :])]
+        return self._cut(links, self._long_seconds())
 
     def _disconnect(self, host: Host) -> bool:
         others = self._others(host)
@@ -168,7 +218,7 @@ class Faults:
         links = self._links_of(host)
         for link in links:
             self._cluster.network.links.slow(*link, extra_seconds=self._rng.choice((0.1, 0.5, 2.0)))
-        self._mend_later(links, self._seconds(0.5))
+        self._mend_impaired_later(links)
         return True
 
     def _lose_messages(self, host: Host) -> bool:
@@ -176,5 +226,5 @@ class Faults:
         share = self._rng.choice((0.05, 0.2, 0.5))
         for link in links:
             self._cluster.network.links.lose(*link, share=share)
-        self._mend_later(links, self._seconds(0.5))
+        self._mend_impaired_later(links)
         return True

@@ -1,17 +1,18 @@
 """Invariants of ephemeral instances, checked after every change of a list and every half second.
 
 The checks use only facts: the actions of clients, and which links and processes worked. They ignore what nodes claim.
+``client_view.py`` has those that also ignore which messages a node has received.
 """
 
 from collections.abc import Sequence
 from typing import Final, Protocol
 
 from nacos_core import limits
+from nacos_core.simulation.distro.client_view import LOSS_SECONDS, ClientView, ViewedCluster
 from nacos_core.simulation.distro.facts import Facts, Key, Registration
-from nacos_core.simulation.distro.network import CONNECT_SECONDS, Network
-from nacos_core.simulation.distro.node import GROUP, NAMESPACE, Host, Listing, Process
+from nacos_core.simulation.distro.network import CONNECT_SECONDS
+from nacos_core.simulation.distro.node import GROUP, NAMESPACE, Listing, Process
 from nacos_core.simulation.invariants import Violation
-from nacos_core.simulation.timeline import Timeline
 
 LOOK_SECONDS: Final = 0.5
 SERVE_SLACK_SECONDS: Final = 1.5
@@ -37,14 +38,11 @@ VersionKey = tuple[str, str, str, int, str]
 Version = tuple[int, str, int, int]
 
 
-class CheckedCluster(Protocol):
+class CheckedCluster(ViewedCluster, Protocol):
     """The parts of a cluster that the checks need."""
 
-    timeline: Timeline
-    network: Network
-    hosts: dict[str, Host]
+    members: tuple[str, ...]
     services: tuple[str, ...]
-    has_jumped: bool
     disturbed_at: float
 
     def processes(self) -> Sequence[Process]:
@@ -58,6 +56,7 @@ class Invariants:
     """The checker of a cluster."""
 
     def __init__(self, cluster: CheckedCluster, facts: Facts) -> None:
+        self.client_view = ClientView(cluster, facts)
         self._cluster = cluster
         self._facts = facts
         self._timeline = cluster.timeline
@@ -75,6 +74,7 @@ class Invariants:
 
     def on_list_changed(self, process: Process, service: str, before: Listing, after: Listing) -> None:
         """Check Live Instances Stay: a node may drop one only after its owner was unreachable for the grace period."""
+        self.client_view.on_list_changed(process, service, before, after)
         for address in after.keys() - before.keys():
             self._listed_since[process, service, address] = self._timeline.now
         for address, shown in before.items():
@@ -193,8 +193,9 @@ class Invariants:
     def check_all(self) -> None:
         """Check all running nodes."""
         self._timeline.after(LOOK_SECONDS, self.check_all)
+        self._cluster.reach.look()
         for process in self._cluster.processes():
-            if not process.is_running or process.is_leaving:
+            if not process.is_running or process.is_leaving or process.is_removed:
                 continue
             if not process.is_serving:
                 self._check_ready(process)
@@ -235,6 +236,10 @@ class Invariants:
         profile = self._cluster.network.links.profile
         if max(good_since, process.served_at or 0.0) <= live.since and live.process.machine.is_serving:
             return live.since + PROMPT_SECONDS + profile.delay_max_seconds
+        if self._timeline.now > self._cluster.lossy_until + LOSS_SECONDS:
+            # Another fault may break the detour that the nodes use, even if an older path remains.
+            joined_since = max(self._cluster.reach.joined_since(process, live.process), self._cluster.disturbed_at)
+            good_since = min(good_since, joined_since)
         return max(good_since, live.since, process.started_at) + REPAIR_SECONDS
 
     def _check_grace(self, process: Process, service: str, address: str, version: int) -> None:
@@ -279,7 +284,8 @@ class Invariants:
         links = self._cluster.network.links
         is_cut = links.is_cut(process.node_id, other.node_id) or links.is_cut(other.node_id, process.node_id)
         is_early = self._timeline.now < process.started_at + process.machine.timing.load_seconds - 0.5
-        return other is not process and other.is_serving and other.is_running and is_early and not is_cut
+        is_able = other.is_serving and other.is_running and not other.is_removed and not process.is_removed
+        return other is not process and is_able and is_early and not is_cut
 
     def _has_listed(self, process: Process, key: Key, since: float) -> bool:
         is_listed = key[1] in process.lists.get(key[0], {})
@@ -288,7 +294,7 @@ class Invariants:
     def _sees_majority(self, process: Process) -> bool:
         recently = self._timeline.now - process.machine.timing.suspicious_seconds - 2.0
         reachable_count = sum(at >= recently for at in process.last_message_at.values())
-        return (1 + reachable_count) * 2 > len(self._cluster.hosts)
+        return (1 + reachable_count) * 2 > len(self._cluster.members)
 
     def _last_message_from(self, process: Process, other: Process) -> float:
         if process is other:

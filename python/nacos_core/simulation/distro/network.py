@@ -37,6 +37,7 @@ class Peer(Protocol):
     """A process at one end of a connection."""
 
     running_since: float
+    is_removed: bool
 
     @property
     def node_id(self) -> str:
@@ -88,7 +89,7 @@ class Network:
     def good_since(self, one: Peer, other: Peer) -> float:
         """Return the time since which both have been running and connected without faults; infinite if they are not."""
         connected_at = self._connected.get((one.node_id, other.node_id))
-        if connected_at is None or not (one.is_running and other.is_running):
+        if connected_at is None or not (one.is_running and other.is_running) or one.is_removed or other.is_removed:
             return float("inf")
         there = self.links.good_since(one.node_id, other.node_id)
         back = self.links.good_since(other.node_id, one.node_id)

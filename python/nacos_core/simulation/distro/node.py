@@ -8,7 +8,7 @@ import msgspec
 
 from nacos_core import limits
 from nacos_core._core import ForwardRequired, Hub
-from nacos_core.consensus.distro.effects import MemberChanged, OwnerDeparted, RequestPage, Send, Serve
+from nacos_core.consensus.distro.effects import MemberChanged, OwnerDeparted, RequestPage, RouteChanged, Send, Serve
 from nacos_core.consensus.distro.events import (
     Event,
     MembersListed,
@@ -21,7 +21,7 @@ from nacos_core.consensus.distro.events import (
 )
 from nacos_core.consensus.distro.forwarding import Forward, Forwarded, is_given_up
 from nacos_core.consensus.distro.machine import Machine
-from nacos_core.consensus.distro.messages import Changes, DistroMessage, Load, Page, RecordsSent
+from nacos_core.consensus.distro.messages import Changes, DistroMessage, Load, Page, RecordsSent, Relayed
 from nacos_core.consensus.distro.timing import Timing
 from nacos_core.simulation.distro.network import Network, NodeMessage, Request, Response
 from nacos_core.simulation.timeline import Timeline
@@ -38,6 +38,7 @@ WAKE_SECONDS: Final = 0.0001
 """Maximum time until a stalled process notices missed events."""
 PAGE_SECONDS: Final = 3.0
 """Timeout of a request for records."""
+_HTTP2_PREFACE: Final = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"
 
 
 class Shown(msgspec.Struct, frozen=True):
@@ -143,19 +144,22 @@ class Process:
         self.incarnation = host.incarnation
         self.is_alive = True
         self.started_at = self.running_since = host.timeline.now
-        self.stalled_until = 0.0
+        self.stalled_at = self.stalled_until = 0.0
         """The process is stalled until this time. Events wait until then."""
         self.is_leaving = False
+        self.is_removed = False
+        """It is no longer a member."""
         self.served_at: float | None = None
         self.last_message_at: dict[str, float] = {}
-        """Time of the last message of each other node."""
+        """Time of the last message of each other member, on any path."""
         self.lists: dict[str, Listing] = {}
         self.subscribers: dict[str, dict[str, Callable[[Listing, int], None]]] = {}
         """By service and name: callbacks for each pushed list with its ``lastRefTime``."""
-        self.local_publishers: list[int] = []
-        """Connections of clients."""
+        self.connections: dict[int, Callable[[], None]] = {}
+        """Connections of clients, each with the handler of a redirect."""
         self.hub = Hub(digest_key=DIGEST_KEY, abilities={}, require_tokens=False)
-        self.hub.distro.open(host.node_id, host.incarnation)
+        grace_ms = round(host.profile.timing.connection_grace_seconds * 1000)
+        self.hub.distro.open(host.node_id, host.incarnation, move_grace_ms=grace_ms)
         self.hub.distro.set_members([], own_id=host.node_id)
         self._timeline = host.timeline
         self._timer_at = float("inf")
@@ -211,6 +215,7 @@ class Process:
 
     def stall(self, seconds: float) -> None:
         """Stall the process."""
+        self.stalled_at = self._timeline.now
         self.stalled_until = self.running_since = self._timeline.now + seconds
         self._timeline.at(self.stalled_until, self._wake, seconds)
 
@@ -235,13 +240,20 @@ class Process:
 
     def close_clients(self) -> None:
         """Close the connections of clients, as the last step of a graceful stop."""
-        connections, self.local_publishers = self.local_publishers, []
+        connections, self.connections = self.connections, {}
         for connection in connections:
-            self.hub.connections.close(connection)
+            self.hub.connections.closed(connection, self.wall_clock())
             self.process_events()
 
+    def redirect_clients(self) -> None:
+        """Ask the clients with connections to move to another node."""
+        self._timeline.note(self.node_id, "redirects its clients")
+        for connection, on_redirect in list(self.connections.items()):
+            self.hub.distro.expect_move(connection)
+            on_redirect()
+
     def expire(self) -> None:
-        """Remove addresses with missing heartbeats, every second."""
+        """Remove addresses with missing heartbeats and instances of moved clients, every second."""
         if not self.is_alive:
             return
         self._timeline.after(limits.EXPIRY_INTERVAL_SECONDS, self.expire)
@@ -250,6 +262,7 @@ class Process:
     def _expire(self) -> None:
         if self.is_serving:
             self.hub.naming.expire(self.wall_clock())
+            self.hub.distro.end_moves(self.wall_clock())
             self.process_events()
 
     def _handle_message(self, sender_id: str, message: NodeMessage) -> None:
@@ -259,8 +272,12 @@ class Process:
             case Response():
                 self.host.network.on_response(message)
             case _:
-                self.last_message_at[sender_id] = self._timeline.now
-                brings_records = isinstance(message, Changes | RecordsSent)
+                origin_id, content = sender_id, message
+                if isinstance(message, Relayed) and not message.path:
+                    origin_id, content = message.origin_id, message.content
+                if self.machine.members.find(origin_id) is not None and not isinstance(content, Relayed):
+                    self.last_message_at[origin_id] = self._timeline.now
+                brings_records = isinstance(content, Changes | RecordsSent)
                 if brings_records:
                     self.host.checker.before_apply(self)
                 self._step(Received(sender_id, message))
@@ -298,6 +315,8 @@ class Process:
                     self.hub.set_ready(True)
                 case MemberChanged(node_id, liveness):
                     self._timeline.note(self.node_id, f"sees {node_id} {liveness.value}")
+                case RouteChanged(node_id, detour):
+                    self._timeline.note(self.node_id, f"reaches {node_id} via {', '.join(detour) or 'its link'}")
                 case OwnerDeparted(node_id, incarnation, records):
                     self._timeline.note(self.node_id, f"drops {records} records of {node_id} incarnation {incarnation}")
                 case _:
@@ -369,6 +388,13 @@ class Process:
                 push(listing, stamp)
 
     # --- clients ---------------------------------------------------------------------------------------------------
+
+    def accept(self, ip: str, on_redirect: Callable[[], None]) -> int:
+        """Open a gRPC connection of a client, and return its number."""
+        connection = self.hub.connections.open(ip, 1, grpc=True, now_ms=self.wall_clock())
+        self.hub.connections.feed(connection, _HTTP2_PREFACE, self.wall_clock())
+        self.connections[connection] = on_redirect
+        return connection
 
     def request(self, method: str, path: str, parameters: str, done: Callable[[bytes | None], None]) -> None:
         """Process an HTTP request of a client. Call ``done`` with the body; None if the node does not serve."""

@@ -37,7 +37,7 @@ class DistroProfile:
         clients = ClientProfile(
             connections_count=rng.choice([3, 6, 10]),
             addresses_count=rng.choice([2, 5, 8]),
-            pause_seconds=rng.choice([1.0, 4.0]),
+            pause_seconds=rng.choice([1.0, 4.0, 12.0]),
         )
         faults = FaultProfile(pause_seconds=rng.choice([1.5, 3.0, 6.0]), lasting_seconds=rng.choice([5.0, 20.0, 40.0]))
         return DistroProfile(links=links, clients=clients, faults=faults)
