@@ -4,7 +4,15 @@ from __future__ import annotations
 
 from types import SimpleNamespace
 
-from nacos_core.server.connections.detection import DETECTION_ANSWER_SECONDS, detect
+import trio
+import trio.testing
+
+from nacos_core.server.connections.detection import (
+    DETECTION_ANSWER_SECONDS,
+    DETECTION_INTERVAL_SECONDS,
+    detect,
+    run_detection,
+)
 
 ANSWER = DETECTION_ANSWER_SECONDS
 
@@ -55,3 +63,18 @@ def test_response_ends_the_probe() -> None:
     probed = connections.scan(probed, 100.0)
     assert connections.probed == [7, 8, 7], "silent again, so it gets another probe"
     assert probed == {7: 100.0 + ANSWER}
+
+
+async def test_pause_of_the_node_does_not_count_against_a_probe(autojump_clock: trio.testing.MockClock) -> None:
+    connections = Connections()
+    connections.idle_ids = [7]
+    hub = SimpleNamespace(connections=connections)
+    async with trio.open_nursery() as nursery:
+        nursery.start_soon(lambda: run_detection(hub=hub, wall_clock=lambda: 1000, process_events=lambda: None))  # type: ignore[arg-type]
+        await trio.sleep(DETECTION_INTERVAL_SECONDS + 0.1)
+        autojump_clock.jump(20)
+        await trio.sleep(ANSWER - 0.1)
+        assert (connections.probed, connections.closed) == ([7, 7], [])
+        await trio.sleep(0.2)
+        assert connections.closed == [7]
+        nursery.cancel_scope.cancel()

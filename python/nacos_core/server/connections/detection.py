@@ -17,6 +17,8 @@ if TYPE_CHECKING:
 DETECTION_INTERVAL_SECONDS: Final = 3.0
 DETECTION_IDLE_MS: Final = 20_000
 DETECTION_ANSWER_SECONDS: Final = 5.0
+_PAUSE_SECONDS: Final = 1.0
+"""A scan that is later than this follows a pause of the process. Responses may still be unread then."""
 
 
 _logger = logging.getLogger(__name__)
@@ -29,7 +31,10 @@ async def run_detection(*, hub: "Hub", wall_clock: "WallClock", process_events: 
         wait_seconds = DETECTION_INTERVAL_SECONDS
         if probed:
             wait_seconds = min(wait_seconds, max(0.0, min(probed.values()) - trio.current_time()))
-        await trio.sleep(wait_seconds)
+        due_at = trio.current_time() + wait_seconds
+        await trio.sleep_until(due_at)
+        if trio.current_time() > due_at + _PAUSE_SECONDS:
+            probed = {}
         probed = detect(hub, probed, wall_clock(), trio.current_time())
         process_events()
 
