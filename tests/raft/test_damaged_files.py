@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-import pytest
 import trio
 
 from nacos_core._core import Log
@@ -15,14 +14,18 @@ from support.raft_cluster import Cluster, members
 if TYPE_CHECKING:
     from pathlib import Path
 
+    import pytest
+
 
 def test_damaged_snapshot_is_written_again(caplog: pytest.LogCaptureFixture) -> None:
     async def story(nodes: Nodes) -> None:
         leader, _, late = sorted(nodes.machines, key=lambda name: not nodes[name].raft.is_leader)
-        nodes.kill(late)
+        restore = nodes.machines[late].copy_folder()
         await nodes[leader].config.publish("large", "x" * 10_000)
         await trio.sleep(0.5)
         nodes.machines[leader].disk.damage("snap")
+        nodes.kill(late)
+        restore()  # so that it needs the snapshot
         await nodes.start(late)
         assert nodes[late].config.get("large") is not None
         assert nodes[leader].raft.is_leader

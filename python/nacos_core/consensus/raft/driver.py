@@ -9,7 +9,6 @@ import trio
 
 from nacos_core import limits
 from nacos_core._core import LogError, LogFailed, LogFull
-from nacos_core.consensus.peers.back_off import PEER_BACK_OFF_SECONDS_MAX
 from nacos_core.consensus.raft import snapshots
 from nacos_core.consensus.raft.election_timeouts import TIMEOUT_SECONDS_MAX
 from nacos_core.consensus.raft.jobs import Job, LoadSnapshot, RestoreSnapshot, SaveSnapshot
@@ -41,6 +40,8 @@ _logger = logging.getLogger(__name__)
 
 COMMIT_IDLE_SECONDS: Final = 0.1
 """The commit index is stored with the next entry, or after this time. A restart without a leader applies up to it."""
+LEADER_WAIT_SECONDS: Final = 3.0
+"""How long a starting member waits for a leader: enough to connect, and for an election with the default timeouts."""
 POLL_SECONDS: Final = 0.01
 """Interval at which rare operations check whether they can continue."""
 OLD_FOLDER: Final = Trouble(
@@ -318,21 +319,22 @@ class RaftDriver:
         await self.wait_applied(lambda: self._nursery is not None and replica.is_caught_up())
         if machine.is_alone:
             return
-        patience_seconds = PEER_BACK_OFF_SECONDS_MAX + 2 * machine.timing.election_timeout_max_seconds
-        gives_up_at = trio.current_time() + patience_seconds
+        patience_seconds = max(LEADER_WAIT_SECONDS, 3 * machine.timing.heartbeat_seconds)
+        waited_seconds = 0.0  # counts polls, because a pause of this process says nothing about the leader
         answers: list[NacosCoreError | None] = []
         asked_count = 0
         replica.is_asking_leader = True
-        while None not in answers and trio.current_time() < gives_up_at:
+        while None not in answers and waited_seconds < patience_seconds:
             if len(answers) == asked_count:
                 asked_count += 1
                 self.read(answers.append)
                 self.flush()
             await trio.sleep(POLL_SECONDS)
+            waited_seconds += POLL_SECONDS
             state = machine.state
             is_receiving = state.leader_heard_at > state.leader_message_at
             if replica.leader_id and (replica.last_applied < replica.leader_commit_index or is_receiving):
-                gives_up_at = trio.current_time() + patience_seconds
+                waited_seconds = 0.0
         replica.is_asking_leader = False
         if None not in answers and not machine.state.is_removed:
             _logger.warning(
