@@ -320,7 +320,7 @@ class RaftDriver:
         if machine.is_alone:
             return
         patience_seconds = max(LEADER_WAIT_SECONDS, 3 * machine.timing.heartbeat_seconds)
-        waited_seconds = 0.0  # counts polls, because a pause of this process says nothing about the leader
+        waited_seconds = 0.0
         answers: list[NacosCoreError | None] = []
         asked_count = 0
         replica.is_asking_leader = True
@@ -329,8 +329,10 @@ class RaftDriver:
                 asked_count += 1
                 self.read(answers.append)
                 self.flush()
+            before = trio.current_time()
             await trio.sleep(POLL_SECONDS)
-            waited_seconds += POLL_SECONDS
+            # A pause of this process says nothing about the leader.
+            waited_seconds += min(trio.current_time() - before, 10 * POLL_SECONDS)
             state = machine.state
             is_receiving = state.leader_heard_at > state.leader_message_at
             if replica.leader_id and (replica.last_applied < replica.leader_commit_index or is_receiving):
