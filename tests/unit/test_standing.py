@@ -194,6 +194,22 @@ def test_removed_member_is_not_ready_and_says_why() -> None:
     play(story)
 
 
+def test_instance_stays_if_its_client_leaves_at_the_first_refusal() -> None:
+    async def story(nodes: Nodes) -> None:
+        leader, _, bad = await by_role(nodes)
+        async with open_application(nodes.wiring, "app", [bad]) as client:
+            await client.naming.register("orders", "10.0.0.1", 80)
+            await until(lambda: nodes.listed(leader), 1)
+            nodes[bad].standing.sources.append(lambda: [DIFFERS])
+            nodes[bad].standing.refresh()
+            nodes[bad].hub.connections.close(nodes[bad].hub.connections.clients()[0][0])
+            nodes[bad].process_events()
+            await trio.sleep(2)
+            assert nodes.listed(leader) == ["10.0.0.1"]
+
+    play(story)
+
+
 def test_member_whose_state_differs_stops_serving_until_it_is_repaired() -> None:
     async def story(nodes: Nodes) -> None:
         leader, _, bad = await by_role(nodes)

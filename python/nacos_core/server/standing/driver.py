@@ -183,6 +183,9 @@ class Standing:
             self._distro.set_refusing(bool(refusal))
             if refusal:
                 _logger.warning("refusing clients: %s", refusal)
+                # A client leaves after its first refused request, which may precede the request to move.
+                for connection, _ in self._hub.connections.clients():
+                    self._hub.distro.expect_move(connection)
             else:
                 _logger.info("serving clients again")
         self._refusal = refusal
