@@ -23,8 +23,8 @@ _STEPS_COUNT: Final = 4
 """Many clients are asked in this number of steps, so that they do not all connect at once."""
 _RETURNS_COUNT_MAX: Final = 100_000
 
-_FOLLOWING_CLIENTS: Final = ("Nacos-Java-Client", "Nacos-Go-Client", "Nacos-Python-Client:nacos-core")
-"""These clients keep their connection until they have another one. Others move only when it ends."""
+_DEAF_CLIENTS: Final = ("Nacos-Python-Client:v", "Nacos-Rust-Client")
+"""These official clients ignore requests to move. They take their next server only when the connection ends."""
 
 
 class Client(msgspec.Struct, frozen=True, rename="camel"):
@@ -81,7 +81,7 @@ class Moves:
             return stay.asked_at == inf and now >= stay.since + waits[min(stay.requests_count, len(waits) - 1)]
 
         def must_be_closed(client: Client) -> bool:
-            return is_refusing or not (is_unlikely or client.version.startswith(_FOLLOWING_CLIENTS))
+            return is_refusing or (not is_unlikely and client.version.startswith(_DEAF_CLIENTS))
 
         self._stays = {each: self._stays.get(each) or self._arrive(each, now) for each in connections}
         self._step_count = max(self._step_count, -(-len(connections) // _STEPS_COUNT))
