@@ -6,9 +6,9 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-import trio
-
 from nacos_core.client.session import Session
+from nacos_core.consensus.distro.catch_up import CatchUp
+from nacos_core.consensus.distro.routes import Routes
 from nacos_core.consensus.membership.enrolment_driver import Enrolment
 from nacos_core.consensus.membership.lookout_driver import Lookout
 from nacos_core.consensus.raft import driver, snapshots
@@ -16,7 +16,11 @@ from nacos_core.consensus.raft.configuration import Configuration
 from nacos_core.consensus.raft.driver import RaftDriver
 from nacos_core.consensus.raft.leader import Leader
 from nacos_core.consensus.raft.replica import Replica
+from nacos_core.consensus.raft.server import Server
+from nacos_core.consensus.raft.writes import Writes
 from nacos_core.features.locks.acquisitions import Acquisitions
+from nacos_core.features.replicas.tasks import comparisons
+from nacos_core.replication.state_machine import StateMachine
 from nacos_core.server.standing import driver as standing
 from nacos_core.server.standing import troubles
 from nacos_core.simulation.promises import PromisesSimulation
@@ -28,6 +32,16 @@ if TYPE_CHECKING:
 Patch = Callable[["pytest.MonkeyPatch"], None]
 
 # --- lists of instances -----------------------------------------------------------------------------------------------
+
+
+def take_no_detours(patch: pytest.MonkeyPatch) -> None:
+    patch.setattr(Routes, "detour", lambda self, node_id: ())
+
+
+def never_catch_up(patch: pytest.MonkeyPatch) -> None:
+    """Go on after a pause or a partition without comparing the instances with the other members."""
+    patch.setattr(CatchUp, "fall_behind", lambda self: None)
+
 
 # --- clients and readiness --------------------------------------------------------------------------------------------
 
@@ -67,13 +81,17 @@ def ignore_who_is_alive(patch: pytest.MonkeyPatch) -> None:
     patch.setattr(Configuration, "_check_majority", lambda self, live: None)
 
 
+def trust_last_heartbeats(patch: pytest.MonkeyPatch) -> None:
+    rewrite(patch, RaftDriver._call_roll, "if leading is None:", "if True:")
+
+
 def leave_listed_members_without_vote(patch: pytest.MonkeyPatch) -> None:
     rewrite(patch, Enrolment._join, '"joining"', '"learner"')
     rewrite(patch, Enrolment._next_own_change, 'member.part == "learner"', "False")
 
 
 def be_ready_without_vote(patch: pytest.MonkeyPatch) -> None:
-    patch.setattr(Enrolment, "wait_for_vote", lambda self: trio.lowlevel.checkpoint())
+    rewrite(patch, Enrolment.wait_for_vote, "while self._is_joining or", "while False and")
 
 
 def dial_only_stored_addresses(patch: pytest.MonkeyPatch) -> None:
@@ -95,6 +113,14 @@ def repeat_incarnations(patch: pytest.MonkeyPatch) -> None:
     patch.setattr("nacos_core.system.identity.CLOCK_INCARNATION_MAX", 0)
 
 
+def vote_with_old_folder(patch: pytest.MonkeyPatch) -> None:
+    patch.setattr(Server, "remember_loss", lambda self, leader_id, index: None)
+
+
+def forward_with_full_disk(patch: pytest.MonkeyPatch) -> None:
+    rewrite(patch, Replica._refuse_while_full, "if is_patient and", "if not self.is_leader or is_patient and")
+
+
 def keep_damaged_snapshot(patch: pytest.MonkeyPatch) -> None:
     patch.setattr(Replica, "snapshot_unreadable", lambda self: None)
 
@@ -107,7 +133,27 @@ def count_only_whole_messages(patch: pytest.MonkeyPatch) -> None:
     patch.setattr(Replica, "receiving", lambda self, sender_id, now: None)
 
 
+def give_long_writes_no_time(patch: pytest.MonkeyPatch) -> None:
+    patch.setattr(Writes, "extend", lambda self, now: None)
+
+
 # --- replicas and locks -----------------------------------------------------------------------------------------------
+
+
+def never_repair(patch: pytest.MonkeyPatch) -> None:
+    patch.setattr(RaftDriver, "repair", lambda self: False)
+
+
+def forget_failed_commands(patch: pytest.MonkeyPatch) -> None:
+    rewrite(patch, StateMachine._fail, "self.failed_indexes.append(index)", "pass")
+
+
+def compare_only_after_errors(patch: pytest.MonkeyPatch) -> None:
+    patch.setattr(comparisons, "INTERVAL_SECONDS", 3000.0)
+
+
+def stop_after_any_failed_command(patch: pytest.MonkeyPatch) -> None:
+    rewrite(patch, StateMachine._fail, "if self.hub.damage is not None:", "if True:")
 
 
 def release_any_acquisition(patch: pytest.MonkeyPatch) -> None:
@@ -141,6 +187,9 @@ READY = "Ready Means Current"
 MEMBERS = "Members Follow the List"
 
 MUTANTS = [
+    # Lists of instances
+    Mutant(take_no_detours, "broken-link", (LISTS,)),
+    Mutant(never_catch_up, "pause", (LISTS,)),
     # Clients and readiness
     Mutant(keep_clients_for_ever, "isolation", (LISTS, CURRENT)),
     Mutant(keep_clients_for_ever, "broken-link", (CURRENT,)),
@@ -152,15 +201,23 @@ MUTANTS = [
     Mutant(hide_troubles_of_members, "return-behind", ("Trouble Is Visible",)),
     # Members
     Mutant(ignore_who_is_alive, "wrong-removal", ("Majority Survives",)),
+    Mutant(trust_last_heartbeats, "hasty-removal", ("Majority Survives",)),
     Mutant(leave_listed_members_without_vote, "longer-list", (MEMBERS,)),
     Mutant(be_ready_without_vote, "empty-folders", (MEMBERS,)),
     Mutant(dial_only_stored_addresses, "new-addresses", (MEMBERS,)),
     # Disks and links
     Mutant(trust_old_acknowledgements, "old-folder", ("Heals", READY)),
     Mutant(repeat_incarnations, "old-folder", ("Heals", "Acknowledged Stays", LISTS)),
+    Mutant(vote_with_old_folder, "old-folder-election", ("Leader Completeness",)),
+    Mutant(forward_with_full_disk, "full-disk", ("Honest Refusals",)),
     Mutant(keep_damaged_snapshot, "damaged-snapshot", ("Heals",)),
     Mutant(trim_log_by_count_only, "many-writes", ("Disk Follows Data",)),
     Mutant(count_only_whole_messages, "large-write", ("No Election While Bytes Flow",)),
+    Mutant(give_long_writes_no_time, "slow-write", ("Writes Go On",)),
     # Replicas and locks
+    Mutant(never_repair, "failed-command", ("Replicas Agree",)),
+    Mutant(forget_failed_commands, "failed-command", ("Replicas Agree",)),
+    Mutant(compare_only_after_errors, "skipped-command", ("Replicas Agree",)),
+    Mutant(stop_after_any_failed_command, "poison-command", ("Members Keep Running",)),
     Mutant(release_any_acquisition, "late-release", ("Leases Hold",)),
 ]

@@ -56,6 +56,8 @@ class NodesCluster(Members[Process]):
         self.links = wiring
         self.tasks: list[Task] = []
         """Pending tasks of the operator, in order."""
+        self.failures: list[str] = []
+        """Each stop of a node that was neither requested nor a crash, with its reason."""
         self.invariants = invariants
         self._profile = profile
         self._nursery = nursery
@@ -118,6 +120,7 @@ class NodesCluster(Members[Process]):
     def on_failed(self, machine: Machine, error: Exception) -> None:
         """Implement ``Owner.on_failed``: replace a lost disk, and restart after a failed write."""
         self.timeline.note(machine.node_id, f"stops: {error}")
+        self.failures.append(f"{machine.node_id} has stopped: {error}")
         if machine.process is not None:
             machine.crash(is_power_cut=True)
             self.restart_later(machine, REPAIR_SECONDS)

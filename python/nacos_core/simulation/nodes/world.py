@@ -5,6 +5,7 @@ from dataclasses import replace
 import trio
 
 from nacos_core.simulation.clients import ClientProfile
+from nacos_core.simulation.invariants import Violation
 from nacos_core.simulation.nodes.calls import Calls
 from nacos_core.simulation.nodes.client_pool import PoolSettings
 from nacos_core.simulation.nodes.clients import NodesClients
@@ -72,3 +73,5 @@ class NodesSimulation(Runner):
 
     def _on_stepped(self, process: Process) -> None:
         self.ledger.on_stepped(process, LOCK_KEYS)
+        if process.replica.is_repairing:
+            raise Violation("No False Alarms", f"{process.node_id} replaces its data, although it is correct")

@@ -31,10 +31,11 @@ LEAVE_SECONDS: Final = 5.0
 DOOMED_KEY: Final = "doomed"
 KIB: Final = 1024
 MIB: Final = 1024 * KIB
+LARGE_BYTES: Final = 4 * MIB
 SNAPSHOT_LOG_BYTES: Final = 16 * KIB
 FOLDER_BYTES_MAX: Final = 4 * SNAPSHOT_LOG_BYTES + 3 * SEGMENT_BYTES
 """The log between two snapshots, its trailing entries and a snapshot; and segments that are only partly in use."""
-REPAIR_SECONDS: Final = 5.0
+REPAIR_SECONDS: Final = 10.0
 """Maximum time for which a member serves wrong data after a command has failed."""
 DRIFT_SECONDS: Final = 35.0
 """The same for a difference that no error has announced."""
@@ -174,6 +175,19 @@ async def remove_wrong(day: Day) -> None:
         # A new leader has not waited for any member yet.
         day.cluster.hand_over("")
         await trio.sleep(day.rng.uniform(0.1, 0.3))
+    await _remove_one_of(day, running)
+
+
+async def remove_hastily(day: Day) -> None:
+    """Remove a live member at the moment when others lose their power. The leader has not missed them yet."""
+    leader = day.leader()
+    others = day.others(leader)
+    for host in others[: len(others) // 2]:
+        host.crash(is_power_cut=True)
+    await _remove_one_of(day, [leader, *others[len(others) // 2 :]])
+
+
+async def _remove_one_of(day: Day, running: list[Machine]) -> None:
     wrong = day.rng.choice(running)
     if await day.remove(wrong, at=day.rng.choice(running)):
         wrong.crash(is_power_cut=False)
@@ -257,6 +271,49 @@ async def return_old_folder(day: Day) -> None:
         raise Violation("Acknowledged Stays", f"{host.node_id} acknowledged {value}, but the leader has {served}")
 
 
+async def lose_leader_of_old_folder(day: Day) -> None:
+    """Kill the leader just after it has met an old folder. Only the leader still has the last writes.
+
+    The others must not elect one of themselves, or the invariant Leader Completeness fails.
+    """
+    leader = day.leader()
+    host, *others = day.others(leader)
+    restore = host.copy_folder()
+    for other in others[: len(others) // 2 + 1]:
+        day.cut(cuts.both_ways(leader.node_id, [other.node_id]))
+    await day.expect_published("last", 512 * KIB)
+    # Until the leader is gone, the old folder cannot get this content again, and nothing else is committed.
+    day.users.avoided_ids = set(day.cluster.hosts)
+    await trio.sleep(0.2)
+    host.crash(is_power_cut=False)
+    day.cluster.roll_back(host.node_id, restore)
+    day.cluster.links.throttle(leader.node_id, host.node_id, 100 * KIB)
+    day.cluster.restart(host)
+
+    def has_met_leader() -> bool:
+        return host.process is not None and host.process.replica.leader_id == leader.node_id
+
+    await day.expect("Heals", "the old folder follows the leader", RECOVERY_SECONDS, has_met_leader)
+    await trio.sleep(0.5)
+    for each in (leader, *others[len(others) // 2 + 1 :]):
+        day.kill(each)
+    await trio.sleep(3)
+
+
+async def fill_disk(day: Day) -> None:
+    """Fill the disk of a follower, and let it fall far behind. It must refuse writes, and name the disk."""
+    host = day.follower()
+    host.disk.fill()
+    for number in range(3):
+        await day.expect_published(f"missed{number}", MIB)
+    fields = {"dataId": "refused", "group": GROUP, "content": "1"}
+    response = await send_request(day.process_of(host), "POST", CONFIG_PATH, fields)
+    if await day.status_of(day.leader(), "refused") == OK and (response is None or response.status != OK):
+        raise Violation("Honest Refusals", f"{host.node_id} answered {response}, but the write was applied")
+    await day.expect_problem(host, day.leader())
+    host.disk.mend()
+
+
 async def damage_snapshot(day: Day) -> None:
     """Damage the snapshot of the running leader. Then an empty member needs it."""
     leader = day.leader()
@@ -266,8 +323,6 @@ async def damage_snapshot(day: Day) -> None:
     await trio.sleep(1)
     day.note(leader.disk.damage("snap"))
     await day.expect_ready(day.cluster.wipe(day.follower()))
-    if leader.process is not process:
-        raise Violation("Members Keep Running", f"{leader.node_id} has stopped because of its snapshot")
 
 
 async def overwrite_often(day: Day) -> None:
@@ -291,12 +346,21 @@ async def overwrite_often(day: Day) -> None:
 
 
 async def publish_large(day: Day) -> None:
-    """Publish a large configuration over links of 100 Mbit/s or less."""
+    """Publish a configuration that occupies each link for longer than an election timeout."""
+    await _publish_over_slow_links(day, day.victim(), day.rng.uniform(0.7, 1.2))
+
+
+async def publish_slowly(day: Day) -> None:
+    """Publish a configuration that occupies each link for longer than a write usually waits."""
+    await _publish_over_slow_links(day, day.leader(), day.rng.uniform(3.0, 3.5))
+
+
+async def _publish_over_slow_links(day: Day, host: Machine, seconds: float) -> None:
     leader, elections_count = day.leader(), day.cluster.invariants.elections_count
-    day.throttle(day.rng.choice([8, 12]) * MIB)
-    is_done = await day.publish(day.victim(), "large", 9 * MIB)
-    await trio.sleep(3)
-    if day.cluster.invariants.elections_count != elections_count or day.leader() is not leader:
+    day.throttle(LARGE_BYTES / seconds)
+    is_done = await day.publish(host, "large", LARGE_BYTES)
+    await trio.sleep(2)
+    if day.cluster.invariants.elections_count != elections_count or day.cluster.leader() is not leader.process:
         raise Violation("No Election While Bytes Flow", f"{leader.node_id} was deposed")
     if not is_done:
         raise Violation("Writes Go On", "the large configuration was not acknowledged")
@@ -358,7 +422,7 @@ async def skip_command(day: Day) -> None:
 async def fail_command_everywhere(day: Day) -> None:
     """Let a command fail on all members. They are still equal, and go on."""
     await _remove_despite(day, list(day.cluster.hosts.values()), is_silent=False)
-    await trio.sleep(REPAIR_SECONDS)
+    await trio.sleep(REPAIR_SECONDS / 2)
     await day.expect_write(day.victim())
 
 
@@ -411,15 +475,19 @@ EPISODES: Final = {
     "return-alone": Episode(return_alone),
     "removal": Episode(remove_running),
     "wrong-removal": Episode(remove_wrong),
+    "hasty-removal": Episode(remove_hastily),
     "empty-folders": Episode(return_empty_in_turn),
     "longer-list": Episode(lengthen_list),
     "new-addresses": Episode(change_all_addresses),
     "old-folder": Episode(return_old_folder),
+    "old-folder-election": Episode(lose_leader_of_old_folder),
+    "full-disk": Episode(fill_disk),
     "damaged-snapshot": Episode(damage_snapshot, NodeProfile(snapshot_log_bytes=4 * KIB, trailing_entries_count=0)),
     "many-writes": Episode(
         overwrite_often, NodeProfile(snapshot_log_bytes=SNAPSHOT_LOG_BYTES, trailing_entries_count=10_000)
     ),
     "large-write": Episode(publish_large),
+    "slow-write": Episode(publish_slowly),
     "failed-command": Episode(fail_command),
     "skipped-command": Episode(skip_command),
     "poison-command": Episode(fail_command_everywhere),

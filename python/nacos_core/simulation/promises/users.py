@@ -151,6 +151,8 @@ class Users:
     # --- checks ----------------------------------------------------------------------------------------------------
 
     def _look(self) -> None:
+        if self._cluster.failures:
+            raise Violation("Members Keep Running", self._cluster.failures[0])
         for process in self._cluster.running():
             if process.node.is_ready:
                 listed = {host.ip for host in process.node.naming.list(SERVICE).hosts if host.healthy}
