@@ -19,7 +19,6 @@ from nacos_core.server.writers import InvalidFlag, MissingParameter
 from support import api
 from support.api import DOCUMENT, operation
 from support.fuzz_words import DICTIONARY
-from unit.test_compatibility import BESIDE, NEEDED
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -34,7 +33,7 @@ def test_document_is_valid() -> None:
 
 def test_document_has_exactly_the_built_endpoints() -> None:
     described = {f"{method.upper()} {path}" for path, method, _ in ITEMS}
-    assert described == {what for what, (is_built, _) in (NEEDED | BESIDE).items() if is_built}
+    assert described == {f"{route.method} {route.path}" for route in ROUTES}
 
 
 def test_operations_have_unique_ids_and_summaries() -> None:
