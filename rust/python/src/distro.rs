@@ -137,6 +137,10 @@ impl Distro {
         self.lock().registry_mut().distro_report_state(is_current, now_ms, valid_ms);
     }
 
+    fn divert_beats(&self, is_cut_off: bool) {
+        self.lock().registry_mut().distro_divert_beats(is_cut_off);
+    }
+
     fn has_overdue(&self, now_ms: u64) -> bool {
         self.lock().registry().distro_has_overdue(now_ms)
     }

@@ -117,8 +117,8 @@ class Facts:
         is_replaced = shown is not None and shown.version > registration.version
         if not instance.registrations:
             instance.move = move
-        elif not is_replaced and (move is None or instance.registrations[0].since > move.since + MOVE_SECONDS):
-            instance.first_version = instance.registrations[0].version
+        elif not is_replaced and (move is None or instance.registrations[-1].since > move.since + MOVE_SECONDS):
+            instance.first_version = max(instance.first_version, registration.version + 1)
 
     def give_up(self, key: Key) -> None:
         """Record that a client no longer wants an instance to be listed."""

@@ -67,6 +67,20 @@ impl Registry {
         })
     }
 
+    /// Return whether to refuse a heartbeat, so that its client repeats it at another member.
+    ///
+    /// A node that is cut off accepts no two heartbeats of an address in a row, so the majority misses at most every
+    /// second one. A client without a better member loses nothing: no instance expires on such a node.
+    pub fn diverts_beat(&self, ip: &str, port: u16, key: KeyParts<'_>, now_ms: u64) -> bool {
+        if !self.diverts_beats() {
+            return false;
+        }
+        let Some(link) = self.find_publication(PublisherRef::Address(ip, port, true), key) else { return false };
+        let Beat::Known { interval_ms } = self.known_beat(link) else { return false };
+        let slot = self.publications.get(link).value.beat;
+        slot != NO_SLOT && now_ms.saturating_sub(self.beats.get(slot).since_ms) < interval_ms.saturating_mul(7) / 4
+    }
+
     fn known_beat(&self, link: u32) -> Beat {
         self.heartbeat_source(link).map_or(Beat::Unknown, |(_, metadata)| Beat::Known {
             interval_ms: metadata.own_beat_interval_ms().unwrap_or(self.client_timing.beat_interval_ms),

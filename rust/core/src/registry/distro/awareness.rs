@@ -19,11 +19,13 @@ pub(super) struct Awareness {
     valid_ms: u64,
     /// When the last pause began and ended.
     pause: Option<(u64, u64)>,
+    /// A majority may be waiting for the heartbeats that this node receives.
+    diverts_beats: bool,
 }
 
 impl Default for Awareness {
     fn default() -> Self {
-        Self { is_current: true, reported_ms: 0, valid_ms: u64::MAX, pause: None }
+        Self { is_current: true, reported_ms: 0, valid_ms: u64::MAX, pause: None, diverts_beats: false }
     }
 }
 
@@ -60,7 +62,20 @@ impl Registry {
     pub fn distro_report_state(&mut self, is_current: bool, now_ms: u64, valid_ms: u64) {
         let Some(awareness) = self.distro.as_deref_mut().map(|distro| &mut distro.awareness) else { return };
         let pause = awareness.is_report_missing(now_ms).then_some((awareness.reported_ms, now_ms));
-        *awareness = Awareness { is_current, reported_ms: now_ms, valid_ms, pause: pause.or(awareness.pause) };
+        let pause = pause.or(awareness.pause);
+        *awareness = Awareness { is_current, reported_ms: now_ms, valid_ms, pause, ..*awareness };
+    }
+
+    /// Set whether this node is cut off from members that may be a majority. See `diverts_beat`.
+    pub fn distro_divert_beats(&mut self, diverts_beats: bool) {
+        if let Some(distro) = &mut self.distro {
+            distro.awareness.diverts_beats = diverts_beats;
+        }
+    }
+
+    /// Return whether some heartbeats must be refused.
+    pub(in super::super) fn diverts_beats(&self) -> bool {
+        self.distro.as_deref().is_some_and(|distro| distro.awareness.diverts_beats)
     }
 
     /// Return whether records of this node would have expired if it had been current.

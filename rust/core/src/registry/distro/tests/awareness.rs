@@ -92,3 +92,15 @@ fn node_that_is_cut_off_checks_no_persistent_instance() {
     a.distro_report_state(false, NOW_MS, VALID_MS);
     assert!(a.checked_instances(0, 10).0.is_empty());
 }
+
+#[test]
+fn node_that_is_cut_off_accepts_no_two_heartbeats_in_a_row() {
+    let mut a = member();
+    register_address(&mut a, "10.0.0.2", NOW_MS);
+    let diverts = |a: &Registry, after_ms| a.diverts_beat("10.0.0.2", 80, KEY, NOW_MS + after_ms);
+    assert!(!diverts(&a, 5_000));
+    a.distro_divert_beats(true);
+    a.distro_report_state(false, NOW_MS + 1_000, VALID_MS);
+    assert_eq!([5_000, 8_000, 10_000].map(|after_ms| diverts(&a, after_ms)), [true, true, false]);
+    assert!(!a.diverts_beat("10.0.0.9", 80, KEY, NOW_MS), "an unknown address must learn that it has to register");
+}
