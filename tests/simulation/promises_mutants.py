@@ -7,6 +7,7 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from nacos_core.client.session import Session
+from nacos_core.consensus.distro import machine as distro
 from nacos_core.consensus.distro.catch_up import CatchUp
 from nacos_core.consensus.distro.routes import Routes
 from nacos_core.consensus.membership.enrolment_driver import Enrolment
@@ -41,6 +42,15 @@ def take_no_detours(patch: pytest.MonkeyPatch) -> None:
 def never_catch_up(patch: pytest.MonkeyPatch) -> None:
     """Go on after a pause or a partition without comparing the instances with the other members."""
     patch.setattr(CatchUp, "fall_behind", lambda self: None)
+
+
+def overlook_own_pause(patch: pytest.MonkeyPatch) -> None:
+    """Take the connections that were closed during a pause for clients that are gone."""
+    rewrite(patch, distro.Machine._report_state, "if self.members.others else", "if False else")
+
+
+def expect_no_moves_after_refusals(patch: pytest.MonkeyPatch) -> None:
+    rewrite(patch, standing.Standing._set_refusal, "self._hub.distro.expect_move(connection)", "pass")
 
 
 # --- clients and readiness --------------------------------------------------------------------------------------------
@@ -189,7 +199,9 @@ MEMBERS = "Members Follow the List"
 MUTANTS = [
     # Lists of instances
     Mutant(take_no_detours, "broken-link", (LISTS,)),
-    Mutant(never_catch_up, "pause", (LISTS,)),
+    Mutant(never_catch_up, "isolation", (LISTS,)),
+    Mutant(overlook_own_pause, "pause", (LISTS,)),
+    Mutant(expect_no_moves_after_refusals, "failed-command", (LISTS,)),
     # Clients and readiness
     Mutant(keep_clients_for_ever, "isolation", (LISTS, CURRENT)),
     Mutant(keep_clients_for_ever, "broken-link", (CURRENT,)),
@@ -218,6 +230,6 @@ MUTANTS = [
     Mutant(never_repair, "failed-command", ("Replicas Agree",)),
     Mutant(forget_failed_commands, "failed-command", ("Replicas Agree",)),
     Mutant(compare_only_after_errors, "skipped-command", ("Replicas Agree",)),
-    Mutant(stop_after_any_failed_command, "poison-command", ("Members Keep Running",)),
+    Mutant(stop_after_any_failed_command, "poison-command", ("Members Keep Running", "Writes Go On")),
     Mutant(release_any_acquisition, "late-release", ("Leases Hold",)),
 ]

@@ -159,7 +159,10 @@ class Machine:
             self._owner.on_failed(self, error)
 
     async def _run(self) -> None:
-        scope, pause = trio.CancelScope(), Pause(self.timeline)
+        scope, pause = (
+            trio.CancelScope(),
+            Pause(self.timeline, self.timeline.rng(f"pauses {self.node_id} {self.incarnation}")),
+        )
         current_pause.set(pause)
         failure: Exception | None = None
         process: Process | None = None
@@ -303,8 +306,7 @@ class Process:
         """Prepare the end of the process: its tasks may finish, but they have no effect any more."""
         self.is_alive = False
         self.node.abandon()
-        self.pause.ends_at = 0.0
-        self.pause.release()
+        self.pause.abandon()
 
     def peer_lost(self, node_id: str) -> None:
         """Break the connections to a peer."""

@@ -13,6 +13,8 @@ from nacos_core.simulation.timeline import Timeline, Trace
 
 Result = TypeVar("Result")
 
+RESUME_SECONDS: Final = 0.00001
+"""Time between two tasks that continue after a pause."""
 SWITCH, RNG = "_ALLOW_DETERMINISTIC_SCHEDULING", "_r"
 """Internal names of trio for deterministic scheduling. The tests of trio use them, too."""
 
@@ -74,8 +76,9 @@ class TrioTimeline(Timeline):
 class Pause:
     """Stops all tasks of one process, as SIGSTOP does. Their timers expire meanwhile, but the tasks do not run."""
 
-    def __init__(self, timeline: Timeline) -> None:
+    def __init__(self, timeline: Timeline, rng: Random) -> None:
         self.ends_at = 0.0
+        self._rng = rng
         self._timeline = timeline
         self._held: list[trio.lowlevel.Task] = []
 
@@ -87,19 +90,25 @@ class Pause:
     def last_until(self, time: float) -> None:
         """Pause the process until ``time``. A time in the past ends the pause."""
         self.ends_at = time
-        self._timeline.at(max(time, trio.current_time()), self.release)
+        self._timeline.at(max(time, trio.current_time()), self._resume)
 
     def hold(self, task: trio.lowlevel.Task) -> None:
         """Take a task that has just become runnable out of trio's queue."""
         task._runner.runq.remove(task)
         self._held.append(task)
 
-    def release(self) -> None:
-        """Run the held tasks, unless the pause was extended."""
-        if not self.is_active:
-            for task in self._held:
-                task._runner.runq.append(task)
-            self._held.clear()
+    def abandon(self) -> None:
+        """End the pause at once, so that the tasks of a killed process can finish."""
+        self.ends_at = 0.0
+        while self._held:
+            self._resume()
+
+    def _resume(self) -> None:
+        """Run the held tasks in random order, one after another: an event may be handled before any late timer."""
+        if self._held and not self.is_active:
+            task = self._held.pop(self._rng.randrange(len(self._held)))
+            task._runner.runq.append(task)
+            self._timeline.after(RESUME_SECONDS, self._resume)
 
 
 current_pause: Final[ContextVar[Pause | None]] = ContextVar("current_pause", default=None)

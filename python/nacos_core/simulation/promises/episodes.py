@@ -4,6 +4,7 @@ The promises in ``users`` are checked all the time, and ``Day.recover`` follows 
 """
 
 from collections.abc import Awaitable, Callable
+from contextlib import suppress
 from typing import Final, NamedTuple
 
 import trio
@@ -22,7 +23,7 @@ from nacos_core.simulation.nodes.applications import open_application
 from nacos_core.simulation.nodes.http import ABSENT, OK, send_request
 from nacos_core.simulation.nodes.machine import Machine, Process
 from nacos_core.simulation.promises.day import RECOVERY_SECONDS, Day
-from nacos_core.simulation.promises.users import CONFIG_PATH, GROUP, INSTANCE_PATH, STALE_SECONDS
+from nacos_core.simulation.promises.users import CONFIG_PATH, GROUP, INSTANCE_PATH, SERVICE, STALE_SECONDS
 
 LONG_SECONDS: Final = 40.0
 """Longer than every grace period."""
@@ -395,8 +396,7 @@ async def _remove_despite(day: Day, hosts: list[Machine], *, is_silent: bool) ->
     await send_request(day.process_of(day.victim()), "DELETE", CONFIG_PATH, {"dataId": DOOMED_KEY, "group": GROUP})
 
 
-async def _expect_repair(day: Day, seconds: float, *, is_silent: bool) -> None:
-    host = day.victim()
+async def _expect_repair(day: Day, host: Machine, seconds: float, *, is_silent: bool) -> None:
     await _remove_despite(day, [host], is_silent=is_silent)
 
     async def is_hidden() -> bool:
@@ -411,12 +411,35 @@ async def _expect_repair(day: Day, seconds: float, *, is_silent: bool) -> None:
 
 async def fail_command(day: Day) -> None:
     """Let a command fail on one member."""
-    await _expect_repair(day, REPAIR_SECONDS, is_silent=False)
+    host, ip = day.victim(), "10.3.0.1"
+    async with trio.open_nursery() as nursery:
+        await nursery.start(_leave_when_refused, day, host, ip)
+        day.users.live_ips.add(ip)
+        await _expect_repair(day, host, REPAIR_SECONDS, is_silent=False)
+        await trio.sleep(2)
+        day.users.live_ips.remove(ip)
+        nursery.cancel_scope.cancel()
+
+
+async def _leave_when_refused(day: Day, host: Machine, ip: str, task_status: trio.TaskStatus[None]) -> None:
+    """Act like the Java client: close the connection at the first refusal, and register elsewhere a little later."""
+    async with open_application(day.cluster.links, ip, [host.host_name]) as client:
+        await client.naming.register(SERVICE, ip, 80)
+        await trio.sleep(0.5)
+        task_status.started()
+        with suppress(ClientError):
+            while True:
+                await client.naming.services()
+                await trio.sleep(0.02)
+    await trio.sleep(1)
+    async with open_application(day.cluster.links, ip, [day.others(host)[0].host_name]) as client:
+        await client.naming.register(SERVICE, ip, 80)
+        await trio.sleep_forever()
 
 
 async def skip_command(day: Day) -> None:
     """Let one member skip a command without any error."""
-    await _expect_repair(day, DRIFT_SECONDS, is_silent=True)
+    await _expect_repair(day, day.victim(), DRIFT_SECONDS, is_silent=True)
 
 
 async def fail_command_everywhere(day: Day) -> None:

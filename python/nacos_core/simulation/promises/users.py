@@ -93,6 +93,14 @@ class Users:
         self.acknowledged.append((trio.current_time(), value))
         return True
 
+    async def subscribe_at(self, process: Process) -> None:
+        """Check the pushes of one member, like a subscriber that never leaves it."""
+        async with process.node.naming.subscribe(SERVICE) as services:
+            async for service in services:
+                if process.node.is_ready:
+                    listed = {host.ip for host in service.hosts if host.healthy}
+                    self._check_list(f"{process.node_id} pushed a list that", listed)
+
     def value_at(self, time: float) -> int:
         """Return the highest value that was acknowledged until ``time``."""
         return max((value for at, value in self.acknowledged if at <= time), default=0)

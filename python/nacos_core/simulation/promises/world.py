@@ -35,7 +35,7 @@ class PromisesSimulation(Runner):
         """For each process: the entry that a leader had committed when the process started."""
 
     async def _play(self, cluster: NodesCluster, nursery: trio.Nursery) -> None:
-        day = Day(cluster)
+        day = self._day = Day(cluster)
         try:
             await day.expect("Heals", "a leader of all members", RECOVERY_SECONDS, cluster.has_one_leader)
             for host in cluster.hosts.values():
@@ -62,3 +62,4 @@ class PromisesSimulation(Runner):
             raise Violation(
                 "Ready Means Current", f"{process.node_id} is ready with entry {applied}; {due} was committed earlier"
             )
+        nursery.start_soon(self._day.users.subscribe_at, process)
