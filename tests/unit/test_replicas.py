@@ -312,3 +312,37 @@ async def test_entry_that_damages_the_stores_is_skipped_at_the_third_start(
     async with open_node(port=None, data=tmp_path) as node:
         await node.config.publish("after", "2")
         assert (node.state_machine.failures_count, node.hub.counts()["configs"]) == (1, 2)
+
+
+def test_copy_of_the_leaders_snapshot_decides_no_dispute() -> None:
+    async def story(nodes: Nodes) -> None:
+        leader, other, absent = await settle(nodes)
+        await leader.config.publish("a", "good")
+        name = absent.raft.node_id
+        nodes.kill(name)
+        corrupt(leader)
+        for number in range(60):  # the log is trimmed
+            await other.config.publish("b", f"{number:200}")
+        await until(lambda: troubles(leader) == troubles(other) == ["state_disputed"], 8)
+        await nodes.start(name)
+        await until(lambda: troubles(nodes[name]) or repairs([other]) == [1], 8)
+        assert nodes[name].config.get("a").content == b"corrupt"
+        assert (other.config.get("a").content, troubles(other)) == (b"good", ["state_disputed"])
+
+    play(story)
+
+
+def test_wrong_members_that_agreed_meanwhile_do_not_outvote_the_right_one() -> None:
+    async def story(nodes: Nodes) -> None:
+        leader, *others = await settle(nodes)
+        for node in others:
+            break_namespaces(node)
+        assert await apply(leader, CREATE) is True
+        await until(lambda: all(troubles(node) == ["state_differs"] for node in others), 1, 0.001)
+        name = leader.raft.node_id
+        nodes.kill(name)
+        await until(lambda: all(node.is_ready for node in others), 12)
+        await nodes.start(name)
+        await until(lambda: all(node.state_machine[Namespaces].get("dev") for node in (nodes[name], *others)), 15)
+
+    play(story)

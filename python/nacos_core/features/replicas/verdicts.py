@@ -22,6 +22,8 @@ class Report(msgspec.Struct, frozen=True, array_like=True):
     """The member knows nothing of failures up to here: they precede its snapshot, or a comparison has settled them."""
     is_faulty: bool = False
     """Its state has changed although it applied no entry, or an earlier verdict has found it wrong."""
+    is_copy: bool = False
+    """It has loaded a leader's snapshot since all members last agreed, so it may only repeat that leader's fault."""
 
 
 class Verdict(msgspec.Struct, frozen=True, array_like=True):
@@ -79,7 +81,7 @@ def _find_right(
     if len(unexplained) == 1:
         return unexplained[0]
     # Members that agree outweigh the others, if the absent ones could not change that.
-    if len(groups[0]) > len(groups[1]) + absent_count:
+    if sum(not reports[node_id].is_copy for node_id in groups[0]) > len(groups[1]) + absent_count:
         return groups[0]
     # The same entry failed everywhere and left different remains. No client was promised any of them.
     if failed_everywhere and leader_id in trusted and not absent_count:

@@ -13,7 +13,7 @@ import trio
 
 from nacos_core._core import __version__
 from nacos_core.consensus.peers.declarations import Notice, Question
-from nacos_core.errors import NacosCoreError, NotReady
+from nacos_core.errors import NacosCoreError, NotReady, OutcomeUnknown
 from nacos_core.features.replicas.verdicts import Report, Verdict, judge
 from nacos_core.replication.versions import FIRST_TRACKED_VERSION
 from nacos_core.system.troubles import Trouble
@@ -90,11 +90,13 @@ class Comparisons:
         self._is_asked = False
         """Another member wants a comparison."""
         self._is_unchecked = True
-        """This member has got no verdict since its start or repair."""
+        """This member has made no report since its start or repair."""
         self._judged_index = 0
         self._differs = False
         self._is_repairing = False
-        self._has_drifted = False
+        self._is_faulty = False
+        """Its data has drifted or was judged wrong. Only a repair, or the agreement of all members, ends this."""
+        self._agreed_restorations_count = state_machine.restorations_count
         self._disputed: tuple[str, ...] = ()
         self._last: tuple[int, int, Report] | None = None
         """The last report of this member, after its index and the number of restorations before it."""
@@ -158,6 +160,8 @@ class Comparisons:
                 report = await (
                     self._report(index) if node_id == own_id else cluster.ask(node_id, question, REPORT_SECONDS)
                 )
+            except OutcomeUnknown:
+                _logger.warning("a member has sent no digests in time, so its data is not compared: node=%s", node_id)
             except NacosCoreError as error:
                 _logger.debug("no digests: %s: node=%s index=%d", error, node_id, index)
             else:
@@ -208,9 +212,11 @@ class Comparisons:
         state, restorations_count, failed_indexes, since_index = frozen[0]
         digests = await self._run_in_thread(state.digests)
         if self._last is not None and self._last[:2] == (index, restorations_count):
-            self._has_drifted |= self._last[2].digests != digests
-        report = Report(__version__, digests, failed_indexes, since_index, self._has_drifted or self._differs)
+            self._is_faulty |= self._last[2].digests != digests
+        is_copy = restorations_count != self._agreed_restorations_count
+        report = Report(__version__, digests, failed_indexes, since_index, self._is_faulty, is_copy)
         self._last = (index, restorations_count, report)
+        self._is_unchecked = False  # also if the report comes too late: asking again would keep all members hashing
         return report
 
     def _handle_judged(self, sender_id: str, notice: Judged) -> None:
@@ -221,7 +227,9 @@ class Comparisons:
         if own_id in verdict.right:
             if not verdict.wrong:  # otherwise earlier failures remain evidence, in case a member misses this verdict
                 self.compared_index = notice.index
-            self._differs, self._has_drifted, self._disputed = False, False, ()
+            if len(verdict.right) > len(self._others()):  # an absent member could have the only good copy
+                self._is_faulty, self._agreed_restorations_count = False, self._last[1]
+            self._differs, self._disputed = False, ()
         elif own_id in verdict.wrong:
             self._start_repair(notice.index, verdict)
         elif own_id in verdict.disputed:
@@ -232,7 +240,7 @@ class Comparisons:
 
     def _start_repair(self, index: int, verdict: Verdict) -> None:
         _logger.error("%s: %s", _DIFFERS, self._log_fields(index, verdict.parts, verdict.right))
-        self._differs, self._disputed = True, ()
+        self._differs, self._is_faulty, self._disputed = True, True, ()
         configuration = self._replica.machine.state.configuration
         if self._replica.is_leader and configuration is not None:
             self._raft.transfer(next((each for each in verdict.right if each in configuration.voters), ""))
@@ -253,7 +261,7 @@ class Comparisons:
                 await self._raft.wait_applied(lambda: not replica.is_repairing)
         _logger.warning("this member has replaced its data by that of the leader: index=%d", replica.restored_index)
         self.repairs_count += 1
-        self._differs = self._is_repairing = self._has_drifted = False
+        self._differs = self._is_repairing = self._is_faulty = False
         self._is_unchecked = True
         self._changed()
 
