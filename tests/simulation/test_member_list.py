@@ -11,7 +11,9 @@ import pytest
 import trio
 
 from nacos_core._core import LogError
-from nacos_core.consensus.raft.configuration import AddMember, Member, RemoveMember
+from nacos_core.consensus.membership import rivals
+from nacos_core.consensus.membership.requests import Introduction
+from nacos_core.consensus.raft.configuration import AddMember, Configuration, Member, RemoveMember
 from nacos_core.errors import CallRefused, MembershipRefused, NacosCoreError
 from nacos_core.simulation.links import LinkProfile
 from nacos_core.simulation.node import NodeProfile
@@ -424,3 +426,66 @@ async def test_removal_that_ends_the_majority_is_refused(site: Site, asked: str)
             await cluster.change_members(RemoveMember(ids[host]))
     await cluster.change_members(RemoveMember(ids[dead]))
     await site.write(live, "second")
+
+
+@simulated
+async def test_newcomer_keeps_an_unlisted_member_that_others_reach(site: Site) -> None:
+    await site.form("abc")
+    unlisted = next(host for host in "abc" if not site[host].raft.is_leader)
+    site.start("d", "abcd".replace(unlisted, ""))
+    site.separate("d", unlisted)
+    await site.ready("d")
+    await trio.sleep(1)
+    assert site.voters("d") == "abcd"
+
+
+@simulated
+async def test_join_with_the_address_of_a_running_member_is_refused(site: Site) -> None:
+    await site.form("abc")
+    leader, follower, _ = sorted("abc", key=lambda host: not site[host].raft.is_leader)
+    with pytest.raises(MembershipRefused, match="address of a running member"):
+        await site.cluster(leader).change_members(AddMember(Member("other", f"{follower}:8848", 9849, "joining")))
+    assert site.voters(leader) == "abc"
+
+
+@simulated
+async def test_recovered_node_goes_on_when_one_old_member_returns(site: Site) -> None:
+    await site.form("abc")
+    old_folders = [site.stop(host) for host in "abc"]
+    await site.form("a")  # like a recovered folder: one voter, and a new cluster id
+    site.start("a", "abc", folder=site.stop("a"))
+    await site.ready("a")
+    site.start("c", "abc", folder=old_folders[2])
+    await trio.sleep(12)
+    assert "a" not in site.errors
+    await site.write("a", "after the recovery")
+
+
+@simulated
+async def test_distant_newcomer_gets_its_vote_under_steady_writes(site: Site) -> None:
+    await site.form("abc")
+    leader = next(host for host in "abc" if site[host].raft.is_leader)
+
+    async def keep_writing() -> None:
+        while True:
+            writes.start_soon(site.write, leader, str(trio.current_time()))
+            await trio.sleep(0.02)
+
+    async with trio.open_nursery() as writes:
+        writes.start_soon(keep_writing)
+        site.start("d", "abcd")
+        usual, distant = site.wiring.delay_seconds, site.machines["d"].node_id
+        site.wiring.delay_seconds = lambda *ends: 0.04 if distant in ends else usual(*ends)
+        await site.ready("d")
+        writes.cancel_scope.cancel()
+    assert site.voters(leader) == "abcd"
+
+
+def test_uncommitted_configuration_of_a_newcomer_makes_no_rival() -> None:
+    """The only voter sent the promotion of b before its own disk had it, and crashed."""
+    a, b = Member("a", "a:8848", 9849), Member("b", "b:8848", 9849)
+    alone, both = Configuration.make("cluster", [a]), Configuration.make("cluster", [a, b])
+    own = Introduction("a", a.address, 9849, "", 5, alone, committed_configuration_index=5)
+    for committed_index, is_rival in ((5, False), (6, True)):
+        other = Introduction("b", b.address, 9849, "", 6, both, committed_configuration_index=committed_index)
+        assert isinstance(rivals.admit(own, (a.address, b.address), {b.address: other}), rivals.Stop) is is_rival

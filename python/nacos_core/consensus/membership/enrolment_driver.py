@@ -132,6 +132,7 @@ class Enrolment:
     def introduce(self) -> Introduction:
         """Return the identity and cluster of this node."""
         state = self._state
+        node_ids = () if state.configuration is None else state.configuration.node_ids
         return Introduction(
             node_id=self._node_id,
             address=self._own.name,
@@ -140,6 +141,8 @@ class Enrolment:
             configuration_index=state.configuration_index,
             configuration=state.configuration,
             is_waiting=self.is_waiting,
+            committed_configuration_index=state.configurations[0][0] if state.configurations else 0,
+            reached_ids=tuple(filter(self._peers.is_connected, node_ids)),
         )
 
     def is_reached(self, node_id: str) -> bool:

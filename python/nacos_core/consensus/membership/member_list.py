@@ -28,7 +28,7 @@ def replaced_member(configuration: Configuration, listed: Sequence[str], found: 
     """
     if any(name not in found for name in listed):
         return None
-    answering = {each.node_id for each in found.values()}
+    answering = {node_id for each in found.values() for node_id in (each.node_id, *each.reached_ids)}
     unlisted = _unlisted(configuration, listed, found)
     return unlisted[0] if unlisted and not any(member.node_id in answering for member in unlisted) else None
 

@@ -35,6 +35,10 @@ class Introduction(_Response, frozen=True, tag="introduction"):
     configuration: Configuration | None
     is_waiting: bool = False
     """Whether the node takes no part in Raft yet, because it may have a rival."""
+    committed_configuration_index: int | None = None
+    """Index of the newest configuration that it knows to be committed; None: it runs an older version."""
+    reached_ids: tuple[str, ...] = ()
+    """The members to which it has a connection."""
 
 
 class Join(_Request, frozen=True, tag="join"):

@@ -59,6 +59,7 @@ def check(own: Introduction, contacts: Sequence[str], found: Mapping[str, Introd
     for name, other in found.items():
         # A node of another cluster that does not list this one is a mistake in the list, and stops nothing.
         is_meant = name in contacts and own.address in (each.partition("@")[0] for each in other.listed.split(","))
+        is_meant = is_meant and _has_majority(other, found)  # not the remains of a cluster that was recovered
         if _is_rival(own, other, is_meant=is_meant) and not other.is_waiting and _goes_before(other, own):
             return _stop(own, other)
     return None
@@ -71,7 +72,19 @@ def _is_rival(own: Introduction, other: Introduction, *, is_meant: bool) -> bool
     if other.configuration.cluster_id != own.configuration.cluster_id:
         return is_meant and _is_single(own)
     # The only voter makes all configurations. If another node has a newer one, this folder is an old copy.
-    return other.node_id == own.node_id or (_is_single(own) and other.configuration_index > own.configuration_index)
+    # It must be committed: a leader sends entries before its own disk has them, and loses them in a crash.
+    committed_index = other.committed_configuration_index
+    newest_index = other.configuration_index if committed_index is None else committed_index
+    return other.node_id == own.node_id or (_is_single(own) and newest_index > own.configuration_index)
+
+
+def _has_majority(node: Introduction, found: Mapping[str, Introduction]) -> bool:
+    """Return whether a majority of the voters of this node's cluster answers."""
+    if node.configuration is None:
+        return False
+    cluster_id, voters = node.configuration.cluster_id, node.configuration.voters
+    members = (each for each in found.values() if each.configuration and each.configuration.cluster_id == cluster_id)
+    return 2 * len({each.node_id for each in members}.intersection(voters)) > len(voters)
 
 
 def _goes_before(one: Introduction, other: Introduction) -> bool:

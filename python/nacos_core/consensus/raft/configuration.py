@@ -112,7 +112,12 @@ class Configuration(msgspec.Struct, frozen=True, array_like=True):
         Raises:
             MetadataChangeError: the change is invalid, or the new voters have no live majority.
         """
+        former = self.at(change.member.address) if isinstance(change, AddMember) else None
         after = self._after(change)
+        if live is not None and former is not None and former.node_id in live:
+            raise MetadataChangeError(
+                f"{former.address} is the address of a running member: give the new node its own with --advertise"
+            )
         if live is not None and after.voters != self.voters:
             after._check_majority(live)
         return after

@@ -3,6 +3,7 @@
 It handles replication, commits, heartbeats, snapshots, membership changes and leadership transfers.
 """
 
+from collections import deque
 from collections.abc import Sequence
 from contextlib import suppress
 from typing import Final
@@ -35,6 +36,8 @@ from nacos_core.consensus.raft.state import Role
 
 APPEND_BYTES_MAX: Final = 1024 * 1024
 """Size of the entries in one message. A single entry may be larger."""
+CAUGHT_UP_HEARTBEATS: Final = 4
+"""A new member may lag by this many heartbeats: under steady writes a distant one never has the newest commit."""
 
 
 class Leader:
@@ -50,6 +53,7 @@ class Leader:
         self.reads = ReadIndex(server, self)
         self._round = 0
         self._synced_index = 0
+        self._recent_commit_indexes = deque([state.commit_index], CAUGHT_UP_HEARTBEATS)
         self._transfer_to = ""
         self._transfer_ends_at = 0.0
         self._long_message_at = float("-inf")
@@ -216,6 +220,7 @@ class Leader:
                 return
         if self._is_only_own_disk_full():
             self.transfer("", now)
+        self._recent_commit_indexes.append(server.state.commit_index)
         self.begin_round(is_transferring=now - self._long_message_at < server.timing.election_timeout_min_seconds)
         if not is_late:
             server.state.graces_count = 0
@@ -415,7 +420,8 @@ class Leader:
         return "the member has not caught up with the leader yet, try again later"
 
     def _has_caught_up(self, progress: Progress) -> bool:
-        return progress.pace is ProgressState.REPLICATE and progress.match_index >= self._server.state.commit_index
+        needed_index = max(self._recent_commit_indexes[0], self._server.state.configuration_index)
+        return progress.pace is ProgressState.REPLICATE and progress.match_index >= needed_index
 
     def _append_configuration(self, configuration: Configuration, now: float) -> None:
         server = self._server
