@@ -8,6 +8,7 @@ import signal
 import subprocess
 import time
 from dataclasses import dataclass
+from itertools import cycle
 from typing import TYPE_CHECKING, Any, TypeVar
 
 from support.cluster_process import ask, is_published, is_ready, is_running, publish
@@ -23,6 +24,7 @@ if TYPE_CHECKING:
 
 Found = TypeVar("Found")
 
+_ADMIN = "/nacos/v3/admin/core"
 SLOW_LINK = "50mbit"
 LARGE_BYTES = 5_000_000
 RECOVERY_S = 90.0
@@ -49,6 +51,15 @@ class Operator:
     def __init__(self, cluster: NamespaceCluster) -> None:
         self._cluster = cluster
 
+    def spread_clients(self) -> None:
+        """Give each member a share of the connections. They gather at the member that had no fault for longest."""
+        nodes = self._cluster.nodes
+        connections = {each: node for node in nodes for each in _get(node, "loader/current") or ()}
+        for connection, target in zip(sorted(connections), cycle(nodes)):
+            if connections[connection] is not target:
+                move = {"connectionId": connection, "redirectAddress": self._cluster.advertised(target)}
+                ask(connections[connection], "POST", f"{_ADMIN}/loader/reloadClient", **move)
+
     def choose(self, fault: Fault) -> tuple[NodeProcess, NodeProcess, str]:
         """Return the victim, a second member, and a description."""
         leader = self._cluster.leader()
@@ -57,7 +68,7 @@ class Operator:
         victim, peer = (leader, busiest) if fault.hits_leader else (busiest, leader if fault.is_peer_leader else second)
         roles = {node: f"{'leader' if node is leader else 'follower'} {node.folder.name}" for node in (victim, peer)}
         where = " to ".join(roles.values()) if fault.kind in ("broken-link", "one-way-link") else roles[victim]
-        return victim, peer, f"{fault.kind} ({where}, {fault.seconds} s)"
+        return victim, peer, f"{fault.kind} ({where}, {clients[victim]} connections, {fault.seconds} s)"
 
     def isolate(self, victim: NodeProcess, _peer: NodeProcess, seconds: int) -> None:
         self._cluster.cut(victim)
@@ -200,7 +211,7 @@ KINDS: dict[str, tuple[Callable[[Operator, NodeProcess, NodeProcess, int], None]
     "isolation": (Operator.isolate, range(5, 46)),
     "broken-link": (Operator.break_link, range(5, 46)),
     "one-way-link": (Operator.break_one_way, range(5, 46)),
-    "pause": (Operator.pause, range(2, 31)),
+    "pause": (Operator.pause, range(2, 46)),
     "slow-links": (Operator.write_on_slow_links, range(4, 13)),
     "crash": (Operator.crash, range(31)),
     "old-folder": (Operator.restore_old_folder, range(3, 11)),
@@ -225,7 +236,7 @@ def holds(node: NodeProcess, data_id: str, content: str) -> bool:
 
 
 def _get(node: NodeProcess, path: str) -> Any:
-    answer = ask(node, "GET", f"/nacos/v3/admin/core/{path}")
+    answer = ask(node, "GET", f"{_ADMIN}/{path}")
     return answer.json["data"] if answer is not None and answer.status == 200 else None
 
 

@@ -44,7 +44,7 @@ class Judge:
 
     def __init__(self, bounds_s: Mapping[str, float]) -> None:
         self._bounds_s = bounds_s
-        self._faults: list[tuple[float, str]] = []
+        self._faults: list[tuple[float, str, float]] = []
         self._violations: list[Violation] = []
         self._writes: list[tuple[float, str, str]] = []
         self._lost: set[str] = set()
@@ -52,9 +52,9 @@ class Judge:
         self._changes: defaultdict[str, list[tuple[int, float]]] = defaultdict(list)
         self._received: defaultdict[tuple[str, str], list[tuple[float, int]]] = defaultdict(list)
 
-    def begin_fault(self, at: float, name: str) -> None:
-        """Attribute everything from now on to this fault, including its aftermath."""
-        self._faults.append((at, name))
+    def begin_fault(self, at: float, name: str, extra_s: float = 0.0) -> None:
+        """Attribute everything from now on to this fault, including its aftermath. `extra_s` extends the bounds."""
+        self._faults.append((at, name, extra_s))
 
     def record_write(self, at: float, client: str, key: str) -> None:
         """Record that the only write of a key was acknowledged."""
@@ -110,7 +110,7 @@ class Judge:
         late = [
             Violation(wait.since + bound_s, OTHER, f"{wait.client} {wait.subject} for over {bound_s:.0f} s")
             for wait in (*self.stale_times(now), *self.write_pauses(now))
-            if wait.seconds > (bound_s := self._bounds_s[wait.client])
+            if wait.seconds > (bound_s := self._circumstances(wait)[1])
         ]
         return sorted([*self._violations, *late])
 
@@ -123,19 +123,25 @@ class Judge:
         lines.append(f"{OTHER}: {counts[OTHER]}")
         for title, waits in (("stale", list(self.stale_times(now))), ("without a write", list(self.write_pauses(now)))):
             lines.append(f"longest time {title}:")
-            for client, bound_s in self._bounds_s.items():
+            for client in self._bounds_s:
                 if wait := max((each for each in waits if each.client == client), default=None):
-                    fault = self.fault_at(wait.since + wait.seconds / 2)  # a pause begins just before its fault
+                    fault, bound_s = self._circumstances(wait)
                     lines.append(f"  {client:<10}{wait.seconds:5.1f} s of {bound_s:.0f} s allowed, during {fault}")
         by_fault: defaultdict[str, list[Violation]] = defaultdict(list)
         for each in violations:
-            by_fault[self.fault_at(each.at)].append(each)
+            by_fault[self._fault_at(each.at)[0]].append(each)
         for fault, found in by_fault.items():
             lines += [f"BROKEN during {fault}:", *describe(found)]
         return "\n".join([*lines, "promises were broken" if violations else "all promises held"])
 
-    def fault_at(self, at: float) -> str:
-        return next((name for began, name in reversed(self._faults) if began <= at), "the start")
+    def _circumstances(self, wait: Wait) -> tuple[str, float]:
+        """Return the fault and the bound of a wait. Its middle counts, because it may begin just before its fault."""
+        fault, extra_s = self._fault_at(wait.since + wait.seconds / 2)
+        return fault, self._bounds_s[wait.client] + extra_s
+
+    def _fault_at(self, at: float) -> tuple[str, float]:
+        found = ((name, extra_s) for began, name, extra_s in reversed(self._faults) if began <= at)
+        return next(found, ("the start", 0.0))
 
 
 def describe(violations: list[Violation]) -> list[str]:

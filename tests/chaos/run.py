@@ -20,8 +20,10 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Iterable
     from pathlib import Path
 
-CALM_S = 3.0
-"""Time between the recovery from a fault and the next fault."""
+CALM_S = 3.5
+"""Time before each fault. A Java client that was moved registers again within 3 s."""
+PAUSE_EXTRA_S = 10.0
+"""Added to the bounds during a pause: a Java client needs up to 26 s to leave a member that is silent."""
 
 
 def run(
@@ -37,7 +39,7 @@ def run(
             cluster.start()
             with Applications(cluster, commands, judge) as applications:
                 is_recovered = True
-                time.sleep(CALM_S)
+                _calm_down(cluster)
                 for fault in faults:
                     if applications.now() >= seconds or not is_recovered:
                         break
@@ -56,7 +58,7 @@ def _play(fault: Fault, cluster: NamespaceCluster, applications: Applications, j
     """Cause a fault and repair it. Return whether the cluster has recovered."""
     operator, began = Operator(cluster), applications.now()
     victim, peer, description = operator.choose(fault)
-    judge.begin_fault(began, description)
+    judge.begin_fault(began, description, PAUSE_EXTRA_S if fault.kind == "pause" else 0.0)
     print(f"{time.strftime('%X')} {began:6.1f} s  {description}", flush=True)
     try:
         KINDS[fault.kind][0](operator, victim, peer, fault.seconds)
@@ -68,11 +70,16 @@ def _play(fault: Fault, cluster: NamespaceCluster, applications: Applications, j
     keys = judge.written_keys(since=began)
     if is_recovered := _recover(cluster, judge, applications.now):
         _check_writes(cluster, judge, keys, applications.now())
-        time.sleep(CALM_S)
+        _calm_down(cluster)
     applications.check()
     for line in describe([each for each in judge.violations(applications.now()) if each.at >= began]):
         print(line, flush=True)
     return is_recovered
+
+
+def _calm_down(cluster: NamespaceCluster) -> None:
+    Operator(cluster).spread_clients()
+    time.sleep(CALM_S)
 
 
 def _recover(cluster: NamespaceCluster, judge: Judge, now: Callable[[], float]) -> bool:

@@ -99,6 +99,14 @@ def test_writer_without_success_breaks_the_bound(judge: Judge) -> None:
     assert "31.0 s of 20 s allowed, during pause" in judge.report(42.0)
 
 
+def test_extra_time_applies_only_to_its_fault(judge: Judge) -> None:
+    judge.begin_fault(200.0, "silence", extra_s=10.0)
+    judge.begin_fault(225.0, "isolation")
+    for at in (199.0, 224.0, 249.0):
+        judge.record_write(at, "java", f"key-{at}")
+    assert [each.at for each in judge.violations(250.0)] == [244.0]
+
+
 def test_seed_determines_faults_of_all_kinds() -> None:
     first, again, other = (list(islice(random_faults(seed, list(KINDS)), len(KINDS))) for seed in (1, 1, 2))
     assert first == again != other
