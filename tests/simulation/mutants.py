@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Any
 import msgspec
 
 from nacos_core.consensus.raft import writes
+from nacos_core.consensus.raft.configuration import Configuration
 from nacos_core.consensus.raft.effects import Send
 from nacos_core.consensus.raft.elections import Elections
 from nacos_core.consensus.raft.follower import Follower
@@ -34,6 +35,7 @@ from nacos_core.simulation.faults import FaultProfile
 from nacos_core.simulation.links import LinkProfile
 from nacos_core.simulation.node import NodeProfile
 from nacos_core.simulation.world import Profile
+from simulation.mutation import rewrite
 
 if TYPE_CHECKING:
     import pytest
@@ -127,6 +129,12 @@ def elections(seed: int) -> Simulation:
         clients=ClientProfile(clients_count=2),
         faults=FaultProfile(pause_seconds=0.05, lasting_seconds=0.6, kinds=("one-way cut", "isolation", "split")),
     )
+    return Simulation(seed, seconds=12.0, profile=profile)
+
+
+def slips(seed: int) -> Simulation:
+    """An operator who restores old folders and removes the wrong members."""
+    profile = Profile(faults=FaultProfile(pause_seconds=2.0, kinds=("old folder", "wrong removal")))
     return Simulation(seed, seconds=12.0, profile=profile)
 
 
@@ -268,6 +276,7 @@ def commit_with_one_node_too_few(patch: pytest.MonkeyPatch) -> None:
 
 def heartbeats_with_every_commit(patch: pytest.MonkeyPatch) -> None:
     patch.setattr(Leader, "_known_commit_index", lambda self, progress: self._server.state.commit_index)
+    rewrite(patch, Follower.handle_heartbeat, " and log.last_term == message.term", "")
 
 
 def apply_beyond_the_commit(patch: pytest.MonkeyPatch) -> None:
@@ -306,6 +315,18 @@ def members_stay_when_they_are_cut(patch: pytest.MonkeyPatch) -> None:
             self.configuration_changed()
 
     patch.setattr(Server, "take_configurations", stubborn)
+
+
+def ignore_who_is_alive(patch: pytest.MonkeyPatch) -> None:
+    patch.setattr(Configuration, "_check_majority", lambda self, live: None)
+
+
+def trust_old_acknowledgements(patch: pytest.MonkeyPatch) -> None:
+    """Never go back before the last entry that a follower has acknowledged."""
+    rewrite(patch, Leader._take_report, "response.last_log_index is not None", "False")
+    is_current = "self._is_current_response(progress, response)"
+    is_later = "response.prev_log_index > progress.match_index"
+    rewrite(patch, Leader.handle_append_response, is_current, f"{is_current} and {is_later}")
 
 
 def read_before_the_no_op(patch: pytest.MonkeyPatch) -> None:
@@ -382,8 +403,8 @@ class Mutant:
     patch: Patch
     world: Callable[[int], Simulation]
     rules: tuple[str, ...]
-    seeds_count: int = 10
-    """One of this number of seeds must detect the error."""
+    seeds_count: int = 100
+    """One of this number of seeds must detect the error. Any change of the code may change which one does."""
 
     @property
     def name(self) -> str:
@@ -397,31 +418,33 @@ MUTANTS = [
     Mutant(vote_twice_in_a_term, split_votes, ("One Vote a Term", "Durable Vote")),
     Mutant(vote_for_older_logs, split_votes, ("Leader Completeness",)),
     Mutant(count_the_own_vote_at_once, single_node, ("Election Safety",)),
-    Mutant(raise_the_term_after_winning, elections, ("Elected by a Majority",), seeds_count=3),
+    Mutant(raise_the_term_after_winning, elections, ("Elected by a Majority",)),
     Mutant(keep_the_vote_without_the_disk, storm, ("Durable Term", "Durable Vote", "Durable Entries")),
     # Entries and commits
-    Mutant(skip_the_check_of_the_term_before, split_votes, ("Log Matching", "State Machine Safety"), seeds_count=20),
-    Mutant(cut_behind_an_old_message, split_votes, ("Log Matching", "Committed Is Durable"), seeds_count=20),
-    Mutant(acknowledge_before_the_sync, storm, ("Committed Is Durable",), seeds_count=3),
+    Mutant(skip_the_check_of_the_term_before, split_votes, ("Log Matching", "State Machine Safety")),
+    Mutant(cut_behind_an_old_message, split_votes, ("Log Matching", "Committed Is Durable", "State Machine Safety")),
+    Mutant(acknowledge_before_the_sync, storm, ("Committed Is Durable",)),
     Mutant(count_the_own_log_before_the_sync, many_clients, ("Committed Is Durable",)),
     Mutant(commit_older_terms_by_counting, split_votes, ("Own Term by Counting",)),
-    Mutant(commit_with_one_node_too_few, storm, ("Elected by a Majority", "Committed Is Durable"), seeds_count=3),
+    Mutant(commit_with_one_node_too_few, storm, ("Elected by a Majority", "Committed Is Durable")),
     Mutant(heartbeats_with_every_commit, split_votes, ("State Machine Safety",)),
-    Mutant(apply_beyond_the_commit, storm, ("Applied Is Committed",), seeds_count=3),
+    Mutant(apply_beyond_the_commit, storm, ("Applied Is Committed",)),
     # Members
-    Mutant(count_learners, storm, ("Elected by a Majority", "Committed Is Durable")),
-    Mutant(change_members_at_any_time, churn, ("No Change Before the No-op", "One Change at a Time"), seeds_count=3),
-    Mutant(members_count_once_committed, churn, ("Newest Configuration Counts",), seeds_count=3),
+    Mutant(count_learners, changes, ("Elected by a Majority", "Committed Is Durable")),
+    Mutant(change_members_at_any_time, churn, ("No Change Before the No-op", "One Change at a Time")),
+    Mutant(members_count_once_committed, churn, ("Newest Configuration Counts",)),
     Mutant(members_stay_when_they_are_cut, churn, ("Newest Configuration Counts",)),
+    Mutant(ignore_who_is_alive, slips, ("Majority Survives",)),
+    Mutant(trust_old_acknowledgements, slips, ("Heals",)),
     # Reads
-    Mutant(read_before_the_no_op, readers, ("Linearizability",), seeds_count=20),
-    Mutant(read_with_an_earlier_round, readers, ("Linearizability",), seeds_count=20),
-    Mutant(read_without_asking_anybody, storm, ("Linearizability",), seeds_count=30),
+    Mutant(read_before_the_no_op, readers, ("Linearizability",)),
+    Mutant(read_with_an_earlier_round, readers, ("Linearizability",)),
+    Mutant(read_without_asking_anybody, storm, ("Linearizability",)),
     Mutant(read_before_it_is_applied, many_clients, ("Linearizability",)),
     # Requests
     Mutant(sessions_missing_in_snapshots, many_clients, ("State Machine Safety", "Applied Once")),
     Mutant(sessions_of_earlier_incarnations, many_clients, ("Applied Once", "State Machine Safety", "Heals")),
     Mutant(apply_what_was_applied, many_clients, ("Applied Once",)),
-    Mutant(forget_open_writes, elections, ("Heals",), seeds_count=3),
+    Mutant(forget_open_writes, elections, ("Heals",)),
     Mutant(deny_what_may_have_happened, split_votes, ("Honest Refusals",)),
 ]

@@ -5,16 +5,15 @@ from __future__ import annotations
 from collections.abc import Callable
 from dataclasses import dataclass
 from functools import partial
+from types import SimpleNamespace
 from typing import TYPE_CHECKING, Any
 
-import msgspec
 import trio
 
 from nacos_core import limits
 from nacos_core.consensus.raft.replica import Replica
 from nacos_core.consensus.raft.sessions import Sessions
 from nacos_core.consensus.raft.writes import Writes
-from nacos_core.features.config import gray
 from nacos_core.features.config.commands import PromoteGray, PublishGray, RemoveGray
 from nacos_core.features.config.quotas import Quotas
 from nacos_core.features.locks.commands import AcquireLock
@@ -31,6 +30,7 @@ from nacos_core.simulation.node import NodeProfile
 from nacos_core.simulation.nodes import NodesSimulation
 from nacos_core.simulation.world import Profile
 from simulation import mutants
+from simulation.mutation import rewrite
 
 if TYPE_CHECKING:
     import pytest
@@ -200,7 +200,7 @@ def never_expire(patch: pytest.MonkeyPatch) -> None:
     async def run(**_: Any) -> None:
         await trio.sleep_forever()
 
-    patch.setattr("nacos_core.node.upkeep.run_lock_expiry", run)
+    patch.setattr("nacos_core.features.locks.feature.run_lock_expiry", run)
 
 
 def locks_missing_in_snapshots(patch: pytest.MonkeyPatch) -> None:
@@ -229,59 +229,61 @@ def acknowledge_locks_before_they_are_committed(patch: pytest.MonkeyPatch) -> No
 
 def keep_promoted_release(patch: pytest.MonkeyPatch) -> None:
     """Publish the promoted content for all clients, but keep the gray release."""
-    original = gray.apply
+    original = PromoteGray.apply
 
-    def apply(hub: Any, now_ms: int, command: Any) -> Any:
-        kept = hub.configs.grays(command.namespace, command.group, command.data_id)
-        outcome = original(hub, now_ms, command)
-        for view in kept if isinstance(command, PromoteGray) else ():
+    def apply(self: PromoteGray, state: StateMachine, index: int, now_ms: int) -> Any:
+        kept = state.hub.configs.grays(*self.key)
+        outcome = original(self, state, index, now_ms)
+        for view in kept:
             terms = (view.name, view.priority, view.kind, view.rule)
-            key = (command.namespace, command.group, command.data_id)
-            original(hub, now_ms, PublishGray(*key, *terms, view.config.content, view.config.type))
+            PublishGray(*self.key, *terms, view.config.content, view.config.type).apply(state, index, now_ms)
         return outcome
 
-    patch.setattr(gray, "apply", apply)
+    patch.setattr(PromoteGray, "apply", apply)
 
 
 def remove_no_release(patch: pytest.MonkeyPatch) -> None:
-    original = gray.apply
+    def apply(self: RemoveGray, state: StateMachine, index: int, now_ms: int) -> bool:
+        return any(view.name == self.name for view in state.hub.configs.grays(*self.key))
 
-    def apply(hub: Any, now_ms: int, command: Any) -> Any:
-        if isinstance(command, RemoveGray):
-            views = hub.configs.grays(command.namespace, command.group, command.data_id)
-            return any(view.name == command.name for view in views)
-        return original(hub, now_ms, command)
-
-    patch.setattr(gray, "apply", apply)
+    patch.setattr(RemoveGray, "apply", apply)
 
 
 def release_to_all(patch: pytest.MonkeyPatch) -> None:
-    original = gray.apply
-
-    def apply(hub: Any, now_ms: int, command: Any) -> Any:
-        if isinstance(command, PublishGray) and command.kind == "percent":
-            command = msgspec.structs.replace(command, rule="100")
-        return original(hub, now_ms, command)
-
-    patch.setattr(gray, "apply", apply)
+    rewrite(patch, PublishGray.apply, "self.rule,", '"100" if self.kind == "percent" else self.rule,')
 
 
 # --- quotas -----------------------------------------------------------------------------------------------------------
 
 
 def quotas_missing_in_snapshots(patch: pytest.MonkeyPatch) -> None:
-    original = Quotas.replace
-    patch.setattr(Quotas, "replace", lambda self, defaults, quotas: original(self, defaults, []))
+    rewrite(patch, Quotas.save, "list(self)", "[]")
 
 
 def keep_the_first_quota(patch: pytest.MonkeyPatch) -> None:
     original = Quotas.set
 
-    def stubborn(self: Quotas, command: Any) -> None:
+    def stubborn(self: Quotas, *quota: Any) -> None:
         if not list(self):
-            original(self, command)
+            original(self, *quota)
 
     patch.setattr(Quotas, "set", stubborn)
+
+
+# --- comparisons of replicas ------------------------------------------------------------------------------------------
+
+
+def compare_local_state(patch: pytest.MonkeyPatch) -> None:
+    """Include something in the digests that is no replicated state, and differs on one member."""
+    original = StateMachine.freeze
+    seen: list[StateMachine] = []
+
+    def freeze(self: StateMachine) -> Any:
+        seen.append(self)
+        frozen, digests = original(self), {"local": bytes([self is seen[0]])}
+        return SimpleNamespace(encode=frozen.encode, digests=lambda: frozen.digests() | digests)
+
+    patch.setattr(StateMachine, "freeze", freeze)
 
 
 # --- the list ---------------------------------------------------------------------------------------------------------
@@ -294,8 +296,8 @@ class Mutant:
     patch: Patch
     world: Callable[[int], NodesSimulation]
     rules: tuple[str, ...]
-    seeds_count: int = 4
-    """One of this number of seeds must detect the error."""
+    seeds_count: int = 20
+    """One of this number of seeds must detect the error. Any change of the code may change which one does."""
 
     @property
     def name(self) -> str:
@@ -311,7 +313,7 @@ MUTANTS = [
     Mutant(mutants.sessions_missing_in_snapshots, leader_changes, ("Applied Once",)),
     Mutant(mutants.sessions_of_earlier_incarnations, leader_changes, ("Nothing Is Left Out", "Applied Once")),
     Mutant(mutants.forget_open_writes, leader_changes, ("Heals",)),
-    Mutant(remember_one_result, leader_changes, ("Applied Once",), seeds_count=8),
+    Mutant(remember_one_result, leader_changes, ("Applied Once",)),
     Mutant(forget_removed_members, returning_members, ("Applied Once",)),
     Mutant(forget_all_at_a_change_of_members, returning_members, ("Applied Once",)),
     Mutant(count_all_origins_as_one, leader_changes, ("Nothing Is Left Out", "Applied Once")),
@@ -327,6 +329,8 @@ MUTANTS = [
     Mutant(never_expire, usual, ("Heals",)),
     Mutant(locks_missing_in_snapshots, leader_changes, ("Mutual Exclusion", LOCKS)),
     Mutant(acknowledge_locks_before_they_are_committed, leader_changes, ("Acknowledged Stays",)),
+    # Comparisons of replicas
+    Mutant(compare_local_state, returning_members, ("No False Alarms",)),
     # Quotas
     Mutant(quotas_missing_in_snapshots, leader_changes, ("State Machine Safety",)),
     Mutant(keep_the_first_quota, clocks, ("State Machine Safety",)),

@@ -13,9 +13,7 @@ from nacos_core.consensus.distro.routes import Routes
 from nacos_core.consensus.membership.enrolment_driver import Enrolment
 from nacos_core.consensus.membership.lookout_driver import Lookout
 from nacos_core.consensus.raft import driver, snapshots
-from nacos_core.consensus.raft.configuration import Configuration
 from nacos_core.consensus.raft.driver import RaftDriver
-from nacos_core.consensus.raft.leader import Leader
 from nacos_core.consensus.raft.replica import Replica
 from nacos_core.consensus.raft.server import Server
 from nacos_core.consensus.raft.writes import Writes
@@ -25,6 +23,7 @@ from nacos_core.replication.state_machine import StateMachine
 from nacos_core.server.standing import driver as standing
 from nacos_core.server.standing import troubles
 from nacos_core.simulation.promises import PromisesSimulation
+from simulation import mutants
 from simulation.mutation import rewrite
 
 if TYPE_CHECKING:
@@ -42,6 +41,10 @@ def take_no_detours(patch: pytest.MonkeyPatch) -> None:
 def never_catch_up(patch: pytest.MonkeyPatch) -> None:
     """Go on after a pause or a partition without comparing the instances with the other members."""
     patch.setattr(CatchUp, "fall_behind", lambda self: None)
+
+
+def expire_without_majority(patch: pytest.MonkeyPatch) -> None:
+    rewrite(patch, distro.Machine._report_state, "report_state(self.is_current,", "report_state(True,")
 
 
 def overlook_own_pause(patch: pytest.MonkeyPatch) -> None:
@@ -87,10 +90,6 @@ def hide_troubles_of_members(patch: pytest.MonkeyPatch) -> None:
 # --- members ----------------------------------------------------------------------------------------------------------
 
 
-def ignore_who_is_alive(patch: pytest.MonkeyPatch) -> None:
-    patch.setattr(Configuration, "_check_majority", lambda self, live: None)
-
-
 def trust_last_heartbeats(patch: pytest.MonkeyPatch) -> None:
     rewrite(patch, RaftDriver._call_roll, "if leading is None:", "if True:")
 
@@ -109,14 +108,6 @@ def dial_only_stored_addresses(patch: pytest.MonkeyPatch) -> None:
 
 
 # --- disks and links --------------------------------------------------------------------------------------------------
-
-
-def trust_old_acknowledgements(patch: pytest.MonkeyPatch) -> None:
-    """Never go back before the last entry that a follower has acknowledged."""
-    rewrite(patch, Leader._take_report, "response.last_log_index is not None", "False")
-    is_current = "self._is_current_response(progress, response)"
-    is_later = "response.prev_log_index > progress.match_index"
-    rewrite(patch, Leader.handle_append_response, is_current, f"{is_current} and {is_later}")
 
 
 def repeat_incarnations(patch: pytest.MonkeyPatch) -> None:
@@ -180,7 +171,7 @@ class Mutant:
     patch: Patch
     episode: str
     rules: tuple[str, ...]
-    seeds_count: int = 8
+    seeds_count: int = 20
     """One of this number of seeds must detect the error. Some errors show only with some details of an episode."""
 
     @property
@@ -200,6 +191,7 @@ MUTANTS = [
     # Lists of instances
     Mutant(take_no_detours, "broken-link", (LISTS,)),
     Mutant(never_catch_up, "isolation", (LISTS,)),
+    Mutant(expire_without_majority, "isolation", (LISTS,)),
     Mutant(overlook_own_pause, "pause", (LISTS,)),
     Mutant(expect_no_moves_after_refusals, "failed-command", (LISTS,)),
     # Clients and readiness
@@ -212,13 +204,13 @@ MUTANTS = [
     Mutant(store_commit_index_only_with_entries, "return-alone", (READY,)),
     Mutant(hide_troubles_of_members, "return-behind", ("Trouble Is Visible",)),
     # Members
-    Mutant(ignore_who_is_alive, "wrong-removal", ("Majority Survives",)),
+    Mutant(mutants.ignore_who_is_alive, "wrong-removal", ("Majority Survives",)),
     Mutant(trust_last_heartbeats, "hasty-removal", ("Majority Survives",)),
     Mutant(leave_listed_members_without_vote, "longer-list", (MEMBERS,)),
     Mutant(be_ready_without_vote, "empty-folders", (MEMBERS,)),
     Mutant(dial_only_stored_addresses, "new-addresses", (MEMBERS,)),
     # Disks and links
-    Mutant(trust_old_acknowledgements, "old-folder", ("Heals", READY)),
+    Mutant(mutants.trust_old_acknowledgements, "old-folder", ("Heals", READY)),
     Mutant(repeat_incarnations, "old-folder", ("Heals", "Acknowledged Stays", LISTS)),
     Mutant(vote_with_old_folder, "old-folder-election", ("Leader Completeness",)),
     Mutant(forward_with_full_disk, "full-disk", ("Honest Refusals",)),

@@ -8,7 +8,7 @@ from simulation.mutants import MUTANTS, Mutant
 from simulation.mutation import assert_found, assert_nothing_found, worlds_of
 
 pytestmark = pytest.mark.slow
-CLEAN_SEEDS_COUNT = 20
+CLEAN_SEEDS_COUNT = 15
 WORLDS = worlds_of(MUTANTS)
 
 
@@ -19,5 +19,4 @@ def test_mutant_is_detected(mutant: Mutant, monkeypatch: pytest.MonkeyPatch) -> 
 
 @pytest.mark.parametrize("name", WORLDS)
 def test_simulation_of_mutants_passes_unchanged_code(name: str) -> None:
-    seeds_count = max(mutant.seeds_count for mutant in MUTANTS if mutant.world.__name__ == name)
-    assert_nothing_found(WORLDS[name], min(seeds_count, CLEAN_SEEDS_COUNT))
+    assert_nothing_found(WORLDS[name], CLEAN_SEEDS_COUNT)

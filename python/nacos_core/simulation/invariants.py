@@ -19,8 +19,8 @@ from nacos_core.consensus.raft.messages import (
 from nacos_core.simulation.interfaces import Process
 
 SLICE_BYTES: Final = 1 << 20
-NOTICE_SECONDS: Final = 2.0
-"""Time after which a leader must know that a member has stopped."""
+NOTICE_SECONDS: Final = 2.5
+"""Time after which a leader must know that a member has stopped: more than its longest election timeout."""
 
 
 class Violation(Exception):

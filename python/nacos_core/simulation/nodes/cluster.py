@@ -7,7 +7,7 @@ from typing import Final
 
 import trio
 
-from nacos_core._core import LogFailed
+from nacos_core._core import LogError
 from nacos_core.consensus.peers.addresses import parse_member
 from nacos_core.consensus.raft.configuration import AddMember, Configuration, Member, RemoveMember
 from nacos_core.errors import NacosCoreError
@@ -301,7 +301,7 @@ class NodesCluster(Members[Process]):
         try:
             with trio.move_on_after(2.0):
                 await do(process)
-        except (NacosCoreError, LogFailed) as error:
+        except (NacosCoreError, LogError) as error:  # the node may have stopped meanwhile
             self.timeline.note("operator", f"{process.node_id} refused: {error}")
         finally:
             current_process.set(None)
