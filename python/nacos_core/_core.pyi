@@ -1194,6 +1194,8 @@ class Distro:
 
         Nothing expires while it does not. Without a new report within ``valid_ms``, the node counts as paused.
         """
+    def divert_beats(self, is_cut_off: bool) -> None:
+        """Set whether to refuse every second heartbeat of an address, so that its client tries another member."""
     def has_overdue(self, now_ms: int) -> bool:
         """Return whether records of this node would have expired if it had been current."""
     def leave(self) -> None:

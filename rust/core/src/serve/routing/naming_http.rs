@@ -79,6 +79,9 @@ pub fn register_v3(state: &mut State, call: &Call<'_>) -> Outcome {
         if forward_to_owner(state, call, ip, port) {
             return Ok(None);
         }
+        if state.stores.registry.diverts_beat(ip, port, service.key(), state.now_ms) {
+            return Ok(Some(divert_beat(state)));
+        }
         match state.beat(ip, port, service.key()) {
             Beat::Known { .. } => responses::result(&mut state.body, 0, "success", Some("ok")),
             Beat::Unknown => responses::result(&mut state.body, 21003, "instance not found", None),
@@ -149,6 +152,9 @@ pub fn beat(state: &mut State, call: &Call<'_>) -> Outcome {
         if forward_to_owner(state, call, ip, port) {
             return Ok(None);
         }
+        if state.stores.registry.diverts_beat(ip, port, service.key(), state.now_ms) {
+            return Ok(Some(divert_beat(state)));
+        }
         let mut known = state.beat(ip, port, service.key());
         if matches!(known, Beat::Unknown) && full.is_some() {
             // Another thread may register the instance until this one has the exclusive lock.
@@ -169,6 +175,12 @@ pub fn beat(state: &mut State, call: &Call<'_>) -> Outcome {
         Ok(Some(responses::OK_JSON))
     })();
     finish_or_delegate(state, call, Api::V1, result)
+}
+
+/// Refuse a heartbeat with an error after which clients try their next server.
+fn divert_beat(state: &mut State) -> Head {
+    responses::result(&mut state.body, 503, "This member is cut off from the others, please try another one.", None);
+    responses::UNAVAILABLE_JSON
 }
 
 fn publish_beat(
