@@ -3,7 +3,8 @@
 //! Client ids: the connection id for a gRPC connection, `ip:port#ephemeral` for an address (protocol/semantics.md
 //! section 1, "Instance identity"), and `number@node id` for a connection to another node of the cluster.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
+use std::hash::BuildHasher as _;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
@@ -11,6 +12,7 @@ use super::{ConnectionId, Hub, LOCAL_SLOT};
 use crate::configs::{self, Labels};
 use crate::limits::CLIENT_SCAN_COUNT;
 use crate::registry::{KeyParts, Publisher};
+use foldhash::fast::FixedState;
 use serde::Serialize;
 
 const APP_UNKNOWN: &str = "unknown";
@@ -109,21 +111,38 @@ const ADDRESSES_PLACE: u64 = 1 << 63;
 
 /// The clients of all gRPC connections that were set up, the oldest connection of each thread first.
 #[derive(Debug, Default)]
-pub(super) struct Clients(BTreeMap<ConnectionId, Arc<Client>>);
+pub(super) struct Clients {
+    all: BTreeMap<ConnectionId, Arc<Client>>,
+    /// The hash of each client's id, with its connection.
+    by_id: BTreeSet<(u64, ConnectionId)>,
+}
+
+fn hash_id(client_id: &str) -> u64 {
+    FixedState::default().hash_one(client_id)
+}
 
 impl Clients {
     pub fn add(&mut self, client: Arc<Client>) {
-        self.0.insert(client.connection, client);
+        self.by_id.insert((hash_id(&client.connection_id), client.connection));
+        self.all.insert(client.connection, client);
     }
 
     pub fn remove(&mut self, connection: ConnectionId) {
-        self.0.remove(&connection);
+        if let Some(client) = self.all.remove(&connection) {
+            self.by_id.remove(&(hash_id(&client.connection_id), connection));
+        }
+    }
+
+    fn find(&self, client_id: &str) -> Option<&Client> {
+        let hash = hash_id(client_id);
+        let candidates = self.by_id.range((hash, 0)..=(hash, ConnectionId::MAX));
+        candidates.map(|(_, connection)| &*self.all[connection]).find(|client| &*client.connection_id == client_id)
     }
 
     /// Return some clients from a position on, and the next position if there are more.
     fn page(&self, place: u64) -> (impl Iterator<Item = &Client>, Option<u64>) {
-        let next = self.0.range(place..).nth(CLIENT_SCAN_COUNT).map(|(connection, _)| *connection);
-        (self.0.range(place..).take(CLIENT_SCAN_COUNT).map(|(_, client)| &**client), next)
+        let next = self.all.range(place..).nth(CLIENT_SCAN_COUNT).map(|(connection, _)| *connection);
+        (self.all.range(place..).take(CLIENT_SCAN_COUNT).map(|(_, client)| &**client), next)
     }
 }
 
@@ -179,7 +198,7 @@ impl Hub {
 
     /// Return the clients of all gRPC connections to this node that were set up.
     pub fn clients(&self) -> impl ExactSizeIterator<Item = &Client> {
-        self.state.stores.clients.0.values().map(|client| &**client)
+        self.state.stores.clients.all.values().map(|client| &**client)
     }
 
     /// Return the summary of a client, or `None` if the id is unknown.
@@ -328,7 +347,7 @@ impl Hub {
 
     fn find_client(&self, client_id: &str) -> Option<ClientRef<'_>> {
         let Some((address, kind)) = client_id.rsplit_once('#') else {
-            return self.clients().find(|client| &*client.connection_id == client_id).map(ClientRef::Connection);
+            return self.state.stores.clients.find(client_id).map(ClientRef::Connection);
         };
         let (ip, port) = address.rsplit_once(':')?;
         let publisher = Publisher::address(ip, port.parse().ok()?, kind.parse().ok()?);
@@ -350,7 +369,7 @@ impl Hub {
     }
 
     fn client_of(&self, connection: ConnectionId) -> Option<&Client> {
-        self.state.stores.clients.0.get(&connection).map(|client| &**client)
+        self.state.stores.clients.all.get(&connection).map(|client| &**client)
     }
 }
 

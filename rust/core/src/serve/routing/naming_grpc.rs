@@ -183,9 +183,11 @@ pub(crate) fn subscribe_service(state: &mut State, call: &Call<'_>) -> Outcome {
     let connection = call.client.connection;
     if request.subscribe {
         let registry = &state.stores.write().registry; // the counts must not change before the subscription
-        let added_count = usize::from(registry.subscription(connection, service.key()).is_none());
-        let counts = registry.subscription_counts(connection);
-        if let Err(refusal) = state.admit(Budget::Subscriptions, counts, added_count, &call.client.remote_ip) {
+        let counts @ (_, total_count) = registry.subscription_counts(connection);
+        if state.budgets.is_within_reach(Budget::Subscriptions, total_count + 1)
+            && registry.subscription(connection, service.key()).is_none()
+            && let Err(refusal) = state.admit(Budget::Subscriptions, counts, 1, &call.client.remote_ip)
+        {
             return refuse(state, RESPONSE, refusal.into());
         }
         state.stores.write().registry.subscribe(connection, service.key(), clusters);
