@@ -282,7 +282,7 @@ STAY = (*HEARD, *MOVING, "Live Instances Stay", "Load Before Serve", "Grace Is K
 STALE = ("Dead Instances Stay Away", "Gone Instances Go", "Converges", "Lists Are True", "Subscribers Know")
 
 MUTANTS = [
-    Mutant("messages take no detour", method(Routes, "detour", lambda self, node_id: ()), broken_links, 5, HEARD),
+    Mutant("messages take no detour", method(Routes, "detour", lambda self, node_id: ()), broken_links, 10, HEARD),
     Mutant("reports are not passed on", method(Routes, "make_reports", _own_report_only), chains, 5, HEARD),
     Mutant("a minority expires instances", wrong_records(AlwaysCurrent), absences, 10, (*HEARD, *MOVING)),
     Mutant("a resumed node removes its moved clients", wrong_records(NeverPaused), pauses, 10, MOVING),

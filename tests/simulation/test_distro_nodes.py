@@ -267,3 +267,45 @@ def test_stopping_node_refuses_registrations_and_pushes_nothing(monkeypatch: pyt
             nursery.cancel_scope.cancel()
 
     play(story)
+
+
+def test_isolated_member_sends_every_second_heartbeat_to_the_majority() -> None:
+    async def story(nodes: Nodes) -> None:
+        query = "serviceName=orders&ip=10.0.1.1&port=80"
+        await send(nodes, "n1", "POST", f"/nacos/v1/ns/instance?{query}")
+        await trio.sleep(4)
+        await send(nodes, "n1", "PUT", f"/nacos/v1/ns/instance/beat?{query}")
+        await trio.sleep(4.9)
+        nodes.isolate("n3")
+        statuses = []
+        for _ in range(4):
+            next_at = trio.current_time() + 5
+            response = await send(nodes, "n3", "PUT", f"/nacos/v1/ns/instance/beat?{query}")
+            statuses.append(int(response.split()[1]))
+            if statuses[-1] != 200:
+                await send(nodes, "n1", "PUT", f"/nacos/v1/ns/instance/beat?{query}")
+            await trio.sleep_until(next_at)
+            assert [host.healthy for name in NAMES for host in nodes[name].naming.list("orders").hosts] == [True] * 3
+        assert statuses == [200, 503, 200, 503]
+
+    play(story)
+
+
+def test_returning_member_waits_for_the_next_heartbeat_of_an_address_that_it_took_over() -> None:
+    async def story(nodes: Nodes) -> None:
+        async with trio.open_nursery() as nursery:
+            nursery.start_soon(beat, nodes, "n1", ADDRESSES)
+            for name in NAMES:
+                await until_listed(nodes, name, ADDRESSES)
+            nodes.isolate("n3")
+            await trio.sleep(4)
+            for ip in ADDRESSES:
+                await send(nodes, "n3", "PUT", f"/nacos/v1/ns/instance/beat?serviceName=orders&ip={ip}&port=80")
+            observers = [each async for each in consumers(nodes, nursery, *NAMES)]
+            await trio.sleep(16.5)
+            nodes.heal()
+            await trio.sleep(12)
+            assert [len(consumer.pushes) for consumer in observers] == [1] * 3
+            nursery.cancel_scope.cancel()
+
+    play(story)

@@ -103,6 +103,7 @@ class FakeRecords:
         self.members: list[str] = []
         self.has_left = False
         self._current_until_ms = 2**63
+        self._excused_until_ms = 0
         self._revision = 0
         self._revisions: dict[tuple[str, int], int] = {}
         self._changed: dict[Key, None] = {}
@@ -126,7 +127,7 @@ class FakeRecords:
 
     def expire(self, now_ms: int) -> int:
         """Remove own addresses with expired heartbeats."""
-        if now_ms > self._current_until_ms:
+        if not self._excused_until_ms <= now_ms <= self._current_until_ms:
             return 0
         late = [key for key, beat_ms in self.beats.items() if now_ms - beat_ms >= DELETE_MS]
         for key in late:
@@ -269,6 +270,12 @@ class FakeRecords:
 
     def report_state(self, is_current: bool, now_ms: int, valid_ms: int) -> None:
         self._current_until_ms = now_ms + valid_ms if is_current else 0
+
+    def set_pause_grace(self, grace_ms: int) -> None:
+        pass  # these records keep no closed connections
+
+    def excuse_beats(self, now_ms: int) -> None:
+        self._excused_until_ms = now_ms + 5000
 
     def has_overdue(self, now_ms: int) -> bool:
         return any(now_ms - beat_ms >= DELETE_MS + 2000 for beat_ms in self.beats.values())

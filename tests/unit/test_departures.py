@@ -332,6 +332,7 @@ def test_only_addresses_of_the_dead_node_move() -> None:
 
 def test_node_sees_all_only_if_all_members_are_up() -> None:
     cluster = cluster_with_an_instance_at("a")
+    cluster.run(3)
     assert cluster["b"].machine.sees_all
     cluster.kill("a")
     assert not cluster["b"].machine.sees_all

@@ -75,3 +75,34 @@ def test_members_of_a_lasting_minority_repair_each_other() -> None:
     assert cluster["b"].listed() == ["10.0.0.1:80"]
     cluster.run(6)
     assert cluster["b"].listed() == []
+
+
+@pytest.mark.parametrize(("fault", "grace_seconds"), [("kill", 15), ("pause", 30), ("lose power", 30)])
+def test_clients_of_a_silent_member_get_twice_the_grace_period(fault: str, grace_seconds: int) -> None:
+    cluster = settled()
+    cluster["c"].records.register("orders", 1, "10.0.0.1:80")
+    cluster["c"].changed()
+    cluster.run(0.1)
+    if fault == "kill":
+        cluster.kill("c")
+    else:
+        cluster.pause("c")
+    cluster.run(2)
+    if fault == "lose power":
+        cluster.unlink("c", "a", "b")
+    cluster.run(grace_seconds - 3)
+    assert cluster["a"].listed() == ["10.0.0.1:80"]
+    cluster.run(2)
+    assert cluster["a"].listed() == []
+
+
+@pytest.mark.parametrize(("fault", "listed_seconds"), [("kill", 30), ("pause", 60)])
+def test_missing_heartbeats_count_late_while_a_member_is_paused(fault: str, listed_seconds: int) -> None:
+    cluster = settled()
+    cluster["a"].records.register_address("orders", "10.0.0.1", 80, cluster.wall_clock())
+    cluster["a"].changed()
+    getattr(cluster, fault)("c")
+    cluster.run(listed_seconds - 2)
+    assert cluster["b"].listed() == ["10.0.0.1:80"]
+    cluster.run(3)
+    assert cluster["b"].listed() == []

@@ -86,7 +86,7 @@ def test_member_that_dies_behind_a_broken_link_is_dropped() -> None:
     cluster.unlink("a", "c")
     cluster.run(DETOUR_SECONDS)
     cluster.kill("c")
-    cluster.run(13)
+    cluster.run(28)
     assert cluster["a"].listed() == ["a", "b", "c"]
     cluster.run(4)
     assert cluster["a"].listed() == cluster["b"].listed() == ["a", "b"]

@@ -137,6 +137,14 @@ impl Distro {
         self.lock().registry_mut().distro_report_state(is_current, now_ms, valid_ms);
     }
 
+    fn set_pause_grace(&self, grace_ms: u64) {
+        self.lock().registry_mut().distro_set_pause_grace(grace_ms);
+    }
+
+    fn excuse_beats(&self, now_ms: u64) {
+        self.lock().registry_mut().distro_excuse_beats(now_ms);
+    }
+
     fn divert_beats(&self, is_cut_off: bool) {
         self.lock().registry_mut().distro_divert_beats(is_cut_off);
     }

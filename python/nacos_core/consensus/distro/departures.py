@@ -7,6 +7,7 @@ A crashed node and a partitioned one look the same. In a partition, this node ma
 
 from enum import Enum
 from math import inf
+from typing import Final
 
 import msgspec
 
@@ -15,6 +16,9 @@ from nacos_core.consensus.distro.members import Liveness, Members
 from nacos_core.consensus.distro.records import Owner, Records
 from nacos_core.consensus.distro.timing import Timing
 from nacos_core.limits import DISTRO_BEAT_DELETE_SECONDS
+
+SILENT_GRACE_PERIODS_COUNT: Final = 2
+"""The Java client needs more than one grace period to give up a member that is paused or has lost its power."""
 
 
 class Reason(Enum):
@@ -32,6 +36,8 @@ class Absence(msgspec.Struct, frozen=True):
 
     reason: Reason
     since: float
+    is_silent: bool = False
+    """Its connections were not closed, so its clients notice the failure only through their own timeouts."""
 
 
 class DepartedOwners:
@@ -58,12 +64,14 @@ class DepartedOwners:
         majority_since = self._members.majority_since
         if majority_since is None:
             return inf
-        return max(absence.since, majority_since) + self._timing.connection_grace_seconds
+        periods_count = SILENT_GRACE_PERIODS_COUNT if absence.is_silent else 1
+        return max(absence.since, majority_since) + periods_count * self._timing.connection_grace_seconds
 
     def shift(self, seconds: float) -> None:
         """Extend all grace periods by the time for which this node was paused."""
         self._absences = {
-            key: Absence(absence.reason, absence.since + seconds) for key, absence in self._absences.items()
+            key: Absence(absence.reason, absence.since + seconds, absence.is_silent)
+            for key, absence in self._absences.items()
         }
 
     def check(self, now: float, now_ms: int, *, is_current: bool = True) -> list[Effect]:
@@ -135,5 +143,5 @@ class DepartedOwners:
         if member.left_at is not None:
             return Absence(Reason.LEFT, member.left_at)
         if member.liveness is Liveness.DOWN:
-            return Absence(Reason.DOWN, member.heard_at)
+            return Absence(Reason.DOWN, member.heard_at, is_silent=not member.has_hung_up(self._timing))
         return None

@@ -5,7 +5,7 @@ from collections.abc import Callable, Sequence
 from typing import Final
 
 from nacos_core.consensus.distro.catch_up import CatchUp
-from nacos_core.consensus.distro.departures import DepartedOwners
+from nacos_core.consensus.distro.departures import SILENT_GRACE_PERIODS_COUNT, DepartedOwners
 from nacos_core.consensus.distro.effects import Effect, ListsChanged, MemberChanged, RouteChanged, Save, Send, Serve
 from nacos_core.consensus.distro.events import (
     Event,
@@ -83,6 +83,7 @@ class Machine:
         self.timing = timing = timing or Timing()
         self.records = records
         """Read-only for others, like the next five."""
+        records.set_pause_grace(_milliseconds(SILENT_GRACE_PERIODS_COUNT * timing.connection_grace_seconds))
         self._wall_clock = wall_clock
         self._changes_bytes_max = changes_bytes_max
         self.members = Members(node_id, timing)
@@ -208,7 +209,7 @@ class Machine:
             case Linked(node_id):
                 self._handle_connect(node_id)
             case Unlinked(node_id):
-                self.members.link(node_id, False)
+                self.members.link(node_id, False, now)
                 self.loading.handle_disconnect(node_id)
                 self.catch_up.handle_disconnect(node_id)
                 self.repairs.forget(node_id)
@@ -263,6 +264,8 @@ class Machine:
         self._is_reported_current = self.is_current
         valid_ms = _milliseconds(self.timing.suspicious_seconds) if self.members.others else _FOREVER_MS
         self.records.report_state(self.is_current, self._wall_clock(), valid_ms)
+        if self.members.hold_up_clients(self._now):
+            self.records.excuse_beats(self._wall_clock())
 
     def _reroute(self) -> None:
         """Use the new paths, and spread the news about the links at once."""
@@ -360,7 +363,8 @@ class Machine:
         """Answer requests for records, unless that would bring expired instances back to a member that knows better."""
         if not self._postponed:
             return
-        has_overdue = self.records.has_overdue(self._wall_clock())
+        is_excused = self.is_current and self.members.hold_up_clients(self._now)
+        has_overdue = not is_excused and self.records.has_overdue(self._wall_clock())
         postponed, self._postponed = self._postponed, {}
         for node_id, request in postponed.items():
             member = self.members.find(node_id)
@@ -376,7 +380,7 @@ class Machine:
         self.records.forget_removals(self._wall_clock(), up_to)
 
     def _handle_connect(self, node_id: str) -> None:
-        member = self.members.link(node_id, True)
+        member = self.members.link(node_id, True, self._now)
         if member is not None:
             self._greet(member)
 

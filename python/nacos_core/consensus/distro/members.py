@@ -3,12 +3,16 @@
 import math
 from collections.abc import Sequence
 from enum import Enum
+from typing import Final
 
 import msgspec
 
 from nacos_core.consensus.distro.messages import Status
 from nacos_core.consensus.distro.routes import Routes
 from nacos_core.consensus.distro.timing import Timing
+
+HELD_UP_SECONDS: Final = 55.0
+"""The Java client of 1.x waits 50 s for the response to a heartbeat, and sends no other one meanwhile."""
 
 
 class Liveness(Enum):
@@ -38,6 +42,8 @@ class Member(msgspec.Struct):
     status: Status | None = None
     """From its last heartbeat. None: no heartbeat in this incarnation, or it has left."""
     is_linked: bool = False
+    unlinked_at: float = math.inf
+    """When the connection to it was last lost."""
     left_at: float | None = None
     liveness: Liveness = Liveness.SUSPICIOUS
     revision: int = 0
@@ -60,6 +66,23 @@ class Member(msgspec.Struct):
     def is_heard_directly(self, now: float, timing: Timing) -> bool:
         """Return whether the link from it to this node works."""
         return self.left_at is None and now - self.heard_directly_at <= timing.suspicious_seconds
+
+    def has_hung_up(self, timing: Timing) -> bool:
+        """Return whether its silence began with the end of its connection, as after a crash of its process.
+
+        The connection of a paused process stays open, and that of a lost machine ends only after a timeout.
+        """
+        # Its last messages may be read after the end of the other connection.
+        return abs(self.unlinked_at - self.heard_at) <= 1.5 * timing.heartbeat_seconds
+
+    def holds_up_clients(self, now: float, timing: Timing) -> bool:
+        """Return whether it seems paused, so that clients may still wait for its responses.
+
+        The machine of a paused process keeps the connection open until its buffers are full.
+        """
+        was_linked = self.is_linked or 2 * timing.suspicious_seconds < self.unlinked_at - self.heard_at < math.inf
+        is_silent = timing.suspicious_seconds < self.silent_seconds(now) <= HELD_UP_SECONDS
+        return self.is_serving and was_linked and is_silent
 
     def update_clock(self, clock_ms: int, now: float) -> None:
         """Update the estimate of its clock."""
@@ -119,14 +142,15 @@ class Members:
             for node_id in others
         }
 
-    def link(self, node_id: str, is_linked: bool) -> Member | None:
+    def link(self, node_id: str, is_linked: bool, now: float) -> Member | None:
         """Record whether there is a connection to a node, and return the member."""
         (self._connected.add if is_linked else self._connected.discard)(node_id)
         member = self._others.get(node_id)
         if member is not None:
-            member.is_linked = is_linked
-            if not is_linked:
+            if member.is_linked and not is_linked:
                 member.heard_directly_at = -math.inf
+                member.unlinked_at = now
+            member.is_linked = is_linked
         return member
 
     def watch_links(self, now: float) -> bool:
@@ -149,11 +173,16 @@ class Members:
         for member in self._others.values():
             member.heard_at += seconds
             member.heard_directly_at += seconds
+            member.unlinked_at += seconds
             if member.left_at is not None:
                 member.left_at += seconds
         if self.majority_since is not None:
             self.majority_since += seconds
         self.routes.shift(seconds)
+
+    def hold_up_clients(self, now: float) -> bool:
+        """Return whether heartbeats may be missing because their clients wait for a paused member."""
+        return any(member.holds_up_clients(now, self._timing) for member in self._others.values())
 
     def responsible(self) -> list[str]:
         """Return the nodes that share the responsibility for addresses: this one, and all that serve and are not DOWN.

@@ -162,6 +162,12 @@ class Records(Protocol):
     def report_state(self, is_current: bool, now_ms: int, valid_ms: int) -> None:
         """Report whether instances may expire. Without a new report within ``valid_ms``, this node counts as paused."""
 
+    def set_pause_grace(self, grace_ms: int) -> None:
+        """Set for how long, from the start of a pause, the instances of clients that have left during it are kept."""
+
+    def excuse_beats(self, now_ms: int) -> None:
+        """Do not count missing heartbeats until one heartbeat interval after ``now_ms``."""
+
     def has_overdue(self, now_ms: int) -> bool:
         """Return whether own records would have expired if this node had been current."""
 

@@ -8,6 +8,7 @@ from collections.abc import Sequence
 from typing import Final, Protocol
 
 from nacos_core import limits
+from nacos_core.consensus.distro.departures import SILENT_GRACE_PERIODS_COUNT
 from nacos_core.simulation.distro.client_view import LOSS_SECONDS, ClientView, ViewedCluster
 from nacos_core.simulation.distro.facts import Facts, Key, Registration
 from nacos_core.simulation.distro.network import CONNECT_SECONDS
@@ -26,7 +27,7 @@ RETURN_SECONDS: Final = 2.0
 """Longer than the maximum delay of a message."""
 GRACE_SECONDS: Final = {False: limits.DISTRO_CONNECTION_GRACE_SECONDS, True: limits.DISTRO_ADDRESS_GRACE_SECONDS}
 GONE_SECONDS: Final = (
-    limits.DISTRO_CONNECTION_GRACE_SECONDS
+    SILENT_GRACE_PERIODS_COUNT * limits.DISTRO_CONNECTION_GRACE_SECONDS
     + limits.DISTRO_DOWN_SECONDS
     + limits.DISTRO_VERIFY_SECONDS
     + 2 * limits.DISTRO_HEARTBEAT_SECONDS

@@ -94,7 +94,7 @@ impl Registry {
     pub fn expire(&mut self, now_ms: u64, remove_late: bool) -> Expired {
         let mut expired = Expired::default();
         let mut acted = 0;
-        let overdue = if self.is_current(now_ms) { self.beats.overdue_owners(now_ms) } else { Vec::new() };
+        let overdue = if self.counts_missing_beats(now_ms) { self.beats.overdue_owners(now_ms) } else { Vec::new() };
         for link in overdue {
             if acted == EXPIRED_COUNT_MAX {
                 expired.more = true;

@@ -15,6 +15,8 @@ const OVERDUE_MS: u64 = 2_000;
 #[derive(Debug)]
 pub(super) struct Awareness {
     is_current: bool,
+    /// When the last reason ended why clients could not deliver their heartbeats here.
+    excused_ms: Option<u64>,
     reported_ms: u64,
     valid_ms: u64,
     /// When the last pause began and ended.
@@ -25,7 +27,14 @@ pub(super) struct Awareness {
 
 impl Default for Awareness {
     fn default() -> Self {
-        Self { is_current: true, reported_ms: 0, valid_ms: u64::MAX, pause: None, diverts_beats: false }
+        Self {
+            is_current: true,
+            excused_ms: None,
+            reported_ms: 0,
+            valid_ms: u64::MAX,
+            pause: None,
+            diverts_beats: false,
+        }
     }
 }
 
@@ -48,6 +57,7 @@ impl Awareness {
     pub(super) fn clock_stepped(&mut self, by_ms: i64) {
         let shift = |time_ms: u64| time_ms.saturating_add_signed(by_ms);
         self.reported_ms = shift(self.reported_ms);
+        self.excused_ms = self.excused_ms.map(shift);
         self.pause = self.pause.map(|(began_ms, ended_ms)| (shift(began_ms), shift(ended_ms)));
     }
 
@@ -63,7 +73,15 @@ impl Registry {
         let Some(awareness) = self.distro.as_deref_mut().map(|distro| &mut distro.awareness) else { return };
         let pause = awareness.is_report_missing(now_ms).then_some((awareness.reported_ms, now_ms));
         let pause = pause.or(awareness.pause);
-        *awareness = Awareness { is_current, reported_ms: now_ms, valid_ms, pause, ..*awareness };
+        let excused_ms = if is_current && !awareness.is_current { Some(now_ms) } else { awareness.excused_ms };
+        *awareness = Awareness { is_current, excused_ms, reported_ms: now_ms, valid_ms, pause, ..*awareness };
+    }
+
+    /// Do not count missing heartbeats until one heartbeat interval after `now_ms`.
+    pub fn distro_excuse_beats(&mut self, now_ms: u64) {
+        if let Some(distro) = &mut self.distro {
+            distro.awareness.excused_ms = Some(now_ms);
+        }
     }
 
     /// Set whether this node is cut off from members that may be a majority. See `diverts_beat`.
@@ -88,6 +106,14 @@ impl Registry {
     /// Return whether this node may conclude from silence that a client or an instance is gone.
     pub(in super::super) fn is_current(&self, now_ms: u64) -> bool {
         self.distro.as_deref().is_none_or(|distro| distro.awareness.is_current(now_ms))
+    }
+
+    /// Return whether missing heartbeats count. A node that has just caught up waits for the next round of them: it may
+    /// have taken over addresses whose later heartbeats went to the majority.
+    pub(in super::super) fn counts_missing_beats(&self, now_ms: u64) -> bool {
+        let excused_ms = self.distro.as_deref().and_then(|distro| distro.awareness.excused_ms);
+        let has_waited = |since_ms: u64| now_ms.saturating_sub(since_ms) >= self.client_timing.beat_interval_ms;
+        self.is_current(now_ms) && excused_ms.is_none_or(has_waited)
     }
 
     /// Return whether the last report said that this node is cut off or catching up.

@@ -17,6 +17,8 @@ use std::collections::BTreeMap;
 pub(super) struct Moves {
     /// How long publications are kept; 0: not at all.
     grace_ms: u64,
+    /// How long they are kept from the start of a pause, if that is longer.
+    pause_grace_ms: u64,
     /// By connection: when this node no longer expects the client to leave. `None` until the next check of the time.
     redirected: BTreeMap<u64, Option<u64>>,
     /// By publication.
@@ -35,6 +37,13 @@ impl Registry {
     pub fn distro_set_move_grace(&mut self, grace_ms: u64) {
         if let Some(distro) = &mut self.distro {
             distro.moves.grace_ms = grace_ms;
+        }
+    }
+
+    /// Set for how long the other nodes keep the instances of this one while it is paused.
+    pub fn distro_set_pause_grace(&mut self, grace_ms: u64) {
+        if let Some(distro) = &mut self.distro {
+            distro.moves.pause_grace_ms = grace_ms;
         }
     }
 
@@ -81,8 +90,9 @@ impl Registry {
         }
         // The other nodes also count the grace period from the start of the pause.
         let paused_since_ms = distro.awareness.paused_since_ms(now_ms)?;
+        let due_ms = paused_since_ms.saturating_add(grace_ms.max(distro.moves.pause_grace_ms));
         self.begin_move(connection);
-        Some(paused_since_ms.saturating_add(grace_ms))
+        Some(due_ms)
     }
 
     /// Remove kept publications whose clients have registered again or have not returned in time. Return the number of

@@ -25,8 +25,10 @@ fn addresses_expire_only_on_a_current_node() {
     assert_eq!(a.expire(late_ms, true), Expired::default(), "catching up");
     assert!(a.distro_has_overdue(late_ms));
     a.distro_report_state(true, late_ms, VALID_MS);
-    assert_eq!(a.expire(late_ms, true).removed, 1);
-    assert!(!a.distro_has_overdue(late_ms));
+    assert_eq!(a.expire(late_ms, true), Expired::default(), "waiting for the next heartbeat");
+    a.distro_report_state(true, late_ms + 3_000, VALID_MS);
+    assert_eq!(a.expire(late_ms + 5_000, true).removed, 1);
+    assert!(!a.distro_has_overdue(late_ms + 5_000));
 }
 
 #[test]
@@ -48,9 +50,11 @@ fn connection_closed_during_a_pause_stays_until_the_node_is_current() {
 #[test]
 fn grace_period_counts_from_the_start_of_a_pause() {
     let mut a = member();
+    a.distro_set_pause_grace(2 * GRACE_MS);
     a.close_connection(1, NOW_MS + 4_000);
-    a.distro_report_state(true, NOW_MS + GRACE_MS - 1, VALID_MS);
-    assert_eq!((a.distro_end_moves(NOW_MS + GRACE_MS - 1), a.distro_end_moves(NOW_MS + GRACE_MS)), (0, 1));
+    let due_ms = NOW_MS + 2 * GRACE_MS;
+    a.distro_report_state(true, due_ms - 1, VALID_MS);
+    assert_eq!((a.distro_end_moves(due_ms - 1), a.distro_end_moves(due_ms)), (0, 1));
 }
 
 #[test]
