@@ -37,17 +37,19 @@ HTTP_BOUND_S = 60.0
 class Application:
     name: str
     kind: ClientKind
+    listens_to: str
+    """The writer whose configuration it listens to. With several, the Go SDK may forget one when it reconnects."""
     is_writer: bool = False
     """Failed writes may make an SDK reconnect, so most applications only listen."""
 
 
 APPLICATIONS = (
-    Application("java-3", test_java.V3, is_writer=True),
-    Application("java-2", test_java.V2),
-    Application("java-1", test_java.V1),
-    Application("go-a", test_go.TestGo.kind, is_writer=True),
-    Application("go-b", test_go.TestGo.kind),
-    Application("go-c", test_go.TestGo.kind),
+    Application("java-3", test_java.V3, listens_to="go-a", is_writer=True),
+    Application("java-2", test_java.V2, listens_to="java-3"),
+    Application("java-1", test_java.V1, listens_to="go-a"),
+    Application("go-a", test_go.TestGo.kind, listens_to="java-3", is_writer=True),
+    Application("go-b", test_go.TestGo.kind, listens_to="java-3"),
+    Application("go-c", test_go.TestGo.kind, listens_to="go-a"),
 )
 BOUNDS_S = {each.name: HTTP_BOUND_S if each.kind.sends_beats else GRPC_BOUND_S for each in APPLICATIONS}
 WRITERS = [each.name for each in APPLICATIONS if each.is_writer]
@@ -76,9 +78,8 @@ class Applications:
             self._connect()
             self._began = time.monotonic()
             for each in APPLICATIONS:
-                for writer in WRITERS:  # a client that never receives anything is stale, too
-                    self._judge.record_received(0.0, each.name, f"configuration of {writer}", 0)
-                    self._judge.record_received(0.0, each.name, f"instance of {writer}", 0)
+                for subject in (f"configuration of {each.listens_to}", *(f"instance of {name}" for name in WRITERS)):
+                    self._judge.record_received(0.0, each.name, subject, 0)  # stale if it never receives anything
                 self._repeat(STEP_S, partial(self._write if each.is_writer else self._query, each.name))
             for node in self._cluster.nodes:
                 self._repeat(QUERY_S, partial(self._query_member, node))
@@ -111,11 +112,10 @@ class Applications:
                 assert client.register(CHANGING, _instance_of(name))
                 assert client.publish(name, "0")
         wait_until(self._are_all_listed, PATIENCE_S, lambda: "the members do not list all applications")
-        for client in self._clients.values():
+        for each in APPLICATIONS:
             for service in LIVE:
-                client.subscribe(service)
-            for writer in WRITERS:
-                client.listen(writer)
+                self._clients[each.name].subscribe(service)
+            self._clients[each.name].listen(each.listens_to)
 
     def _are_all_listed(self) -> bool:
         return all(listed(node, service) == set(live) for node in self._cluster.nodes for service, live in LIVE.items())
