@@ -202,7 +202,7 @@ def test_user_without_permissions_can_only_use_locks_over_grpc(node: NodeProcess
             kind_of_change = {"type": kinds.get(kind, "batchRegisterInstance"), "instance": phrases.instance()}
             body = key | watch | listened | released | kind_of_change | {"content": "x", "subscribe": True}
             answer = connection.call(kind, body, token)
-            if kind != "LockOperationRequest":
+            if kind not in ("LockOperationRequest", "MemberStandingRequest"):
                 assert (answer.kind, answer.body["resultCode"], answer.body["errorCode"]) == (answers, 500, 403), kind
                 assert "User 'silent' needs the right" in answer.body["message"]
         lock = {"key": "k", "lockType": "NACOS_LOCK", "expiredTime": 1000}

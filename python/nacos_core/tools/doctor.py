@@ -18,7 +18,8 @@ def build_parser() -> Parser:
         prog="nacos-core doctor",
         parents=[remote.server_options()],
         description="Check from this machine whether Nacos clients can use a server: HTTP, gRPC, TLS, login, clock, "
-        "versions, proxies, and the troubles of its cluster. Contacts only the servers of --server. Works with Nacos, too.",
+        "versions, proxies, and the troubles of its cluster. Contacts only the servers of --server. Works with Nacos, "
+        "too.",
         epilog="Exit codes: 0 no problem, 1 problems found, 2 invalid arguments, 130 interrupted.",
     )
 

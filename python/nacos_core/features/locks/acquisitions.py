@@ -2,7 +2,7 @@
 
 from collections import OrderedDict
 from collections.abc import Callable
-from typing import Final
+from typing import Final, TypeAlias
 
 import msgspec
 
@@ -10,6 +10,10 @@ KEYS_COUNT_MAX: Final = 1000
 """Keys that are remembered for one connection, besides those of locks that it may still hold."""
 NOT_KNOWN: Final = -1
 """Instead of a token: the connection may have acquired the lock, but no token is known."""
+
+
+Key: TypeAlias = tuple[str | None, str]
+"""User and key of a lock. Several users can share a connection."""
 
 
 class _Attempts(msgspec.Struct):
@@ -20,7 +24,7 @@ class _Attempts(msgspec.Struct):
 
 
 class _Connection(msgspec.Struct):
-    by_key: OrderedDict[str, _Attempts] = msgspec.field(default_factory=OrderedDict)
+    by_key: OrderedDict[Key, _Attempts] = msgspec.field(default_factory=OrderedDict)
     has_forgotten: bool = False
 
 
@@ -35,7 +39,7 @@ class Acquisitions:
         self._holds = holds
         self._connections: dict[int, _Connection] = {}
 
-    def begin(self, connection: int, key: str) -> Callable[[int | None], None]:
+    def begin(self, connection: int, key: Key) -> Callable[[int | None], None]:
         """Record an attempt. Call the returned function with its token, ``NOT_KNOWN``, or None if it failed."""
         own = self._connections.setdefault(connection, _Connection())
         attempts = own.by_key.setdefault(key, _Attempts())
@@ -57,7 +61,7 @@ class Acquisitions:
 
         return finish
 
-    def find(self, connection: int, key: str, found: Callable[[int | None], None]) -> None:
+    def find(self, connection: int, key: Key, found: Callable[[int | None], None]) -> None:
         """Call back with the token or ``NOT_KNOWN``, after pending attempts. None: it has never acquired the lock."""
         own = self._connections.get(connection)
         attempts = None if own is None else own.by_key.get(key)
@@ -78,7 +82,7 @@ class Acquisitions:
             if len(own.by_key) <= KEYS_COUNT_MAX:
                 return
             key, oldest = next(iter(own.by_key.items()))
-            if oldest.pending_count or self._holds(key, oldest.token or NOT_KNOWN):
+            if oldest.pending_count or self._holds(key[1], oldest.token or NOT_KNOWN):
                 own.by_key.move_to_end(key)
             else:
                 del own.by_key[key]

@@ -1,20 +1,22 @@
 """Endpoints to log in (docs/protocol/http.md section 4). Unknown users and wrong passwords get the same response."""
 
 from functools import partial
-from typing import Final
+from typing import TYPE_CHECKING, Final, cast
 
 import msgspec
 
 from nacos_core.features.accounts.identity import ADMINISTRATOR, read_login
 from nacos_core.features.accounts.limits import EXTERNAL_TOKEN_TTL_SECONDS, TOKEN_TTL_SECONDS
 from nacos_core.features.accounts.state import Accounts
-from nacos_core.features.accounts.tasks.authentication import Authenticator
 from nacos_core.server import responses
 from nacos_core.server.authorization import refuse_busy
 from nacos_core.server.call import DEFERRED, Call, Deferred
 from nacos_core.server.endpoint import CLIENT, POST, endpoint
 from nacos_core.server.parameters import Input, Parameters, optional_text
 from nacos_core.server.responses import Reply
+
+if TYPE_CHECKING:
+    from nacos_core.features.accounts.tasks.authentication import Authenticator
 
 TOKEN_WITHOUT_AUTHENTICATION: Final = "AUTH_DISABLED"
 _WRONG: Final = "User not found! Please check user exist or password is right!"
@@ -66,7 +68,7 @@ def _log_in(call: Call, asked: Login, refusal: Reply) -> Reply | Deferred:
         # Clients that can only log in with a password use the token as their password.
         ttl_seconds = min(TOKEN_TTL_SECONDS, (access_token.expires_ms - now_ms) // 1000)
         return _welcome(call, access_token.user, login.password, ttl_seconds)
-    context.own(Authenticator).login(
+    cast("Authenticator", context.authenticator).login(
         login,
         call.request.remote_ip,
         welcome=lambda user, token: call.answer(_welcome(call, user, token, _ttl_seconds(user, login.user))),

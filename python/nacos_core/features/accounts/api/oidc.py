@@ -10,7 +10,7 @@ starts a sign-in shows which one.
 import hmac
 import logging
 import re
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Final, cast
 from urllib.parse import urlsplit
 
 import msgspec
@@ -18,7 +18,6 @@ import msgspec
 from nacos_core.features.accounts.api.login import Token
 from nacos_core.features.accounts.limits import EXTERNAL_TOKEN_TTL_SECONDS, OIDC_ERROR_CHARACTERS
 from nacos_core.features.accounts.state import Accounts
-from nacos_core.features.accounts.tasks.authentication import Authenticator
 from nacos_core.features.accounts.tasks.oidc import NoRole, Provider, SignInFailed
 from nacos_core.server import responses
 from nacos_core.server.call import Call
@@ -28,6 +27,7 @@ from nacos_core.server.responses import NOT_FOUND, Reply
 from nacos_core.server.writers import RequestError
 
 if TYPE_CHECKING:
+    from nacos_core.features.accounts.tasks.authentication import Authenticator
     from nacos_core.settings import Settings
 
 OIDC_ATTEMPT_SECONDS: Final = 600
@@ -67,7 +67,7 @@ class SignInOptions(msgspec.Struct):
 @endpoint(GET(f"{_PATH}/config"), access="open", response=SignInOptions)
 def get_sign_in_options(call: Call) -> SignInOptions:
     """Return whether users can sign in with an OpenID Connect provider."""
-    authenticator = call.context.own(Authenticator) if call.context.authenticator else None
+    authenticator = cast("Authenticator | None", call.context.authenticator)
     return SignInOptions(authenticator is not None and authenticator.provider is not None)
 
 
@@ -165,7 +165,7 @@ def locate(settings: "Settings", page: str) -> tuple[str, str]:
 
 
 def _require(call: Call) -> "tuple[Authenticator, Provider]":
-    authenticator = call.context.own(Authenticator) if call.context.authenticator else None
+    authenticator = cast("Authenticator | None", call.context.authenticator)
     if authenticator is None or authenticator.provider is None:
         raise RequestError(404, NOT_FOUND, "this node has no OpenID Connect provider (--oidc-issuer)")
     return authenticator, authenticator.provider

@@ -7,11 +7,16 @@ from functools import partial
 from math import ceil
 from typing import TYPE_CHECKING, Final, Protocol
 
-from nacos_core import _core
+import trio
+
+from nacos_core import _core, limits
 from nacos_core.errors import NotReady
 from nacos_core.features.accounts.attempts import CheckedPasswords, FailedLogins, LoginQueue
 from nacos_core.features.accounts.identity import Identity, Password, Token, read_identity
 from nacos_core.features.accounts.limits import EXTERNAL_TOKEN_TTL_SECONDS
+from nacos_core.features.accounts.tasks.hash_renewal import HashRenewal
+from nacos_core.features.accounts.tasks.logins import Logins
+from nacos_core.features.accounts.tasks.token_expiry import run_token_expiry
 from nacos_core.features.accounts.tokens import TOKEN_EXPIRED, TokenRefused, Tokens
 from nacos_core.limits import KEY_BYTES_MIN
 
@@ -22,6 +27,7 @@ if TYPE_CHECKING:
     from nacos_core.features.accounts.tasks.ldap import Directory, Unavailable
     from nacos_core.features.accounts.tasks.ldap import Identity as ExternalIdentity
     from nacos_core.features.accounts.tasks.oidc import Provider
+    from nacos_core.server.feature import Host
     from nacos_core.system.clock import WallClock
     from nacos_core.system.services import RandomBytes
 
@@ -287,3 +293,34 @@ class Authenticator:
 def _identity(request: "HttpRequest | GrpcRequest", parameters: Mapping[str, str]) -> Identity:
     headers = {name.lower(): value for name, value in request.headers.items()}
     return read_identity(headers, parameters, request.path if isinstance(request, _core.HttpRequest) else "")
+
+
+def make_authenticator(host: "Host", accounts: "Accounts") -> Authenticator:
+    """Return the authenticator of a node."""
+    settings, nursery, wall_clock = host.settings, host.tasks("logins"), host.context.wall_clock
+    renew = HashRenewal(host.proposer, host.random_bytes).renew
+    logins = Logins(nursery=nursery, accounts=accounts, process_events=host.process_events, renew=renew)
+    nursery.start_soon(partial(run_token_expiry, accounts=accounts, wall_clock=wall_clock))
+    provider = directory = None
+    if settings.oidc_issuer:
+        from nacos_core.features.accounts.tasks.oidc import Provider
+
+        provider = Provider(settings)
+    if settings.ldap_url:
+        from nacos_core.features.accounts.tasks.ldap import Directory
+
+        directory = Directory(
+            settings, nursery=nursery, random_bytes=host.random_bytes, process_events=host.process_events
+        )
+    return Authenticator(
+        hub=host.hub,
+        tokens=logins.tokens,
+        checked_passwords=CheckedPasswords(host.random_bytes(limits.KEY_BYTES_MIN)),
+        check_password=logins.check,
+        accounts=accounts,
+        wall_clock=wall_clock,
+        now=trio.current_time,
+        random_bytes=host.random_bytes,
+        provider=provider,
+        directory=directory,
+    )

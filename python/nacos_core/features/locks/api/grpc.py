@@ -39,10 +39,11 @@ def operate_lock(call: GrpcCall, asked: LockOperation) -> None:
     check_not_read_only(call.context, call.request)
     command = _build_command(call, asked)
     acquisitions, connection = call.context.own(Acquisitions), call.request.connection
+    key = call.request.user, command.key
     if isinstance(command, AcquireLock):
-        _acquire(call, command, acquisitions.begin(connection, command.key))
+        _acquire(call, command, acquisitions.begin(connection, key))
     else:
-        acquisitions.find(connection, command.key, partial(_release, call, command))
+        acquisitions.find(connection, key, partial(_release, call, command))
 
 
 def _acquire(call: GrpcCall, command: AcquireLock, remember: Callable[[int | None], None]) -> None:
