@@ -220,6 +220,7 @@ class Settings:
         number(0, 3_600_000),
         "MS",
         "remove instances registered over gRPC this long after their node has failed or redirected their client",
+        more="They stay twice as long if the node falls silent, because its clients must first notice that",
     )
     distro_address_grace_ms: int = _CLUSTER.option(
         round(limits.DISTRO_ADDRESS_GRACE_SECONDS * 1000),

@@ -172,6 +172,9 @@ class Standing:
         self.is_current = self.is_serving and (self._cluster is None or not cause)
         self._out_of_date_since = min(self._out_of_date_since, now) if cause else inf
         prospects = judge_prospects(facts) if now >= self._out_of_date_since + _PATIENCE_SECONDS else Prospects.NONE
+        # Heartbeats cannot wait for that patience: the majority may miss two of them at most.
+        is_cut_off = not facts.sees_majority and judge_prospects(facts) in (Prospects.POSSIBLE, Prospects.CERTAIN)
+        self._hub.distro.divert_beats(is_cut_off)
         was_outdone = bool(self._outdone)
         self._outdone = cause if prospects is Prospects.CERTAIN else ""
         if self.is_current or (self._outdone and not was_outdone):  # clients that came back get a new chance
