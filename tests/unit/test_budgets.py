@@ -34,6 +34,7 @@ async def test_large_clients_are_refused_and_small_ones_served(autojump_clock, b
     assert all(add(client, budget, "c", 200)["success"] for client in others)
     assert "the limit is 800 per node" in add(world.connect("10.0.0.8"), budget, "d", 101)["message"]
     assert add(world.connect(), budget, "e", 100)["success"]
+    assert add(first, budget, "a", 200)["success"], "also while the node is beyond its budget"
     assert world.excesses() == {budget: (2, "10.0.0.8")}
     with trio.move_on_after(60):
         await log_excesses(world.hub)
@@ -84,6 +85,28 @@ async def test_client_that_reads_nothing_is_closed_before_a_larger_reader(autoju
     assert len(reader.call("ConfigQueryRequest", phrases.config("large"))["content"]) == 6 * MIB
     assert (frozen.is_closed, reader.is_closed, world.excesses()) == (True, False, {"output": (1, "10.0.0.7")})
     assert world.hub.connections.output_bytes() == 0
+
+
+async def test_largest_reader_is_closed_if_none_has_stalled(autojump_clock) -> None:
+    world = World(output=8 * MIB)
+    large, small = world.connect("10.0.0.7"), world.connect()
+    for client, size in ((large, 6), (small, 3)):
+        world.publish(b"x" * size * MIB)
+        client.reads = False
+        client.call("ConfigQueryRequest", phrases.config("a"))
+    assert (large.is_closed, small.is_closed, world.excesses()) == (True, False, {"output": (1, "10.0.0.7")})
+
+
+async def test_one_connection_has_a_limit_below_any_budget(autojump_clock) -> None:
+    world = World()
+    connections = world.hub.connections
+    connection = connections.open("10.0.0.7", 1, grpc=False, now_ms=0)
+    (request,) = connections.feed(connection, b"GET /export HTTP/1.1\r\nHost: h\r\n\r\n", 0)
+    connections.begin_http(connection, request.call, 200, [])
+    for is_closed in (False, True):
+        connections.continue_http(connection, request.call, bytes(33 * MIB))
+        assert connections.wants_close(connection) == is_closed
+    assert (connections.output_bytes(), world.excesses()) == (0, {"output": (1, "10.0.0.7")})
 
 
 async def test_grpc_requests_wait_while_their_answers_are_not_read(autojump_clock) -> None:

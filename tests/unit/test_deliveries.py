@@ -127,6 +127,16 @@ async def test_config_change_does_not_wait_for_an_acknowledgement(autojump_clock
         assert client.times == [0.0, 0.0]
 
 
+async def test_new_config_change_starts_with_the_shortest_pause(autojump_clock) -> None:
+    async with open_world() as world:
+        client = listener(world)
+        world.publish(b"1")
+        await trio.sleep(100)
+        world.publish(b"2")
+        await trio.sleep(6)
+        assert client.times[-2:] == [100.0, 105.0]
+
+
 async def test_refused_push_is_repeated_after_the_pause_and_counted(autojump_clock) -> None:
     async with open_world() as world:
         client = listener(world)
@@ -166,3 +176,21 @@ async def test_lists_for_many_cluster_filters_wait_for_the_budget(autojump_clock
         await trio.sleep(30)
         assert [client.lists[0] for client in clients] == [list(range(1, 201))] * 20
         assert world.excesses() == {}
+
+
+async def test_list_that_waits_for_the_budget_survives_an_acknowledgement(autojump_clock) -> None:
+    async with open_world(output=600_000) as world:
+        client, large = world.connect(), world.connect()
+        client.call("SubscribeServiceRequest", phrases.subscribe("orders", clusters="DEFAULT"))
+        world.register(1)
+        world.publish(bytes(65_000))  # six bytes of JSON for each
+        large.reads = False
+        large.call("ConfigQueryRequest", phrases.config("a"))
+        world.register(2)
+        await trio.sleep(1)
+        client.acknowledge()
+        assert client.lists == [[1]]
+        large.reads = True
+        world.flush()
+        await trio.sleep(10)
+        assert client.lists[:2] == [[1], [2]]
