@@ -21,7 +21,8 @@ if TYPE_CHECKING:
 
     from support.node_process import StartNode
 
-IDLE_BYTES_MAX = 45 * 1024 * 1024
+IDLE_BYTES_MAX = 48 * 1024 * 1024
+"""For the extension of the tests, which is larger. `make compare` holds the optimized one to 45 MiB."""
 CONNECTION_BYTES_MAX = 25 * 1024
 OUTPUT_BYTES_MAX = 64 * 1024 * 1024
 CONNECTIONS = 400
