@@ -14,7 +14,7 @@ import nacos_core.testing
 from nacos_core.tools import migrate
 from process.test_health_mysql import database, pytestmark  # noqa: F401 - a fixture, and when it is skipped
 from support.patience import PATIENCE_S
-from unit.test_migrate_scripts import MYSQL_SCRIPTS, START
+from unit.migration.test_migrate_scripts import MYSQL_SCRIPTS, START
 
 if TYPE_CHECKING:
     from pathlib import Path

@@ -4,7 +4,7 @@ A replay fails if a request was not recorded or a recorded change is not sent. S
 that Nacos has accepted. To record, start an empty standalone Nacos with authentication, without its cache of
 permissions, and with `PASSWORD` for the user `nacos`. Then run the tests of its version:
 
-    NACOS_TEST_RECORD=http://127.0.0.1:8848 pytest tests/unit/test_migrate_recorded.py -k 2.5.1
+    NACOS_TEST_RECORD=http://127.0.0.1:8848 pytest tests/unit/migration/test_migrate_recorded.py -k 2.5.1
 """
 
 from __future__ import annotations

@@ -18,7 +18,7 @@ from nacos_core.container.variables import translate
 from nacos_core.settings import OPTIONS, OTHER_VARIABLES
 from support.tools import need
 
-DEPLOY = Path(__file__).parents[2] / "deploy"
+DEPLOY = Path(__file__).parents[3] / "deploy"
 CHART = DEPLOY / "helm" / "nacos-core"
 VARIABLES = {f"NACOS_CORE_{option.name.upper()}" for option in OPTIONS} | {
     f"NACOS_CORE_{name}" for name in OTHER_VARIABLES

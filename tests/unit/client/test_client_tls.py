@@ -28,7 +28,7 @@ from support.patience import PATIENCE_S
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator
 
-CERTIFICATE = Path(__file__).parents[1] / "support" / "localhost.pem"
+CERTIFICATE = Path(__file__).parents[2] / "support" / "localhost.pem"
 """Self-signed certificate with its key, for localhost and 127.0.0.1. Only tests use it."""
 PASSWORD = "correct horse battery staple"
 

@@ -21,7 +21,7 @@ from support.patience import PATIENCE_S
 from support.tools import need
 from wire.client import GrpcConnection, call_http
 
-ROOT = Path(__file__).parents[2]
+ROOT = Path(__file__).parents[4]
 CERTIFICATE = ROOT / "tests" / "support" / "localhost.pem"
 MONITORING = ROOT / "deploy" / "monitoring"
 MANUAL = (ROOT / "docs" / "monitoring.md").read_text()

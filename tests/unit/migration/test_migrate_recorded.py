@@ -25,7 +25,7 @@ from nacos_core.tools import migrate
 from support.node_thread import NodeThread
 from support.patience import PATIENCE_S
 from support.recorded_nacos import PASSWORD, RecordedNacos
-from unit.test_migrate import counts
+from unit.migration.test_migrate import counts
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

@@ -132,7 +132,7 @@ async def test_renewed_certificate_is_loaded_once_it_is_readable(
 
 
 async def test_streams_driver_speaks_tls(tmp_path: Path) -> None:
-    file = Path(__file__).parents[1] / "support" / "localhost.pem"
+    file = Path(__file__).parents[2] / "support" / "localhost.pem"
     near, far = trio.testing.memory_stream_pair()
     client = trio.SSLStream(near, ssl.create_default_context(cafile=file), server_hostname="localhost")
     settings = Settings(port=0, data=tmp_path, tls_cert=file, tls_key=file)

@@ -35,7 +35,7 @@ if TYPE_CHECKING:
 
     Command = Callable[..., tuple[int, str, str]]
 
-CERTIFICATE = Path(__file__).parents[1] / "support" / "localhost.pem"
+CERTIFICATE = Path(__file__).parents[2] / "support" / "localhost.pem"
 LOGIN = ("--username", "nacos", "--password", "nacos")
 
 

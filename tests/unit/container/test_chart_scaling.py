@@ -12,7 +12,7 @@ import pytest
 
 from support.tools import need
 
-CHART = Path(__file__).parents[2] / "deploy" / "helm" / "nacos-core"
+CHART = Path(__file__).parents[3] / "deploy" / "helm" / "nacos-core"
 GROUPS = {
     "apps": ["StatefulSet"],
     "policy": ["PodDisruptionBudget"],

@@ -7,7 +7,14 @@ from typing import TYPE_CHECKING, Any
 
 import trio
 
-from unit.test_saved_instances import ADOPTED_SECONDS, Client, connect, open_node, run_in_virtual_time, wall_clock
+from unit.consensus.test_saved_instances import (
+    ADOPTED_SECONDS,
+    Client,
+    connect,
+    open_node,
+    run_in_virtual_time,
+    wall_clock,
+)
 
 if TYPE_CHECKING:
     from pathlib import Path

@@ -163,7 +163,7 @@ def test_plugin_imports_nothing_until_a_fixture_is_used() -> None:
 
 
 def test_documented_examples_pass(tmp_path: Path) -> None:
-    text = (Path(__file__).parents[2] / "docs" / "testing.md").read_text()
+    text = (Path(__file__).parents[3] / "docs" / "testing.md").read_text()
     examples = re.findall(r"^```python\n(.*?)^```", text, re.MULTILINE | re.DOTALL)
     files = {f"test_{number}": example for number, example in enumerate(examples)}
     assert f"{len(files)} passed" in run_pytest(tmp_path, **files)

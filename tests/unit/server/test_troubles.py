@@ -124,7 +124,7 @@ def test_many_clients_are_asked_in_four_steps() -> None:
 
 
 def test_every_kind_of_trouble_is_in_the_manual_and_has_a_chinese_text() -> None:
-    root = Path(__file__).parents[2]
+    root = Path(__file__).parents[3]
     sources = "".join(path.read_text() for path in (root / "python" / "nacos_core").rglob("*.py"))
     kinds = set(re.findall(r'\bTrouble\(\s*"(\w+)"', sources))
     table = (root / "docs" / "monitoring.md").read_text().partition("## Troubles")[2].partition("\n## ")[0]

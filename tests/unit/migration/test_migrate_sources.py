@@ -26,8 +26,8 @@ from nacos_core.settings import Settings
 from support.nacos_server import NacosServer
 from support.node_thread import NodeThread
 from support.patience import PATIENCE_S
-from unit.test_migrate import Node, _own_state, counts, node, server  # noqa: F401 - fixtures
-from unit.test_migrate_dumps import HASH
+from unit.migration.test_migrate import Node, _own_state, counts, node, server  # noqa: F401 - fixtures
+from unit.migration.test_migrate_dumps import HASH
 
 if TYPE_CHECKING:
     from collections.abc import Callable
