@@ -1613,7 +1613,7 @@ class Log:
         Return the last packed index and the blob. With `last` = `first` - 1 the blob is empty.
         """
     def index_leaving(self, last: int, size_bytes: int) -> int:
-        """Return the lowest index to compact to, so that the remaining entries up to `last` take at most `size_bytes`."""
+        """Return the lowest index to compact to, so that the entries up to `last` take at most `size_bytes`."""
     def indexes_starting_with(self, byte: int, first: int, last: int) -> list[int]:
         """Return the indexes from `first` to `last` of entries whose payload starts with `byte`.
 
