@@ -275,7 +275,7 @@ class FakeRecords:
         pass  # these records keep no closed connections
 
     def excuse_beats(self, now_ms: int) -> None:
-        self._excused_until_ms = now_ms + 5000
+        self._excused_until_ms = now_ms + 10_000
 
     def has_overdue(self, now_ms: int) -> bool:
         return any(now_ms - beat_ms >= DELETE_MS + 2000 for beat_ms in self.beats.values())

@@ -96,7 +96,7 @@ def test_clients_of_a_silent_member_get_twice_the_grace_period(fault: str, grace
     assert cluster["a"].listed() == []
 
 
-@pytest.mark.parametrize(("fault", "listed_seconds"), [("kill", 30), ("pause", 60)])
+@pytest.mark.parametrize(("fault", "listed_seconds"), [("kill", 30), ("pause", 65)])
 def test_missing_heartbeats_count_late_while_a_member_is_paused(fault: str, listed_seconds: int) -> None:
     cluster = settled()
     cluster["a"].records.register_address("orders", "10.0.0.1", 80, cluster.wall_clock())

@@ -166,7 +166,7 @@ class Records(Protocol):
         """Set for how long, from the start of a pause, the instances of clients that have left during it are kept."""
 
     def excuse_beats(self, now_ms: int) -> None:
-        """Do not count missing heartbeats until one heartbeat interval after ``now_ms``."""
+        """Do not count missing heartbeats until two heartbeat intervals after ``now_ms``."""
 
     def has_overdue(self, now_ms: int) -> bool:
         """Return whether own records would have expired if this node had been current."""

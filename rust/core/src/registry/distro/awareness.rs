@@ -77,10 +77,11 @@ impl Registry {
         *awareness = Awareness { is_current, excused_ms, reported_ms: now_ms, valid_ms, pause, ..*awareness };
     }
 
-    /// Do not count missing heartbeats until one heartbeat interval after `now_ms`.
+    /// Do not count missing heartbeats until two heartbeat intervals after `now_ms`. A client that gets its response
+    /// now sends the next heartbeat only after one interval.
     pub fn distro_excuse_beats(&mut self, now_ms: u64) {
         if let Some(distro) = &mut self.distro {
-            distro.awareness.excused_ms = Some(now_ms);
+            distro.awareness.excused_ms = Some(now_ms.saturating_add(self.client_timing.beat_interval_ms));
         }
     }
 

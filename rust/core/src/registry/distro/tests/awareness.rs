@@ -108,3 +108,12 @@ fn node_that_is_cut_off_accepts_no_two_heartbeats_in_a_row() {
     assert_eq!([5_000, 8_000, 10_000].map(|after_ms| diverts(&a, after_ms)), [true, true, false]);
     assert!(!a.diverts_beat("10.0.0.9", 80, KEY, NOW_MS), "an unknown address must learn that it has to register");
 }
+
+#[test]
+fn excused_heartbeats_count_after_two_intervals() {
+    let mut a = node("a");
+    register_address(&mut a, "10.0.0.2", NOW_MS);
+    a.distro_excuse_beats(NOW_MS + 12_000);
+    assert_eq!(a.expire(NOW_MS + 21_999, true), Expired::default());
+    assert_eq!(a.expire(NOW_MS + 22_000, true).unhealthy, 1);
+}
