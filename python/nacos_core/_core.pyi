@@ -1197,7 +1197,7 @@ class Distro:
     def set_pause_grace(self, grace_ms: int) -> None:
         """Set for how long, from the start of a pause, the instances of clients that have left during it are kept."""
     def excuse_beats(self, now_ms: int) -> None:
-        """Do not count missing heartbeats until one heartbeat interval after ``now_ms``."""
+        """Do not count missing heartbeats until two heartbeat intervals after ``now_ms``."""
     def divert_beats(self, is_cut_off: bool) -> None:
         """Set whether to refuse every second heartbeat of an address, so that its client tries another member."""
     def has_overdue(self, now_ms: int) -> bool:
