@@ -20,7 +20,7 @@ def settled(count: int = 3) -> Cluster:
 def test_minority_expires_no_address_until_it_has_caught_up() -> None:
     cluster = settled()
     cluster["c"].records.register_address("orders", "10.0.0.1", 80, cluster.wall_clock())
-    cluster.cut("c", "a", "b")
+    cluster.unlink("c", "a", "b")
     cluster["c"].changed()
     cluster.run(40)
     assert cluster["c"].listed() == ["10.0.0.1:80"]
