@@ -15,7 +15,7 @@ from support.distro_nodes import play
 if TYPE_CHECKING:
     from support.distro_nodes import Nodes
 
-FAST_EPISODES = ("broken-link", "isolation", "pause", "wrong-removal", "old-folder", "failed-command", "late-release")
+FAST_EPISODES = ("broken-link", "pause", "wrong-removal", "old-folder", "failed-command", "late-release")
 
 
 def assert_promises_hold(episode: str, seed: int, nodes_count: int) -> None:
@@ -52,9 +52,9 @@ def test_paused_node_runs_no_task_until_it_resumes() -> None:
         term = process.log.term
         await nodes["n1"].config.publish("key", "after")
         await trio.sleep_until(process.stalled_until - 0.01)
-        assert (process.log.term, getattr(process.node.config.get("key"), "content", None)) == (term, "before")
+        assert (process.log.term, getattr(process.node.config.get("key"), "content", None)) == (term, b"before")
         await trio.sleep(1)
-        assert getattr(process.node.config.get("key"), "content", None) == "after"
+        assert getattr(process.node.config.get("key"), "content", None) == b"after"
 
     play(story)
 

@@ -301,7 +301,12 @@ class Faults:
         for other in self._rng.sample(others, len(others) // 2):
             other.crash(is_power_cut=self._rng.random() < 0.5)
             cluster.restart_later(other, NOTICE_SECONDS + 1.5)
-        self._timeline.after(NOTICE_SECONDS, lambda: None if self._is_over else self._shrink(host))
+
+        def remove() -> None:
+            if not self._is_over:
+                self._shrink(host)
+
+        self._timeline.after(NOTICE_SECONDS, remove)
         return True
 
     def _move(self, host: Host) -> bool:

@@ -161,7 +161,7 @@ class Machine:
     async def _run(self) -> None:
         scope, pause = (
             trio.CancelScope(),
-            Pause(self.timeline, self.timeline.rng(f"pauses {self.node_id} {self.incarnation}")),
+            Pause(self.timeline.rng(f"pauses {self.node_id} {self.incarnation}")),
         )
         current_pause.set(pause)
         failure: Exception | None = None

@@ -76,10 +76,9 @@ class TrioTimeline(Timeline):
 class Pause:
     """Stops all tasks of one process, as SIGSTOP does. Their timers expire meanwhile, but the tasks do not run."""
 
-    def __init__(self, timeline: Timeline, rng: Random) -> None:
+    def __init__(self, rng: Random) -> None:
         self.ends_at = 0.0
         self._rng = rng
-        self._timeline = timeline
         self._held: list[trio.lowlevel.Task] = []
 
     @property
@@ -90,7 +89,8 @@ class Pause:
     def last_until(self, time: float) -> None:
         """Pause the process until ``time``. A time in the past ends the pause."""
         self.ends_at = time
-        self._timeline.at(max(time, trio.current_time()), self._resume)
+        # A system task also runs after an error has cancelled the simulation, which must wait for the held tasks.
+        trio.lowlevel.spawn_system_task(self._resume)
 
     def hold(self, task: trio.lowlevel.Task) -> None:
         """Take a task that has just become runnable out of trio's queue."""
@@ -101,14 +101,18 @@ class Pause:
         """End the pause at once, so that the tasks of a killed process can finish."""
         self.ends_at = 0.0
         while self._held:
-            self._resume()
+            self._release_one()
 
-    def _resume(self) -> None:
+    async def _resume(self) -> None:
         """Run the held tasks in random order, one after another: an event may be handled before any late timer."""
-        if self._held and not self.is_active:
-            task = self._held.pop(self._rng.randrange(len(self._held)))
-            task._runner.runq.append(task)
-            self._timeline.after(RESUME_SECONDS, self._resume)
+        await trio.sleep_until(self.ends_at)
+        while self._held and not self.is_active:
+            self._release_one()
+            await trio.sleep(RESUME_SECONDS)
+
+    def _release_one(self) -> None:
+        task = self._held.pop(self._rng.randrange(len(self._held)))
+        task._runner.runq.append(task)
 
 
 current_pause: Final[ContextVar[Pause | None]] = ContextVar("current_pause", default=None)

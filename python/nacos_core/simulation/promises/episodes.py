@@ -26,7 +26,7 @@ from nacos_core.simulation.promises.day import RECOVERY_SECONDS, Day
 from nacos_core.simulation.promises.users import CONFIG_PATH, GROUP, INSTANCE_PATH, SERVICE, STALE_SECONDS
 
 LONG_SECONDS: Final = 40.0
-"""Longer than every grace period."""
+"""Longer than the grace period of gRPC instances, also of a silent member, and than the expiry of heartbeats."""
 LEAVE_SECONDS: Final = 5.0
 """Maximum time until a removed member is not ready."""
 DOOMED_KEY: Final = "doomed"
@@ -109,11 +109,15 @@ async def restart_in_turn(day: Day) -> None:
     """Stop each member gracefully, and wait until it is ready again."""
     one = day.victim()
     for host in (one, *day.others(one)):
-        process = day.process_of(host)
-        host.stop()
-        await day.expect("Heals", f"{host.node_id} stops", RECOVERY_SECONDS, lambda p=process: not p.is_alive)
+        await _stop(day, host)
         await day.expect_ready(host)
         await trio.sleep(day.rng.uniform(1, 3))
+
+
+async def _stop(day: Day, host: Machine) -> None:
+    process = day.process_of(host)
+    host.stop()
+    await day.expect("Heals", f"{host.node_id} stops", RECOVERY_SECONDS, lambda: not process.is_alive)
 
 
 async def return_behind(day: Day) -> None:
