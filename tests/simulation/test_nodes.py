@@ -13,6 +13,7 @@ import pytest
 import trio
 from trio._core import _run
 
+from nacos_core.consensus.raft.driver import RaftDriver
 from nacos_core.simulation.faults import FaultProfile
 from nacos_core.simulation.links import LinkProfile
 from nacos_core.simulation.nodes import NodesSimulation, healing, scheduling, world
@@ -163,13 +164,14 @@ class IsolatedLeader:
             self.counts["added only at the old leader"] = 1
         cluster.links.remove_faults()
 
-    def stop(self) -> None:
-        pass
+    def stop(self) -> float:
+        return 0.0
 
 
 def test_node_added_by_isolated_leader_becomes_member(monkeypatch: pytest.MonkeyPatch) -> None:
     """The node has a part of the log and waits for the leader, but no later leader knows it (found by seed 276)."""
     monkeypatch.setattr(world, "NodesFaults", IsolatedLeader)
+    monkeypatch.setattr(RaftDriver, "_call_roll", return_true)  # as if the cut came just after the followers' answers
     profile = Profile(links=LinkProfile(0.0002, 0.0005))
     report = NodesSimulation(1, nodes_count=3, seconds=6.0, profile=profile).run()
     assert report.faults == {"added only at the old leader": 1}

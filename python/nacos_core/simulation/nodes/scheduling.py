@@ -111,6 +111,7 @@ class Pause:
             await trio.sleep(RESUME_SECONDS)
 
     def _release_one(self) -> None:
+        self._held.sort(key=lambda task: task._counter)  # trio wakes cancelled tasks in the order of a set
         task = self._held.pop(self._rng.randrange(len(self._held)))
         task._runner.runq.append(task)
 
