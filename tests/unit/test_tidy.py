@@ -126,7 +126,7 @@ def runtime_dependencies() -> set[str]:
 
 
 def test_runtime_dependencies_are_explained() -> None:
-    table = re.findall(r"^\| `([^`]+)`", (ROOT / "ARCHITECTURE.md").read_text(), re.MULTILINE)
+    table = re.findall(r"^\| `([^`/]+)`", (ROOT / "ARCHITECTURE.md").read_text(), re.MULTILINE)
     assert sorted(table) == sorted(set(table)), "one line each"
     assert runtime_dependencies() - set(table) == set(), "no reason given"
     assert set(table) - runtime_dependencies() == set(), "not used any more"
