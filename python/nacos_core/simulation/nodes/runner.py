@@ -2,6 +2,7 @@
 
 import logging
 import zlib
+from abc import abstractmethod
 from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import Final
@@ -67,9 +68,9 @@ class Runner(trio.abc.Instrument):
             self._violation = violation
             self._scope.cancel()
 
+    @abstractmethod
     async def _play(self, cluster: NodesCluster, nursery: trio.Nursery) -> None:
         """Use the cluster, whose nodes are about to start. The tasks in ``nursery`` are cancelled afterwards."""
-        raise NotImplementedError
 
     def _on_ready(self, process: Process, nursery: trio.Nursery) -> None:
         """Handle a node that now serves. The tasks in ``nursery`` end with it."""
