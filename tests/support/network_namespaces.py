@@ -134,7 +134,7 @@ class NamespaceCluster(ClusterProcess):
             "--advertise",
             f"{self.inner_host(number)}:{PORT}",
             *self.arguments,
-            environment={"NACOS_CORE_CLUSTER_SECRET": SECRET, NETWORKS: "10.99.0.0/24"},
+            environment={"NACOS_CORE_CLUSTER_SECRET": SECRET, NETWORKS: "10.98.0.0/24,10.99.0.0/24"},
             command=("ip", "netns", "exec", self._name(number), self.interpreter, "-m", "nacos_core"),
         )
         node.port, node.host = PORT, self._outer_host(number, 2)
