@@ -232,7 +232,7 @@ async def test_loading_node_is_not_ready_and_does_not_push(
         await asked.wait()
         await until(lambda: is_linked(cluster[1], node))
         await cluster[1].naming.register("orders", "10.0.0.2", 80)
-        await until(lambda: len(listed(node)) > 0)
+        await until(lambda: len(listed(node)) > 0 and not node.raft.catching_up_reason())
         assert not node.is_ready
         readiness = await call(node, "GET", READINESS)
         assert (readiness.status, "loading from another member" in readiness.text) == (500, True)

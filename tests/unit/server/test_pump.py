@@ -29,7 +29,7 @@ async def test_events_are_processed_only_after_changes(
     async def run_counting_pump(*, process_events: Callable[[], None], **others: object) -> None:
         await run_pump(process_events=lambda: calls.append(process_events()), **others)
 
-    monkeypatch.setattr("nacos_core.node.run_pump", run_counting_pump)
+    monkeypatch.setattr("nacos_core.node.node.run_pump", run_counting_pump)
     client = httpx.AsyncClient(params=INSTANCE, timeout=PATIENCE_S, trust_env=False)
     async with nacos_core.open_node() as node, client:
         client.base_url = f"http://{node.address}/nacos/v1/ns"
