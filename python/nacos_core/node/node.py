@@ -329,7 +329,7 @@ class Node:
     @property
     def is_ready(self) -> bool:
         """Return whether this node has applied all committed entries and loaded all instances of the cluster."""
-        return self._standing.is_serving
+        return self._standing.is_serving and self._hub.damage is None
 
     async def serve_stream(
         self, stream: trio.abc.Stream, *, grpc: bool = False, remote_ip: str = "127.0.0.1", remote_port: int = 0

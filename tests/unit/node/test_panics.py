@@ -42,12 +42,15 @@ async def test_panic_without_a_change_ends_only_its_call() -> None:
 
 @pytest.mark.parametrize("goes_on", [True, False])
 async def test_node_without_sockets_stops_although_the_program_ignores_the_panic(goes_on: bool) -> None:
+    readiness = []
     with trio.fail_after(PATIENCE_S), pytest.raises(StoreDamaged):  # noqa: PT012 - the end of the node raises it
         async with nacos_core.open_node(port=None) as node:
             with suppress(Exception):
                 node.hub.provoke_panic(in_change=True)
+            readiness.append(node.is_ready)
             if goes_on:
                 await trio.sleep_forever()
+    assert readiness == [False]
 
 
 async def test_damaged_node_answers_nobody_and_starts_again_with_its_data(tmp_path: Path) -> None:
