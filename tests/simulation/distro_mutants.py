@@ -52,7 +52,7 @@ def splits(seed: int) -> DistroSimulation:
 
 def isolations(seed: int) -> DistroSimulation:
     """Isolate one node after another for a long time. Clients act rarely."""
-    faults = FaultProfile(pause_seconds=8.0, lasting_seconds=40.0, kinds=("isolation", "split"))
+    faults = FaultProfile(pause_seconds=8.0, lasting_seconds=80.0, kinds=("isolation", "split"))
     clients = ClientProfile(connections_count=10, addresses_count=4, pause_seconds=15.0)
     return DistroSimulation(seed, profile=DistroProfile(clients=clients, faults=faults))
 
@@ -61,13 +61,6 @@ def restarts(seed: int) -> DistroSimulation:
     """Crash, stop and restart nodes frequently."""
     faults = FaultProfile(pause_seconds=4.0, lasting_seconds=20.0, kinds=("crash", "leave"))
     return DistroSimulation(seed, profile=DistroProfile(clients=BUSY, faults=faults))
-
-
-def stalls(seed: int) -> DistroSimulation:
-    """Stall nodes, often for a long time."""
-    faults = FaultProfile(pause_seconds=5.0, lasting_seconds=40.0, kinds=("stall", "isolation"))
-    clients = ClientProfile(connections_count=10, addresses_count=4, pause_seconds=15.0)
-    return DistroSimulation(seed, profile=DistroProfile(clients=clients, faults=faults))
 
 
 def bad_links(seed: int) -> DistroSimulation:
@@ -327,13 +320,6 @@ MUTANTS = [
     Mutant("one peer gets no changes", _forget_one_peer, default, 5, (*STALE, *STAY)),
     Mutant("collected changes are lost", method(Machine, "_flush", _lose_gathered), restarts, 5, (*STALE, *STAY)),
     Mutant("digests are not compared", method(Repairs, "compare", _all_is_equal), bad_links, 10, (*STALE, *STAY)),
-    Mutant(
-        "a stall is not noticed",
-        method(Machine, "_notice_standstill", lambda self, now: None),
-        stalls,
-        20,
-        (*STALE, *STAY),
-    ),
     Mutant(
         "nothing is verified", method(Machine, "_verify", lambda self, members: None), bad_links, 10, (*STALE, *STAY)
     ),

@@ -103,6 +103,7 @@ class RaftDriver:
         """Outcomes of applied writes that are not visible at all members yet: log index, callback, outcome, and when
         they were applied."""
         self._applying_since = 0.0
+        self._delay_recorded_at: float | None = None
         self._has_leader = True
         self.encode_command: Callable[[Command], bytes] = commands.encode
         """Encodes a proposed command. It may refuse the command by raising a ``NacosCoreError``."""
@@ -127,7 +128,9 @@ class RaftDriver:
         proposed = trio.current_time()
 
         def finish(result: object) -> None:
-            if self._applying_since - proposed >= limits.DELAY_SECONDS:
+            since = self._applying_since
+            if since - proposed >= limits.DELAY_SECONDS and since != self._delay_recorded_at:
+                self._delay_recorded_at = since  # the first command of a batch has waited longest
                 self._record_delay("a majority of the members had not confirmed the change", proposed, vague=True)
             if isinstance(result, NacosCoreError):
                 _call(complete, result)

@@ -78,7 +78,8 @@ class ConfigCommands:
                 fields[name] = None if current is None else getattr(current, name)
             elif not given:
                 fields[name] = None
-        rules.check_attributes(fields)
+        if any(attributes.values()) or options.get("encrypted_data_key"):  # stored values were checked before
+            rules.check_attributes(fields)
         return PublishConfig(namespace, group, data_id, content.encode(), type, omitted=omitted, **fields)
 
     def build_describe(

@@ -244,15 +244,16 @@ class Pushes:
         if self._is_withholding:
             self._hub.configs.release(visible_index)
             self._is_withholding = self._changed_configs[-1][0] > visible_index
+        now_ms = self._wall_clock()
         while self._changed_configs and self._changed_configs[0][0] <= visible_index:
             _, grays, contents = self._changed_configs.popleft()
             if not self._may_have_listeners:
                 continue
             for key in grays:
-                self._notify_listeners(key, now)
+                self._notify_listeners(key, now, now_ms)
             for key in contents:
                 self._notify_watchers("config", key)
-                self._notify_listeners(key, now)
+                self._notify_listeners(key, now, now_ms)
                 self._config_watches.notify_watchers(key, now)
 
     def _services_changed(self, now: float) -> None:
@@ -275,12 +276,12 @@ class Pushes:
         if self._new_subscribers_at == inf and self._hub.connections.has_new_subscribers():
             self._new_subscribers_at = now + self._schedule.merge_seconds
 
-    def _notify_listeners(self, key: Key, now: float) -> None:
+    def _notify_listeners(self, key: Key, now: float, now_ms: int) -> None:
         """Notify the clients for which the content has changed."""
         if self._long_polls:
             self._answer_long_polls(key)
         listed_count = 1 if self._observer is None else limits.TRACED_COUNT_MAX
-        pushes = self._hub.connections.push_config_change(*key, self._wall_clock(), listed_count=listed_count)
+        pushes = self._hub.connections.push_config_change(*key, now_ms, listed_count=listed_count)
         if pushes:
             self._await_acknowledgements(retries.CONFIGS, now)
         if self._observer is not None:
