@@ -28,7 +28,7 @@ RULE_VERSION: Final = "1.0.0"
 _PRIORITIES: Final = {"beta": 2**31 - 1, "tag": 2**31 - 2, "label": 1000, "percent": 0}
 _CUSTOM_PRIORITY_MAX: Final = 2**31 - 3
 """Beta and tag releases have precedence over all releases that operators name."""
-_PARAMETERS: Final = (
+PARAMETERS: Final = (
     *("grayName", "grayPriority", "grayLabels", "grayPercent"),
     *("grayType", "grayVersion", "grayRuleExp", "grayMatchRuleExp"),
 )
@@ -103,7 +103,7 @@ def refuse_own_rules(get: "Get") -> None:
 
 def find_parameter(get: "Get") -> str | None:
     """Return the name of a parameter of gray releases in a request. Values that SDKs send by default do not count."""
-    return next((name for name in _PARAMETERS if get(name) and (name, get(name)) != ("grayPriority", "0")), None)
+    return next((name for name in PARAMETERS if get(name) and (name, get(name)) != ("grayPriority", "0")), None)
 
 
 def refuse_unused(terms: Terms | None, get: "Get") -> None:

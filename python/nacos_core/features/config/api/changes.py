@@ -54,6 +54,8 @@ def _read_terms(
     name: str | None,
     priority: str | None,
 ) -> gray.Terms | None:
+    if not (beta_ips or tag or labels or percent or name or priority):
+        return None
     own = {"grayLabels": labels, "grayPercent": percent, "grayName": name, "grayPriority": priority}
     return gray.parse_terms(beta_ips, tag, own.get)
 
@@ -109,9 +111,11 @@ class PublishedConfig(Parameters):
 )
 def publish_config(call: Call, asked: PublishedConfig) -> Deferred:
     """Publish a configuration. The response is sent once it is durable and visible."""
-    if call.version != 3:
-        gray.refuse_own_rules(call.request.parameters.get)
-    gray.refuse_unused(asked.gray_terms, call.request.parameters.get)
+    parameters = call.request.parameters
+    if not parameters.keys().isdisjoint(gray.PARAMETERS):
+        if call.version != 3:
+            gray.refuse_own_rules(parameters.get)
+        gray.refuse_unused(asked.gray_terms, parameters.get)
     command = build_publish_command(
         call.context,
         call.request,
