@@ -10,7 +10,7 @@ from typing import Any, Final, TypeVar
 import anyio
 
 from nacos_core.client.admin import V1, V3, Admin
-from nacos_core.client.errors import NotFound, ServerRefused
+from nacos_core.client.errors import NotFound, ServerRefused, Unreachable
 from nacos_core.client.paging import read_pages
 from nacos_core.client.servers import DEFAULT_CONTEXT_PATH
 from nacos_core.migration.model import Namespace
@@ -125,24 +125,39 @@ async def open_server(admin: Admin) -> Server:
     Raises:
         Unreachable, AccessDenied, ServerRefused: it does not answer like a Nacos server.
     """
-    # Only paths below /nacos/ follow the context path of an address.
-    is_usual = all(each.context_path == DEFAULT_CONTEXT_PATH and not each.may_be_at_root for each in admin.servers)
-    try:
-        front = await admin.request("GET", "/nacos" if is_usual else "/nacos/", {}, {"Accept": "application/json"})
-    except (NotFound, ServerRefused):
-        front = None
-    if isinstance(front, dict) and front.get("name") == "nacos-core":
-        return Server(admin, 3, is_own=True)
     try:
         await admin.request("GET", f"{_NAMESPACE[3]}/list", {})
     except NotFound:
-        await admin.request("GET", _NAMESPACE[1], {})
+        return await _open_version_1(admin)
+    except ServerRefused:  # nacos-core also serves users who may not list namespaces
+        if not await _is_own(admin):
+            raise
+        return Server(admin, 3, is_own=True)
+    return Server(admin, 3, is_own=await _is_own(admin))
+
+
+async def _open_version_1(admin: Admin) -> Server:
+    await admin.request("GET", _NAMESPACE[1], {})
+    try:
+        state = await admin.request("GET", "/nacos/v1/console/server/state", {})
+    except NotFound:
+        return Server(admin, 1, is_rnacos=True)
+    return Server(admin, 1, release=str(state.get("version") or ""))
+
+
+async def _is_own(admin: Admin) -> bool:
+    """Return whether a server that has just answered has the front page of nacos-core."""
+    # Only paths below /nacos/ follow the context path of an address.
+    is_usual = all(each.context_path == DEFAULT_CONTEXT_PATH and not each.may_be_at_root for each in admin.servers)
+    for path in ("/nacos", "/nacos/") if is_usual else ("/nacos/",):
         try:
-            state = await admin.request("GET", "/nacos/v1/console/server/state", {})
-        except NotFound:
-            return Server(admin, 1, is_rnacos=True)
-        return Server(admin, 1, release=str(state.get("version") or ""))
-    return Server(admin, 3)
+            front = await admin.request("GET", path, {}, {"Accept": "application/json"})
+        except Unreachable:  # Nacos and proxies redirect to the path with a slash, and Nacos 2 has a web page there
+            continue
+        except ServerRefused:
+            return False
+        return isinstance(front, dict) and front.get("name") == "nacos-core"
+    return False
 
 
 async def run_all(
