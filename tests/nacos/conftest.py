@@ -1,0 +1,124 @@
+"""Tests against Nacos: `make test-nacos` uses a running one, and `make test` replays the responses that it recorded.
+
+| Variable | |
+|---|---|
+| `NACOS_TEST_SERVER` | `host:port` of a throw-away Nacos |
+| `NACOS_TEST_PASSWORD` | the password of the user `nacos`, if authentication is on |
+| `NACOS_TEST_RECORD=1` | each test that passes replaces its recording |
+
+A test with the fixture `nacos` is replayed once for each folder of `recordings`.
+"""
+
+from __future__ import annotations
+
+import os
+import re
+import secrets
+import socket
+from contextlib import ExitStack, closing
+from functools import cache
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+import httpx
+import pytest
+
+from nacos_core.client.location import parse_state
+from support.nacos_target import Nacos
+from support.node_thread import NodeThread
+from support.offline import sitecustomize as guard
+from support.patience import PATIENCE_S
+from support.recorded_grpc import add_grpc
+from support.recorded_nacos import PASSWORD, RecordedNacos
+
+if TYPE_CHECKING:
+    from collections.abc import Generator, Iterator
+
+RECORDINGS = Path(__file__).with_name("recordings")
+SERVER = os.environ.get("NACOS_TEST_SERVER", "")
+REAL_PASSWORD = os.environ.get("NACOS_TEST_PASSWORD") or None
+IS_RECORDING = os.environ.get("NACOS_TEST_RECORD") == "1"
+_MARKERS = (
+    "with_login: needs a Nacos with authentication",
+    "without_grpc: the gRPC port of Nacos is closed, as behind an HTTP proxy",
+    "live: cannot be replayed, so a node takes the place of Nacos in `make test`",
+    "real_only: runs only against a running Nacos, and is not recorded",
+)
+_HAS_PASSED = pytest.StashKey[bool]()
+
+
+def pytest_configure(config: pytest.Config) -> None:
+    for marker in _MARKERS:
+        config.addinivalue_line("markers", marker)
+
+
+def pytest_generate_tests(metafunc: pytest.Metafunc) -> None:
+    if "nacos" not in metafunc.fixturenames or SERVER or _is_direct(metafunc.definition):
+        return
+    pattern = "*-auth-on" if metafunc.definition.get_closest_marker("with_login") else "*-auth-*"
+    metafunc.parametrize("nacos", sorted(each.name for each in RECORDINGS.glob(pattern)), indirect=True)
+
+
+def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
+    if SERVER and REAL_PASSWORD:
+        return
+    marker = "with_login" if SERVER else "real_only"
+    config.hook.pytest_deselected(items=[each for each in items if each.get_closest_marker(marker)])
+    items[:] = [each for each in items if not each.get_closest_marker(marker)]
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_runtest_call(item: pytest.Item) -> Generator[None, None, None]:
+    yield
+    item.stash[_HAS_PASSED] = True
+
+
+@pytest.fixture
+def nacos(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> Iterator[Nacos]:
+    for name in [name for name in os.environ if name.startswith("NACOS_") and not name.startswith("NACOS_TEST_")]:
+        monkeypatch.delenv(name)
+    monkeypatch.setenv("XDG_STATE_HOME", str(tmp_path / "state"))
+    real, folder = _find_server() if SERVER else ("", getattr(request, "param", "node-auth-on"))
+    password = REAL_PASSWORD if real else PASSWORD if folder.endswith("-on") else None
+    with ExitStack() as stack:
+        recording = None
+        if _is_direct(request.node):
+            url = real or stack.enter_context(NodeThread(tmp_path / "nacos", admin_password=password)).url
+            run_id = secrets.token_hex(4)
+        else:
+            recording = stack.enter_context(RecordedNacos(_locate_recording(request.node, folder), real))
+            url, run_id = recording.url, recording.run_id
+            if not request.node.get_closest_marker("without_grpc"):
+                add_grpc(recording, monkeypatch)
+        if real:
+            stack.callback(stack.enter_context(closing(Nacos(real, password, run_id, is_real=True))).clean_up)
+        yield stack.enter_context(closing(Nacos(url, password, run_id, is_real=bool(real), recording=recording)))
+        if real and recording is not None and IS_RECORDING and request.node.stash.get(_HAS_PASSED, False):
+            recording.save()
+
+
+def _is_direct(test: pytest.Item) -> bool:
+    return any(test.get_closest_marker(name) for name in ("live", "real_only"))
+
+
+def _locate_recording(test: pytest.Function, folder: str) -> Path:
+    case = test.callspec.id.replace(folder, "") if hasattr(test, "callspec") else ""
+    name = re.sub(r"\W+", "-", f"{test.originalname.removeprefix('test_')} {case}").strip("-")
+    return RECORDINGS / folder / test.path.stem.removeprefix("test_") / f"{name}.jsonl"
+
+
+@cache
+def _find_server() -> tuple[str, str]:
+    """Admit the named server through the guard of `support.offline`. Return its URL and its folder of recordings."""
+    named = httpx.URL(f"http://{SERVER}")
+    os.environ[guard.NAMES] = named.host
+    address = socket.getaddrinfo(named.host, None, socket.AF_INET6 if ":" in named.host else socket.AF_INET)[0][4][0]
+    os.environ[guard.NETWORKS] = ",".join(filter(None, [os.environ.get(guard.NETWORKS), address]))
+    url = str(named.copy_with(host=address, port=named.port or 8848))
+    with httpx.Client(base_url=f"{url}/nacos", timeout=PATIENCE_S, trust_env=False, verify=False) as http:
+        state = parse_state(http.get("v3/admin/core/state"))
+    assert state is not None, f"there is no Nacos 3 at {SERVER}"
+    has_login = str(state.get("auth_enabled")).lower() == "true"
+    assert has_login == bool(REAL_PASSWORD), "set NACOS_TEST_PASSWORD if authentication is on, and only then"
+    release = ".".join(str(state["version"]).split(".")[:2])
+    return url, f"{release}-auth-{'on' if has_login else 'off'}"
