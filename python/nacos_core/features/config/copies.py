@@ -41,7 +41,7 @@ class Policy(Enum):
 
 
 class BatchRunner(Protocol):
-    """Runs long work without delaying other requests (``drivers.background``)."""
+    """Runs long work without delaying other requests (``server.background``)."""
 
     async def apply_all(
         self, commands: "Sequence[PublishConfig]", at_once_count: int, *, until_failure: bool = False

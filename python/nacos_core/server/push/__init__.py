@@ -1,1 +1,1 @@
-"""Schedule and retries of pushes. Pure: no trio, no IO, no clock; ``drivers.push`` sends them."""
+"""Schedule and retries of pushes. Pure: no trio, no IO, no clock; ``driver`` sends them."""
