@@ -95,49 +95,60 @@ serve: build
 # Tests mostly wait for servers and clients, so there are more workers than processors. One worker runs all tests of a
 # file, because they share servers. Folders with slow files come first.
 PYTEST := $(BIN)/python -m pytest --numprocesses=6 --dist=loadfile --no-loadscope-reorder --durations=15
+PLAIN := -m "not (slow or external or upgrade)" --ignore tests/sdk --ignore tests/console
 FAST := tests/unit tests/property tests/raft
 OTHER_MAKE := $(MAKE) --no-print-directory# a variable, because `make -n` runs lines that contain $(MAKE)
 
-# Runs the Rust tests with the options $(1), and beside them the Python tests with the markers $(2).
+# Runs the Rust tests with the options $(1), and beside them the Python tests with the options $(2).
 test_both = $(OTHER_MAKE) rust-tests ARGS="$(1)" >.venv/rust-tests.log 2>&1 & rust=$$!; \
-	$(OTHER_MAKE) .venv/.tests && $(PYTEST) -m "$(2)"; status=$$?; \
+	$(OTHER_MAKE) .venv/.tests && $(PYTEST) $(2); status=$$?; \
 	wait $$rust && grep '^test result' .venv/rust-tests.log || { cat .venv/rust-tests.log; status=1; }; \
 	exit $$status
 
-.PHONY: check test test-upgrade test-all chaos previous-version macos-check rust-tests races fuzz python-tests
+.PHONY: check test test-external test-nacos test-upgrade
+.PHONY: test-all chaos previous-version macos-check rust-tests races fuzz python-tests
 
 ## check: linters, type checks and tests without servers
 check: verify
-	$(PYTEST) $(FAST)
+	$(PYTEST) $(PLAIN) $(FAST)
 
-## test: Rust tests and all Python tests except the slow ones
+## test: the Rust tests, and the Python tests that need no other program
 test: test-build
-	@$(call test_both,,not slow)
+	@$(call test_both,,$(PLAIN))
 
-# The last release, 0.1.0. Without optimization it compiles in two minutes.
-PREVIOUS_COMMIT := ec5e1eb
-PREVIOUS := $(TARGET)/release-$(PREVIOUS_COMMIT)
-test-upgrade test-all python-tests: export NACOS_CORE_RELEASED ?= $(PREVIOUS)/bin/python
+## test-external: the tests with Java, Go, Node.js, a browser, other servers or root; `.ci/run` installs them
+test-external: test-build .venv/.tests
+	$(PYTEST) -m "external and not slow"
 
-previous-version: $(PREVIOUS)/installed
+## test-nacos: the client, the commands and `migrate` against a throw-away Nacos, as in NACOS=127.0.0.1:8848
+test-nacos: test-build .venv/.test-tools
+	@test -n "$(NACOS)" || { echo "make: name a Nacos whose data may be lost, as in NACOS=127.0.0.1:8848" >&2; exit 1; }
+	NACOS_TEST_SERVER=$(NACOS) $(BIN)/python -m pytest tests/nacos $(ARGS)
 
-$(PREVIOUS)/installed:
-	$(PYTHON) -m venv --clear $(PREVIOUS)
-	git archive --prefix=source/ --output $(PREVIOUS)/source.tar $(PREVIOUS_COMMIT)
+# The releases 0.1.0 and 0.2.0. Without optimization each compiles in two minutes.
+RELEASE_0_1 := $(TARGET)/release-ec5e1eb
+RELEASE_0_2 := $(TARGET)/release-1ed1eb3b
+test-upgrade test-all python-tests: export NACOS_CORE_RELEASED ?= $(RELEASE_0_1)/bin/python
+test-upgrade test-all python-tests: export NACOS_CORE_RELEASED_0_2 ?= $(RELEASE_0_2)/bin/python
+
+previous-version: $(RELEASE_0_1)/installed $(RELEASE_0_2)/installed
+
+$(RELEASE_0_1)/installed: BUILD_OPTIONS := --config-settings build-args='--features tls'
+$(TARGET)/release-%/installed:
+	$(PYTHON) -m venv --clear $(@D)
+	git archive --prefix=source/ --output $(@D)/source.tar $*
 	env -u CARGO_TARGET_DIR -u PYO3_PYTHON -u VIRTUAL_ENV \
 		CARGO_PROFILE_RELEASE_OPT_LEVEL=0 CARGO_PROFILE_RELEASE_LTO=off \
-		nice $(PREVIOUS)/bin/python -m pip install --quiet --config-settings build-args='--features tls' \
-		"nacos-core[schema] @ file://$(PREVIOUS)/source.tar"
+		nice $(@D)/bin/python -m pip install --quiet $(BUILD_OPTIONS) "nacos-core[schema] @ file://$(@D)/source.tar"
 	@touch $@
 
-## test-upgrade: upgrade a cluster of the last release member by member; needs the git history
-test-upgrade: test-build .venv/.test-tools previous-version
-	$(BIN)/python -m pytest --numprocesses=2 tests/process/test_rolling_upgrade.py tests/process/test_change_messages.py tests/process/test_ai_upgrade.py \
-		tests/process/test_encryption.py::test_released_version_refuses_an_encrypted_folder_unharmed
+## test-upgrade: upgrade clusters of the releases member by member, and go back; needs the git history
+test-upgrade: test-build .venv/.tests previous-version
+	$(PYTEST) -m upgrade
 
-## test-all: linters and all tests; the slow ones cover the upgrade, old SDKs, frameworks, packages, mutants, the whole API
-test-all: verify test previous-version
-	@$(call test_both,--ignored mutants,slow)
+## test-all: linters and all tests; the slow ones cover old SDKs, frameworks, packages, mutants, the whole API
+test-all: verify test test-external test-upgrade
+	@$(call test_both,--ignored mutants,-m "slow and not upgrade")
 
 ## chaos: official clients use a cluster under random faults, as in ARGS="--minutes 30"; needs root, ip, tc, Java, Maven, Go
 chaos: test-build .venv/.test-tools

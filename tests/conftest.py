@@ -9,8 +9,10 @@ from hypothesis import HealthCheck, settings
 
 import support.offline.sitecustomize  # blocks connections of this process to other machines
 import support.skips
+import support.tools
 from support.fork_server import use_quick_hashes
 
+_EXTERNAL_FOLDERS = {Path(__file__).parent / name for name in ("sdk", "console")}
 _GUARD = str(Path(__file__).parent / "support" / "offline")
 if _GUARD not in os.environ.get("PYTHONPATH", "").split(os.pathsep):
     os.environ["PYTHONPATH"] = os.pathsep.join(filter(None, [_GUARD, os.environ.get("PYTHONPATH")]))
@@ -28,6 +30,18 @@ settings.load_profile("project")
 
 def pytest_configure(config: pytest.Config) -> None:
     config.pluginmanager.register(support.skips, "support.skips")
+
+
+@pytest.hookimpl(tryfirst=True)  # before `-m` selects tests
+def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
+    for item in items:
+        if item.path.parent in _EXTERNAL_FOLDERS:
+            item.add_marker(pytest.mark.external)
+
+
+@pytest.hookimpl(tryfirst=True)  # before fixtures
+def pytest_runtest_setup(item: pytest.Item) -> None:
+    support.tools.is_plain_test = not any(map(item.get_closest_marker, ("external", "slow", "upgrade")))
 
 
 def pytest_collection_finish() -> None:

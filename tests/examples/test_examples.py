@@ -51,6 +51,7 @@ def test_github_workflow_has_valid_syntax(tmp_path: Path) -> None:
     run(["go", "run", ACTIONLINT, *workflows], tmp_path, CGO_ENABLED="0", GOWORK="off", GOFLAGS="-mod=mod")
 
 
+@pytest.mark.external
 def test_commands_of_the_github_workflow_work(tmp_path: Path, command_path: str) -> None:
     folder = copy("github-actions", tmp_path)
     steps = yaml.safe_load((folder / "test.yml").read_text())["jobs"]["test"]["steps"]
@@ -80,6 +81,7 @@ def test_commands_of_the_github_workflow_work(tmp_path: Path, command_path: str)
     assert '"kind":"config.get"' in printed, "the last step shows the requests"
 
 
+@pytest.mark.external
 def test_documented_control_requests_work(tmp_path: Path, command_path: str) -> None:
     lines = re.findall(r"^curl .*", PAGE.read_text(), re.MULTILINE)
     assert len(lines) == 8

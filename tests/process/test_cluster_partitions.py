@@ -42,6 +42,7 @@ def read_linearizable(node: NodeProcess, data_id: str) -> int:
     return answer.status
 
 
+@pytest.mark.external
 def test_isolated_leader_acknowledges_no_writes(separate: Separate) -> None:
     cluster = separate()
     with Writers(cluster.nodes) as writers:
@@ -67,6 +68,7 @@ def test_isolated_leader_acknowledges_no_writes(separate: Separate) -> None:
     check_consistency(cluster, writers)
 
 
+@pytest.mark.external
 def test_isolated_follower_refuses_writes_and_catches_up(separate: Separate) -> None:
     cluster = separate()
     alone = cluster.followers()[0]
@@ -82,6 +84,7 @@ def test_isolated_follower_refuses_writes_and_catches_up(separate: Separate) -> 
     check_consistency(cluster, writers)
 
 
+@pytest.mark.external
 def test_only_the_majority_of_five_nodes_accepts_writes(separate: Separate) -> None:
     cluster = separate(count=5)
     with Writers(cluster.nodes) as writers:
@@ -101,6 +104,7 @@ def test_only_the_majority_of_five_nodes_accepts_writes(separate: Separate) -> N
     assert cluster.wait_same(["many"]) == ["x"]
 
 
+@pytest.mark.external
 def test_fully_partitioned_cluster_is_read_only(separate: Separate) -> None:
     cluster = separate()
     wait_published(cluster.nodes[0], "known", "before")
@@ -118,6 +122,7 @@ def test_fully_partitioned_cluster_is_read_only(separate: Separate) -> None:
     assert cluster.wait_same(["known", "alone-0", "alone-1", "alone-2"]) == ["after", None, None, None]
 
 
+@pytest.mark.external
 def test_cluster_does_not_change_the_network_of_the_machine(tmp_path: Path) -> None:
     """Chromium cancels its requests when a link appears, so other tests would fail."""
 

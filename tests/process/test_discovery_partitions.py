@@ -87,6 +87,7 @@ def without_marker(pushed: list[tuple[str, ...]]) -> set[tuple[str, ...]]:
     return {tuple(ip for ip in ips if ip != MARKER) for ips in pushed}
 
 
+@pytest.mark.external
 def test_partition_shorter_than_the_grace_period_is_invisible(separate: Separate) -> None:
     cluster = start_cluster(separate, LONG_GRACE_MS)
     with contextlib.ExitStack() as stack:
@@ -101,6 +102,7 @@ def test_partition_shorter_than_the_grace_period_is_invisible(separate: Separate
         assert [without_marker(consumer.told) for consumer in consumers] == [{tuple(everything)}] * 3
 
 
+@pytest.mark.external
 def test_partition_keeps_local_providers_and_heals(separate: Separate) -> None:
     cluster = start_cluster(separate, GRACE_MS)
     alone, majority = cluster.nodes[2], cluster.nodes[:2]

@@ -65,6 +65,7 @@ def small_disk(tmp_path: Path) -> Iterator[Path]:
     subprocess.run(["umount", "--lazy", place], check=True)
 
 
+@pytest.mark.external
 @pytest.mark.skipif(sys.platform != "linux", reason="needs Linux, for tmpfs")
 def test_full_disk_refuses_changes_until_there_is_space(small_disk: Path, start_node: StartNode) -> None:
     ballast = small_disk / "ballast"
@@ -99,6 +100,7 @@ def test_full_disk_refuses_changes_until_there_is_space(small_disk: Path, start_
     assert call_http(node.port, "GET", phrases.V1_CONFIG, {"dataId": "refused", "group": phrases.GROUP}).status == 404
 
 
+@pytest.mark.external
 @pytest.mark.skipif(sys.platform != "linux", reason="needs Linux, for tmpfs")
 def test_scheduled_backup_leaves_space_for_the_log(small_disk: Path, start_node: StartNode) -> None:
     folder = small_disk / "backups"

@@ -25,6 +25,7 @@ TABLES = Path("/usr/share/mysql")
 
 MASTER_COMMAND = "show global variables where variable_name='read_only'"
 pytestmark = [
+    pytest.mark.external,
     pytest.mark.process,
     pytest.mark.skipif(SERVER is None, reason="needs mariadbd on PATH"),
 ]

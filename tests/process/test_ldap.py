@@ -7,6 +7,7 @@ import shutil
 import socket
 import subprocess
 from contextlib import contextmanager
+from importlib.util import find_spec
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -75,8 +76,11 @@ def group(name: str, unit: str, *members: str) -> str:
     return f"\ndn: cn={name},ou={unit},{BASE}\nobjectClass: groupOfNames\ncn: {name}\n{lines}"
 
 
-pytest.importorskip("ldap", reason="needs nacos-core[ldap]")
-pytestmark = pytest.mark.skipif(SLAPD is None or SLAPADD is None, reason="there is no slapd: apt install slapd")
+pytestmark = [
+    pytest.mark.external,
+    pytest.mark.skipif(find_spec("ldap") is None, reason="needs nacos-core[ldap]"),
+    pytest.mark.skipif(SLAPD is None or SLAPADD is None, reason="there is no slapd: apt install slapd"),
+]
 
 
 @contextmanager

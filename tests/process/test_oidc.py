@@ -19,7 +19,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterator
     from pathlib import Path
 
-pytestmark = pytest.mark.skipif(IS_MISSING, reason=WHY_MISSING)
+pytestmark = [pytest.mark.external, pytest.mark.skipif(IS_MISSING, reason=WHY_MISSING)]
 
 FAILED = "../../../ui/#sign-in-failed"
 

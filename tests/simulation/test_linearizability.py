@@ -20,11 +20,13 @@ if TYPE_CHECKING:
 CROWDED_SEEDS = range(1, 4)
 
 
+@pytest.mark.external
 def test_histories_of_many_clients_are_linearizable(judge: Judge) -> None:
     histories = [mutants.readers(seed).run().history for seed in CROWDED_SEEDS]
     assert judge(histories) == ["linearizable"] * len(histories)
 
 
+@pytest.mark.external
 @pytest.mark.parametrize("mutant", slow_after(1, ["read_before_the_no_op", "read_with_an_earlier_round"]))
 def test_judge_detects_stale_reads(mutant: str, judge: Judge, monkeypatch: pytest.MonkeyPatch) -> None:
     """Disable the check inside the simulation, which knows the order of the operations."""
@@ -40,6 +42,7 @@ def history(*calls: Call) -> History:
     return made
 
 
+@pytest.mark.external
 def test_judge_on_register_histories(judge: Judge) -> None:
     write = Call(0, "write", "k", 0.0, value=1, returned_at=1.0)
     unknown = Call(0, "write", "k", 0.0, value=1)
@@ -70,6 +73,7 @@ def test_judge_on_register_histories(judge: Judge) -> None:
     ]
 
 
+@pytest.mark.external
 def test_judge_on_lock_histories(judge: Judge) -> None:
     first = Call(0, "acquire", "k", 0.0, held_ms=5000, returned_at=0.5, result=7)
     unknown = Call(0, "acquire", "k", 0.0, held_ms=5000)

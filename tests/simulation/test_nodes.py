@@ -77,6 +77,7 @@ def run_with_equal_clocks(seed: int) -> Report:
     return simulation.run()
 
 
+@pytest.mark.external
 def test_histories_are_linearizable(judge: Judge) -> None:
     histories = [run_with_equal_clocks(seed).history for seed in (1, 2)]
     assert judge(histories) == ["linearizable"] * len(histories)
@@ -89,6 +90,7 @@ async def return_true(*_: object) -> bool:
     return True
 
 
+@pytest.mark.external
 @pytest.mark.parametrize("mutant", slow_after(0, ["acquire_what_is_held", "count_tokens_by_lock", "release_nothing"]))
 def test_judge_detects_wrong_locks(mutant: str, judge: Judge, monkeypatch: pytest.MonkeyPatch) -> None:
     """Disable the checks inside the simulation, which use the log."""

@@ -38,6 +38,7 @@ def test_seed_has_no_violation(seed: int) -> None:
     assert report.elections_count >= 1
 
 
+@pytest.mark.external
 def test_histories_are_linearizable(judge: Judge) -> None:
     histories = [report_of(seed).history for seed in SEEDS[:FAST_SEEDS_COUNT]]
     assert judge(histories) == ["linearizable"] * len(histories)

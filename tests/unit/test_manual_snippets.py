@@ -80,6 +80,7 @@ def test_python_and_yaml_are_valid_and_imported_names_exist() -> None:
     assert {hasattr(import_module(module), name) for module, names in imports for name in names.split(", ")} == {True}
 
 
+@pytest.mark.external
 def test_systemd_accepts_the_unit_and_the_override(tmp_path: Path) -> None:
     need("systemd-analyze")
     unit = tmp_path / "nacos-core.service"
@@ -89,6 +90,7 @@ def test_systemd_accepts_the_unit_and_the_override(tmp_path: Path) -> None:
     assert unit.name not in done.stderr.decode()
 
 
+@pytest.mark.external
 def test_nginx_accepts_the_location(tmp_path: Path) -> None:
     need("nginx")
     (location,) = (block for block in list_blocks("nginx") if block.startswith("location"))

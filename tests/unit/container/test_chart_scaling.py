@@ -49,6 +49,7 @@ def objects(ready: str) -> dict[str, object]:
     return found
 
 
+@pytest.mark.external
 @pytest.mark.parametrize(
     ("ready", "count", "refusal"),
     [("nyy", 1, "nacos-core-0"), ("ynnyy", 3, "nacos-core-1, nacos-core-2"), ("ynynn", 3, ""), ("nnn", 3, "")],

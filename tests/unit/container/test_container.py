@@ -174,6 +174,7 @@ def test_pod_needs_api_server_only_until_it_is_a_member(tmp_path: Path, monkeypa
     assert [path.name for path in tmp_path.iterdir()] == ["backups"]
 
 
+@pytest.mark.external
 def test_pod_trusts_an_authority_without_key_identifier(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """Older clusters have such authorities, and the default context of Python 3.13 refuses them."""
     need("openssl")

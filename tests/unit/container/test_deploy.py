@@ -61,6 +61,7 @@ def render(*options: str, chart: Path = CHART) -> list[dict[str, Any]]:
     return [each for each in yaml.safe_load_all(done.stdout) if each]
 
 
+@pytest.mark.external
 @pytest.mark.parametrize(
     "options",
     [
@@ -85,11 +86,13 @@ def test_chart_renders_valid_objects(options: tuple[str, ...]) -> None:
     assert named - VARIABLES == set()
 
 
+@pytest.mark.external
 def test_chart_refuses_unknown_values() -> None:
     with pytest.raises(AssertionError, match=r"replicas.* not allowed"):
         render("--set", "replicas=3")
 
 
+@pytest.mark.external
 def test_settings_of_a_values_file_reach_the_node(tmp_path: Path) -> None:
     values = tmp_path / "values.yaml"
     values.write_text("settings: {config-quota-bytes: 1048576, slow-request-ms: 0, auth: console}")
@@ -102,6 +105,7 @@ def test_settings_of_a_values_file_reach_the_node(tmp_path: Path) -> None:
     assert len(found) == len(listed), "no variable is set twice"
 
 
+@pytest.mark.external
 def test_alerts_select_the_job_of_a_release_with_any_name() -> None:
     objects = render("--set", "fullnameOverride=registry,serviceMonitor.enabled=true,auth.enabled=false")
     (monitor,) = (each for each in objects if each["kind"] == "ServiceMonitor")
@@ -115,6 +119,7 @@ def of_kind(objects: list[dict[str, Any]], kind: str) -> list[dict[str, Any]]:
     return [each for each in objects if each["kind"] == kind]
 
 
+@pytest.mark.external
 @pytest.mark.parametrize(
     ("values", "protocol"),
     [("tls.secret=", "http"), ("tls.secret=a", "https"), ("tls.secret=a,settings.tls=optional", "tcp")],
@@ -130,6 +135,7 @@ def test_service_meshes_get_the_protocol_of_each_port(values: str, protocol: str
     assert [port["appProtocol"] for port in members["spec"]["ports"]] == [protocol, "tcp", "tcp"]
 
 
+@pytest.mark.external
 @pytest.mark.parametrize(
     ("options", "ids"),
     [
@@ -152,6 +158,7 @@ def test_ids_of_pods_can_be_replaced_or_removed(options: tuple[str, ...], ids: d
     assert context == fixed | ids
 
 
+@pytest.mark.external
 def test_version_with_a_revision_gives_valid_labels(tmp_path: Path) -> None:
     chart = shutil.copytree(CHART, tmp_path / "chart")
     version = f"1.0.0+{'a' * 45}.{'b' * 20}"  # the cut falls after the dot
@@ -162,6 +169,7 @@ def test_version_with_a_revision_gives_valid_labels(tmp_path: Path) -> None:
             assert re.fullmatch(r"[A-Za-z0-9]([\w.-]{0,61}[A-Za-z0-9])?", value)
 
 
+@pytest.mark.external
 def test_service_monitor_takes_its_own_tls_settings() -> None:
     def tls_config(more: str) -> object:
         objects = render("--set", f"serviceMonitor.enabled=true,auth.enabled=false,tls.secret=own{more}")

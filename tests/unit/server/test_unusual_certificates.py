@@ -54,6 +54,7 @@ def hub_with(folder, name: str, authorities: bytes | None = None) -> _core.Hub:
     return hub
 
 
+@pytest.mark.external
 @pytest.mark.parametrize(
     ("name", "message"),
     [("v1", "version 1.*subjectAltName"), ("p521", "unsupported type: use ECDSA"), ("rsa1024", "RSA with 2048")],
@@ -63,6 +64,7 @@ def test_unsupported_server_certificate_is_explained(folder, name: str, message:
         hub_with(folder, name)
 
 
+@pytest.mark.external
 @pytest.mark.parametrize(
     ("name", "message"),
     [

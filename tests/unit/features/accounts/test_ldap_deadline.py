@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+from importlib.util import find_spec
 from typing import TYPE_CHECKING, Any, cast
 
 import pytest
@@ -15,7 +16,7 @@ from nacos_core.settings import Settings
 if TYPE_CHECKING:
     from trio.testing import MockClock
 
-pytest.importorskip("ldap", reason="needs nacos-core[ldap]")
+pytestmark = [pytest.mark.external, pytest.mark.skipif(find_spec("ldap") is None, reason="needs nacos-core[ldap]")]
 
 
 async def test_stalled_handshakes_end_at_the_deadline(mock_clock: MockClock, nursery: trio.Nursery) -> None:
