@@ -6,6 +6,8 @@ import contextlib
 import itertools
 from typing import TYPE_CHECKING, Any
 
+import pytest
+
 from support.cluster_process import wait_until
 from support.discovery_clients import Consumer, HttpProvider, Provider, listed
 from support.patience import PATIENCE_S
