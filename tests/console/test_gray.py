@@ -72,30 +72,28 @@ def test_dialogs_name_the_clients_that_miss_a_change(node: NodeProcess, open_vie
 
         def check_dialog(button: str, result: str) -> None:
             page.get_by_role("button", name=button).click()
-            expect(page.locator("dialog")).to_contain_text(
-                f"1 of 2 clients has the gray release beta and will {result}"
-            )
+            expect(page.locator("dialog")).to_contain_text(f"1 of 2 clients has the gray release beta{result}")
             expect(page.locator("dialog")).to_contain_text(namespace)
 
         page.get_by_role("link", name="Configurations").click()
         page.get_by_role("link", name="a.yaml Gray").click()
         expect(page.get_by_role("link", name="Gray releases 1")).to_be_visible()
-        check_dialog("Delete", "keep it")
+        check_dialog("Delete", ", which will end too")
         page.keyboard.press("Escape")
         page.get_by_label("Content").click()
         page.keyboard.type("# edited")
-        check_dialog("Review and publish", "not get this")
+        check_dialog("Review and publish", " and will not get this")
         assert accessibility_errors(page) == []
         page.get_by_role("button", name="Publish", exact=True).click()
         expect(page.get_by_text("a.yaml is published")).to_be_visible()
 
         oldest = md5("user: first\n")
         page = open_view(f"versions?namespace={namespace}&group=G&name=a.yaml&md5={oldest}")
-        check_dialog("Restore this version", "not get this")
+        check_dialog("Restore this version", " and will not get this")
 
         page = open_view(f"replace?namespace={namespace}&find=second&with=third")
         page.get_by_role("button", name="Preview").click()
-        check_dialog("Publish changes", "not get this")
+        check_dialog("Publish changes", " and will not get this")
 
 
 def test_failed_search_for_releases_is_not_taken_for_none(node: NodeProcess, open_view: OpenView) -> None:

@@ -15,7 +15,7 @@ from support.node_process import NodeProcess
 from support.patience import PATIENCE_S
 from wire import phrases
 from wire.client import call_http
-from wire.test_console_configs import CONSOLE, get, md5, new_key, publish, remove
+from wire.test_console_configs import CONSOLE, get, md5, new_key, publish
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -84,11 +84,9 @@ def test_lists_of_all_namespaces_count_only_readable_configurations(tmp_path: Pa
             assert [each["namespaceId"] for each in items] == ["dev"]
 
 
-def test_gray_release_is_listed_after_its_formal_version_is_removed(node: NodeProcess) -> None:
+def test_gray_release_is_listed_without_a_formal_version(node: NodeProcess) -> None:
     key = new_key()
-    publish(node, key, "a")
     publish(node, key, "b", grayPercent="20")
-    remove(node, key)
     assert [each["dataId"] for each in get(node, "config/gray/all", namespaceId=key["namespaceId"])] == [key["dataId"]]
 
 

@@ -33,12 +33,12 @@ class Proposer:
     """Proposes commands to the log and waits for their results.
 
     Args:
-        propose: alternative to ``raft.propose``, for example with validation.
+        propose: alternative to ``raft.propose``, for example with validation. Features may wrap the attribute.
     """
 
     def __init__(self, raft: Consensus, propose: Propose | None = None) -> None:
         self._raft = raft
-        self._propose = propose or raft.propose
+        self.propose = propose or raft.propose
 
     async def apply(self, command: Command) -> Outcome:
         """Wait until the command is durable and applied. Cancellation ends the wait, but not the command.
@@ -55,7 +55,7 @@ class Proposer:
             results.append(result)
             done.set()
 
-        self._propose(command, complete)
+        self.propose(command, complete)
         self._raft.flush()
         await done.wait()
         result = results[0]

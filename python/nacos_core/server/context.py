@@ -80,6 +80,9 @@ class Gate(Protocol):
     def admit(self, request: Request, command: "Command") -> "Command":
         """Return the command for the log, or raise the error that refuses it."""
 
+    def admit_consequence(self, command: "Command") -> "Command":
+        """Return the command for the log that completes an applied change, and so needs no review of its own."""
+
     async def submit(self, request: Request, commands: "Sequence[Command]") -> "NacosCoreError":
         """Store commands for review, and return ``Submitted`` or the error that refuses them."""
 

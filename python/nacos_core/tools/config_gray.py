@@ -3,6 +3,7 @@
 import argparse
 import hashlib
 import sys
+from collections.abc import Collection
 from datetime import UTC, datetime
 from functools import partial
 from typing import TYPE_CHECKING, Any, Final
@@ -20,6 +21,7 @@ if TYPE_CHECKING:
 SUMMARY: Final = "list, start, promote and stop gray releases, which only some clients get"
 _CONFIG: Final = "/nacos/v3/admin/cs/config"
 _VERSIONS: Final = "/nacos/v3/console/cs/config/gray/versions"
+_ALL: Final = "/nacos/v3/console/cs/config/gray/all"
 _CHANGES: Final = "/nacos/v3/console/cs/history/versions"
 _EVENTS: Final = "/nacos/v3/admin/cs/history/list"
 
@@ -92,6 +94,31 @@ async def warn_of_releases(admin: "Admin", args: argparse.Namespace, command: st
     for name in names:
         text = f"the gray release {name} is running, and its clients do not get this version (see `config gray list`)"
         remote.print_message(command, text)
+
+
+async def warn_of_namespace(admin: "Admin", namespace: str, command: str) -> None:
+    """Print a warning for each gray release of a namespace, after many of its configurations were replaced."""
+    for key, name in await _find_all(admin, namespace):
+        _warn(command, key, name)
+
+
+async def warn_of_changed(admin: "Admin", keys: Collection[tuple[str, str, str]], command: str) -> None:
+    """Print a warning for each gray release of the configurations with these namespaces, groups and data ids."""
+    for key, name in await _find_all(admin, "*"):
+        if key in keys:
+            _warn(command, key, name)
+
+
+async def _find_all(admin: "Admin", namespace: str) -> list[tuple[tuple[str, str, str], str]]:
+    try:
+        found = await admin.request("GET", _ALL, {"namespaceId": namespace})
+        return [((each["namespaceId"], each["groupName"], each["dataId"]), each["grayName"]) for each in found]
+    except (NacosCoreError, KeyError, TypeError):  # the change has succeeded; Nacos has no such list
+        return []
+
+
+def _warn(command: str, key: tuple[str, str, str], name: str) -> None:
+    remote.print_message(command, f"the gray release {name} of {'/'.join(key)} runs, and its clients keep its content")
 
 
 async def find_gray_events(admin: "Admin", args: argparse.Namespace) -> dict[str, str]:

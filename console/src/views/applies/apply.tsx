@@ -31,7 +31,8 @@ function OneApply({ summary, changes }: Details) {
     const text = (
       <>
         <p>{t("takeBackText")}</p>
-        <GrayNotice of={await findGrayReleases(changes)} />
+        <GrayNotice of={await findGrayReleases(changes.filter((each) => each.operation !== "I"))} />
+        <GrayNotice of={await findGrayReleases(changes.filter((each) => each.operation === "I"))} isRemoval />
       </>
     );
     const title = t("takeBackTitle", { id });

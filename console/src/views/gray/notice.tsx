@@ -63,7 +63,7 @@ export function hasNewRelease(shown: GrayReleases, found: GrayReleases): boolean
   return found.running.some(({ release }) => !names.has(release.grayName));
 }
 
-/** Say which clients will not get a change. With `isRemoval`, say that they keep their version. */
+/** Say which clients will not get a change. With `isRemoval`, say that their release ends. */
 export function GrayNotice({ of, isRemoval = false }: { of: GrayReleases; isRemoval?: boolean }) {
   if (of.failure !== undefined) {
     return (
@@ -78,7 +78,7 @@ export function GrayNotice({ of, isRemoval = false }: { of: GrayReleases; isRemo
       <ul class="gray-notice" tabIndex={0}>
         {of.running.map(({ release, clients }) => {
           const values = { name: release.grayName, ...clients };
-          const [counted, uncounted] = isRemoval ? (["keepIt", "someKeepIt"] as const) : (["missIt", "someMissIt"] as const);
+          const [counted, uncounted] = isRemoval ? (["loseIt", "someLoseIt"] as const) : (["missIt", "someMissIt"] as const);
           return (
             <li key={`${keyText(release)}\n${release.grayName}`}>
               {of.isBatch && `${release.namespaceId} / ${release.groupName} / ${release.dataId}: `}

@@ -45,13 +45,13 @@ export const t = textsOf({
   getIt: ["{count} of {all} connected clients get it", "{all} 个在线客户端中有 {count} 个获得此版本"],
   gone: ["The gray release {name} has ended in the meantime.", "灰度发布 {name} 在此期间已结束。"],
   group: ["Group", "分组"],
-  keepIt: [
-    "{count} of {all} {all:client|clients} {has|have} the gray release {name} and will keep it.",
-    "{all} 个客户端中有 {count} 个使用灰度发布 {name}，将继续保留该版本。",
-  ],
   labels: ["Label expression", "标签表达式"],
   labelsHelp: ["All parts must match. Only clients with gRPC have labels.", "所有条件都必须满足。仅 gRPC 客户端有标签。"],
   labelsOf: ["Clients with {labels}", "标签符合 {labels} 的客户端"],
+  loseIt: [
+    "{count} of {all} {all:client|clients} {has|have} the gray release {name}, which will end too.",
+    "{all} 个客户端中有 {count} 个使用灰度发布 {name}，该灰度发布也将结束。",
+  ],
   missIt: [
     "{count} of {all} {all:client|clients} {has|have} the gray release {name} and will not get this change.",
     "{all} 个客户端中有 {count} 个使用灰度发布 {name}，不会收到此更改。",
@@ -80,7 +80,7 @@ export const t = textsOf({
   selectBy: ["Select clients by", "选择客户端的方式"],
   share: ["Percentage of the clients", "客户端百分比"],
   shareHelp: ["Clients that have it keep it when you increase this.", "提高百分比时，已获得的客户端保持不变。"],
-  someKeepIt: ["Clients of the gray release {name} will keep it.", "灰度发布 {name} 的客户端将继续保留该版本。"],
+  someLoseIt: ["The gray release {name} will end too.", "灰度发布 {name} 也将结束。"],
   someMissIt: [
     "Clients of the gray release {name} will not get this change.",
     "灰度发布 {name} 的客户端不会收到此更改。",

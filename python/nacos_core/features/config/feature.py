@@ -29,6 +29,7 @@ from nacos_core.features.config.history import Retention
 from nacos_core.features.config.quotas import Quotas
 from nacos_core.features.config.service import ConfigCommands
 from nacos_core.features.config.tasks.history import run_retention
+from nacos_core.features.config.tasks.orphans import OrphanRemover
 from nacos_core.features.config.tasks.quotas import QuotaSettings
 from nacos_core.features.config.tasks.schemas import ContentValidator
 from nacos_core.server.feature import Feature, Host
@@ -38,6 +39,8 @@ from nacos_core.server.routes import OnDemand
 def _open(host: Host) -> None:
     context, strictness = host.context, host.settings.config_validation
     host.keep(ConfigCommands(host.hub.configs.get))
+    context.propose = OrphanRemover(context, context.propose).propose
+    host.proposer.propose = OrphanRemover(context, host.proposer.propose).propose
     validator = host.keep(
         ContentValidator(strictness, host.hub, context.propose, host.process_events, host.open_process)
     )

@@ -345,3 +345,13 @@ proptest! {
         }
     }
 }
+
+#[test]
+fn previous_event_belongs_to_the_same_version() {
+    let mut configs = filled();
+    configs.put(KEY, config("second"));
+    release(&mut configs, "beta 2", spec("beta", u32::MAX, "beta", "10.0.0.1")).unwrap();
+    let before = |id| configs.event_before(KEY, id).map(|event| event.id);
+    assert_eq!([before(1), before(6)], [Some(6), Some(1)], "1 is also the id of the config");
+    assert_eq!([before(7), before(5)], [Some(5), None]);
+}

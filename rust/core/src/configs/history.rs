@@ -93,6 +93,10 @@ impl Event {
         }
     }
 
+    fn gray_name(&self) -> Option<&str> {
+        self.gray.as_ref().map(|spec| &*spec.name)
+    }
+
     /// Return the user who made the change.
     pub fn source_user(&self) -> Option<&str> {
         match &self.change {
@@ -237,15 +241,17 @@ impl Configs {
         self.history.index.range(..id).rev().take(count).filter_map(|(&id, _)| self.event(id))
     }
 
-    /// Return the newest event of a key before the event `id`. If `id` is the id of the config itself, return the
-    /// latest event, because clients send either id (protocol/semantics.md section 4.3).
+    /// Return the newest event before the event `id` that changed the same version: the formal one, or a gray release.
+    /// If `id` is the id of the config itself, return the latest event of the formal version, because clients send
+    /// either id (protocol/semantics.md section 4.3).
     pub fn event_before(&self, key: KeyParts<'_>, id: u64) -> Option<&Event> {
         let entry = &self.entries[self.find(key)?];
         let events = entry.history.as_deref()?;
         if entry.config.as_ref().is_some_and(|config| config.id() == id) {
-            return events.back();
+            return events.iter().rfind(|event| event.gray.is_none());
         }
-        events.get(position(events, id)?.checked_sub(1)?)
+        let at = position(events, id)?;
+        events.range(..at).rfind(|event| event.gray_name() == events[at].gray_name())
     }
 
     /// Return the id of the newest event ever recorded; 0 if there was none. The id of a config is the id of the event

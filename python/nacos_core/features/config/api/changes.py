@@ -197,7 +197,7 @@ class RemovedConfig(Parameters):
     response=bool,
 )
 def remove_config(call: Call, asked: RemovedConfig) -> Deferred:
-    """Remove a configuration. This also succeeds if it does not exist."""
+    """Remove a configuration with its gray releases. This also succeeds if it does not exist."""
     _refuse_gray_removal(call)
     return call.propose(
         build_remove_command(call.context, call.request, asked.key, asked.tag, asked.author, asked.message)

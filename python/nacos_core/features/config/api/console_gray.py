@@ -89,7 +89,7 @@ class FindGrayReleases(Parameters):
 
 @endpoint(GET("/nacos/v3/console/cs/config/gray/all"), access="identity", response=list[GrayRelease])
 async def list_all_gray_releases(call: Call, asked: FindGrayReleases) -> list[GrayRelease]:
-    """Return all gray releases that the user may view, also those whose formal version was removed."""
+    """Return all gray releases that the user may view, also those without a formal version."""
     configs, background = call.context.hub.configs, call.context.background
     namespace = None if asked.namespace == ANY else namespace_of(asked.namespace)
     check_same_namespace(call, namespace)

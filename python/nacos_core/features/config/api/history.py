@@ -88,7 +88,7 @@ class PreviousEvent(Parameters):
     statuses=(404,),
 )
 def get_previous_event(call: Call, asked: PreviousEvent) -> dict[str, object]:
-    """Return the event before another one, or the latest event of a configuration."""
+    """Return the event of the same version before another one, or the latest event of the formal version."""
     found = call.context.hub.configs.history_event_before(*asked.key, asked.id)
     if found is None:
         text = f"previous config history for id = {asked.id} not exist"
@@ -293,6 +293,7 @@ def _further_attributes(config: "ConfigView", event: "HistoryEvent | None" = Non
     info = dict.fromkeys(_INFO_ORDER) | {
         "type": config.type,
         "src_user": config.source_user,
+        "gray_name": event and _gray_name(event),
         "gray_rule": gray.rule_text(event.gray) if event is not None and event.gray is not None else None,
         **{each.event_name: attributes[name] for name, each in ATTRIBUTES.items() if each.event_name},
         "change_message": event and event.message,

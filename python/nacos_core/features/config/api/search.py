@@ -14,7 +14,7 @@ from nacos_core.server.call import Call
 from nacos_core.server.endpoint import CONSOLE, GET, Variant, endpoint
 from nacos_core.server.numbers import PAGE_SIZE_DEFAULT, positive
 from nacos_core.server.parameters import Input, Parameters, composed
-from nacos_core.server.responses import NOT_FOUND, VALIDATION, Page, RestResult, page, rest_result
+from nacos_core.server.responses import NOT_FOUND, VALIDATION, Page, Reply, RestResult, page, rest_result
 from nacos_core.server.writers import MissingParameter, RequestError
 
 if TYPE_CHECKING:
@@ -150,8 +150,10 @@ async def _write(call: Call, found: _core.ConfigSearch) -> bytes:
     response=dict[str, object],
     statuses=(404,),
 )
-def get_config(call: Call, asked: OneConfig) -> dict[str, object]:
-    """Return a configuration with all its attributes."""
+def get_config(call: Call, asked: OneConfig) -> dict[str, object] | Reply:
+    """Return a configuration with all its attributes. For a missing one, version 1 has an empty body."""
+    if call.version == 1 and not call.context.hub.configs.md5(*asked.key):
+        return Reply(200, (), b"")
     return describe(call.version, asked.key, _require(call, asked.key))
 
 

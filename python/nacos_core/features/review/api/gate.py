@@ -92,6 +92,10 @@ class ReviewGate:
             raise ConfigRefused(f"namespace {namespace} is protected; {NO_AUTHENTICATION}, {remedy}")
         raise ReviewNeeded(explain_protection(namespace, command))
 
+    def admit_consequence(self, command: Command) -> Command:
+        """Return the command for the log that completes an applied change, and so needs no review of its own."""
+        return Permit("", command) if self._reviews.find_blocking(command) else command
+
     async def submit(self, request: "Request", commands: Sequence[Command]) -> NacosCoreError:
         """Store commands for review, and return ``Submitted`` or the error that refuses them."""
         try:

@@ -142,7 +142,18 @@ async def get_request(call: Call, asked: OneRequest) -> ShownRequest:
             call.note("config.reveal", object, detail)
     summary, why = _summarize(call, request), _find_why_not_reviewer(call, request)
     changes = await call.context.background.run_in_thread(lambda: [_show(it, asked.reveal) for it in request.edits])
-    return ShownRequest(summary, changes, request.notes, why)
+    return ShownRequest(summary, changes, [*request.notes, *_describe_releases(call, request)], why)
+
+
+def _describe_releases(call: Call, request: Request) -> list[str]:
+    """Return what a pending request means for the gray releases that run now."""
+    return [
+        f"the gray release {release.name} of {'/'.join(edit.key)} "
+        + ("ends with the removal" if edit.after is None else "runs, and its clients do not get this change")
+        for edit in (request.edits if request.stage in PENDING else ())
+        if edit.action in ("publish", "remove", "rollback")
+        for release in call.context.hub.configs.grays(*edit.key)
+    ]
 
 
 class Revision(Parameters):

@@ -1,0 +1,55 @@
+"""Finds the gray releases that must end because their configuration was removed (docs/gray.md).
+
+The commands that remove a configuration leave its releases, and all versions must apply them alike. Further commands
+therefore end the releases. Orphans remain if a member stops in between, or if it runs 0.2.0. They end when the
+configuration is removed or created again.
+"""
+
+import logging
+from typing import TYPE_CHECKING
+
+from nacos_core import limits
+from nacos_core.features.config.commands import PublishConfig, RemoveConfig, RemoveGray
+
+if TYPE_CHECKING:
+    from nacos_core._core import Configs
+    from nacos_core.replication.commands import Command
+    from nacos_core.replication.state_machine import ConfigKey
+
+_logger = logging.getLogger(__name__)
+
+
+def build_endings(configs: "Configs", command: "Command", after_id: int) -> list[RemoveGray]:
+    """Return the commands that end the orphans of the configurations that an applied command has removed or created.
+
+    Args:
+        after_id: the last event of the history before the command was proposed.
+    """
+    if isinstance(command, RemoveConfig) and not configs.md5(*command.key):  # also if it did not exist before
+        by = command.source_user, command.source_ip, command.message
+        return [RemoveGray(*command.key, each.name, *by) for each in configs.grays(*command.key)]
+    if isinstance(command, PublishConfig) and not configs.grays(*command.key):  # the frequent case
+        return []
+    last_id = configs.last_event_id
+    keys = {
+        (each.namespace, each.group, each.data_id)
+        for each in (configs.events_before(last_id + 1, last_id - after_id) if last_id > after_id else ())
+        if each.id > after_id and each.gray is None and each.operation != "U"
+    }
+    return [ending for key in sorted(keys) if configs.grays(*key) for ending in _end_orphans(configs, key)]
+
+
+def _end_orphans(configs: "Configs", key: "ConfigKey") -> list[RemoveGray]:
+    """End the releases that nobody has published since the latest removal, in the name of its author."""
+    releases = {each.name: each for each in configs.grays(*key)}
+    for event in configs.history(*key, 0, limits.HISTORY_PAGE_SIZE_MAX)[1]:
+        if event.gray is not None:
+            releases.pop(event.gray[0], None)
+        elif event.operation == "D":
+            # A publication that repeats a release has no event, but sets its time.
+            names = [name for name, each in releases.items() if each.config.last_modified_ms <= event.stamped_ms]
+            return [RemoveGray(*key, name, event.source_user, event.source_ip, event.message) for name in names]
+    for name in releases:
+        text = "the gray release %s is older than its new configuration and keeps its clients: config=%s/%s/%s"
+        _logger.warning(text, name, *key)
+    return []
