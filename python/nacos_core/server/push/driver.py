@@ -14,7 +14,8 @@ from nacos_core.server.push.long_poll import LongPolls
 from nacos_core.server.push.metrics import PushCounts, PushMetrics
 from nacos_core.server.push.schedule import SERVICES_AT_ONCE_COUNT, PushSchedule
 from nacos_core.server.push.tracker import PushTracker
-from nacos_core.server.push.udp_subscribers import Subscriber, UdpSubscribers
+from nacos_core.server.push.udp_pacing import UdpPacing
+from nacos_core.server.push.udp_subscribers import Address, Subscriber, UdpSubscribers
 
 if TYPE_CHECKING:
     from nacos_core._core import FuzzyWatched, Hub, LongPoll, OutdatedPoll, PushAcknowledged, UdpSubscribed
@@ -86,6 +87,7 @@ class Pushes:
         self._config_watches = FuzzyPushes(hub, fuzzy.CONFIGS, _tracker(retries.CONFIGS), _tracker(retries.CONFIGS))
         self._long_polls = LongPolls()
         self._udp = UdpSubscribers()
+        self._udp_pacing = UdpPacing()
         self._udp_port = udp_port
         self._is_ready = is_ready
         self.is_enabled: Callable[[], bool] = lambda: True
@@ -101,7 +103,7 @@ class Pushes:
         self._may_have_listeners = False
         """False until the node is ready for the first time. Until then it may apply a long log."""
         if udp_port is not None:
-            udp_port.on_acknowledged = self._udp.record_ack
+            udp_port.on_acknowledged = self._record_udp_ack
         self._observer: PushObserver | None = None
         self._watchers: dict[tuple[str, Key], dict[object, Watcher]] = {}
         self._sleeps_until = inf
@@ -311,15 +313,26 @@ class Pushes:
         count, size_bytes = self._hub.connections.push_service(*key, self._wall_clock())
         self._schedule.record_push(key, now, subscribers_count=count, size_bytes=size_bytes)
         self._await_acknowledgements(retries.SERVICES, now)
-        if self._udp_port is not None:
-            for subscriber in self._udp.of(key, now):
-                if not self._may_read(subscriber.user, "naming", key):
-                    continue
-                clusters = subscriber.clusters
-                service = self._hub.naming.service_info(*key, clusters, False, self._wall_clock(), grouped_name=True)
-                stamp, datagram = self._udp_port.push(subscriber.address, service)
-                if datagram:
-                    self._udp.record_sent(subscriber.address, stamp, datagram, now)
+        for subscriber in self._udp.of(key, now):
+            self._push_over_udp(key, subscriber, now)
+
+    def _push_over_udp(self, key: Key, subscriber: Subscriber, now: float) -> None:
+        if self._udp_port is None or not self._may_read(subscriber.user, "naming", key):
+            return
+        if (outdated := self._udp_pacing.hold((key, subscriber))) is not None:
+            self._udp.record_ack(subscriber.address, outdated)  # the newer list replaces its retry
+            return
+        service = self._hub.naming.service_info(*key, subscriber.clusters, False, self._wall_clock(), grouped_name=True)
+        stamp, datagram = self._udp_port.push(subscriber.address, service)
+        if datagram:
+            self._udp.record_sent(subscriber.address, stamp, datagram, now)
+            self._udp_pacing.record_sent((key, subscriber), stamp, now)
+
+    def _record_udp_ack(self, address: Address, stamp: int) -> None:
+        self._udp.record_ack(address, stamp)
+        if (subscription := self._udp_pacing.record_ack(address, stamp)) is not None:
+            self._push_over_udp(*subscription, trio.current_time())
+            self._wake.set()
 
     def _may_read(self, user: str | None, kind: str, key: Key) -> bool:
         """Return whether a user may still read a key. The core checks this itself for gRPC connections."""
@@ -354,6 +367,7 @@ class Pushes:
             self._retry_at,
             self._long_polls.next_deadline(),
             self._udp.next_deadline(),
+            self._udp_pacing.next_deadline(),
             self._service_watches.next_deadline(),
             self._config_watches.next_deadline(),
         )
@@ -373,6 +387,8 @@ class Pushes:
         self._config_watches.send_due(now)
         for request in self._long_polls.take_expired(now):
             self._hub.connections.reply_long_poll(request.connection, request.call, [])
+        for key, subscriber in self._udp_pacing.take_due(now):
+            self._push_over_udp(key, subscriber, now)
         if self._udp_port is not None:
             for address, datagram in self._udp.take_due(now):
                 self._udp_port.send(address, datagram)
