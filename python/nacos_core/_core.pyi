@@ -772,7 +772,7 @@ class Naming:
         """Replace the publisher's instances in a service by a JSON array of instances. Raise KindConflict if the
         service has persistent instances.
         """
-    def check_kind(self, namespace: str, group: str, service: str, ephemeral: bool) -> None:
+    def check_kind(self, namespace: str, group: str, service: str, ephemeral: bool, now_ms: int) -> None:
         """Check before a proposal that a service may contain this kind of instance. Raise KindConflict if not."""
     def deregister(self, publisher: int, namespace: str, group: str, service: str, now_ms: int) -> bool: ...
     def apply_persistent(

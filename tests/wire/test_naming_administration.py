@@ -301,9 +301,9 @@ def test_update_without_cluster_finds_the_instance(operator: Operator, base: str
     assert (operator.host()["clusterName"], operator.host()["weight"]) == ("c1", 4.0)
 
 
-def test_persistent_instance_is_changed_without_its_kind(operator: Operator) -> None:
-    operator.register(ephemeral="false")
-    operator.register(weight="2")
+def test_persistent_instance_is_removed_but_not_replaced_without_its_kind(operator: Operator) -> None:
+    operator.register(ephemeral="false", weight="2")
+    assert operator.instance("POST", f"{V1}/instance").status == 400
     assert (operator.host()["ephemeral"], operator.host()["weight"]) == (False, 2.0)
     assert operator.instance("DELETE", f"{V1}/instance").text == "ok"
     assert operator.listed()["hosts"] == []
@@ -380,7 +380,7 @@ def test_metadata_batch_is_added_and_removed(operator: Operator, base: str) -> N
     assert updated(operator.call("PUT", path, metadata='{"b":"2"}')) == {of_80, of_81}
     one = json.dumps([{"ip": IP, "port": 81, "clusterName": "c1"}, {"ip": "10.9.9.9", "port": 1}])
     assert updated(operator.call("PUT", path, metadata='{"c":"3"}', instances=one)) == {of_81}
-    assert updated(operator.call("PUT", path, metadata='{"d":"4"}', consistencyType="persist")) == set()
+    assert updated(operator.call("PUT", path, metadata='{"b":"2"}', consistencyType="persist")) == {of_80, of_81}
     shown = {host["port"]: host["metadata"] for host in operator.listed()["hosts"]}
     assert shown == {80: {"a": "1", "b": "2"}, 81: {"b": "2", "c": "3"}}
     assert updated(operator.call("DELETE", path, metadata='{"a":"","b":""}', instances="[]")) == {of_80, of_81}

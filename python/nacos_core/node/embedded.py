@@ -104,7 +104,7 @@ class Naming:
             self._publish(key, self._local.with_instance(key, instance))
         else:
             try:
-                self._hub.naming.check_kind(*key, False)
+                self._hub.naming.check_kind(*key, False, self._wall_clock())
             except ValueError as error:
                 raise InvalidParameter(str(error)) from None
             await self._proposer.apply(RegisterPersistent(*key, write_instances(instance)))
@@ -259,7 +259,7 @@ class ConfigService:
         return md5
 
     async def remove(self, data_id: str, *, group: str = DEFAULT_GROUP, namespace: str = DEFAULT_NAMESPACE) -> bool:
-        """Remove a configuration durably. Return False if it did not exist.
+        """Remove a configuration and its gray releases durably. Return False if it did not exist.
 
         Raises:
             InvalidParameter: a value is invalid.

@@ -49,9 +49,9 @@ impl Naming {
         self.lock().register(publisher, &name, instances, now_ms).map_err(|error| errors::apply(&error))
     }
 
-    fn check_kind(&self, namespace: &str, group: &str, service: &str, ephemeral: bool) -> PyResult<()> {
+    fn check_kind(&self, namespace: &str, group: &str, service: &str, ephemeral: bool, now_ms: u64) -> PyResult<()> {
         let name = self::service((namespace, group, service))?;
-        self.lock().registry().check_kind(name.key(), ephemeral).map_err(|error| errors::kind(&error))
+        self.lock().registry().check_kind(name.key(), ephemeral, now_ms).map_err(|error| errors::kind(&error))
     }
 
     fn deregister(&self, publisher: u64, namespace: &str, group: &str, service: &str, now_ms: u64) -> PyResult<bool> {

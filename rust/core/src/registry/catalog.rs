@@ -181,7 +181,7 @@ impl Registry {
     /// service does not exist.
     pub fn write_service_detail(&self, key: KeyParts<'_>, out: &mut Vec<u8>) -> bool {
         let Some(service) = self.services.find(key).map(|service| self.services.get(service)) else { return false };
-        let Some(ephemeral) = service.is_ephemeral() else { return false };
+        let Some(ephemeral) = self.service_is_ephemeral(key) else { return false };
         let record = service.service_metadata.as_ref().and_then(|service_metadata| service_metadata.service.as_ref());
         let instances = self.effective_instances(key);
         let (no_pairs, default_cluster) = (Pairs::new(), ClusterRecord::default());

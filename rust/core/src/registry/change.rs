@@ -8,7 +8,7 @@ use super::digest::Digest;
 use super::distro::visible;
 use super::key::KeyParts;
 use super::model::PublisherRef;
-use super::overlay::{Overlay, Pairs, id_of, write_id};
+use super::overlay::{Overlay, Pairs, Presence, id_of, write_id};
 use super::publication;
 use super::service_metadata::{ClusterRecord, Selector, ServiceMetadata, ServiceRecord};
 use super::services::Service;
@@ -199,6 +199,7 @@ impl Registry {
         });
         let service = self.find_or_create_service(key);
         self.services.add_to_group(service, ephemeral);
+        self.services.get_mut(service).created_ms = now_ms;
         Ok(())
     }
 
@@ -236,6 +237,8 @@ impl Registry {
             let mut overlay = before.and_then(|overlays| overlays.get(&id)).cloned().unwrap_or_default();
             update(&mut overlay);
             overlay.revision = self.metadata_revision;
+            // If the instance is gone, the change is meant for its next registration.
+            overlay.presence = Presence::Unseen;
             if overlay.metadata_characters() > METADATA_CHARACTERS_MAX {
                 return Err(MetadataChangeError::TooLong);
             }

@@ -5,7 +5,7 @@ use super::Registry;
 use super::change::Expiry;
 use super::key::ResourceKey;
 use super::links::Links;
-use super::overlay::{Presence, id_of};
+use super::overlay::{OVERLAY_WAITING_MS, Presence, id_of};
 use super::publication::Publication;
 use crate::limits::EXPIRED_COUNT_MAX;
 use std::collections::HashSet;
@@ -31,15 +31,17 @@ impl Registry {
             let Some(service_metadata) = entry.service_metadata.as_deref_mut() else { continue };
             let mut expiry = Expiry::default();
             let record = service_metadata.service.as_mut().filter(|record| !record.created);
-            let is_expired =
-                |presence: &mut Presence, is_here| presence.observe(is_here, has_full_view, now_ms, after_ms);
+            let is_expired = |presence: &mut Presence, is_here, awaited_ms| {
+                presence.observe(is_here, has_full_view, now_ms);
+                presence.is_expired(now_ms, after_ms, awaited_ms)
+            };
             if let Some(record) = record {
-                expiry.service = is_expired(&mut record.presence, is_listed).then_some(record.revision);
+                expiry.service = is_expired(&mut record.presence, is_listed, after_ms).then_some(record.revision);
             }
             if !service_metadata.overlays.is_empty() {
                 let here = ids(&self.publications, *service);
                 for (id, overlay) in &mut service_metadata.overlays {
-                    if is_expired(&mut overlay.presence, here.contains(id)) {
+                    if is_expired(&mut overlay.presence, here.contains(id), OVERLAY_WAITING_MS) {
                         expiry.instances.push((id.clone(), overlay.revision));
                     }
                 }
@@ -51,6 +53,21 @@ impl Registry {
             }
         }
         found
+    }
+
+    /// Note that the instances of a publication exist, before they are replaced or removed. No scan may have seen them,
+    /// as after a "disable" just before a shutdown, and their overlays must not wait for the next instance.
+    pub(super) fn note_overlaid_instances(&mut self, link: u32) {
+        let publication = self.publications.get(link);
+        let Some(service_metadata) = &mut self.services.get_mut(publication.subject).service_metadata else { return };
+        if service_metadata.overlays.is_empty() {
+            return;
+        }
+        for entry in publication.value.entries.as_slice() {
+            if let Some(overlay) = service_metadata.overlays.get_mut(&id_of(&entry.instance)) {
+                overlay.presence = Presence::Here;
+            }
+        }
     }
 }
 

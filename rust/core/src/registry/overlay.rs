@@ -1,6 +1,6 @@
 //! Instance metadata that an operator sets. It takes precedence over the metadata of the publisher and stays when the
-//! instance registers again. It is removed some time after the instance (protocol/semantics.md section 1, "Metadata
-//! overlay").
+//! instance registers again. It is removed some time after the instance, and much later if no instance ever appears
+//! (protocol/semantics.md section 1, "Metadata overlay").
 
 use super::change::OverlayField;
 use super::metadata::Metadata;
@@ -9,6 +9,9 @@ use serde::{Deserialize, Serialize};
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::fmt::Write;
+
+/// How long an overlay waits for an instance that is not registered yet.
+pub(super) const OVERLAY_WAITING_MS: u64 = 7 * 24 * 60 * 60 * 1000;
 
 /// Metadata of a service, a cluster or an overlay.
 pub type Pairs = BTreeMap<String, String>;
@@ -34,6 +37,8 @@ pub(super) enum Presence {
     /// Not seen since this node started. It may exist on another node.
     #[default]
     Unseen,
+    /// Not seen either, and known to exist on no node since this time.
+    AwaitedSince(u64),
     Here,
     GoneSince(u64),
 }
@@ -41,21 +46,29 @@ pub(super) enum Presence {
 impl Presence {
     /// Adjust the time after the wall clock was set forward by `by_ms`, or back if negative.
     pub(super) fn clock_stepped(&mut self, by_ms: i64) {
-        if let Self::GoneSince(since_ms) = self {
+        if let Self::GoneSince(since_ms) | Self::AwaitedSince(since_ms) = self {
             *since_ms = since_ms.saturating_add_signed(by_ms);
         }
     }
 
-    /// Update the state after a scan at `now_ms`. Return whether the service or instance has been missing for
-    /// `after_ms`. With `has_full_view`, one that was never seen counts as missing.
-    pub(super) fn observe(&mut self, is_here: bool, has_full_view: bool, now_ms: u64, after_ms: u64) -> bool {
+    /// Update the state after a scan at `now_ms`. With `has_full_view`, a service or instance that was never seen
+    /// counts as missing.
+    pub(super) fn observe(&mut self, is_here: bool, has_full_view: bool, now_ms: u64) {
         *self = match *self {
             _ if is_here => Self::Here,
-            Self::Unseen if !has_full_view => Self::Unseen,
-            Self::Unseen | Self::Here => Self::GoneSince(now_ms),
-            Self::GoneSince(since_ms) => Self::GoneSince(since_ms),
+            Self::Unseen if has_full_view => Self::AwaitedSince(now_ms),
+            Self::Here => Self::GoneSince(now_ms),
+            unchanged => unchanged,
         };
-        matches!(*self, Self::GoneSince(since_ms) if now_ms.saturating_sub(since_ms) >= after_ms)
+    }
+
+    /// Return whether the service or instance has been gone for `gone_ms`, or awaited for `awaited_ms`.
+    pub(super) fn is_expired(self, now_ms: u64, gone_ms: u64, awaited_ms: u64) -> bool {
+        match self {
+            Self::Unseen | Self::Here => false,
+            Self::AwaitedSince(since_ms) => now_ms.saturating_sub(since_ms) >= awaited_ms,
+            Self::GoneSince(since_ms) => now_ms.saturating_sub(since_ms) >= gone_ms,
+        }
     }
 }
 
@@ -138,15 +151,20 @@ mod tests {
 
     #[test]
     fn unseen_instance_is_missing_only_with_a_full_view() {
-        let mut presence = Presence::default();
-        assert!(!presence.observe(false, false, 1_000, 0), "it may exist on another node");
-        assert!(!presence.observe(true, false, 2_000, 0));
-        assert!(!presence.observe(false, false, 3_000, 60));
-        assert!(!presence.observe(false, false, 3_059, 60));
-        assert!(presence.observe(false, false, 3_060, 60));
-        assert!(!presence.observe(true, false, 3_061, 60), "it came back");
-        let mut never_seen = Presence::default();
-        assert!(!never_seen.observe(false, true, 1_000, 60));
-        assert!(never_seen.observe(false, true, 1_060, 60));
+        let scan = |presence: &mut Presence, is_here, has_full_view, now_ms, gone_ms| {
+            presence.observe(is_here, has_full_view, now_ms);
+            presence.is_expired(now_ms, gone_ms, 10 * gone_ms)
+        };
+        let presence = &mut Presence::default();
+        assert!(!scan(presence, false, false, 1_000, 0), "it may exist on another node");
+        assert!(!scan(presence, true, false, 2_000, 0));
+        assert!(!scan(presence, false, false, 3_000, 60));
+        assert!(!scan(presence, false, false, 3_059, 60));
+        assert!(scan(presence, false, false, 3_060, 60));
+        assert!(!scan(presence, true, false, 3_061, 60), "it came back");
+        let never_seen = &mut Presence::default();
+        assert!(!scan(never_seen, false, true, 1_000, 60));
+        assert!(!scan(never_seen, false, true, 1_599, 60));
+        assert!(scan(never_seen, false, true, 1_600, 60));
     }
 }

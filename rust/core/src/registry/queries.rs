@@ -8,6 +8,9 @@ use super::render::{View, write_head, write_hosts, write_tail};
 use super::select::select;
 use super::{Registry, RegistryError};
 
+/// How long an empty service insists on the kind of its creation. Nacos drops it after this time.
+const CREATED_KIND_KEPT_MS: u64 = 60_000;
+
 /// Size of the registry.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct Counts {
@@ -84,7 +87,12 @@ impl Registry {
     /// Return whether a service is ephemeral, or `None` if it was never published. A service with instances of both
     /// kinds counts as persistent.
     pub fn service_is_ephemeral(&self, key: KeyParts<'_>) -> Option<bool> {
-        self.services.get(self.services.find(key)?).is_ephemeral()
+        let id = self.services.find(key)?;
+        let service = self.services.get(id);
+        if service.is_created() && self.publications.subject_has_links(id) {
+            return Some(service.persistent_count == 0);
+        }
+        service.is_ephemeral()
     }
 
     /// Return whether an address has a persistent instance in a service.
@@ -96,14 +104,22 @@ impl Registry {
     /// decided elsewhere, for example in the log.
     ///
     /// # Errors
-    /// `KindConflict` if the service has the other kind.
-    pub fn check_kind(&self, key: KeyParts<'_>, ephemeral: bool) -> Result<(), RegistryError> {
-        match self.service_is_ephemeral(key) {
-            Some(existing_is_ephemeral) if existing_is_ephemeral != ephemeral => {
-                Err(RegistryError::KindConflict { service: format!("{}@@{}", key.1, key.2), existing_is_ephemeral })
-            }
-            _ => Ok(()),
+    /// `KindConflict` if the service has the other kind. A created service is never cleaned, so it would refuse
+    /// applications for ever: while it is empty, it takes both kinds after its first minute.
+    pub fn check_kind(&self, key: KeyParts<'_>, ephemeral: bool, now_ms: u64) -> Result<(), RegistryError> {
+        if self.service_is_ephemeral(key) != Some(!ephemeral) {
+            return Ok(());
         }
+        let empty = self.services.find(key).filter(|id| !self.publications.subject_has_links(*id));
+        let created = empty.map(|id| self.services.get(id)).filter(|service| service.is_created());
+        if created.is_some_and(|service| now_ms.saturating_sub(service.created_ms) >= CREATED_KIND_KEPT_MS) {
+            return Ok(());
+        }
+        Err(RegistryError::KindConflict {
+            service: format!("{}@@{}", key.1, key.2),
+            existing_is_ephemeral: !ephemeral,
+            is_just_created: created.is_some(),
+        })
     }
 
     /// Return the digest of the instance list that clients receive. Equal lists have equal digests on all nodes of the

@@ -38,6 +38,8 @@ pub(super) struct Service {
     pub(super) views: Views,
     /// Wall time of the last withdrawal. An empty service has been empty since then.
     pub(super) withdrawn_ms: u64,
+    /// Wall time of its explicit creation; 0 if that is older than the snapshot from which this node started.
+    pub(super) created_ms: u64,
     changed_ms: u64,
     last_sent_ms: AtomicU64,
     pending: Option<Pending>,
@@ -55,7 +57,7 @@ impl Service {
     }
 
     /// Return whether the service is ephemeral. Persistent instances make it persistent. Otherwise the creation
-    /// decides, then the first publication.
+    /// decides, then the first publication. `Registry::service_is_ephemeral` also considers ephemeral instances.
     pub(super) fn is_ephemeral(&self) -> Option<bool> {
         if self.persistent_count > 0 {
             return Some(false);
@@ -126,6 +128,7 @@ impl Services {
             digest: Digest::default(),
             views: Views::default(),
             withdrawn_ms: 0,
+            created_ms: 0,
             changed_ms: 0,
             // The first change must be newer than all responses from before the service existed.
             last_sent_ms: AtomicU64::new(self.unknown_last_sent_ms.load(Ordering::Relaxed)),
@@ -305,6 +308,7 @@ impl Services {
     pub(super) fn clock_stepped(&mut self, by_ms: i64) {
         for (_, service) in &mut self.services {
             service.withdrawn_ms = service.withdrawn_ms.saturating_add_signed(by_ms);
+            service.created_ms = service.created_ms.saturating_add_signed(by_ms);
             service.service_metadata.iter_mut().for_each(|service_metadata| service_metadata.clock_stepped(by_ms));
         }
     }

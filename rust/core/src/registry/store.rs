@@ -27,7 +27,7 @@ impl Registry {
     ) -> Result<(), RegistryError> {
         let ephemeral = publisher.is_ephemeral();
         if ephemeral {
-            self.check_kind(key, ephemeral)?;
+            self.check_kind(key, ephemeral, now_ms)?;
         }
         let link = self.set_publication(publisher, key, instances, Cause::Registered, now_ms);
         if matches!(publisher, Publisher::Address { ephemeral: true, .. }) {
@@ -181,6 +181,7 @@ impl Registry {
 
     /// Save the state that `finish_change` needs. Call this before the entries of a publication change.
     pub(super) fn begin_change(&mut self, link: u32) -> BeforeChange {
+        self.note_overlaid_instances(link);
         let shown_digest = self.shown_digest(link);
         let was_hidden = self.distro.is_some() && self.subtract_record(link);
         BeforeChange { shown_digest, was_hidden }

@@ -1,27 +1,27 @@
 """Endpoints that change the metadata of several instances (docs/protocol/http.md sections 2 and 6.2)."""
 
-from collections.abc import Callable
 from typing import Final
 
 import msgspec
 
-from nacos_core.features.naming.api.instances import read_instances
+from nacos_core.features.naming.api.instances import find_registered, read_instances
 from nacos_core.features.naming.api.parameters import (
     INSTANCE_METADATA,
     SERVICE,
     ServiceKey,
     change_service,
     decode_json,
+    grouped,
     instance_metadata,
     is_null,
     may_read_services,
 )
 from nacos_core.features.naming.changes import InstanceName, MergeMetadata, Pairs, StripMetadata
-from nacos_core.features.naming.model import DEFAULT_CLUSTER
+from nacos_core.features.naming.model import Instance
 from nacos_core.server.call import Call, Deferred
 from nacos_core.server.endpoint import ADMIN, DELETE, PUT, endpoint
 from nacos_core.server.parameters import ALWAYS, Input, Parameters, converted, text
-from nacos_core.server.responses import VALIDATION
+from nacos_core.server.responses import NOT_FOUND, VALIDATION
 from nacos_core.server.writers import RequestError
 
 
@@ -60,7 +60,7 @@ class Batch(Parameters):
         _read_batch,
         [],
     )
-    kind: str = text("consistencyType", "ephemeral or persist: only instances of this kind.")
+    kind: str = text("consistencyType", "Ignored, because a service has instances of one kind.")
 
 
 @endpoint(
@@ -68,10 +68,12 @@ class Batch(Parameters):
     PUT("/nacos/v3/admin/ns/instance/metadata/batch"),
     access="permission",
     response=Updated,
+    statuses=(404,),
 )
-def merge_metadata(call: Call, asked: Batch) -> Updated | Deferred:
-    """Add pairs to the metadata of several instances."""
-    return _change_all(call, asked, lambda names: MergeMetadata(names, asked.metadata or {}))
+def merge_metadata(call: Call, asked: Batch) -> Deferred:
+    """Add pairs to the metadata of several instances. At least one of them must be registered."""
+    chosen = _choose(call, asked)
+    return _change(call, asked, chosen, MergeMetadata(_names(chosen), asked.metadata or {}))
 
 
 @endpoint(
@@ -79,30 +81,47 @@ def merge_metadata(call: Call, asked: Batch) -> Updated | Deferred:
     DELETE("/nacos/v3/admin/ns/instance/metadata/batch"),
     access="permission",
     response=Updated,
+    statuses=(404,),
 )
-def strip_metadata(call: Call, asked: Batch) -> Updated | Deferred:
+def strip_metadata(call: Call, asked: Batch) -> Deferred:
     """Remove pairs that were added to the metadata of several instances. Only their names matter."""
-    return _change_all(call, asked, lambda names: StripMetadata(names, list(asked.metadata or {})))
+    chosen, keys = _choose(call, asked), list(asked.metadata or {})
+    shown = [(each, key) for each in chosen for key in keys if key in each.metadata]
+    if shown and may_read_services(call, *asked.service) and all(_is_registered(call, asked, *it) for it in shown):
+        text = f"nothing was removed: '{shown[0][1]}' comes from the registration, so register the instance without it"
+        raise RequestError(400, INSTANCE_METADATA, text)
+    return _change(call, asked, chosen, StripMetadata(_names(chosen), keys))
 
 
 _KINDS: Final = {True: "ephemeral", False: "persist"}
 
 
-def _change_all(
-    call: Call, asked: Batch, build: Callable[[list[InstanceName]], MergeMetadata | StripMetadata]
-) -> Updated | Deferred:
-    """Change the listed instances that exist, or all of the service if none are listed."""
-    places = {(each.ip, each.port, each.cluster_name or DEFAULT_CLUSTER) for each in asked.instances}
-    is_persistent = asked.kind.strip().lower() in ("persist", "persistent")
+def _choose(call: Call, asked: Batch) -> list[Instance]:
+    """Return the listed instances that exist, or all of the service if none are listed."""
+    places = {(each.ip, each.port, each.cluster_name or None) for each in asked.instances}
     chosen = [
         each
         for each in read_instances(call.context.hub.naming.all_instances(*asked.service))
-        if (not places or (each.ip, each.port, each.cluster) in places)
-        and (not asked.kind or each.ephemeral != is_persistent)
+        if not places or (each.ip, each.port, each.cluster) in places or (each.ip, each.port, None) in places
     ]
-    shown = chosen if may_read_services(call, *asked.service) else []
-    updated = Updated([f"{each.ip}:{each.port}:unknown:{each.cluster}:{_KINDS[each.ephemeral]}" for each in shown])
     if not chosen:
-        return updated
-    names = [InstanceName(each.ip, each.port, each.cluster) for each in chosen]
-    return change_service(call, asked.service, build(names), code=INSTANCE_METADATA, data=updated)
+        text = f"service {grouped(asked.service)} has {'none of these instances' if places else 'no instances'}"
+        raise RequestError(404, NOT_FOUND, f"nothing was changed: {text}")
+    return chosen
+
+
+def _is_registered(call: Call, asked: Batch, shown: Instance, key: str) -> bool:
+    """Return whether the application has registered a pair as clients see it."""
+    registered = find_registered(call, asked.service, shown.ip, shown.port)
+    return any(each.metadata.get(key) == shown.metadata[key] for each in registered)
+
+
+def _names(chosen: list[Instance]) -> list[InstanceName]:
+    return [InstanceName(each.ip, each.port, each.cluster) for each in chosen]
+
+
+def _change(call: Call, asked: Batch, chosen: list[Instance], change: MergeMetadata | StripMetadata) -> Deferred:
+    shown = chosen if may_read_services(call, *asked.service) else []
+    names = (f"{each.ip}:{each.port}:unknown:{each.cluster}:{_KINDS[each.ephemeral]}" for each in shown)
+    updated = Updated(list(dict.fromkeys(names)))  # several publishers may share an address
+    return change_service(call, asked.service, change, code=INSTANCE_METADATA, data=updated)

@@ -19,6 +19,7 @@ from nacos_core.features.naming.api.parameters import (
     Hosts,
     ServiceKey,
     change_service,
+    encode_change,
     grouped,
     instance_metadata,
     number,
@@ -94,6 +95,7 @@ class ChangedInstance(Parameters):
     PUT("/nacos/v3/admin/ns/instance", "/nacos/v3/console/ns/instance"),
     access="permission",
     response=str,
+    statuses=(404,),
 )
 def update_instance(call: Call, asked: ChangedInstance) -> Deferred:
     """Set the given fields of an instance, which need not be registered. Other fields keep their value."""
@@ -183,7 +185,7 @@ def _listed(call: Call, service: ServiceKey, cluster: str, *, healthy_only: bool
     ]
 
 
-def _registered(call: Call, key: ServiceKey, ip: str, port: int) -> list[Instance]:
+def find_registered(call: Call, key: ServiceKey, ip: str, port: int) -> list[Instance]:
     """Return the instances of an address as they were registered, without the changes of operators."""
     return read_instances(call.context.hub.naming.registered_instances(key, ip, port))
 
@@ -191,7 +193,7 @@ def _registered(call: Call, key: ServiceKey, ip: str, port: int) -> list[Instanc
 def _instance_to_change(call: Call, key: ServiceKey, ip: str, port: int, cluster: str) -> InstanceName:
     """Return the name of the instance. Without a cluster, it is the one in which the address is registered."""
     if not cluster:
-        clusters = {each.cluster for each in _registered(call, key, ip, port)}
+        clusters = {each.cluster for each in find_registered(call, key, ip, port)}
         cluster = DEFAULT_CLUSTER if len(clusters) != 1 else clusters.pop()
     return InstanceName(ip, port, cluster)
 
@@ -208,30 +210,36 @@ def _find(call: Call, key: ServiceKey, name: InstanceName) -> dict[str, object]:
 
 
 def _update(call: Call, asked: ChangedInstance, name: InstanceName) -> Deferred:
-    change = _build_update(call, asked, name)
-    return change_service(call, asked.service, change, code=VALIDATION if _is_weight_valid(change.weight) else WEIGHT)
+    registered = find_registered(call, asked.service, name.ip, name.port)
+    own = [each for each in registered if each.cluster == name.cluster_name]
+    change = _build_update(call, asked, name, own)
+    code = VALIDATION if _is_weight_valid(change.weight) else WEIGHT
+    if registered and not own:
+        encode_change(change, code)  # an invalid value is the better explanation
+        text = f"{name.ip}:{name.port} is registered in another cluster than {name.cluster_name}: correct 'clusterName'"
+        raise RequestError(404, NOT_FOUND, text)
+    return change_service(call, asked.service, change, code=code)
 
 
 def _is_weight_valid(weight: float | None) -> bool:
     return weight is None or 0 <= weight <= 10000
 
 
-def _build_update(call: Call, asked: ChangedInstance, name: InstanceName) -> UpdateInstance:
-    """Build the change, without the fields that only repeat the registration.
+def _build_update(call: Call, asked: ChangedInstance, name: InstanceName, own: list[Instance]) -> UpdateInstance:
+    """Build the change. Of a whole form it leaves out the values that only repeat the registration ``own``.
 
-    Consoles send all fields with each switch. Repeated ones would outlive the instance, and override the registration
-    of the next release at its address.
+    Consoles and SDKs send all fields with each switch. Repeated ones would override the registration of the next
+    release at the address. ``enabled=false`` and ``weight=0`` always stay, because losing them would bring traffic.
     """
     enabled, weight, metadata = asked.enabled, asked.weight, asked.metadata
-    registered = _registered(call, asked.service, name.ip, name.port)
-    own = [each for each in registered if each.cluster == name.cluster_name]
     if len(own) != 1:
         return UpdateInstance(name, enabled=enabled, weight=weight, metadata=metadata)
+    is_form = None not in (enabled, weight, metadata) or call.request.path.startswith("/nacos/v3/console/")
     unset: list[Literal["enabled", "weight"]] = []
-    if enabled == own[0].enabled:
+    if enabled and own[0].enabled:  # the application can take itself out again
         unset.append("enabled")
-    if weight == own[0].weight:
+    if is_form and weight and weight == own[0].weight:
         unset.append("weight")
-    if metadata is not None:
+    if is_form and metadata is not None:
         metadata = {key: value for key, value in metadata.items() if own[0].metadata.get(key) != value}
     return UpdateInstance(name, enabled=enabled, weight=weight, metadata=metadata, unset=unset)

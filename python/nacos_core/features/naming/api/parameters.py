@@ -209,6 +209,16 @@ def grouped(key: ServiceKey) -> str:
 # --- changes
 
 
+def encode_change(change: Change, code: Code) -> bytes:
+    """Return a change as the log stores it. Raise the error with this code if one of its values is invalid."""
+    encoded = write_change(change)
+    try:
+        _core.Naming.check_metadata_change(encoded)
+    except ValueError as error:
+        raise refusal_of_core(error, code) from None
+    return encoded
+
+
 def change_service(
     call: Call, key: ServiceKey, change: Change, *, code: Code = VALIDATION, data: object = "ok"
 ) -> Deferred:
@@ -217,11 +227,7 @@ def change_service(
     Args:
         code: of the response if the change is refused.
     """
-    encoded = write_change(change)
-    try:
-        _core.Naming.check_metadata_change(encoded)
-    except ValueError as error:
-        raise refusal_of_core(error, code) from None
+    encoded = encode_change(change, code)
 
     def explain(error: NacosCoreError) -> Exception:
         return _refusal_of_log(error, code) if isinstance(error, CommandRefused) else error

@@ -47,7 +47,7 @@ class DeregisteredInstance(Parameters):
     service: ServiceKey = SERVICE
     ip: str = IP
     port: int = PORT
-    ephemeral: bool = flag("ephemeral", "Kind of the instance (default: true).", default=True)
+    ephemeral: bool = flag("ephemeral", "Kind of the instance (default: that of the registered one).", default=True)
 
 
 class Beat(Parameters):

@@ -18,8 +18,8 @@ fn first_registration_sets_the_kind() {
         "Current service DEFAULT_GROUP@@demo-pers is persistent service, can't register ephemeral instance."
     );
     assert_eq!((registry.service_digest(key), registry.counts().connection_publishers), (digest, 0));
-    assert!(registry.check_kind(key, true).is_err() && registry.check_kind(key, false).is_ok());
-    assert!(registry.check_kind(KEY, true).is_ok(), "the service does not exist");
+    assert!(registry.check_kind(key, true, NOW_MS).is_err() && registry.check_kind(key, false, NOW_MS).is_ok());
+    assert!(registry.check_kind(KEY, true, NOW_MS).is_ok(), "the service does not exist");
 }
 
 #[test]
@@ -27,15 +27,15 @@ fn ephemeral_service_rejects_persistent_instances_until_cleaned() {
     let mut registry = registry();
     registry.publish(&Publisher::Connection(1), KEY, vec![instance("10.0.0.1", 80)], NOW_MS).unwrap();
     assert_eq!(
-        registry.check_kind(KEY, false).unwrap_err().to_string(),
+        registry.check_kind(KEY, false, NOW_MS).unwrap_err().to_string(),
         "Current service DEFAULT_GROUP@@orders is ephemeral service, can't register persistent instance."
     );
     registry.drop_publisher(&Publisher::Connection(1), NOW_MS);
-    assert!(registry.check_kind(KEY, false).is_err(), "empty, but not cleaned yet");
+    assert!(registry.check_kind(KEY, false, NOW_MS).is_err(), "empty, but not cleaned yet");
     registry.take_changed();
     assert_eq!(registry.clean_empty_services(NOW_MS + 59_999, 60_000), 0);
     assert_eq!(registry.clean_empty_services(NOW_MS + 60_000, 60_000), 1);
-    registry.check_kind(KEY, false).unwrap();
+    registry.check_kind(KEY, false, NOW_MS).unwrap();
 }
 
 #[test]

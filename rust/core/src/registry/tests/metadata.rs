@@ -2,6 +2,7 @@
 
 use super::*;
 use crate::limits::SERVICE_SCAN_COUNT;
+use crate::registry::overlay::OVERLAY_WAITING_MS;
 use serde_json::{Value, json};
 
 const KEPT_MS: u64 = 60_000;
@@ -92,10 +93,10 @@ fn creation_sets_the_kind() {
 }
 
 #[test]
-fn creation_overrides_the_kind_of_ephemeral_instances() {
+fn creation_does_not_lock_out_registered_instances() {
     let mut registry = two();
     change(&mut registry, KEY, service("service.create", false, 0.0)).unwrap();
-    assert_eq!(registry.service_is_ephemeral(KEY), Some(false));
+    registry.check_kind(KEY, true, NOW_MS).unwrap();
     change(&mut registry, KEY, json!({"change": "service.delete"})).unwrap();
     assert_eq!(registry.service_is_ephemeral(KEY), Some(true), "its instances are still there");
 }
@@ -245,7 +246,8 @@ fn overlay_expires_after_its_instance_disappeared() {
         "never seen here, so it may exist on another node"
     );
     assert_eq!(expire(&mut registry, NOW_MS, true), 0);
-    assert_eq!(expire(&mut registry, NOW_MS + KEPT_MS, true), 1);
+    assert_eq!(expire(&mut registry, NOW_MS + KEPT_MS, true), 0, "it waits for its instance");
+    assert_eq!(expire(&mut registry, NOW_MS + OVERLAY_WAITING_MS, true), 1);
     assert!(encoded(&registry).ends_with(b"\"services\":[]}"));
 }
 
@@ -254,7 +256,7 @@ fn overlay_changed_since_the_scan_does_not_expire() {
     let mut registry = registry();
     change(&mut registry, KEY, update("10.0.0.1", json!({"weight": 2.0}))).unwrap();
     registry.expired_metadata(NOW_MS, KEPT_MS, true);
-    let found = registry.expired_metadata(NOW_MS + KEPT_MS, KEPT_MS, true);
+    let found = registry.expired_metadata(NOW_MS + OVERLAY_WAITING_MS, KEPT_MS, true);
     let drop = |registry: &mut Registry| {
         registry.change_metadata(KEY, MetadataChange::Expire(found[0].1.clone()), NOW_MS).unwrap();
         String::from_utf8(encoded(registry)).unwrap().contains("10.0.0.1:80")

@@ -37,6 +37,8 @@ pub enum InputError {
     Metadata(String),
     #[error("Param '{name}' is illegal, it should be {wanted}.")]
     Value { name: &'static str, wanted: &'static str },
+    #[error("The instance is still registered: {0}.")]
+    NotRemovable(&'static str),
     #[error("Unsupported request type {0}")]
     RequestType(String),
 }
@@ -141,6 +143,11 @@ impl InstanceInput<'_> {
 }
 
 impl InstanceInput<'_> {
+    /// Return the style of ids over gRPC: as in Nacos, only an instance without a service name gets the grouped one.
+    pub fn grpc_id_style(&self) -> IdStyle {
+        if self.service_name.as_deref().is_none_or(str::is_empty) { IdStyle::Grouped } else { IdStyle::AsSent }
+    }
+
     /// Build the instance id of the HTTP v1 API.
     pub fn grouped_id(&self, service: &ServiceName<'_>) -> String {
         let cluster = self.cluster_name.as_deref().filter(|name| !name.is_empty()).unwrap_or(DEFAULT_CLUSTER);

@@ -75,7 +75,8 @@ pub(crate) fn instance(state: &mut State, call: &Call<'_>) -> Outcome {
             REGISTER => {
                 let mut input = input.ok_or(InputError::Missing("instance"))?;
                 assign_id(state, &mut input, &service);
-                let instance = input.into_instance(&service, true, IdStyle::AsSent)?;
+                let style = input.grpc_id_style();
+                let instance = input.into_instance(&service, true, style)?;
                 state.admit_instances((&publisher, service.key()), 1, &call.client.remote_ip)?;
                 state.stores.write().registry.publish(&publisher, service.key(), vec![instance], state.now_ms)?;
                 Ok(REGISTER)
@@ -109,7 +110,8 @@ pub(crate) fn batch_instance(state: &mut State, call: &Call<'_>) -> Outcome {
             .into_iter()
             .map(|mut input| {
                 assign_id(state, &mut input, &service);
-                input.into_instance(&service, true, IdStyle::AsSent)
+                let style = input.grpc_id_style();
+                input.into_instance(&service, true, style)
             })
             .collect::<Result<Vec<_>, _>>()?;
         let publisher = Publisher::Connection(call.client.connection);
@@ -143,11 +145,14 @@ pub(crate) fn persistent_instance(state: &mut State, call: &Call<'_>) -> Outcome
         let mut input = input.ok_or(InputError::Missing("instance"))?;
         if register {
             assign_id(state, &mut input, &service);
+            if input.grpc_id_style() == IdStyle::Grouped && input.instance_id.as_deref().is_none_or(str::is_empty) {
+                input.instance_id = Some(input.grouped_id(&service).into());
+            }
         }
         let instance = serde_json::to_vec(&input).expect("writing to memory cannot fail");
         input.into_instance(&service, false, IdStyle::AsSent)?;
         if register {
-            state.stores.registry.check_kind(service.key(), false)?;
+            state.stores.registry.check_kind(service.key(), false, state.now_ms)?;
         }
         Ok(PersistentInstance {
             connection: call.client.connection,

@@ -213,7 +213,7 @@ fn register(state: &mut State, call: &Call<'_>, api: Api) -> Outcome {
     let result = (|| {
         let service = service(call, Action::Write)?;
         let mut input = instance_input(call)?;
-        let ephemeral = is_ephemeral(state, call, &service, input.ip.as_deref(), input.port)?;
+        let ephemeral = call.flag("ephemeral", state.stores.ephemeral_default)?;
         assign_id(state, &mut input, &service);
         if !ephemeral {
             return delegate_persistent(state, call, api, &service, input, true);
@@ -235,7 +235,11 @@ fn deregister(state: &mut State, call: &Call<'_>, api: Api) -> Outcome {
     let result = (|| {
         let service = service(call, Action::Write)?;
         let (ip, port) = address(call)?;
-        if !is_ephemeral(state, call, &service, Some(ip), port.into())? {
+        let is_persistent = state.stores.registry.has_persistent(service.key(), ip, port);
+        if !call.flag("ephemeral", state.stores.ephemeral_default && !is_persistent)? {
+            if !is_persistent {
+                check_no_other_instance(state, call, api, &service, (ip, port))?;
+            }
             let input = InstanceInput { ip: Some(ip.into()), port: i64::from(port), ..InstanceInput::default() };
             return delegate_persistent(state, call, api, &service, input, false);
         }
@@ -243,7 +247,9 @@ fn deregister(state: &mut State, call: &Call<'_>, api: Api) -> Outcome {
             return Ok(None);
         }
         let publisher = Publisher::address(ip, port, true);
-        state.stores.write().registry.withdraw(&publisher, service.key(), state.now_ms);
+        if !state.stores.write().registry.withdraw(&publisher, service.key(), state.now_ms) {
+            check_no_other_instance(state, call, api, &service, (ip, port))?;
+        }
         Ok(Some(()))
     })();
     acknowledge(state, call, api, result)
@@ -264,7 +270,7 @@ fn delegate_persistent(
     let instance = serde_json::to_vec(&input).expect("writing to memory cannot fail");
     input.into_instance(service, false, IdStyle::AsSent)?;
     if register {
-        state.stores.registry.check_kind(service.key(), false)?;
+        state.stores.registry.check_kind(service.key(), false, state.now_ms)?;
     }
     state.events.push(Event::Persistent(PersistentInstance {
         connection: call.connection,
@@ -279,20 +285,27 @@ fn delegate_persistent(
     Ok(None)
 }
 
-/// Return whether a request refers to an ephemeral instance. Without an `ephemeral` parameter, the type of the existing
-/// instance counts.
-fn is_ephemeral(
+/// Refuse an operator's removal that found nothing, although the address is registered in another way. Applications
+/// get `ok` as in Nacos: they remove only their own instance, and a successor may have taken the address.
+fn check_no_other_instance(
     state: &State,
     call: &Call<'_>,
+    api: Api,
     service: &ServiceName<'_>,
-    ip: Option<&str>,
-    port: i64,
-) -> Result<bool, InputError> {
-    let is_persistent = |ip: &str| {
-        u16::try_from(port).is_ok_and(|port| state.stores.registry.has_persistent(service.key(), ip.trim(), port))
+    (ip, port): (&str, u16),
+) -> Result<(), InputError> {
+    if api == Api::V1 || call.request.path.starts_with("/nacos/v3/client/") {
+        return Ok(());
+    }
+    let mut instances = state.stores.registry.instances(service.key());
+    let Some((publisher, _)) = instances.find(|(_, instance)| (&*instance.ip, instance.port) == (ip, port)) else {
+        return Ok(());
     };
-    let default = state.stores.ephemeral_default && !ip.is_some_and(is_persistent);
-    call.flag("ephemeral", default)
+    Err(InputError::NotRemovable(match publisher {
+        Publisher::Address { ephemeral: true, .. } => "it is ephemeral, so send ephemeral=true",
+        Publisher::Address { ephemeral: false, .. } => "it is persistent, so send ephemeral=false",
+        _ => "it belongs to the gRPC connection of its application, so stop that, or disable the instance",
+    }))
 }
 
 /// Return the requested service if the sender has the permission.
