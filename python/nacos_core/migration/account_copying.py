@@ -1,44 +1,48 @@
 """Copies users, their roles and the permissions of roles."""
 
 import base64
-from collections.abc import Awaitable, Callable
+from collections.abc import Callable
 from functools import partial
-from typing import Final, TypeAlias
+from typing import Final
 
 from nacos_core.client.errors import NotFound, ServerRefused
 from nacos_core.features.accounts.identity import ADMINISTRATOR
 from nacos_core.features.accounts.rules import ADMINISTRATOR_ROLE
 from nacos_core.migration import accounts
-from nacos_core.migration.model import Accounts
-from nacos_core.migration.report import Report
+from nacos_core.migration.ledger import Ledger
+from nacos_core.migration.model import UNTOLD, Accounts, Item, digest_of
 from nacos_core.migration.server import Server
 from nacos_core.migration.source import Source
+from nacos_core.migration.state import Base
 from nacos_core.names import READER_ROLE
-
-Attempt: TypeAlias = Callable[[str, Callable[[], Awaitable[None]]], Awaitable[tuple[str, str]]]
-"""Makes a change unless the run is dry. Returns the given result, or "refused" and the reason."""
 
 _LDAP_PREFIX: Final = "LDAP_"
 """Nacos stores a placeholder with this prefix for each user of a directory. Its password is ``nacos``."""
 _SHOWN_COUNT: Final = 20
+_NEW_PASSWORD: Final = "its password was changed on the source since the last run (--overwrite replaces the user)"
 
 
 class AccountCopier:
-    """Copies the accounts that the target lacks. It changes no existing one."""
+    """Copies the accounts that the target lacks."""
 
     def __init__(
         self,
         source: Source,
         target: Server,
-        report: Report,
-        attempt: Attempt,
+        ledger: Ledger,
         random_bytes: Callable[[int], bytes],
         *,
         with_ldap: bool,
+        login: str = "",
     ) -> None:
-        self._source, self._target, self._report = source, target, report
-        self._attempt, self._random_bytes, self._with_ldap = attempt, random_bytes, with_ldap
+        self._login = login
+        self._source, self._target, self._report = source, target, ledger.report
+        self._ledger, self._random_bytes, self._with_ldap = ledger, random_bytes, with_ldap
         self._is_from_nacos = source.kind != "nacos-core"
+        self.is_compared = False
+        """Both sides have listed their accounts."""
+        self.is_source_hidden = False
+        """The user of the source is no administrator, so its lists of other objects may be incomplete, too."""
 
     async def copy(self) -> None:
         """Copy all accounts, and add to the report what cannot be copied."""
@@ -48,6 +52,7 @@ class AccountCopier:
             self._report.note("the source has no list of users, roles and permissions")
             return
         except ServerRefused as error:
+            self.is_source_hidden = True
             self._report.add("users", "refused", "all users", f"the source does not list them: {error}")
             return
         try:
@@ -56,6 +61,7 @@ class AccountCopier:
             if found.users.keys() - {ADMINISTRATOR}:
                 self._report.add("users", "refused", "all users", f"the target does not list its own: {error}")
             return
+        self.is_compared = True
         await self._copy_users(found, present)
         await self._copy_bindings(found, present)
         await self._copy_permissions(found, present)
@@ -71,18 +77,42 @@ class AccountCopier:
             elif self._is_placeholder(user):
                 self._name_placeholder(user, found, present)
             elif user in present.users:
-                self._report.add("users", "equal", user)
+                await self._compare_user(user, found, present)
             else:
                 usable = password_hash if self._target.is_own else ""
-                if not usable:
-                    without_password.append(user)
                 # Nobody knows the random password, so nobody can log in until an administrator sets another one.
                 password = base64.urlsafe_b64encode(self._random_bytes(24)).decode()
-                await self._create("users", user, partial(accounts.create_user, self._target, user, password, usable))
+                create = partial(accounts.create_user, self._target, user, password, usable)
+                item, digest = Item("users", "", (user,)), found.digest_password(user)
+                if await self._ledger.copy(item, digest, None, create, written=UNTOLD) == "new" and not usable:
+                    without_password.append(user)
         if without_password:
             reason = "the source has no password hashes" if self._target.is_own else "the target takes no hashes"
             names = _join(without_password)
             self._report.note(f"{reason}: set new ones with `nacos-core user password USER` for {names}")
+
+    async def _compare_user(self, user: str, found: Accounts, present: Accounts) -> None:
+        """Handle a new password on the source. The target does not tell whether it has a newer one."""
+        item, digest = Item("users", "", (user,)), found.digest_password(user)
+        base = self._ledger.see(item)
+        known = UNTOLD if base is None else base.source_digest or UNTOLD
+        if digest == known or UNTOLD in (digest, known) or not self._target.is_own:
+            earlier = UNTOLD if base is None else base.target_digest or UNTOLD
+            self._ledger.agree(item, digest, present.digest_password(user) if earlier == UNTOLD else earlier)
+            return
+
+        async def replace() -> None:  # only a new user takes a hash
+            await accounts.remove(self._target, "users", item.key)
+            await accounts.create_user(self._target, user, "", found.users[user])
+            for role in (role for role, each in present.bindings if each == user):
+                await accounts.bind_role(self._target, role, user)
+
+        result, reason = "refused", _NEW_PASSWORD
+        if self._ledger.options.overwrites and user != self._login:
+            result, reason = await self._ledger.attempt("changed", replace)
+        if not reason:
+            self._ledger.state.put(item, Base.of_copy(digest, UNTOLD, base))
+        self._report.add("users", result, user, reason)
 
     def _name_placeholder(self, user: str, found: Accounts, present: Accounts) -> None:
         roles = _join([role for role, each in found.bindings if each == user])
@@ -97,37 +127,41 @@ class AccountCopier:
 
     async def _copy_bindings(self, found: Accounts, present: Accounts) -> None:
         for role, user in found.bindings:
-            name = f"{role} of {user}"
+            item = Item("roles", "", (role, user))
+            name, digest = item.name, digest_of(item.key)
             if (role, user) == (ADMINISTRATOR_ROLE, ADMINISTRATOR) or self._is_placeholder(user):
                 continue
-            if (role, user) in present.bindings:
-                self._report.add("roles", "equal", name)
-            elif found.users and user not in found.users:  # the role must not go to a namesake on the target
+            is_orphan = found.users and user not in found.users
+            if (role, user) in present.bindings and not is_orphan:
+                self._ledger.agree(item, digest, digest)
+            elif is_orphan:  # the role must not go to a namesake on the target
                 self._report.note(f"the role {name} is not copied, because the source has no such user")
             elif role == READER_ROLE and self._target.is_own and self._is_from_nacos:
                 self._report.add("roles", "refused", name, "here this role reads everything: use another name")
             else:
-                await self._create("roles", name, partial(accounts.bind_role, self._target, role, user))
+                await self._ledger.copy(item, digest, None, partial(accounts.bind_role, self._target, role, user))
 
     async def _copy_permissions(self, found: Accounts, present: Accounts) -> None:
         local = {role for role, user in found.bindings if user in found.users and not self._is_placeholder(user)}
         of_ldap = {role for role, user in found.bindings if self._is_placeholder(user)}
         for permission in found.permissions:
-            name, role = " ".join(permission), permission[0]
-            if permission in present.permissions or role == ADMINISTRATOR_ROLE:  # administrators may do everything
-                self._report.add("permissions", "equal", name)
-                continue
-            result, reason = await self._attempt("new", partial(accounts.grant, self._target, *permission))
-            if reason and role not in local:  # a role exists only with a user, or in --group-roles
-                if role not in of_ldap:
-                    self._report.note(f"the permission {name} is not copied, because nobody has this role")
-                    continue
+            item, role = Item("permissions", "", permission), permission[0]
+            digest, base = digest_of(item.key), self._ledger.see(item)
+            grant = partial(accounts.grant, self._target, *permission)
+            if permission in present.permissions:
+                self._ledger.agree(item, digest, digest)
+            elif role == ADMINISTRATOR_ROLE:  # administrators may do everything
+                self._report.add("permissions", "equal", item.name)
+            elif role in local or base is not None:
+                await self._ledger.copy(item, digest, None, grant)
+            elif not (reason := (await self._ledger.attempt("new", grant))[1]):
+                self._ledger.state.put(item, Base.of_copy(digest, digest, None))
+                self._report.add("permissions", "new", item.name)
+            elif role in of_ldap:  # a role exists only with a user, or in --group-roles
                 reason = f"{reason} Only LDAP users have it: name it in --group-roles of the server, and run again"
-            self._report.add("permissions", result, name, reason)
-
-    async def _create(self, kind: str, name: str, change: Callable[[], Awaitable[None]]) -> None:
-        result, reason = await self._attempt("new", change)
-        self._report.add(kind, result, name, reason)
+                self._report.add("permissions", "refused", item.name, reason)
+            else:
+                self._report.note(f"the permission {item.name} is not copied, because nobody has this role")
 
 
 def _join(names: list[str]) -> str:

@@ -57,3 +57,17 @@ async def grant(server: Server, role: str, resource: str, action: str) -> None:
         resource = resource.removeprefix("public")
     form = {"role": role, "resource": resource, "action": action}
     await server.admin.request("POST", _path(server, "permission"), form)
+
+
+async def remove(server: Server, kind: str, key: tuple[str, ...]) -> None:
+    """Remove a user, the role of a user, or a permission. ``kind`` and ``key`` are those of ``Accounts.keys_of``."""
+    path = _path(server, kind.removesuffix("s"))
+    if kind != "permissions":
+        role = {"role": key[0]} if kind == "roles" else {}
+        await server.admin.request("DELETE", path, role | {"username": key[-1]})
+        return
+    role_name, resource, action = key
+    # Nacos stores the default namespace as it was given, and confirms the removal of the other spelling, too.
+    has_two = resource.startswith("public:") and not server.is_own
+    for spelling in (resource, resource.removeprefix("public")) if has_two else (resource,):
+        await server.admin.request("DELETE", path, {"role": role_name, "resource": spelling, "action": action})

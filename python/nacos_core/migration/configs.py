@@ -13,6 +13,7 @@ from nacos_core.features.config.attributes import ATTRIBUTES, by_api_name, by_fi
 from nacos_core.features.config.rules import DEFAULT_TYPE, type_of_name
 from nacos_core.migration.model import Config, DecryptedConfig, Event, Gray, Key, Listed, Quota
 from nacos_core.migration.server import PAGE_COUNT, Server, run_all
+from nacos_core.names import DEFAULT_NAMESPACE
 
 _CONFIG: Final = {3: "/nacos/v3/admin/cs/config", 1: "/nacos/v1/cs/configs"}
 _HISTORY: Final = {3: "/nacos/v3/admin/cs/history", 1: "/nacos/v1/cs/history"}
@@ -350,6 +351,17 @@ async def publish_gray(server: Server, namespace: str, gray: Gray) -> None:
     await server.admin.request("POST", _CONFIG[server.version], form, headers)
 
 
+async def remove_gray(server: Server, namespace: str, gray: Gray) -> None:
+    """Stop a gray release. On Nacos, that is always the beta release."""
+    query = server.place(namespace, gray.group) | {"dataId": gray.data_id}
+    if server.is_own:
+        await server.admin.request("DELETE", f"{_CONFIG[3]}/gray", query | {"grayName": gray.name})
+    elif server.version == 3:
+        await server.admin.request("DELETE", f"{_CONFIG[3]}/beta", query)
+    else:
+        await server.admin.request("DELETE", _CONFIG[1], query | {"beta": "true"})
+
+
 # --- quotas
 
 
@@ -366,8 +378,11 @@ async def load_quotas(server: Server, namespaces: Iterable[str]) -> list[Quota]:
     async def load(namespace: str) -> Quota | None:
         try:
             found = await server.admin.request("GET", _CAPACITY[server.version], server.place(namespace))
-        except ServerRefused:  # r-nacos has none, and Nacos 1.x none for the default namespace
-            return None
+        except ServerRefused as error:
+            # r-nacos has none, and Nacos 1.x none for the default namespace
+            if isinstance(error, NotFound) or (server.version == 1 and namespace == DEFAULT_NAMESPACE):
+                return None
+            raise
         limits = (int((found or {}).get("quota") or 0), int((found or {}).get("maxSize") or 0))
         own = [0 if limit == default else limit for limit, default in zip(limits, _DEFAULT_QUOTA, strict=True)]
         return Quota(namespace, "", *own) if any(own) else None
@@ -380,3 +395,8 @@ async def set_quota(server: Server, quota: Quota) -> None:
     form = server.place(quota.namespace, quota.group or None)
     form |= {"quota": str(quota.count_max), "maxSize": str(quota.bytes_max)}
     await server.admin.request("POST", _CAPACITY[server.version], form)
+
+
+async def remove_quota(server: Server, quota: Quota) -> None:
+    """Give a namespace or a group the default limits again."""
+    await set_quota(server, Quota(quota.namespace, quota.group, 0, 0))

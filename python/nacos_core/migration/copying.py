@@ -14,9 +14,11 @@ from nacos_core.migration.configs import (
     get_config,
     list_configs,
     load_configs,
+    load_grays,
     publish,
     remove_config,
 )
+from nacos_core.migration.ledger import CHANGED_HERE, DIFFERS, REMOVED_HERE, Ledger, Options
 from nacos_core.migration.model import Config, DecryptedConfig, Key, Listed, stored_type
 from nacos_core.migration.report import Report
 from nacos_core.migration.server import Server, run_all
@@ -30,23 +32,10 @@ BATCH_COUNT: Final = 200
 """Configurations whose contents are in memory at a time. Their ids fit into one URL."""
 _BATCHES_AT_ONCE_COUNT: Final = 3
 """One is read from the source while another is written."""
-_CHANGED_HERE: Final = "it was changed on the target since the last run (--overwrite replaces it)"
-_REMOVED_HERE: Final = "it was removed on the target since the last run (--overwrite creates it again)"
 _DECRYPTED: Final = "Nacos returns it and its beta release only decrypted: copy them from the database or a dump"
-_DIFFERS: Final = "the target has another version, and no earlier run is known (--overwrite replaces it)"
 
 _NEVER_CUT: Final = ("application", "tags", "schema")
 """Attributes that programs read: a shorter one would be wrong."""
-
-
-class Options(NamedTuple):
-    """How a migration treats the target."""
-
-    is_dry_run: bool = False
-    overwrites: bool = False
-    history_count: int = 0
-    is_following: bool = False
-    """Compare MD5s if a server does not list the time of changes, and remove what was removed on the source."""
 
 
 class _Plan(NamedTuple):
@@ -67,7 +56,9 @@ class ConfigCopier:
         report: Report,
         options: Options,
         progress: "Callable[[int], None]" = lambda count: None,
+        ledger: Ledger | None = None,
     ) -> None:
+        self._ledger = ledger
         self._source, self._target, self._state = source, target, state
         self._report, self._options, self._progress = report, options, progress
         self._hidden = source.hidden | hidden_attributes(target)
@@ -84,9 +75,6 @@ class ConfigCopier:
     async def copy(self, namespace: str) -> None:
         """Copy the configurations of a namespace."""
         there = await self.list_target(namespace)
-        if not there and not self._state.knows_target and (copied := self._state.keys(namespace)):
-            self._state.forget(namespace, *copied)
-            self._report.note(f"{namespace}: the target has nothing of earlier runs, so it counts as a new server")
         async for page in self._source.list_configs(namespace):
             await self.copy_listed(namespace, page, there)
 
@@ -94,6 +82,8 @@ class ConfigCopier:
         """Copy listed configurations of the source. ``there``: those of the target."""
         keys = [key for key in listed if self.skipped.isdisjoint([(namespace, *key), (namespace, key[0], "")])]
         self._progress(len(listed) - len(keys))
+        if self._ledger is not None:
+            self._ledger.seen["configurations", namespace].update(listed)
 
         async def copy(at: int) -> None:
             batch = {key: listed[key] for key in keys[at : at + BATCH_COUNT]}
@@ -108,13 +98,15 @@ class ConfigCopier:
 
         async def read_digests(keys: Iterable[Key]) -> dict[Key, str]:
             found = [await get_config(self._target, namespace, key) for key in keys]
-            return {each.key: self._digest(each) for each in found if each is not None}
+            return {each.key: self.digest(each) for each in found if each is not None}
 
         known = self._state.get(namespace, keys)
         same = [key for key, digest in (await read_digests(known)).items() if digest == known[key].target_digest]
         await change()
         after = await read_digests(same)
-        self._state.set(namespace, {key: Base(known[key].source_digest, digest) for key, digest in after.items()})
+        self._state.set(
+            namespace, {key: Base.of_equal(known[key].source_digest, after[key], known[key]) for key in after}
+        )
 
     async def _copy_batch(self, namespace: str, batch: dict[Key, Listed], there: dict[Key, Listed]) -> None:
         known = self._state.get(namespace, batch)
@@ -130,12 +122,12 @@ class ConfigCopier:
                 for each in configs:
                     self._report.add("configurations", kind, _name(namespace, each.key))
             return
-        agreed = plan.agreed | await self._write(namespace, plan, batch, there)
+        agreed = plan.agreed | await self._write(namespace, plan, batch, there, known)
         self._state.set(namespace, agreed)
 
     def _is_unchanged(self, base: Base | None, listed: Listed, there: Listed | None) -> bool:
         """Return whether neither side has changed since the last run, as far as lists show it."""
-        if base is None or there is None:
+        if base is None or there is None or base.is_doubted:
             return False
         stamps = self._stamp(listed), self._stamp(there)
         return all(stamps) and stamps == (base.source_stamp, base.target_stamp)
@@ -156,34 +148,38 @@ class ConfigCopier:
                 self._refuse(namespace, config.key, _DECRYPTED)
                 continue
             key, base, present = config.key, known.get(config.key), current.get(config.key)
-            digest = self._digest(config)
+            digest = self.digest(config)
             if present is None:
-                if base is None or self._options.overwrites:
+                is_removed = base is not None and (self._ledger is None or await self._ledger.was_removed(base))
+                if not is_removed or self._options.overwrites:
                     plan.new.append(config)
                 elif not self._options.is_following:
-                    self._refuse(namespace, key, _REMOVED_HERE)
+                    self._refuse(namespace, key, REMOVED_HERE)
                 continue
-            target_digest = self._digest(present)
+            target_digest = self.digest(present)
             if target_digest == digest or (base and (digest, target_digest) == base[:2]):
                 stamps = self._stamp(batch[key]), self._stamp(there.get(key))
-                plan.agreed[key] = Base(digest, target_digest, *stamps)
+                plan.agreed[key] = Base.of_equal(digest, target_digest, base, *stamps)
+                if base is None and self._ledger is not None:
+                    self._ledger.notice_equal("configurations", namespace)
                 self._report.add("configurations", "equal", _name(namespace, key))
             elif self._options.overwrites or (base and target_digest == base.target_digest):
                 # An attribute that the source does not tell stays as the target has it.
                 kept = {name: getattr(present, name) for name in self._source.hidden if getattr(present, name)}
                 plan.changed.append(msgspec.structs.replace(config, **kept))
             elif not (self._options.is_following and base and digest == base.source_digest):
-                self._refuse(namespace, key, _CHANGED_HERE if base else _DIFFERS)
+                self._refuse(namespace, key, CHANGED_HERE if base else DIFFERS)
         return plan
 
-    def _digest(self, config: Config) -> str:
+    def digest(self, config: Config) -> str:
+        """Return a digest of the content and the attributes that both sides tell."""
         return msgspec.structs.replace(config, **dict.fromkeys(self._hidden, "")).digest()
 
     def _refuse(self, namespace: str, key: Key, reason: str) -> None:
         self._report.add("configurations", "refused", _name(namespace, key), reason)
 
     async def _write(
-        self, namespace: str, plan: _Plan, batch: dict[Key, Listed], there: dict[Key, Listed]
+        self, namespace: str, plan: _Plan, batch: dict[Key, Listed], there: dict[Key, Listed], known: dict[Key, Base]
     ) -> dict[Key, Base]:
         written: dict[Key, Base] = {}
         new = [self._fit(namespace, each) for each in plan.new]
@@ -200,9 +196,8 @@ class ConfigCopier:
                     self._refuse(namespace, config.key, reason)
                     continue
                 self._report.add("configurations", kind, _name(namespace, config.key))
-                written[config.key] = Base(
-                    self._digest(original), self._digest(config), self._stamp(batch[config.key]), ""
-                )
+                replaced, stamp = known.get(config.key) if kind == "changed" else None, self._stamp(batch[config.key])
+                written[config.key] = Base.of_copy(self.digest(original), self.digest(config), replaced, stamp)
         return written
 
     async def _replace(self, namespace: str, configs: Sequence[Config], there: dict[Key, Listed]) -> dict[Key, str]:
@@ -245,7 +240,7 @@ class ConfigCopier:
     async def remove_missing(self, namespace: str, keys: Iterable[Key], there: dict[Key, Listed]) -> list[Key]:
         """Remove configurations from the target that no longer exist on the source. Return the removed ones.
 
-        Those that were changed on the target stay.
+        Only unchanged copies are removed. The report names the others.
         """
         removed = []
         for key, base in self._state.get(namespace, keys).items():
@@ -256,11 +251,28 @@ class ConfigCopier:
             if await self._source.has_config(namespace, key):
                 continue
             found = await load_configs(self._target, namespace, {key: current})
-            if found and self._digest(found[0]) == base.target_digest:
+            if not found or base.is_doubted:  # the run before has named it
+                continue
+            if reason := await self._find_obstacle(namespace, found[0], base):
+                self._refuse(namespace, key, f"the other server no longer has it, but {reason}: it stays")
+            else:
                 await remove_config(self._target, namespace, key)
                 self._state.forget(namespace, key)
                 removed.append(key)
         return removed
+
+    async def _find_obstacle(self, namespace: str, config: Config, base: Base) -> str:
+        if not base.copy:
+            return "no run is known to have copied it"
+        if self.digest(config) != base.target_digest:
+            return "it was changed here"
+        if not self._target.is_own:  # Nacos keeps the gray releases of a removed configuration
+            return ""
+        for gray in await load_grays(self._target, namespace, [config.key]):
+            known = self._state.find(gray.item(namespace))
+            if known is None or known.target_digest != gray.digest():
+                return f"its gray release {gray.name} was published here"
+        return ""
 
 
 def _name(namespace: str, key: Key) -> str:

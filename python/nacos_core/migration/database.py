@@ -69,6 +69,7 @@ class Database:
 
     def __init__(self, kind: str = "a database", hidden: frozenset[str] = frozenset()) -> None:
         self.kind, self.hidden = kind, hidden
+        self.is_partial = kind != "a database"
         self._remarks: list[Remark] = []
         self._folder = tempfile.TemporaryDirectory(prefix="nacos-core-migrate-")
         self._db = sqlite3.connect(Path(self._folder.name) / "tables.db", check_same_thread=False)

@@ -8,13 +8,14 @@ import anyio
 
 from nacos_core.client.errors import AccessDenied, ServerRefused
 from nacos_core.errors import NacosCoreError
-from nacos_core.migration.copying import ConfigCopier, Options
+from nacos_core.migration.copying import ConfigCopier
+from nacos_core.migration.ledger import Options
 from nacos_core.migration.model import Key, Listed, Namespace
 from nacos_core.migration.registry_bridge import BEAT_SECONDS, Change, RegistryBridge
 from nacos_core.migration.report import Report
 from nacos_core.migration.server import Server, run_all
 from nacos_core.migration.source import RunningServer
-from nacos_core.migration.state import State
+from nacos_core.migration.state import Base, State
 from nacos_core.names import DEFAULT_NAMESPACE
 
 INTERVAL_SECONDS: Final = 0.5
@@ -112,7 +113,7 @@ class Follower:
         await self._sync_all_configs()
 
     async def _sync_namespaces(self) -> None:
-        """Start to follow new namespaces. A followed one is not created again after an operator has removed it."""
+        """Start to follow new namespaces. A known one is not created again after an operator has removed it."""
         found = [{each.id: each for each in await server.namespaces()} for server in self._servers]
         listed = found[0] | found[1]
         for id in self._wanted or listed:  # clients can use a namespace that no server lists
@@ -121,10 +122,13 @@ class Follower:
             namespace = listed.get(id, Namespace(id, id))
             lacking = [server for server, own in zip(self._servers, found, strict=True) if id not in own]
             if len(lacking) != 1 or id == DEFAULT_NAMESPACE or await self._create_namespace(lacking[0], namespace):
-                self._bridges[id] = RegistryBridge(self._servers, id, self._report_instance(id))
+                self._bridges[id] = RegistryBridge(self._servers, id, self._report_instance(id), self._state)
 
     async def _create_namespace(self, server: Server, namespace: Namespace) -> bool:
+        state = self._state if server is self._servers[1] else self._state.reversed()
         try:
+            if state.find(namespace.item()) is not None:
+                raise ServerRefused("it was removed there, and is not followed")
             await server.create_namespace(namespace)
         except AccessDenied:
             raise
@@ -133,6 +137,7 @@ class Follower:
                 self._refused.add(namespace.id)
                 self._notify(Event("refused", "namespace", namespace.id, _address(server), str(error)))
             return False
+        state.put(namespace.item(), Base.of_copy(namespace.digest(), namespace.digest(), None))
         self._notify(Event("copied", "namespace", namespace.id, _address(server)))
         return True
 
@@ -170,6 +175,8 @@ class Follower:
             target = _address(self._servers[1 - number])
             is_most = len(missing) >= _LOSS_COUNT_MIN and len(missing) * 2 > len(known or last_own)
             if is_most or (missing and await self._may_be_replaced(number, is_empty_at_start=bool(known) and not own)):
+                bases = self._state.get(namespace, missing)
+                self._state.set(namespace, {key: each._replace(is_doubted=True) for key, each in bases.items()})
                 reason = f"{len(missing)} configurations disappeared at once: they stay on the other server"
                 self._notify(Event("refused", "configuration", namespace, target, reason))
             elif missing:

@@ -1,17 +1,19 @@
 """Copies everything that a source tells to a running server, in the order in which the parts need each other."""
 
-from collections.abc import Awaitable, Callable, Iterable
+from collections.abc import Callable, Iterable
 from functools import partial
 from typing import TYPE_CHECKING, Final
 
 from nacos_core.client.errors import AccessDenied, ServerRefused
-from nacos_core.migration import configs, services
+from nacos_core.migration import configs
 from nacos_core.migration.account_copying import AccountCopier
-from nacos_core.migration.copying import ConfigCopier, Options
-from nacos_core.migration.model import Gray, Instance, Key, Namespace, Quota, Remark, Service
-from nacos_core.migration.registry_bridge import is_copy
+from nacos_core.migration.copying import ConfigCopier
+from nacos_core.migration.ledger import Ledger, Options
+from nacos_core.migration.model import ACCOUNT_KINDS, ALL_KINDS, REGISTRY_KINDS, Item, Namespace, Quota, Remark
+from nacos_core.migration.removals import Remover
 from nacos_core.migration.resource_copying import ResourceCopier
 from nacos_core.migration.server import run_all
+from nacos_core.migration.service_copying import ServiceCopier
 from nacos_core.migration.source import RunningServer
 from nacos_core.names import DEFAULT_NAMESPACE
 
@@ -44,21 +46,27 @@ class Migration:
         with_instances: bool = True,
         with_ldap: bool = True,
         progress: Callable[[int, int], None] = lambda done, whole: None,
+        login: str = "",
     ) -> None:
+        """Prepare a run. ``login``: the user on the target, which the run must keep."""
         self._source, self._target, self._report, self._options = source, target, report, options
         self._wanted = frozenset(namespaces)
+        self._unlisted: set[str] = set()
         self._with_grays = with_grays
         self._with_instances = with_instances
-        copier = ConfigCopier(source, target, state, report, options, self._advance)
-        self._resources = ResourceCopier(source, target, state, report, options, copier)
+        self._ledger = ledger = Ledger(target, state, report, options)
+        copier = ConfigCopier(source, target, state, report, options, self._advance, ledger)
+        self._resources = ResourceCopier(source, target, ledger, copier)
+        self._services = ServiceCopier(source, target, ledger, with_instances=with_instances)
+        self._remover = Remover(source, target, ledger, copier, login)
         self.skipped = copier.skipped
         """See ``ConfigCopier.skipped``."""
         self._progress, self._done_count, self._whole_count = progress, 0, 0
-        self._accounts = AccountCopier(source, target, report, self._attempt, random_bytes, with_ldap=with_ldap)
+        self._accounts = AccountCopier(source, target, ledger, random_bytes, with_ldap=with_ldap, login=login)
         self._there = RunningServer(target)
 
     async def run(self) -> None:
-        """Copy everything, and add to the report what cannot be copied.
+        """Copy everything and remove what the source has removed. The report gets what cannot be done.
 
         Raises:
             Unreachable, OutcomeUnknown, AccessDenied: a server fails. The next run continues.
@@ -73,8 +81,9 @@ class Migration:
             if self._with_grays:
                 await self._copy_grays(namespace)
             if self._source.has_services:
-                await self._copy_services(namespace)
+                await self._services.copy(namespace)
         await self._accounts.copy()
+        await self._remove_missing(ids)
         self._add_notes()
 
     async def _find_namespaces(self) -> list[Namespace]:
@@ -89,7 +98,8 @@ class Migration:
             try:
                 if await self._has_data(id):
                     found.append(Namespace(id, id))
-                else:
+                    self._unlisted.add(id)
+                elif self._ledger.state.find(Namespace(id, id).item()) is None:  # otherwise it is a removal
                     self._report.add("namespaces", "refused", id, "the source has no such namespace, and no data in it")
             except AccessDenied:
                 raise
@@ -116,6 +126,7 @@ class Migration:
             if is_unwanted or (kind == "gray releases" and not self._with_grays):
                 continue
             if kind:
+                self._remover.gap = f"{name}: {reason}"
                 self._report.add(kind, "refused", name, reason)
             else:
                 self._report.note(f"{name}: {reason}")
@@ -126,49 +137,41 @@ class Migration:
 
     async def copy_namespaces(self, found: list[Namespace]) -> list[str]:
         """Create missing namespaces. Return the ids of those that the target has now."""
-        known = {each.id for each in await self._target.namespaces()} | {DEFAULT_NAMESPACE}
-        ids = []
-        for each in found:
-            result, reason = "equal" if each.id in known else "new", ""
-            if result == "new":
-                result, reason = await self._attempt(result, partial(self._target.create_namespace, each))
-            self._report.add("namespaces", result, each.id, reason)
-            if result != "refused":
-                ids.append(each.id)
-        return ids
+        present = {each.id: each for each in await self._target.namespaces()}
+        return [each.id for each in found if await self._copy_namespace(each, present.get(each.id))]
 
-    async def _attempt(self, result: str, change: Callable[[], Awaitable[None]]) -> tuple[str, str]:
-        """Make a change unless this is a dry run. Return its result, or that and why the target refuses it."""
-        try:
-            if not self._options.is_dry_run:
-                await change()
-        except AccessDenied:
-            raise
-        except ServerRefused as error:
-            return "refused", str(error)
-        return result, ""
-
-    async def _apply(self, kind: str, result: str, name: str, change: Callable[[], Awaitable[None]]) -> None:
-        """Make a change unless this is a dry run, and report it."""
-        result, reason = await self._attempt(result, change)
-        self._report.add(kind, result, name, reason)
+    async def _copy_namespace(self, namespace: Namespace, before: Namespace | None) -> bool:
+        """Return whether the target has the namespace now."""
+        item, ledger, digest = namespace.item(), self._ledger, namespace.digest()
+        base = ledger.state.find(item)
+        if namespace.id == DEFAULT_NAMESPACE or (before is not None and namespace.id in self._unlisted):
+            self._report.add(item.kind, "equal", item.name)
+        elif before is None:
+            if await ledger.copy(item, digest, None, partial(self._target.create_namespace, namespace)) == "refused":
+                return False
+            if namespace.id in self._unlisted:  # a later run would miss it in the list of the source
+                ledger.state.drop(item)
+        elif base is None or base.source_digest in ("", digest):  # the target may keep a name of its own
+            ledger.agree(item, digest, (base and base.target_digest) or before.digest())
+        else:
+            await ledger.copy(item, digest, before.digest(), partial(self._target.change_namespace, namespace))
+        return True
 
     async def _copy_quotas(self, namespaces: list[str]) -> None:
-        quotas = [each for each in await self._source.load_quotas(namespaces) if each.namespace in namespaces]
-        if not quotas:
+        try:
+            quotas = [each for each in await self._source.load_quotas(namespaces) if each.namespace in namespaces]
+            there = await self._there.load_quotas(namespaces) if quotas else []
+        except ServerRefused as error:
+            self._report.add("quotas", "refused", "all quotas", f"a server does not tell them: {error}")
             return
-        present = {(each.namespace, each.group): each for each in await self._there.load_quotas(namespaces)}
+        present = {(each.namespace, each.group): each.digest() for each in there}
 
         async def copy(quota: Quota) -> None:
-            name = f"{quota.namespace}/{quota.group}" if quota.group else quota.namespace
-            before = present.get((quota.namespace, quota.group))
-            if before == quota:
-                self._report.add("quotas", "equal", name)
-            elif before is not None and not self._options.overwrites:
-                self._report.add("quotas", "refused", name, "the target has another one (--overwrite replaces it)")
-            else:
-                change = lambda: configs.set_quota(self._target, quota)  # noqa: E731 - a function for one expression
-                await self._apply("quotas", "changed" if before else "new", name, change)
+            item, write = (
+                Item("quotas", quota.namespace, (quota.group,)),
+                partial(configs.set_quota, self._target, quota),
+            )
+            await self._ledger.copy(item, quota.digest(), present.get((quota.namespace, quota.group)), write)
 
         await run_all(copy, quotas)
 
@@ -179,65 +182,22 @@ class Migration:
                 continue
             keys = dict.fromkeys((each.group, each.data_id) for each in found)
             there = await configs.load_grays(self._target, namespace, keys)
-            present = {(each.group, each.data_id, each.name): each for each in there}
+            present = {each.item(namespace): each.digest() for each in there}
             for gray in found:
-                await self._copy_gray(namespace, gray, present.get((gray.group, gray.data_id, gray.name)))
+                item, write = gray.item(namespace), partial(configs.publish_gray, self._target, namespace, gray)
+                if not self._target.tells_gray(gray.name) and (base := self._ledger.state.find(item)):
+                    present[item] = base.target_digest
+                await self._ledger.copy(item, gray.digest(), present.get(item), write)
 
-    async def _copy_gray(self, namespace: str, gray: Gray, before: Gray | None) -> None:
-        name = f"{namespace}/{gray.group}/{gray.data_id} ({gray.name})"
-        if before is not None and (before.kind, before.rule, before.content) == (gray.kind, gray.rule, gray.content):
-            self._report.add("gray releases", "equal", name)
-        elif before is not None and not self._options.overwrites:
-            reason = "the target has another one (--overwrite replaces it)"
-            self._report.add("gray releases", "refused", name, reason)
-        else:
-            result = "new" if before is None else "changed"
-            await self._apply(
-                "gray releases", result, name, lambda: configs.publish_gray(self._target, namespace, gray)
-            )
-
-    async def _copy_services(self, namespace: str) -> None:
-        async def copy(found: tuple[Service, list[Instance]]) -> None:
-            await self._copy_service(namespace, *found)
-
-        async for page in self._source.services(namespace):
-            await run_all(copy, page)
-
-    async def _copy_service(self, namespace: str, service: Service, instances: list[Instance]) -> None:
-        name = f"{namespace}/{service.group}/{service.name}"
-        before = await services.get_service(self._target, namespace, service.key)
-        is_equal = before is not None and services.is_same(before, service)
-        if is_equal:
-            self._report.add("services", "equal", name)
-        elif before is not None and not self._options.overwrites and services.has_settings(before):
-            reason = "the target has other settings (--overwrite replaces them)"
-            self._report.add("services", "refused", name, reason)
-        else:
-            result = "new" if before is None else "changed"
-            await self._apply(
-                "services", result, name, lambda: services.write_service(self._target, namespace, service, before)
-            )
-        if not instances or not self._with_instances:
-            return
-        present = await services.list_instances(self._target, namespace, service.key) if before is not None else []
-        known = {each.place: each for each in present}
-        for each in instances:
-            current = known.get(each.place)
-            label = f"{name} {each.ip}:{each.port}"
-            if current is not None and services.attributes_of(current) == services.attributes_of(each):
-                self._report.add("instances", "equal", label)
-            elif current is not None and not self._options.overwrites and not is_copy(current):
-                self._report.add("instances", "refused", label, "the target has other attributes (--overwrite)")
-            else:
-                await self._apply(
-                    "instances",
-                    "changed" if current else "new",
-                    label,
-                    self._registration(namespace, service.key, each),
-                )
-
-    def _registration(self, namespace: str, key: Key, instance: Instance) -> Callable[[], Awaitable[None]]:
-        return lambda: services.register(self._target, namespace, key, instance)
+    async def _remove_missing(self, namespaces: list[str]) -> None:
+        left_out = {
+            *(() if self._with_grays else ("gray releases",)),
+            *(() if self._source.has_services else REGISTRY_KINDS),
+            *(() if self._accounts.is_compared else ACCOUNT_KINDS),
+        }
+        if self._accounts.is_source_hidden:
+            self._remover.gap = "it does not list its users, so this login may not see everything"
+        await self._remover.run([each for each in ALL_KINDS if each not in left_out], namespaces, self._wanted)
 
     def _add_notes(self) -> None:
         if self._source.has_services and self._with_instances:

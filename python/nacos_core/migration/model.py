@@ -16,6 +16,43 @@ _DIGESTED: Final = (
     *("tags", "use", "effect", "schema", "encrypted_data_key"),
 )
 """The order in the digests that state files contain. Later attributes follow, unless they are empty."""
+ACCOUNT_KINDS: Final = ("permissions", "roles", "users")
+REGISTRY_KINDS: Final = ("instances", "services")
+ALL_KINDS: Final = (
+    *(*ACCOUNT_KINDS, *REGISTRY_KINDS, "AI resources", "AI versions"),
+    *("gray releases", "configurations", "quotas", "namespaces"),
+)
+"""The kinds of objects, in an order in which they can be removed."""
+UNTOLD: Final = "untold"
+"""Takes the place of a digest that a server does not tell. It matches every other one."""
+
+
+def digest_of(*values: object) -> str:
+    """Return a digest of plain values, whatever the order of their keys."""
+    return hashlib.blake2b(msgspec.json.encode(values, order="sorted"), digest_size=12).hexdigest()
+
+
+class Item(NamedTuple):
+    """The identity of an object of any kind. Namespaces and accounts have no namespace."""
+
+    kind: str
+    namespace: str
+    key: tuple[str, ...]
+
+    @property
+    def pair(self) -> Key:
+        """Return the key of the configuration, service or AI resource that it is, or belongs to."""
+        return self.key[0], self.key[1]
+
+    @property
+    def name(self) -> str:
+        """Return its name in reports."""
+        if not self.namespace:
+            return (" of " if self.kind == "roles" else " ").join(self.key)
+        path, rest = "/".join(filter(None, (self.namespace, *self.key[:2]))), self.key[2:]
+        if self.kind == "instances":
+            return f"{path} {rest[0]}:{rest[1]}"
+        return f"{path} ({rest[0]})" if rest else path
 
 
 class Namespace(msgspec.Struct, frozen=True):
@@ -25,6 +62,14 @@ class Namespace(msgspec.Struct, frozen=True):
     name: str
     description: str = ""
     config_count: int = 0
+
+    def item(self) -> Item:
+        """Return its identity."""
+        return Item("namespaces", "", (self.id,))
+
+    def digest(self) -> str:
+        """Return a digest of name and description."""
+        return digest_of(self.name or self.id, self.description)
 
 
 class Config(Attributes, frozen=True):
@@ -75,6 +120,14 @@ class Gray(msgspec.Struct, frozen=True):
     content: str
     encrypted_data_key: str = ""
 
+    def item(self, namespace: str) -> Item:
+        """Return its identity."""
+        return Item("gray releases", namespace, (self.group, self.data_id, self.name))
+
+    def digest(self) -> str:
+        """Return a digest of rule and content."""
+        return digest_of(self.kind, self.rule, self.content, self.priority if self.kind in ("label", "percent") else 0)
+
 
 class Quota(msgspec.Struct, frozen=True):
     """Limits of a namespace, or of a group if ``group`` is not empty. 0: the default."""
@@ -83,6 +136,10 @@ class Quota(msgspec.Struct, frozen=True):
     group: str
     count_max: int
     bytes_max: int
+
+    def digest(self) -> str:
+        """Return a digest of the limits."""
+        return digest_of(self.count_max, self.bytes_max)
 
 
 class Cluster(msgspec.Struct, frozen=True):
@@ -110,6 +167,14 @@ class Instance(msgspec.Struct, frozen=True):
     def place(self) -> tuple[str, int, str]:
         """Return address and cluster."""
         return self.ip, self.port, self.cluster
+
+    def item(self, namespace: str, service: Key) -> Item:
+        """Return its identity."""
+        return Item("instances", namespace, (*service, self.ip, str(self.port), self.cluster))
+
+    def digest(self) -> str:
+        """Return a digest of the attributes that a registration sets."""
+        return digest_of(float(self.weight), self.enabled, self.ephemeral, self.metadata)
 
 
 class Service(msgspec.Struct, frozen=True):
@@ -139,6 +204,18 @@ class Accounts(msgspec.Struct):
     """Pairs of role and user."""
     permissions: list[tuple[str, str, str]] = []
     """Role, resource and action."""
+
+    def keys_of(self, kind: str) -> list[tuple[str, ...]]:
+        """Return the users, the permissions, or the roles of existing users."""
+        if kind == "users":
+            return [(user,) for user in self.users]
+        if kind == "roles":
+            return [(role, user) for role, user in self.bindings if user in self.users or not self.users]
+        return list(self.permissions)
+
+    def digest_password(self, user: str) -> str:
+        """Return a digest that changes with the password of a user, or ``UNTOLD``."""
+        return digest_of(self.users[user]) if self.users[user] else UNTOLD
 
 
 class Event(msgspec.Struct, frozen=True):

@@ -5,6 +5,8 @@ instance comes back to its origin. Copies outlive the bridge for some minutes, a
 """
 
 from collections.abc import Callable
+from dataclasses import dataclass
+from functools import partial
 from typing import Final, NamedTuple, TypeAlias
 
 import anyio
@@ -13,21 +15,23 @@ import msgspec
 from nacos_core.client.errors import AccessDenied, ServerRefused
 from nacos_core.errors import NacosCoreError
 from nacos_core.migration import services
-from nacos_core.migration.model import Instance, Key
+from nacos_core.migration.lasting_instances import LastingInstances, Listing
+from nacos_core.migration.model import Instance, Item, Key
 from nacos_core.migration.server import Server, run_all
+from nacos_core.migration.services import LOSS_COUNT_MIN, MARK, OWN_MARK
+from nacos_core.migration.state import MARKED, Base, State
 
 Place: TypeAlias = tuple[str, int, str]
 """Address and cluster of an instance."""
 
-MARK: Final = "syncSource"
-"""nacos-sync marks its copies with the same key."""
-OWN_MARK: Final = "nacos-core-migrate"
 BEAT_SECONDS: Final = 10.0
 _TIMEOUTS: Final = {"preserved.heart.beat.timeout": "90000", "preserved.ip.delete.timeout": "300000"}
 """Copies stay healthy for 90 s and listed for 5 minutes after the last beat."""
-_LOSS_COUNT_MIN: Final = 3
 _LOSS_SECONDS: Final = 30.0
 """If most instances of a server disappear at once, it has probably restarted: their copies stay for this time."""
+_SETTLE_COUNT: Final = 12
+"""Comparisons after which a server must list a registration."""
+_OVERRIDDEN: Final = "its copy has attributes that an operator has set there, which stay: change the original instead"
 
 
 class Change(NamedTuple):
@@ -37,6 +41,16 @@ class Change(NamedTuple):
     service: Key
     instance: Instance
     refusal: str = ""
+
+
+@dataclass(slots=True)
+class _Sent:
+    """The last registration of a copy."""
+
+    digest: str
+    waiting_count: int = _SETTLE_COUNT
+    """Comparisons in which the server may still list an older version."""
+    is_reported: bool = False
 
 
 class _Side(NamedTuple):
@@ -50,7 +64,7 @@ class RegistryBridge:
     """Copies the instances of one namespace in both directions."""
 
     def __init__(
-        self, servers: tuple[Server, Server], namespace: str, changed: Callable[[Server, Change], None]
+        self, servers: tuple[Server, Server], namespace: str, changed: Callable[[Server, Change], None], state: State
     ) -> None:
         self._servers, self._namespace, self._changed = servers, namespace, changed
         self._copies: dict[Server, dict[tuple[Key, Place], Instance]] = {server: {} for server in servers}
@@ -58,6 +72,12 @@ class RegistryBridge:
         self._refused: dict[Server, set[tuple[Key, Place]]] = {server: set() for server in servers}
         """Copies that a server has refused. Each comparison retries them, but reports them only once."""
         self._lost_since: dict[Server, float] = {}
+        self._sent: dict[Server, dict[tuple[Key, Place], _Sent]] = {server: {} for server in servers}
+        self._states = {servers[1]: state, servers[0]: state.reversed()}
+        self._lasting = {
+            target: LastingInstances(source, target, namespace, self._states[target], partial(self._report, target))
+            for source, target in (servers, servers[::-1])
+        }
 
     async def sync(self) -> None:
         """Compare both servers once.
@@ -93,11 +113,14 @@ class RegistryBridge:
         return side
 
     async def _copy(self, origin: _Side, other: _Side, source: Server, target: Server) -> None:
+        lasting, state = self._lasting[target], self._states[target]
+        await lasting.sync(self._unmarked(origin), self._unmarked(other))
         wanted = {
             (key, place): _mark(instance)
             for key, instances in origin.own.items()
             for place, instance in instances.items()
             if instance.healthy and place not in other.own.get(key, ())
+            if instance.ephemeral or not lasting.is_paired(instance.item(self._namespace, key))
         }
         present = {
             (key, place): instance
@@ -105,10 +128,8 @@ class RegistryBridge:
             for place, instance in instances.items()
             if instance.metadata[MARK] == OWN_MARK
         }
-        missing = [
-            item for item, instance in wanted.items() if item not in present or _differs(present[item], instance)
-        ]
-
+        sent = self._sent[target] = {item: each for item, each in self._sent[target].items() if item in wanted}
+        missing = [item for item, copy in wanted.items() if self._is_due(target, item, copy, present.get(item))]
         refused: set[tuple[Key, Place]] = set()
 
         async def register(item: tuple[Key, Place]) -> None:
@@ -121,7 +142,13 @@ class RegistryBridge:
                 if item not in self._refused[target]:
                     self._changed(target, Change(True, item[0], wanted[item], str(error)))
             else:
-                self._changed(target, Change(True, item[0], wanted[item]))
+                copy, last = wanted[item], sent.get(item)
+                if last is None or last.digest != copy.digest() or not last.waiting_count:
+                    sent[item] = _Sent(copy.digest())
+                    self._changed(target, Change(True, item[0], copy))
+                if not copy.ephemeral:  # a plain run removes it if the original is gone by then
+                    base = Base(origin.own[item[0]][item[1]].digest(), copy.digest(), "", MARKED, "target")
+                    state.put(copy.item(self._namespace, item[0]), base)
 
         await run_all(register, missing)
         self._refused[target] = refused
@@ -132,8 +159,28 @@ class RegistryBridge:
         if not surplus:
             self._lost_since.pop(source, None)
 
+    def _unmarked(self, side: _Side) -> Listing:
+        return {each.item(self._namespace, key): each for key, found in side.own.items() for each in found.values()}
+
+    def _report(self, target: Server, item: Item, instance: Instance, is_added: bool, refusal: str) -> None:
+        self._changed(target, Change(is_added, item.pair, instance, refusal))
+
+    def _is_due(self, target: Server, item: tuple[Key, Place], wanted: Instance, present: Instance | None) -> bool:
+        """Return whether a copy needs a registration. One that cannot win against an operator is reported once."""
+        digest, last = wanted.digest(), self._sent[target].get(item)
+        if present is not None and present.digest() == digest:
+            self._sent[target][item] = _Sent(digest, 0)
+            return False
+        if last is None or last.digest != digest:
+            return True
+        if present is not None and not last.waiting_count and not last.is_reported:
+            last.is_reported = True
+            self._changed(target, Change(True, item[0], wanted, _OVERRIDDEN))
+        last.waiting_count = max(last.waiting_count - 1, 0)
+        return present is None
+
     def _is_restart(self, source: Server, lost_count: int, count: int) -> bool:
-        if lost_count < _LOSS_COUNT_MIN or lost_count * 2 <= count:
+        if lost_count < LOSS_COUNT_MIN or lost_count * 2 <= count:
             return False
         since = self._lost_since.setdefault(source, anyio.current_time())
         return anyio.current_time() - since < _LOSS_SECONDS
@@ -146,18 +193,11 @@ class RegistryBridge:
                 return
         await services.deregister(target, self._namespace, key, copy)
         self._copies[target].pop(item, None)
+        if not copy.ephemeral and not self._lasting[target].is_paired(copy.item(self._namespace, key)):
+            self._states[target].drop(copy.item(self._namespace, key))
         self._changed(target, Change(False, key, copy))
 
 
 def _mark(instance: Instance) -> Instance:
     metadata = instance.metadata | {MARK: OWN_MARK} | (_TIMEOUTS if instance.ephemeral else {})
     return msgspec.structs.replace(instance, metadata=metadata, healthy=True)
-
-
-def _differs(copy: Instance, wanted: Instance) -> bool:
-    return services.attributes_of(copy) != services.attributes_of(wanted)
-
-
-def is_copy(instance: Instance) -> bool:
-    """Return whether an instance is a copy of a bridge, which a final run replaces."""
-    return instance.metadata.get(MARK) == OWN_MARK

@@ -19,11 +19,11 @@ KINDS: Final = (
     "roles",
     "permissions",
 )
-RESULTS: Final = ("new", "changed", "equal", "refused")
+RESULTS: Final = ("new", "changed", "equal", "refused", "removed")
 
 
 class Report:
-    """Counts what is new, changed, equal and refused."""
+    """Counts what is new, changed, equal, refused and removed."""
 
     def __init__(self) -> None:
         self.counts: Final[defaultdict[str, Counter[str]]] = defaultdict(Counter)
@@ -44,7 +44,7 @@ class Report:
             self.notes.append(text)
 
     def has_refusals(self) -> bool:
-        """Return whether anything was not copied."""
+        """Return whether anything was not copied or not removed."""
         return any(counts["refused"] for counts in self.counts.values())
 
     def to_builtins(self) -> dict[str, Any]:
@@ -53,7 +53,7 @@ class Report:
         for kind in KINDS:
             counts = self.counts[kind]
             found[kind] = {result: counts[result] for result in RESULTS}
-            for result in ("new", "changed", "refused"):
+            for result in RESULTS:
                 if names := self.names.get((kind, result)):
                     found[kind][f"{result}Items"] = names
         return found | {"notes": self.notes}

@@ -4,13 +4,10 @@ Public MCP servers arrive as configurations, so they keep their ids. Only their 
 added here. The configurations in which Nacos stores everything else are not copied: every reader would see them.
 """
 
-import hashlib
 from collections.abc import Awaitable, Callable
 from contextlib import suppress
 from functools import partial
 from typing import Any, Final
-
-import msgspec
 
 from nacos_core.client.errors import NotFound, ServerRefused
 from nacos_core.client.resources import RemoteResource, list_resources
@@ -18,22 +15,22 @@ from nacos_core.errors import InvalidParameter
 from nacos_core.features.ai import state as stored
 from nacos_core.features.ai.kinds import KINDS
 from nacos_core.features.ai.lifecycle import AI_TEXT_CHARACTERS_MAX
-from nacos_core.migration.copying import ConfigCopier, Options
-from nacos_core.migration.model import Key, Remark
+from nacos_core.migration.copying import ConfigCopier
+from nacos_core.migration.holdings import list_held
+from nacos_core.migration.ledger import REMOVED_HERE, Ledger
+from nacos_core.migration.model import Item, Key, Remark, digest_of
 from nacos_core.migration.report import Report
-from nacos_core.migration.resources import KIND, UNREADABLE, Resource, Version
+from nacos_core.migration.resources import KIND, UNREADABLE, VERSIONS, Resource, Version, digest_resource, find_resource
 from nacos_core.migration.server import Server, run_all
-from nacos_core.migration.source import Source
-from nacos_core.migration.state import Base, State
+from nacos_core.migration.source import RunningServer, Source
+from nacos_core.migration.state import Base
 
 _AT_ONCE_COUNT: Final = 2
 """Resources whose files are in memory at a time."""
-_ABSENT: Final = (20004, 50000, 50100)
-"""Codes for an absent resource, MCP server and agent."""
-_UNFINISHED: Final = Base("", "")
+_UNFINISHED: Final = "unfinished"
+"""The digest of a resource while a run changes it. Released versions left the digests empty."""
 _NO_REGISTRY: Final = "the target is Nacos, an older version, or runs with --ai off"
 _CHANGED: Final = "the target has another one, which no run left so (--overwrite replaces it)"
-_REMOVED: Final = "it was removed on the target since the last run (--overwrite creates it again)"
 _NOTES: Final = {
     "review": "versions of AI resources under review become drafts",
     "scope": "Nacos does not tell the scope of some AI resources: they are public (`ai set --scope private`)",
@@ -44,11 +41,9 @@ _NOTES: Final = {
 class ResourceCopier:
     """Copies the resources of one namespace after the other."""
 
-    def __init__(
-        self, source: Source, target: Server, state: State, report: Report, options: Options, configs: ConfigCopier
-    ) -> None:
-        self._source, self._target, self._state = source, target, state
-        self._report, self._options, self._configs = report, options, configs
+    def __init__(self, source: Source, target: Server, ledger: Ledger, configs: ConfigCopier) -> None:
+        self._source, self._target, self._ledger, self._configs = source, target, ledger, configs
+        self._state, self._report, self._options = ledger.state, ledger.report, ledger.options
 
     async def copy_with_configs(self, namespace: str) -> None:
         """Copy the configurations of a namespace, and its resources."""
@@ -60,20 +55,40 @@ class ResourceCopier:
                 self._report.add(KIND, "refused", each.name, each.reason)
             else:
                 self._report.note(f"{each.name}: {each.reason}")
+        for each in resources:
+            for item in _items_of(namespace, each):
+                self._ledger.see(item)
+        self._configs.skipped |= {
+            (namespace, *key) for each in resources if not each.is_served for key in each.storage()
+        }
         if resources and not await self._has_registry(namespace):
             for each in resources:
-                if not _is_served(each) or any(version.status != "online" for version in each.versions):
-                    self._report.add(KIND, "refused", f"{namespace}/{each.kind}/{each.name}", _NO_REGISTRY)
-                else:
-                    self._report.note(f"owners and labels of MCP servers stay behind: {_NO_REGISTRY}")
+                await self._leave_behind(namespace, each)
             resources = []
-        self._configs.skipped |= {
-            (namespace, *key) for each in resources if not _is_served(each) for key in each.storage()
-        }
         copies = [_Copy(self._target, namespace, each, self._report) for each in resources]
         await run_all(_Copy.look, copies)
         await self._configs.copy(namespace)
         await run_all(partial(self._copy, namespace), copies, _AT_ONCE_COUNT)
+
+    async def _leave_behind(self, namespace: str, resource: Resource) -> None:
+        """Report a resource for a target that takes only configurations."""
+        item = _items_of(namespace, resource)[0]
+        if resource.is_served and all(each.status == "online" for each in resource.versions):
+            self._report.note(f"owners and labels of MCP servers stay behind: {_NO_REGISTRY}")
+        elif await self._has_original(item):
+            self._report.add(KIND, "equal", item.name)
+        else:
+            self._report.add(KIND, "refused", item.name, _NO_REGISTRY)
+
+    async def _has_original(self, item: Item) -> bool:
+        """Return whether a resource is an unchanged copy of one that the target still has."""
+        base = self._state.find(item)
+        if base is None or not isinstance(self._source, RunningServer) or not self._source.server.is_own:
+            return False
+        found = await find_resource(RemoteResource(self._source.server.admin, item.namespace, *item.pair))
+        if digest_resource(found) != base.source_digest:
+            return False
+        return bool(await list_held(RunningServer(self._target), KIND, item.namespace, [item.key]))
 
     async def _has_registry(self, namespace: str) -> bool:
         if self._target.is_own:
@@ -95,24 +110,45 @@ class ResourceCopier:
     async def _apply(self, namespace: str, copy: "_Copy") -> str:
         """Copy a resource if it differs and the target is as the last run left it. Return the result for the report."""
         resource, before, options = copy.resource, copy.before, self._options
-        place, key = f"{namespace} {KIND}", (resource.kind, resource.name)  # no namespace has a space
-        base = self._state.get(place, [key]).get(key)
-        is_free = base == _UNFINISHED or (base.target_digest == _digest(before) if base else before is None)
+        item, *versions = _items_of(namespace, resource)
+        base = self._state.find(item)
+        if base is None:
+            is_free = before is None
+        else:
+            is_free = base == Base("", "") or base.target_digest in (_UNFINISHED, digest_resource(before))
         is_different = await copy.run(is_trial=True)
         if is_different and not is_free and not options.overwrites:
-            raise ServerRefused(_CHANGED if before else _REMOVED)
+            raise ServerRefused(_CHANGED if before else REMOVED_HERE)
+        kept = base if before else None
         if is_different and not options.is_dry_run:
-            self._state.set(place, {key: _UNFINISHED})
-            keys: set[Key] = resource.storage() if _is_served(resource) else set()
+            self._state.put(item, Base.of_copy("", _UNFINISHED, kept))
+            keys: set[Key] = resource.storage() if resource.is_served else set()
             await self._configs.rewrite(namespace, keys, partial(copy.run, is_trial=False))
         after = await copy.find()
+        result = "new" if before is None else "changed" if is_different or after != before else "equal"
         if after and not options.is_dry_run:
-            self._state.set(place, {key: Base("", _digest(after))})
-        return "new" if before is None else "changed" if is_different or after != before else "equal"
+            earlier = {each["version"] for each in before["versions"]} if before else set()
+            present = {each["version"] for each in after["versions"]}
+            for each in (each for each in versions if each.key[2] in present):
+                describe = Base.of_equal if each.key[2] in earlier else Base.of_copy
+                self._state.put(each, describe(digest_of(each.key), digest_of(each.key), self._state.find(each)))
+            self._remember(item, kept, result, digest_resource(after))
+        return result
+
+    def _remember(self, item: Item, base: Base | None, result: str, digest: str) -> None:
+        if result != "equal":
+            self._state.put(item, Base.of_copy("", digest, base))
+        elif base is None:
+            self._ledger.notice_equal(KIND, item.namespace)
+            self._state.put(item, Base("", digest))
+        elif base.target_digest in ("", _UNFINISHED, digest):
+            self._state.put(item, Base.of_equal(base.source_digest, digest, base))
+        else:  # the target has added something, such as a version, so it is no longer a mere copy
+            self._state.put(item, Base(base.source_digest, digest))
 
 
 class _Copy:
-    """Makes one resource on the target equal to that of the source. Versions that only the target has stay."""
+    """Makes one resource on the target equal to that of the source. It removes no version."""
 
     def __init__(self, target: Server, namespace: str, resource: Resource, report: Report) -> None:
         self.resource, self._namespace, self._note = resource, namespace, report.note
@@ -123,12 +159,7 @@ class _Copy:
 
     async def find(self) -> Any:
         """Return the resource on the target; None if it has none."""
-        try:
-            return await self._remote.request("GET")
-        except ServerRefused as error:
-            if error.code in _ABSENT:
-                return None
-            raise
+        return await find_resource(self._remote)
 
     async def look(self) -> None:
         """Note what the target has before this run, or why it does not tell."""
@@ -240,11 +271,7 @@ class _Copy:
         return True
 
 
-def _is_served(resource: Resource) -> bool:
-    """Return whether the online versions of a resource are configurations on the target, too."""
-    is_private = resource.scope == "PRIVATE" and resource.owner not in ("", "-")
-    return resource.kind == "mcp" and not is_private and resource.enabled is not False
-
-
-def _digest(resource: Any) -> str:
-    return hashlib.blake2b(msgspec.json.encode(resource, order="sorted"), digest_size=12).hexdigest()
+def _items_of(namespace: str, resource: Resource) -> list[Item]:
+    """Return the identity of a resource, and then those of its versions."""
+    key = resource.kind, resource.name
+    return [Item(KIND, namespace, key), *(Item(VERSIONS, namespace, (*key, each.name)) for each in resource.versions)]

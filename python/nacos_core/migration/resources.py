@@ -1,5 +1,6 @@
 """Resources of the AI registry as sources tell them, and how running servers are asked for them."""
 
+import hashlib
 from collections.abc import Awaitable, Callable
 from contextlib import suppress
 from functools import partial
@@ -21,11 +22,15 @@ from nacos_core.migration.server import Server, run_all
 
 KIND: Final = "AI resources"
 """Their line in the report."""
+VERSIONS: Final = "AI versions"
+"""The kind of their versions in the state file."""
 UNREADABLE: Final = (ValueError, LookupError, TypeError, AttributeError, msgspec.MsgspecError)
 """Errors for JSON of a source that does not have the expected shape."""
 NEUTRAL_AGENT: Final = "only agents with nothing but an A2A card are supported"
 
 _AI: Final = "/nacos/v3/admin/ai"
+_ABSENT: Final = (20004, 50000, 50100)
+"""Codes for an absent resource, MCP server and agent."""
 
 
 class Version(msgspec.Struct):
@@ -53,6 +58,12 @@ class Resource(msgspec.Struct):
     grants: dict[str, str] | None = None
     server_id: str = ""
     """Of an MCP server of Nacos."""
+
+    @property
+    def is_served(self) -> bool:
+        """Return whether its online versions are configurations on a nacos-core, too."""
+        is_private = self.scope == "PRIVATE" and self.owner not in ("", "-")
+        return self.kind == "mcp" and not is_private and self.enabled is not False
 
     def storage(self) -> set[Key]:
         """Return the configurations that hold it on the source. An empty data id stands for a whole group."""
@@ -88,6 +99,21 @@ def refuse(namespace: str, kind: str, name: str, reason: object) -> Remark:
     """Return the remark for a resource that cannot be copied."""
     text = str(reason) if isinstance(reason, str | ServerRefused) else f"its data is not understood: {reason!r}"
     return Remark(KIND, f"{namespace}/{kind}/{name}", text, namespace)
+
+
+async def find_resource(remote: RemoteResource) -> Any:
+    """Return a resource of a nacos-core; None if it has none."""
+    try:
+        return await remote.request("GET")
+    except ServerRefused as error:
+        if error.code in _ABSENT:
+            return None
+        raise
+
+
+def digest_resource(found: Any) -> str:
+    """Return a digest of a result of ``find_resource``."""
+    return hashlib.blake2b(msgspec.json.encode(found, order="sorted"), digest_size=12).hexdigest()
 
 
 async def load_resources(server: Server, namespace: str) -> Found:

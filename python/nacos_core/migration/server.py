@@ -12,7 +12,7 @@ import anyio
 from nacos_core.client.admin import V1, V3, Admin
 from nacos_core.client.errors import NotFound, ServerRefused, Unreachable
 from nacos_core.client.paging import read_pages
-from nacos_core.client.servers import DEFAULT_CONTEXT_PATH
+from nacos_core.client.servers import DEFAULT_CONTEXT_PATH, DEFAULT_PORT
 from nacos_core.migration.model import Namespace
 from nacos_core.names import DEFAULT_NAMESPACE, namespace_of
 
@@ -24,6 +24,7 @@ CONCURRENT_COUNT: Final = 8
 PAGE_COUNT: Final = 500
 """Items of a page. Nacos 1.x and 2.x return up to 500."""
 
+_CONSOLE_PORT: Final = 8080
 _NAMESPACE: Final = {3: "/nacos/v3/admin/core/namespace", 1: "/nacos/v1/console/namespaces"}
 
 
@@ -100,6 +101,23 @@ class Server:
         if await self.admin.request("POST", _NAMESPACE[self.version], form) is False:
             raise ServerRefused(f"the server refuses the namespace {namespace.id}", 400)
 
+    async def change_namespace(self, namespace: Namespace) -> None:
+        """Set the name and the description of a namespace."""
+        names = ("namespaceId", "namespaceName") if self.version == 3 else ("namespace", "namespaceShowName")
+        form = {names[0]: namespace.id, names[1]: namespace.name or namespace.id}
+        form["namespaceDesc"] = namespace.description
+        if await self.admin.request("PUT", _NAMESPACE[self.version], form) is False:
+            raise ServerRefused(f"the server refuses the name or the description of {namespace.id}", 400)
+
+    async def remove_namespace(self, id: str) -> None:
+        """Remove a namespace, but not its data."""
+        if await self.admin.request("DELETE", _NAMESPACE[self.version], {"namespaceId": id}) is False:
+            raise ServerRefused(f"the server does not remove the namespace {id}", 400)
+
+    def tells_gray(self, name: str) -> bool:
+        """Return whether this server returns the gray release with a name."""
+        return self.is_own or name == "beta"
+
     def place(self, namespace: str, group: str | None = None) -> dict[str, str]:
         """Return the parameters for a namespace and a group of configurations, as this version names them."""
         if self.version == 3:
@@ -125,6 +143,15 @@ async def open_server(admin: Admin) -> Server:
     Raises:
         Unreachable, AccessDenied, ServerRefused: it does not answer like a Nacos server.
     """
+    try:
+        return await _probe(admin)
+    except (Unreachable, ServerRefused) as error:
+        if any(each.http_port == _CONSOLE_PORT for each in admin.servers):
+            error.args = (f"{error}; Nacos 3 has its console on port {_CONSOLE_PORT}, and its API on {DEFAULT_PORT}",)
+        raise
+
+
+async def _probe(admin: Admin) -> Server:
     try:
         await admin.request("GET", f"{_NAMESPACE[3]}/list", {})
     except NotFound:

@@ -8,7 +8,7 @@ from typing import Any, Final
 import msgspec
 
 from nacos_core.client.errors import AccessDenied, NotFound, ServerRefused
-from nacos_core.migration.model import NO_CHECKER, Cluster, Instance, Key, Service
+from nacos_core.migration.model import NO_CHECKER, Cluster, Instance, Key, Service, digest_of
 from nacos_core.migration.server import Server, run_all
 
 _SERVICE: Final = {3: "/nacos/v3/admin/ns/service", 1: "/nacos/v1/ns/service"}
@@ -19,6 +19,11 @@ _INSTANCE: Final = {3: "/nacos/v3/admin/ns/instance", 1: "/nacos/v1/ns/instance"
 _CATALOG: Final = "/nacos/v1/ns/catalog"
 _ONE_PAGE: Final = {"pageNo": "1", "pageSize": "100000"}
 _DEFAULT_CLUSTER: Final = Cluster({"type": "TCP"})
+MARK: Final = "syncSource"
+"""The key in the metadata of copies that ``--follow`` makes. nacos-sync marks its copies with the same key."""
+OWN_MARK: Final = "nacos-core-migrate"
+LOSS_COUNT_MIN: Final = 3
+"""If this many instances of a server disappear at once, and they are the most, it has probably restarted."""
 
 
 async def list_services(server: Server, namespace: str) -> AsyncIterator[list[Key]]:
@@ -248,41 +253,56 @@ async def _create_service(server: Server, service: Service, form: dict[str, str]
 
 def settings_of(service: Service) -> tuple[object, ...]:
     """Return the settings of a service without those of its clusters."""
-    return round(service.threshold, 6), service.metadata, service.selector
+    return round(float(service.threshold), 6), service.metadata, service.selector
 
 
-def is_same(first: Service, second: Service) -> bool:
-    """Return whether two services have the same settings. A cluster on one side alone must have the default ones."""
-    common = first.clusters.keys() & second.clusters.keys()
-    others = [each.clusters[name] for each in (first, second) for name in each.clusters.keys() - common]
-    return (
-        settings_of(first) == settings_of(second)
-        and all(_is_same_cluster(first.clusters[name], second.clusters[name]) for name in common)
-        and all(_is_same_cluster(each, _DEFAULT_CLUSTER) for each in others)
-    )
+def digest_service(service: Service) -> str:
+    """Return a digest of the settings of a service. Clusters with the default ones do not count."""
+    clusters = {name: each for name, each in service.clusters.items() if not _is_same_cluster(each, _DEFAULT_CLUSTER)}
+    return digest_of(settings_of(service), {name: _settings_of_cluster(each) for name, each in clusters.items()})
 
 
 def has_settings(service: Service) -> bool:
     """Return whether an operator has changed the settings of a service."""
-    return not is_same(service, Service(*service.key))
+    return digest_service(service) != digest_service(Service(*service.key))
 
 
 def _is_same_cluster(first: Cluster, second: Cluster) -> bool:
-    def known(cluster: Cluster) -> tuple[object, ...]:
-        checker = {name: value for name, value in cluster.health_checker.items() if value not in ("", None)}
-        return checker, cluster.check_port, cluster.uses_instance_port, cluster.metadata
-
-    return known(first) == known(second)
+    return _settings_of_cluster(first) == _settings_of_cluster(second)
 
 
-def attributes_of(instance: Instance) -> tuple[object, ...]:
-    """Return the attributes that a registration sets."""
-    return instance.weight, instance.enabled, instance.ephemeral, instance.metadata
+def _settings_of_cluster(cluster: Cluster) -> tuple[object, ...]:
+    checker = {name: value for name, value in cluster.health_checker.items() if value not in ("", None)}
+    return checker, cluster.check_port, cluster.uses_instance_port, cluster.metadata
+
+
+async def remove_service(server: Server, namespace: str, key: Key) -> None:
+    """Remove a service that has no instances."""
+    await server.admin.request("DELETE", _SERVICE[server.version], _place(server, namespace, key))
+
+
+def is_copy(instance: Instance) -> bool:
+    """Return whether an instance is a copy of ``--follow``, which a final run replaces."""
+    return instance.metadata.get(MARK) == OWN_MARK
+
+
+async def write_instance(server: Server, namespace: str, key: Key, instance: Instance, before: Instance | None) -> None:
+    """Give a server a persistent instance with exactly these attributes."""
+    await register(server, namespace, key, instance)
+    if before is not None:
+        unmarked = {name: value for name, value in before.metadata.items() if name != MARK}
+        if msgspec.structs.replace(before, metadata=unmarked).digest() != instance.digest():
+            # Attributes that an operator has set hide those of a registration.
+            await server.admin.request("PUT", _INSTANCE[server.version], _form_of(server, namespace, key, instance))
 
 
 async def register(server: Server, namespace: str, key: Key, instance: Instance) -> None:
     """Register an instance, or replace its attributes."""
-    form = _place(server, namespace, key) | {
+    await server.admin.request("POST", _INSTANCE[server.version], _form_of(server, namespace, key, instance))
+
+
+def _form_of(server: Server, namespace: str, key: Key, instance: Instance) -> dict[str, str]:
+    return _place(server, namespace, key) | {
         "ip": instance.ip,
         "port": str(instance.port),
         "clusterName": instance.cluster,
@@ -292,7 +312,6 @@ async def register(server: Server, namespace: str, key: Key, instance: Instance)
         "ephemeral": str(instance.ephemeral).lower(),
         "metadata": json.dumps(instance.metadata),
     }
-    await server.admin.request("POST", _INSTANCE[server.version], form)
 
 
 async def deregister(server: Server, namespace: str, key: Key, instance: Instance) -> None:

@@ -20,7 +20,6 @@ from nacos_core.migration.model import (
     Remark,
     Service,
 )
-from nacos_core.migration.registry_bridge import is_copy
 from nacos_core.migration.resources import Found, load_resources
 from nacos_core.migration.server import Server, run_all
 
@@ -39,6 +38,10 @@ class Source(Protocol):
     @property
     def has_services(self) -> bool:
         """Return whether the source knows services."""
+
+    @property
+    def is_partial(self) -> bool:
+        """Return whether the source is only a selection from a server."""
 
     async def namespaces(self) -> list[Namespace]:
         """Return all namespaces that the source lists."""
@@ -78,6 +81,7 @@ class RunningServer:
     """A running server as a source."""
 
     has_services = True
+    is_partial = False
 
     def __init__(self, server: Server) -> None:
         self.server = server
@@ -125,7 +129,7 @@ class RunningServer:
                 return None
             has_instances = service.clusters or self.server.is_rnacos
             instances = await services.list_instances(self.server, namespace, key) if has_instances else []
-            persistent = [each for each in instances if not each.ephemeral and not is_copy(each)]
+            persistent = [each for each in instances if not each.ephemeral and not services.is_copy(each)]
             if persistent:  # version 1 does not tell the kind of a service
                 service = msgspec.structs.replace(service, ephemeral=False)
             return service, persistent

@@ -38,8 +38,8 @@ def build_parser() -> Parser:
         prog="nacos-core migrate",
         description="Copy namespaces, configurations, services, persistent instances and users to the server of "
         "--server, from a running Nacos 1, 2 or 3, r-nacos or nacos-core, from the database of a Nacos, from a dump "
-        "of it, or from an export archive. A second run copies only differences. The exit code is 0 if everything "
-        "arrived.",
+        "of it, or from an export archive. A later run copies only differences, and removes the copies of objects "
+        "that the source has removed. The exit code is 0 if everything arrived.",
         epilog=f"{_PASSWORD} is the password for the source; without it, the command asks. {remote.EPILOG}",
         parents=[remote.server_options(_TIMEOUT_SECONDS)],
     )
@@ -60,6 +60,12 @@ def build_parser() -> Parser:
     )
     add("--dry-run", action="store_true", help="change nothing, and print what a run would do")
     add("--overwrite", action="store_true", help="also replace what was changed on the target")
+    add(
+        "--missing",
+        choices=["remove", "keep"],
+        help="what the source no longer has: also remove unchanged copies that the report named as in doubt, or keep "
+        "everything on the target and stop naming it (default: remove only what is certain)",
+    )
     add(
         "--namespace",
         metavar="ID",
@@ -108,7 +114,7 @@ def main(arguments: list[str]) -> int:
 
 
 async def _migrate(args: argparse.Namespace) -> int:
-    from nacos_core.migration.copying import Options
+    from nacos_core.migration.ledger import Options
     from nacos_core.migration.migration import Migration
     from nacos_core.migration.report import Report
     from nacos_core.migration.server import open_server
@@ -139,13 +145,19 @@ async def _migrate(args: argparse.Namespace) -> int:
             target,
             state,
             report,
-            Options(is_dry_run=args.dry_run, overwrites=args.overwrite, history_count=args.history),
+            Options(
+                is_dry_run=args.dry_run,
+                overwrites=args.overwrite,
+                history_count=args.history,
+                missing=args.missing or "",
+            ),
             random_bytes=os.urandom,
             namespaces=args.namespace,
             with_grays=not args.no_gray,
             with_instances=not args.follow,
             with_ldap=not args.no_ldap,
             progress=bar,
+            login=args.username or "",
         )
         bar.wait()
         try:
@@ -261,11 +273,11 @@ def _print_report(report: "Report", *, is_dry_run: bool) -> None:
     rows = [(kind, *(str(report.counts[kind][result]) for result in RESULTS)) for kind in KINDS if report.counts[kind]]
     remote.print_table(("", *(result.upper() for result in RESULTS)), rows)
     for kind in KINDS:
-        for result in ("new", "changed", "refused") if is_dry_run else ("refused",):
+        for result in ("new", "changed", "removed", "refused") if is_dry_run else ("removed", "refused"):
             names = report.names[kind, result]
             for each in names[:_SHOWN_COUNT]:
-                reason = f": {each['reason']}" if "reason" in each else ""
-                remote.print_line(f"{result}: {each['name']}{reason}")
+                detail = f": {each['reason']}" if "reason" in each else f" ({kind})" if result == "removed" else ""
+                remote.print_line(f"{result}: {each['name']}{detail}")
             if (rest := report.counts[kind][result] - _SHOWN_COUNT) > 0:
                 remote.print_line(f"{result}: {rest} more {kind} (--json names them)")
     for note in report.notes:
