@@ -83,6 +83,14 @@ def test_update_in_another_cluster_is_refused(operator: Operator) -> None:
     assert (answer.status, "correct 'clusterName'" in answer.text) == (404, True)
 
 
+@pytest.mark.parametrize(("method", "path"), UPDATES)
+def test_update_of_the_health_alone_is_refused(operator: Operator, method: str, path: str) -> None:
+    operator.register()
+    answer = operator.instance(method, path, healthy="false")
+    assert (answer.status, "health/instance" in answer.text) == (400, True)
+    assert succeeded(operator.instance(method, path, healthy="true", weight="2"))
+
+
 def test_disable_waits_for_the_first_registration(timed: Operator, timed_node: TimedNode) -> None:
     assert succeeded(timed.instance("PUT", f"{V1}/instance", enabled="false"))
     timed_node.server.advance(seconds=150)

@@ -31,9 +31,11 @@ from nacos_core.features.naming.model import DEFAULT_CLUSTER, Instance
 from nacos_core.server.call import Call, Deferred
 from nacos_core.server.endpoint import ADMIN, GET, PATCH, PUT, endpoint
 from nacos_core.server.parameters import (
+    Input,
     Parameters,
     flag,
     optional_flag,
+    optional_text,
 )
 from nacos_core.server.responses import NOT_FOUND, PARAMETER_MISSING, VALIDATION, Page, cut_page
 from nacos_core.server.writers import RequestError
@@ -88,6 +90,7 @@ class ChangedInstance(Parameters):
         "weight", "Share of requests that the instance gets relative to the others, from 0 to 10000.", WEIGHT
     )
     metadata: Pairs | None = instance_metadata()
+    healthy: str | None = optional_text(Input("healthy", "Ignored beside other fields, and refused without them."))
 
 
 @endpoint(
@@ -218,6 +221,9 @@ def _update(call: Call, asked: ChangedInstance, name: InstanceName) -> Deferred:
         encode_change(change, code)  # an invalid value is the better explanation
         text = f"{name.ip}:{name.port} is registered in another cluster than {name.cluster_name}: correct 'clusterName'"
         raise RequestError(404, NOT_FOUND, text)
+    if asked.healthy and (asked.enabled, asked.weight, asked.metadata) == (None, None, None):
+        text = "Param 'healthy' has no effect here: send enabled=false, or use PUT .../ns/health/instance."
+        raise RequestError(400, VALIDATION, text)
     return change_service(call, asked.service, change, code=code)
 
 
