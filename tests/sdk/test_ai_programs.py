@@ -23,6 +23,7 @@ import test_python
 from harness import HERE, Client, ClientError, ClientKind, build_if_changed, client_environment, run, unique
 from mcp_scenarios import ADD, specification
 from scenarios import wait_until
+from support import ai_samples
 from support.accounts import ADMINISTRATOR_PASSWORD, Accounts, wait_for_administrator
 from support.cluster_process import ClusterProcess
 from support.patience import PATIENCE_S
@@ -174,6 +175,19 @@ def test_sdk_releases_finds_and_watches_agent_cards(site: Site, sdk: Client) -> 
     wait_changed(sdk, began, name=name, version="2.0.0")
     assert ai("get_agent_card", version="1.0.0")["version"] == "1.0.0"
     ai("unsubscribe_agent_card")
+
+
+def test_sdk_decodes_the_published_formats(site: Site, sdk: Client) -> None:
+    agent, remote, local, ai = unique("agent"), unique("remote"), unique("local"), methods(sdk, "ai")
+    site.ask("POST", "ai/a2a", agentCard=ai_samples.SECURE_CARD | {"name": agent})
+    found = ai("get_agent_card", agent_name=agent)
+    assert found["url"] == ai_samples.OLD_INTERFACE["url"]
+    assert found["security"] == found["skills"][0]["security"] == ai_samples.SECURITY
+    assert {name: each["type"] for name, each in found["securitySchemes"].items()} == {"token": "http", "key": "apiKey"}
+    for name, document in ((remote, ai_samples.REMOTE_SERVER), (local, ai_samples.LOCAL_SERVER)):
+        site.ask("POST", "ai/mcp", serverSpecification=document | {"name": name})
+    assert ai("get_mcp_server", mcp_name=remote)["backendEndpoints"][0].items() >= ai_samples.ADDRESS.items()
+    assert ai("get_mcp_server", mcp_name=local)["localServerConfig"] == {"mcpServers": {local: ai_samples.COMMAND}}
 
 
 @pytest.mark.parametrize("service", ["ai", "http"])

@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 import base64
+import io
 import json
+import zipfile
 from typing import TYPE_CHECKING, Any
 
 import pytest
@@ -198,3 +200,25 @@ def test_private_skill_is_hidden_from_other_users(tmp_path: Path) -> None:
         ann.do("PUT", "/scope", skillName="own", scope="PUBLIC")
         assert bob.send("GET", api="client", name="own").status == 200
         assert bob.send("POST", "/draft", skillName="own").status == 403
+
+
+def test_modes_survive_an_upload_and_a_copy(skills: Api) -> None:
+    files = skill("modes") | {"binary": BINARY, "script": b"#!/bin/sh", "library": b"#!/bin/sh"}
+    data_of(skills.upload(archives.pack(files, "modes/", {"binary": True, "library": False})))
+    skills.do("POST", "/submit", skillName="modes")
+    skills.do("POST", "/draft", skillName="modes", basedOnVersion="0.0.1")
+    packed = skills.send("GET", "/version/download", skillName="modes", version="0.0.2").content
+    with zipfile.ZipFile(io.BytesIO(packed)) as archive:
+        programs = [each.filename for each in archive.infolist() if each.external_attr >> 16 & 0o111]
+    assert programs == ["modes/binary", "modes/script"]
+
+
+def test_upload_with_secrets_is_refused_and_one_with_git_loses_it(skills: Api) -> None:
+    files = skill("secrets") | {".git/config": b"x"}
+    refusal = skills.upload(files | {".env": b"KEY=made-up"})
+    assert (refusal.status, ".env" in refusal.json["data"]) == (400, True)
+    assert data_of(skills.upload(files | {".env": b""}, "/precheck"))[0]["precheckCode"] == "INVALID_SKILL"
+    data_of(skills.upload(files))
+    packed = skills.send("GET", "/version/download", skillName="secrets").content
+    with zipfile.ZipFile(io.BytesIO(packed)) as archive:
+        assert sorted(archive.namelist()) == sorted(below("secrets", skill("secrets")))

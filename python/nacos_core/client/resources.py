@@ -27,6 +27,8 @@ class RemoteResource:
     def __init__(self, admin: "Admin", namespace: str, kind: str, name: str) -> None:
         self._admin, self._name = admin, name
         self._key = {"namespaceId": namespace, "resourceType": kind, "name": name}
+        self.modes: dict[str, bool] = {}
+        """Whether the files that ``read`` has returned last are executable, as far as the server tells."""
 
     async def request(self, method: str, path: str = "", **fields: object) -> Any:
         """Send a request about it. Fields that are None are left out, and other values than texts are sent as JSON."""
@@ -40,6 +42,7 @@ class RemoteResource:
     async def read(self, version: str | None = None, label: str | None = None) -> tuple[str, dict[str, bytes]]:
         """Return the name and the files of a version, by default of the latest."""
         found = await self.request("GET", "/version", version=version, label=label)
+        self.modes = {each["path"]: each["executable"] for each in found["files"] if "executable" in each}
         return found["version"], {
             each["path"]: base64.b64decode(each["content"])
             if each["encoding"] == "base64"
@@ -47,10 +50,11 @@ class RemoteResource:
             for each in found["files"]
         }
 
-    async def add(self, files: dict[str, bytes], **fields: object) -> str:
-        """Add a version, and return its name."""
+    async def add(self, files: dict[str, bytes], *, modes: dict[str, bool] | None = None, **fields: object) -> str:
+        """Add a version, and return its name. ``modes`` tells by path whether a file is executable."""
         encoded = [  # in a form, base64 is shorter than most texts
             {"path": path, "content": base64.b64encode(content).decode(), "encoding": "base64"}
+            | ({"executable": modes[path]} if modes and path in modes else {})
             for path, content in files.items()
         ]
         return str(await self.request("POST", "/version", files=encoded, **fields))

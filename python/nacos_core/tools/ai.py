@@ -1,14 +1,16 @@
 """``python -m nacos_core ai``: the MCP servers, agent cards, prompts, skills and agent specs of a running server."""
 
 import os
+import shlex
 import sys
+from contextlib import suppress
 from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
 
 import msgspec
 
-from nacos_core.client.errors import NotFound
+from nacos_core.client.errors import NotFound, ServerRefused
 from nacos_core.client.resources import RemoteResource, list_resources
 from nacos_core.errors import DECODING_ERRORS, InvalidParameter, SettingsError
 from nacos_core.features.ai import archives
@@ -16,6 +18,7 @@ from nacos_core.features.config.difference import unified
 from nacos_core.names import namespace_of
 from nacos_core.printable import to_lines
 from nacos_core.tools import remote, review_options
+from nacos_core.tools.ai_files import Selection
 from nacos_core.tools.parser import Parser
 from nacos_core.tools.remote import DONE, print_json, print_line, print_table
 
@@ -23,7 +26,6 @@ if TYPE_CHECKING:
     import argparse
 
     from nacos_core.client.admin import Admin
-    from nacos_core.features.ai.state import Files
 
 MAIN_FILES: Final = {
     "mcp": "server.json",
@@ -32,7 +34,9 @@ MAIN_FILES: Final = {
     "skill": "SKILL.md",
     "agentspec": "manifest.json",
 }
-_SKIPPED_FOLDERS: Final = (".git", "__pycache__")
+_USUAL_PROMPT_NAMES: Final = frozenset({"system", "user", "prompt", "template", "instructions", "index", "readme"})
+"""Collections have a folder for each prompt, and a file with such a name in each."""
+_SKIPPED_LINES_COUNT_MAX: Final = 20
 
 
 def build_parser() -> Parser:
@@ -102,7 +106,7 @@ def main(arguments: list[str]) -> int:
 
 
 async def _run(args: "argparse.Namespace") -> int:
-    files = _read_version(args) if args.command == "publish" else {}
+    selection = _read_version(args) if args.command == "publish" else None
     async with remote.administer(args, args.namespace) as admin:
         try:
             if args.command == "list":
@@ -110,7 +114,7 @@ async def _run(args: "argparse.Namespace") -> int:
             resource = RemoteResource(admin, args.namespace, args.kind, args.name)
             if reader := {"show": _show, "get": _get, "diff": _diff}.get(args.command):
                 return await reader(args, resource)
-            await _change(args, resource, files)
+            await (_change(args, resource) if selection is None else _publish(args, resource, selection))
         except NotFound as error:
             if error.code != 404:  # the codes of the registry have five digits
                 raise
@@ -169,6 +173,7 @@ async def _get(args: "argparse.Namespace", resource: RemoteResource) -> int:
     archives.check_paths(files)  # the server is not trusted with the disk
     for path, content in files.items():
         (args.output / path).parent.mkdir(parents=True, exist_ok=True)
+        (args.output / path).touch(0o777 if archives.is_executable(resource.modes, path, content) else 0o666)
         (args.output / path).write_bytes(content)
     _report(
         args, f"saved {len(files)} files of {args.name} {version} in {args.output}", version=version, files=[*files]
@@ -206,13 +211,57 @@ def _text_of(kind: str, content: bytes) -> str:
     return (msgspec.json.format(content) + b"\n" if content and kind in ("mcp", "agent") else content).decode()
 
 
-async def _change(args: "argparse.Namespace", resource: RemoteResource, files: "Files") -> None:
+async def _publish(args: "argparse.Namespace", resource: RemoteResource, selection: Selection) -> None:
+    from nacos_core.features.ai.kinds import KINDS
+
+    files, skipped = selection.files, selection.skipped
+    warnings = await _check_prompt_name(args, resource) if args.is_named_by_file else []
+    options = {"status": args.status, "message": args.message, "overwrite": args.overwrite}
+    version = await resource.add(files, modes=selection.modes, version=args.version, **options)
+    warnings += KINDS[args.kind].list_warnings(files)
+    if (found := await _find(resource)) and found["scope"] == "PRIVATE" and found["owner"]:
+        subject = shlex.join([args.kind, args.name, *(["--namespace", args.namespace] * (args.namespace != "public"))])
+        warnings.append(
+            f"it is private, so only {found['owner']}, administrators and users with a grant see it:"
+            f" share it with `ai set {subject} --scope public` or `ai grant {subject} USER r`"
+        )
+    done = "the draft" if args.status == "draft" else args.status
+    fields = {"version": version, "files": sorted(files), "skipped": skipped, "warnings": warnings}
+    _report(args, f"{args.kind} {args.name} {version} is {done}", **fields)
+    notes = []
+    if skipped or len(files) > 1 or args.path.is_dir():
+        notes.append(f"files sent: {len(files)} ({sum(map(len, files.values()))} bytes), skipped: {len(skipped)}")
+    notes += [f"skipped {path}: {reason}" for path, reason in skipped.items()][:_SKIPPED_LINES_COUNT_MAX]
+    if len(skipped) > _SKIPPED_LINES_COUNT_MAX:
+        notes.append(f"skipped {len(skipped) - _SKIPPED_LINES_COUNT_MAX} more: --json lists all")
+    for each in (*notes, *warnings):
+        remote.print_message("ai publish", each)
+
+
+async def _check_prompt_name(args: "argparse.Namespace", resource: RemoteResource) -> list[str]:
+    """Keep two prompts whose files have one name from becoming versions of each other unnoticed. Return a warning."""
+    if await _find(resource) is None:
+        return []
+    path = args.path.resolve()
+    twins = (folder / path.name for folder in path.parent.parent.glob("*/") if folder != path.parent)
+    if args.name.lower() in _USUAL_PROMPT_NAMES and (twin := next(filter(os.path.exists, twins), None)):
+        raise SettingsError(
+            f"the prompt {args.name} exists, and {twin} would get this name too:"
+            f" give --name {path.parent.name} for a prompt of its own, or --name {args.name} for a new version"
+        )
+    return [f"{args.path} became a version of the existing prompt {args.name}: give --name to choose the prompt"]
+
+
+async def _find(resource: RemoteResource) -> Any:
+    """Return a resource; None if it is absent, or if the user may only write it."""
+    with suppress(ServerRefused):
+        return await resource.request("GET")
+    return None
+
+
+async def _change(args: "argparse.Namespace", resource: RemoteResource) -> None:
     version, done = getattr(args, "version", None), "is changed"
     match args.command:
-        case "publish":
-            options = {"status": args.status, "message": args.message, "overwrite": args.overwrite}
-            version = await resource.add(files, version=version, **options)
-            done = "is the draft" if args.status == "draft" else f"is {args.status}"
         case "online" | "offline":
             await resource.request("PUT", "/version", version=version, status=args.command)
             done = f"is {args.command}"
@@ -242,21 +291,20 @@ def _report(args: "argparse.Namespace", text: str, **fields: object) -> None:
     print_json({"resourceType": args.kind, "name": args.name, **fields}) if args.json else print_line(text)
 
 
-def _read_version(args: "argparse.Namespace") -> "Files":
+def _read_version(args: "argparse.Namespace") -> Selection:
     """Return the files of ``publish``, and fill in the name and the version that they give."""
     from nacos_core.features.ai.packages import AGENT_SPEC, SKILL, normalize_version
 
     path, main = args.path, MAIN_FILES[args.kind]
+    selection = Selection(main)
+    files, args.is_named_by_file = selection.files, args.kind == "prompt" and not args.name
     try:
         if path.is_dir():
-            files = _read_folder(path)
+            selection.read_folder(path)
         elif (content := remote.read_bytes(path)).startswith(b"PK\x03\x04"):
-            packages = list(archives.split(archives.unpack(content), main).values())
-            if len(packages) != 1:
-                raise InvalidParameter(f"it must have one folder with {main}, but has {len(packages)}")
-            files = packages[0]
+            selection.read_archive(content)
         else:
-            files = {main: content}
+            files[main] = content
         if main not in files:
             raise InvalidParameter(f"it has no {main}")
         package = {"skill": SKILL, "agentspec": AGENT_SPEC}.get(args.kind)
@@ -267,30 +315,21 @@ def _read_version(args: "argparse.Namespace") -> "Files":
             args.name = args.name or package.read_name(files)
             args.version = args.version or next(map(normalize_version, package.read_heading(files).versions), None)
         elif not args.name:
-            args.name = (
-                path.resolve().stem if args.kind == "prompt" else msgspec.json.decode(files[main], type=_Named).name
-            )
+            args.name = path.resolve().stem if args.kind == "prompt" else _read_name(files[main])
     except (InvalidParameter, *DECODING_ERRORS) as error:
         raise SettingsError(f"{path}: {error}") from None
-    return files
+    return selection
 
 
 class _Named(msgspec.Struct):
-    name: str
+    name: str | None = None
+    server: Any = None
+    """The API of the MCP registry wraps a ``server.json`` in it."""
 
 
-def _read_folder(folder: Path) -> "Files":
-    def fail(error: OSError) -> None:
-        raise error
-
-    sizes: list[tuple[str, int]] = []
-    for parent, folders, names in os.walk(folder, onerror=fail):
-        folders[:] = [each for each in folders if each not in _SKIPPED_FOLDERS]
-        for each in (Path(parent, name) for name in (*folders, *names)):
-            path = each.relative_to(folder).as_posix()
-            if each.is_symlink() or not (each.is_dir() or each.is_file()):  # a link may lead to a secret
-                raise InvalidParameter(f"{path} is a link or a special file: copy the content instead")
-            if each.is_file() and not archives.is_system_file(path):
-                sizes.append((path, each.stat().st_size))
-    archives.check_sizes(sizes)
-    return {path: remote.read_bytes(folder / path) for path, _ in sizes}
+def _read_name(document: bytes) -> str:
+    found = msgspec.json.decode(document, type=_Named)
+    name = found.name or (found.server.get("name") if isinstance(found.server, dict) else None)
+    if not isinstance(name, str) or not name.strip():
+        raise InvalidParameter("it has no field `name`: add it, or give --name")
+    return name

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import os
 from typing import TYPE_CHECKING, TypeAlias
 
 import pytest
@@ -11,6 +12,7 @@ import nacos_core.testing
 from nacos_core.client.resources import RemoteResource
 from nacos_core.features.ai import archives
 from nacos_core.tools import ai
+from support.ai_samples import PACKAGE
 from support.nacos_server import NacosServer
 
 if TYPE_CHECKING:
@@ -126,3 +128,51 @@ def test_path_from_a_server_cannot_leave_the_folder(run: Run, tmp_path: Path, mo
     monkeypatch.setattr(RemoteResource, "read", read)
     assert "could leave" in run("get skill pdf --output out", 1)
     assert list(tmp_path.iterdir()) == []
+
+
+@pytest.mark.parametrize("source", ["pdf", "pdf.zip"])
+def test_secrets_stay_behind_and_are_named(
+    run: Run, server: nacos_core.testing.Server, tmp_path: Path, capsys: pytest.CaptureFixture[str], source: str
+) -> None:
+    files = {"SKILL.md": SKILL, ".env": b"KEY=made-up", "a": b"1"}
+    write(tmp_path / "pdf", files)
+    (tmp_path / "pdf.zip").write_bytes(archives.pack(files))
+    assert ai.main(["publish", "skill", source, "--server", server.address]) == 0
+    assert [line.partition(": ")[2] for line in capsys.readouterr().err.splitlines()] == [
+        f"files sent: 2 ({len(SKILL) + 1} bytes), skipped: 1",
+        "skipped .env: may hold secrets",
+    ]
+    assert "has no file .env" in run("get skill pdf --file .env", 1)
+
+
+def test_executable_bits_survive_publish_and_get(run: Run, tmp_path: Path) -> None:
+    programs = {"script": b"#!/bin/sh", "binary": b"\x7fELF"}
+    write(tmp_path / "pdf", {"SKILL.md": SKILL, "library": b"#!/bin/sh"} | programs)
+    for each in programs:
+        (tmp_path / "pdf" / each).chmod(0o755)
+    run("publish skill pdf")
+    run("get skill pdf --output out")
+    assert {each.name for each in (tmp_path / "out").iterdir() if os.access(each, os.X_OK)} == programs.keys()
+
+
+def test_publisher_is_warned_of_what_others_cannot_use(run: Run, tmp_path: Path) -> None:
+    def warnings(line: str) -> str:
+        return " ".join(json.loads(run(f"publish {line} --json"))["warnings"])
+
+    package = PACKAGE | {"environmentVariables": [{"name": "KEY", "isRequired": True}]}
+    server = json.dumps({"name": "a/b", "version": "1", "packages": [package]}).encode()
+    write(tmp_path, {"SKILL.md": SKILL, "long.md": SKILL.replace(b"Reads", b"x" * 1025), "server.json": server})
+    assert warnings("skill SKILL.md") == ""
+    assert "`description` has 1025 characters" in warnings("skill long.md --version 2.0.0")
+    assert "needs values for ${KEY}" in warnings("mcp server.json")
+    run("set skill pdf --owner ann")
+    assert "`ai set skill pdf --scope public`" in warnings("skill SKILL.md --version 3.0.0")
+
+
+def test_prompts_with_one_file_name_do_not_merge_unnoticed(run: Run, tmp_path: Path) -> None:
+    write(tmp_path, {f"{folder}/{name}.md": b"Hello" for folder in "ab" for name in ("system", "review")})
+    run("publish prompt a/system.md")
+    assert "--name b" in run("publish prompt b/system.md", 2)
+    assert run("publish prompt b/system.md --name system") == "prompt system 0.0.2 is online\n"
+    run("publish prompt a/review.md")
+    assert "existing prompt review" in run("publish prompt b/review.md --json")

@@ -14,6 +14,7 @@ from collections.abc import Iterable, Mapping
 from typing import TYPE_CHECKING, Final
 
 from nacos_core.errors import InvalidParameter
+from nacos_core.features.ai.private_files import is_of_repository
 
 if TYPE_CHECKING:
     import zipfile
@@ -30,6 +31,8 @@ _RECORDS_COUNT_MAX: Final = 10 * FILES_COUNT_MAX
 _RECORD_SIGNATURE: Final = b"PK\x01\x02"
 _ENCRYPTED_FLAG: Final = 0x1
 _UTF8_FLAG: Final = 0x800
+_UNIX: Final = 3
+"""The system whose archives have the modes of their files."""
 _SYSTEM_NAMES: Final = frozenset({"__MACOSX", ".DS_Store", "Thumbs.db", "desktop.ini"})
 _is_unsafe_part = re.compile(r"[. ]*|[A-Za-z]:.*|.*(\\|\.\.|:\$).*").fullmatch
 """Windows drops dots and spaces at the end of a name, starts again at a drive or a backslash, and takes ``a::$DATA``
@@ -37,7 +40,14 @@ for ``a``. The Java client refuses a whole archive for two dots anywhere in a pa
 
 
 def unpack(data: bytes) -> dict[str, bytes]:
-    """Return the files of an archive by their paths, without those that operating systems add.
+    """Return only the files of ``unpack_with_modes``."""
+    return unpack_with_modes(data)[0]
+
+
+def unpack_with_modes(data: bytes) -> tuple[dict[str, bytes], dict[str, bool]]:
+    """Return the files of an archive, and whether they are executable if it tells.
+
+    Files of operating systems and of version control are left out.
 
     Raises:
         InvalidParameter: the archive is damaged, unsafe or too large. The message says why.
@@ -54,7 +64,9 @@ def unpack(data: bytes) -> dict[str, bytes]:
             check_sizes([(path, each.file_size) for path, each in entries])
             if sum(each.compress_size for _, each in entries) > len(data):  # each would unpack the same bytes again
                 raise InvalidParameter("the files of the archive overlap: pack it again")
-            return {path: _read(archive, each) for path, each in entries}
+            modes = ((path, each.external_attr >> 16) for path, each in entries if each.create_system == _UNIX)
+            files = {path: _read(archive, each) for path, each in entries}
+            return files, {path: bool(mode & stat.S_IXUSR) for path, mode in modes if mode}
     except InvalidParameter:
         raise
     except (
@@ -84,7 +96,7 @@ def _path_of(entry: "zipfile.ZipInfo") -> str:
     kind = stat.S_IFMT(entry.external_attr >> 16)
     if kind not in (0, stat.S_IFREG, stat.S_IFDIR):
         raise InvalidParameter(f"{path[:80]!r} is a link or a special file: pack the content instead")
-    if not path or path.endswith("/") or is_system_file(path):
+    if not path or path.endswith("/") or is_system_file(path) or is_of_repository(path):
         return ""
     if entry.flag_bits & _ENCRYPTED_FLAG:
         raise InvalidParameter(f"{path[:80]!r} is encrypted: pack it without a password")
@@ -156,7 +168,12 @@ def split(files: Mapping[str, bytes], main: str) -> dict[str, dict[str, bytes]]:
     return packages
 
 
-def pack(files: Mapping[str, bytes], folder: str = "") -> bytes:
+def is_executable(modes: Mapping[str, bool], path: str, content: bytes) -> bool:
+    """Return whether a file is a program. Without a mode, as from Windows or from JSON, its first line decides."""
+    return modes.get(path, content.startswith(b"#!"))
+
+
+def pack(files: Mapping[str, bytes], folder: str = "", modes: Mapping[str, bool] | None = None) -> bytes:
     """Return an archive with the files below ``folder``, which ends with a slash. Equal files give equal archives."""
     import zipfile
 
@@ -164,6 +181,6 @@ def pack(files: Mapping[str, bytes], folder: str = "") -> bytes:
     with zipfile.ZipFile(packed, "w") as archive:
         for path, content in sorted(files.items()):
             entry = zipfile.ZipInfo(folder + path)
-            entry.external_attr = (stat.S_IFREG | 0o644) << 16
+            entry.external_attr = (stat.S_IFREG | (0o755 if is_executable(modes or {}, path, content) else 0o644)) << 16
             archive.writestr(entry, content, zipfile.ZIP_DEFLATED)
     return packed.getvalue()

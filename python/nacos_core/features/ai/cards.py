@@ -3,10 +3,12 @@
 import re
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any, Final, TypeAlias
+from urllib.parse import urlsplit
 
 import msgspec
 
 from nacos_core.errors import DECODING_ERRORS
+from nacos_core.features.ai import a2a
 from nacos_core.features.ai.kind import Content, Kind
 from nacos_core.features.ai.rules import Reason, Refused
 from nacos_core.features.ai.state import Files, Resource, Version
@@ -29,34 +31,18 @@ Card: TypeAlias = dict[str, Any]
 
 _OPEN_FIELDS: Final = frozenset({"params", "header"})
 """Objects with any content, in which null has a meaning."""
+_UNITED: Final = {"form": "united"}
+"""Attribute of a version whose card needs no repair."""
 _METADATA: Final = "__nacos.agent.endpoint.{}__"
 _is_plain = re.compile(r"[A-Za-z.:-]*").fullmatch
 
 
-class _Interface(msgspec.Struct, rename="camel"):
-    url: str | None = None
-    transport: str | None = None
-    protocol_binding: str | None = None
-
-
-class _Skill(msgspec.Struct):
-    tags: list[str] | None = None
-
-
 class _Card(msgspec.Struct, rename="camel"):
-    """The fields whose types the registry relies on."""
+    """The fields that the registry reads before it checks the others."""
 
     name: str | None = None
     version: str | None = None
-    description: str | None = None
-    url: str | None = None
-    preferred_transport: str | None = None
-    protocol_version: str | None = None
     registration_type: str | None = None
-    capabilities: dict[str, Any] | None = None
-    skills: list[_Skill] | None = None
-    additional_interfaces: list[_Interface] | None = None
-    supported_interfaces: list[_Interface] | None = None
 
 
 class AgentEndpoint(msgspec.Struct, rename="camel"):
@@ -75,7 +61,7 @@ class AgentEndpoint(msgspec.Struct, rename="camel"):
 
     def to_instance(self) -> Instance:
         """Return the instance that stands for it in the service of its version."""
-        fields = {"path": self.path, "transport": self.transport or "JSONRPC", "protocol": self.protocol}
+        fields = {"path": self.path, "transport": self.transport or a2a.JSONRPC, "protocol": self.protocol}
         fields |= {"supportTls": "true" if self.support_tls else "false", "query": self.query}
         fields |= {"protocolVersion": self.protocol_version, "tenant": self.tenant}
         metadata = {_METADATA.format(name): value for name, value in fields.items() if value}
@@ -103,11 +89,8 @@ class AgentKind(Kind):
         card = parse_card(files[CARD]) | {"name": resource.name, "version": version}
         card.pop("latestVersion", None)
         card["registrationType"] = read_registration(card.get("registrationType")) or URL
-        capabilities = card.setdefault("capabilities", {})
-        is_extended = capabilities.get("extendedAgentCard", card.get("supportsAuthenticatedExtendedCard"))
-        if is_extended is not None:
-            capabilities["extendedAgentCard"] = card["supportsAuthenticatedExtendedCard"] = is_extended
-        return Content({CARD: msgspec.json.encode(_unite_interfaces(card))}, card.get("description", ""))
+        card = a2a.unite(card)
+        return Content({CARD: msgspec.json.encode(card)}, card["description"], _UNITED)
 
     def list_capabilities(self, state: "StateMachine", resource: Resource) -> list[str]:
         card = read_card(state, resource, resource.latest) if resource.latest else {}
@@ -134,8 +117,9 @@ def parse_card(content: bytes) -> Card:
 
 
 def read_card(state: "StateMachine", agent: Resource, version: Version) -> Card:
-    """Return a stored card."""
-    return msgspec.json.decode(AGENT.read_files(state, agent, version)[CARD], type=Card)
+    """Return a stored card in the form that all clients decode."""
+    card = msgspec.json.decode(AGENT.read_files(state, agent, version)[CARD], type=Card)
+    return a2a.for_clients(card if version.attributes.items() >= _UNITED.items() else a2a.repair(card))
 
 
 def read_registration(text: str | None) -> str:
@@ -152,8 +136,14 @@ def service_name(name: str, version: str) -> str:
     return f"{name}::{version}"
 
 
-def show_card(state: "StateMachine", agent: Resource, version: Version, registration: str) -> Card:
-    """Return a card for clients. With the registration ``SERVICE``, registered endpoints replace its addresses."""
+def show_card(
+    state: "StateMachine", agent: Resource, version: Version, registration: str, *, is_for_calls: bool = False
+) -> Card:
+    """Return a card for clients. With the registration ``SERVICE``, registered endpoints replace its addresses.
+
+    Args:
+        is_for_calls: raise ``Refused`` if the only address left is that of an endpoint which must get no calls.
+    """
     card = read_card(state, agent, version)
     if agent.latest == version:
         card["latestVersion"] = True
@@ -163,52 +153,40 @@ def show_card(state: "StateMachine", agent: Resource, version: Version, registra
             key = (agent.namespace, ENDPOINTS_GROUP, service_name(agent.name, version.name))
             hosts = msgspec.json.decode(state.hub.naming.all_instances(*key), type=list[Instance])
     # Keep a stable order: clients compare the card with the previous one.
-    hosts = sorted((each for each in hosts if each.enabled), key=lambda each: (not each.healthy, each.ip, each.port))
-    interfaces = [_interface_of(each, card) for each in hosts]
+    hosts.sort(key=lambda each: (not each.healthy, each.ip, each.port))
+    interfaces = [_interface_of(each, card) for each in hosts if each.enabled and each.weight > 0]
+    if not interfaces:
+        if is_for_calls and any(_is_at(each, card["url"]) for each in hosts):
+            text = f"Agent {agent.name} version {version.name} has no address"
+            raise Refused(AGENT.version_absent, f"{text}: all its endpoints are offline or have weight 0")
+        return card
     interfaces.sort(key=lambda each: each["transport"].upper() != card["preferredTransport"].upper())
-    if interfaces:
-        card |= {"url": interfaces[0]["url"], "preferredTransport": interfaces[0]["transport"]}
-        card["additionalInterfaces"] = card["supportedInterfaces"] = interfaces
-    return card
+    is_old = a2a.is_old(card["protocolVersion"])
+    first = next((each for each in interfaces if a2a.is_old(each["protocolVersion"]) == is_old), interfaces[0])
+    card |= {"url": first["url"], "preferredTransport": first["transport"], "protocolVersion": first["protocolVersion"]}
+    return card | {"additionalInterfaces": interfaces, "supportedInterfaces": interfaces}
+
+
+def _is_at(instance: Instance, url: str) -> bool:
+    with suppress(ValueError):  # it is no URL
+        parts = urlsplit(url if "//" in url else f"//{url}")
+        port = parts.port or (443 if parts.scheme in ("https", "wss") else 80)
+        return (parts.hostname, port) == (instance.ip.strip("[]").lower(), instance.port)
+    return False
 
 
 def _interface_of(instance: Instance, card: Card) -> Card:
     def read(name: str) -> str:
         return instance.metadata.get(_METADATA.format(name), "")
 
-    scheme, path, transport = read("protocol").lower() or "http", read("path"), read("transport") or "JSONRPC"
+    scheme, path, transport = read("protocol").lower() or "http", read("path"), read("transport") or a2a.JSONRPC
     scheme += "s" if scheme in ("http", "ws") and read("supportTls") == "true" else ""
     host = f"[{instance.ip}]" if ":" in instance.ip and not instance.ip.startswith("[") else instance.ip
     path = (path and f"/{path.removeprefix('/')}") + (read("query") and f"?{read('query')}")
     url = f"{scheme}://{host}:{instance.port}{path}"
     fields = {"url": url, "transport": transport, "protocolBinding": transport, "tenant": read("tenant")}
-    fields["protocolVersion"] = read("protocolVersion") or card.get("protocolVersion", "")
+    fields["protocolVersion"] = read("protocolVersion") or card["protocolVersion"]
     return {name: value for name, value in fields.items() if value}
-
-
-def _unite_interfaces(card: Card) -> Card:
-    """Return a card with the address fields of both A2A 0.x and 1.0, so that the clients of either can read it."""
-    is_new = bool(card.get("supportedInterfaces"))
-    if is_new:
-        interfaces = card["supportedInterfaces"]
-    elif all(card.get(name) for name in ("protocolVersion", "preferredTransport", "url")):
-        interfaces = [
-            {"url": card["url"], "transport": card["preferredTransport"]},
-            *card.get("additionalInterfaces", ()),
-        ]
-    else:
-        text = "Required parameter `agentCard.supportedInterfaces` not present, and old protocol fields"
-        raise Refused(Reason.MISSING, f"{text} (protocolVersion, preferredTransport, url) are incomplete.")
-    for each in interfaces:
-        each["transport"] = each["protocolBinding"] = each.get("protocolBinding") or each.get("transport")
-        if not each.get("url") or not each["transport"]:
-            raise Refused(Reason.MISSING, "each interface of `agentCard` needs `url` and `protocolBinding`")
-        if version := each.get("protocolVersion") or card.get("protocolVersion"):
-            each["protocolVersion"] = version
-    first = interfaces[0]
-    card |= {"url": first["url"], "preferredTransport": first["transport"], "supportedInterfaces": interfaces}
-    card |= {"protocolVersion": first["protocolVersion"]} if "protocolVersion" in first else {}
-    return card | {"additionalInterfaces": interfaces[1:]} if is_new else card
 
 
 def _without_nulls(value: Any) -> Any:

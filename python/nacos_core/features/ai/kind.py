@@ -52,6 +52,8 @@ class Kind:
     default_scope: Scope = "PRIVATE"
     is_shared = False
     """Whether users other than the owner may change a resource that is not private."""
+    has_modes = False
+    """Whether its files may be programs."""
     absent = Reason.NOT_FOUND
     version_absent = Reason.NOT_FOUND
     version_exists = Reason.EXISTS
@@ -67,6 +69,14 @@ class Kind:
         check_word("version", version)
         if not _is_version(version):
             raise Refused(Reason.INVALID, f"a version has only letters, digits and _ . : + -, got {version!r}")
+
+    def spell_version(self, version: str) -> str:
+        """Return the name under which a version that a client asks for is stored."""
+        return version
+
+    def list_warnings(self, files: Files) -> list[str]:
+        """Return what their publisher should know about files that ``prepare`` accepts."""
+        return []
 
     def prepare(self, resource: Resource, version: str, files: Files) -> Content:
         """Check the files of a new or changed version, and return what to store. Raise ``Refused`` if invalid."""

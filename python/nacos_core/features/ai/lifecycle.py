@@ -9,12 +9,14 @@ import re
 from collections.abc import Iterable, Mapping
 from typing import Final
 
+import msgspec
 from msgspec.structs import replace
 
 from nacos_core.errors import Denied
+from nacos_core.features.ai.archives import is_executable
 from nacos_core.features.ai.kind import Actor, Kind, check_word, rank
 from nacos_core.features.ai.rules import Reason, Refused
-from nacos_core.features.ai.state import Files, Resource, Status, Version
+from nacos_core.features.ai.state import Files, Modes, Resource, Status, Version
 
 AI_VERSIONS_COUNT_MAX: Final = 1000
 """Versions of one resource."""
@@ -68,14 +70,14 @@ def select(kind: Kind, resource: Resource, version: str = "", label: str = "") -
     if label and not version and label not in resource.labels:
         raise Refused(kind.version_absent, f"{kind.title} label not found: {resource.name}@{label}")
     newest = resource.versions[-1].name if resource.versions else ""
-    return get_version(kind, resource, version or resource.labels.get(label or LATEST, newest))
+    return get_version(kind, resource, kind.spell_version(version) or resource.labels.get(label or LATEST, newest))
 
 
 def resolve(kind: Kind, resource: Resource, version: str = "", label: str = "") -> Version:
     """Return the version for an application, which must be online. An unknown label gives the latest, as in Nacos."""
     if not resource.is_enabled:
         raise Refused(kind.absent, f"{kind.title} is disabled: {resource.name}")
-    name = version or resource.labels.get(label) or resource.labels.get(LATEST, LATEST)
+    name = kind.spell_version(version) or resource.labels.get(label) or resource.labels.get(LATEST, LATEST)
     found = get_version(kind, resource, name)
     if found.status != "online":
         raise Refused(kind.version_absent, f"{kind.title} version not online: {resource.name}@{name}")
@@ -99,6 +101,7 @@ def add_version(
     message: str = "",
     status: Status = "draft",
     is_latest: bool = True,
+    modes: Modes | None = None,
 ) -> Resource:
     """Add a version, by default that of its files or the next. It is the last of ``versions``."""
     version = version or kind.read_version(files) or next_version(resource)
@@ -113,13 +116,20 @@ def add_version(
         raise Refused(Reason.INVALID, f"{kind.title} `{resource.name}` {text}")
     resource = replace(resource, versions=(*resource.versions, Version(version, status, created_ms=actor.now_ms)))
     resource = settle(kind, resource, version if status == "online" and is_latest else "")
-    return change_version(kind, resource, actor, files, version, message=message)
+    return change_version(kind, resource, actor, files, version, message=message, modes=modes)
 
 
 def change_version(
-    kind: Kind, resource: Resource, actor: Actor, files: Files, version: str, *, message: str = ""
+    kind: Kind,
+    resource: Resource,
+    actor: Actor,
+    files: Files,
+    version: str,
+    *,
+    message: str = "",
+    modes: Modes | None = None,
 ) -> Resource:
-    """Replace the files of a version, whatever its status. An empty message keeps the present one."""
+    """Replace the files of a version, whatever its status. Without a message or modes, the present ones stay."""
     before = get_version(kind, resource, version)
     _check_text("message", message)
     size = sum(map(len, files.values()))
@@ -127,13 +137,15 @@ def change_version(
         text = f"at most {AI_FILES_COUNT_MAX} files with {AI_VERSION_BYTES_MAX} bytes, got {len(files)} with {size}"
         raise Refused(Reason.INVALID, f"a version may have {text}")
     content = kind.prepare(resource, version, files)
-    after = replace(before, author=actor.user, message=message or before.message, updated_ms=actor.now_ms)
-    after = replace(after, md5=_digest(version, content.files), attributes=content.attributes, files=content.files)
+    attributes, modes = dict(content.attributes), before.modes if modes is None else modes
     if content.description is not None:
-        after = replace(
-            after, attributes={**after.attributes, "description": content.description[:AI_TEXT_CHARACTERS_MAX]}
-        )
-    return settle(kind, _with(resource, after))
+        attributes["description"] = content.description[:AI_TEXT_CHARACTERS_MAX]
+    found = ((path, each) for path, each in sorted(content.files.items()) if path in modes and kind.has_modes)
+    if unusual := {path: modes[path] for path, each in found if modes[path] != is_executable({}, path, each)}:
+        attributes["modes"] = msgspec.json.encode(unusual).decode()
+    digest = _digest(version + attributes.get("modes", ""), content.files)
+    after = replace(before, author=actor.user, message=message or before.message, updated_ms=actor.now_ms)
+    return settle(kind, _with(resource, replace(after, md5=digest, attributes=attributes, files=content.files)))
 
 
 def change_draft(

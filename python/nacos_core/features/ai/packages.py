@@ -19,6 +19,8 @@ FRONT_MATTER_CHARACTERS_MAX: Final = 16 * 1024
 FRONT_MATTER_FIELDS_COUNT_MAX: Final = 64
 """Further fields are stored, but not read."""
 MANIFEST_BYTES_MAX: Final = 1024 * 1024
+_DESCRIPTION_CHARACTERS_MAX: Final = 1024
+"""The limit of the Agent Skills specification. Published skills exceed it, so it causes only a warning."""
 
 _is_skill_name = re.compile(r"(?=.{1,64}\Z)[a-z0-9]+(-[a-z0-9]+)*").fullmatch
 _find_front_matter = re.compile(r"\s*---[ \t]*\r?\n(|.*?\n)(?:---|\.\.\.)[ \t]*(?:\r?\n|\Z)", re.DOTALL).match
@@ -40,6 +42,7 @@ class Heading(NamedTuple):
 class PackageKind(Kind, ABC):
     """A kind whose files come as an archive."""
 
+    has_modes = True
     main: str
     """Path of the main file."""
     name_field: str
@@ -97,6 +100,12 @@ class SkillKind(PackageKind):
         if not content.description:
             raise Refused(Reason.MISSING, f"the field `description` of the front matter is required in {self.main}")
         return content
+
+    def list_warnings(self, files: Files) -> list[str]:
+        if (length := len(self.read_heading(files).description)) <= _DESCRIPTION_CHARACTERS_MAX:
+            return []
+        text = f"the field `description` has {length} characters, over the limit of {_DESCRIPTION_CHARACTERS_MAX}"
+        return [f"{text} for skills: assistants may cut it or refuse the skill, so shorten it"]
 
 
 class AgentSpecKind(PackageKind):

@@ -5,6 +5,7 @@ from typing import Final
 import msgspec
 
 from nacos_core.errors import DECODING_ERRORS
+from nacos_core.features.ai import server_json
 from nacos_core.features.ai.documents import (
     ENDPOINT,
     PARTS,
@@ -120,7 +121,7 @@ def read_release(
     version: str = "",
     is_merged: bool = False,
 ) -> Release:
-    """Parse the documents. All but the specification may be empty or null.
+    """Parse the documents. All but the specification may be empty or null. That may be a standard ``server.json``.
 
     Args:
         name, version: defaults for a specification without them.
@@ -135,6 +136,11 @@ def read_release(
         if len(document) > bytes_max:
             text = f"has {len(document)} bytes, at most {bytes_max} are allowed"
             raise Refused(Reason.INVALID, f"parameter `{parameter}` {text}")
+    has_endpoint = endpoint.strip() not in (b"", b"null")
+    if server_json.is_standard(specification, has_endpoint=has_endpoint):
+        converted = server_json.convert(specification)
+        specification = to_json(converted.specification)
+        endpoint = endpoint if has_endpoint else to_json(converted.endpoint)
     try:
         asked, fields = _read_specification(specification), read_fields(specification)
         tool_fields = _read_optional_fields(tools) if tools.strip() else None
@@ -174,6 +180,8 @@ def read_release(
 
 def read_version(specification: bytes) -> str:
     """Return the version that a specification declares; empty if it has none."""
+    if server_json.is_standard(specification):
+        return server_json.read_version(specification)
     asked = _read_specification(specification)
     return ((asked.version_detail and asked.version_detail.version) or asked.version or "").strip()
 

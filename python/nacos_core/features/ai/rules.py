@@ -138,6 +138,11 @@ def check_id(server_id: str) -> None:
         raise Refused(Reason.INVALID, text)
 
 
+def spell_version(version: str) -> str:
+    """Return a version as it is stored. A data id cannot hold the ``+`` before build metadata, so it becomes ``_``."""
+    return version.replace("+", "_")
+
+
 def check_version(version: str) -> None:
     """Raise ``Refused`` for a version that cannot be part of a data id."""
     if len(version) > MCP_VERSION_CHARACTERS_MAX:

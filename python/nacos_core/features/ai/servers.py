@@ -17,7 +17,7 @@ from msgspec.structs import replace
 
 from nacos_core import limits
 from nacos_core.errors import DECODING_ERRORS
-from nacos_core.features.ai import documents, lifecycle, rules, view
+from nacos_core.features.ai import documents, lifecycle, rules, server_json, view
 from nacos_core.features.ai.addresses import Addresses, Other
 from nacos_core.features.ai.commands import ChangeResource
 from nacos_core.features.ai.documents import (
@@ -75,6 +75,9 @@ class McpKind(Kind):
     def check_version(self, version: str) -> None:
         rules.check_version(version)
 
+    def spell_version(self, version: str) -> str:
+        return rules.spell_version(version)
+
     def refuse_absent(self, namespace: str, name: str) -> Refused:
         return Refused(self.absent, f"MCP server `{name}` not found in namespaceId: `{namespace}`")
 
@@ -101,11 +104,17 @@ class McpKind(Kind):
         others = (files.get(each, b"") for each in (TOOLS, ENDPOINT, RESOURCES))
         release = read_release(namespace, specification, *others, is_merged=True)
         if release.endpoint is None:
+            if release.fields.keys().isdisjoint({"protocol", "remoteServerConfig", "localServerConfig"}):
+                text = "`protocol` (the format of Nacos), or `remotes` or `packages` (that of the MCP registry)"
+                raise Refused(Reason.MISSING, f"{SERVER} needs {text}")
             release = replace(release, endpoint=_endpoint_of(read_specification(specification), version))
         written = write_files(release, namespace)
         address = written.pop(ENDPOINT, None) and release.endpoint and release.endpoint.address
         attributes = {"address": address[0], "port": str(address[1])} if address else {}
         return Content(written, _read_description(release.fields), attributes)
+
+    def list_warnings(self, files: Files) -> list[str]:
+        return server_json.list_warnings(files.get(SERVER, b""), has_endpoint=ENDPOINT in files)
 
     def new(self, state: "StateMachine", namespace: str, name: str, actor: Actor) -> Resource:
         ids = (rules.derive_id(namespace, name, attempt) for attempt in count())

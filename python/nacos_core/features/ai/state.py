@@ -16,6 +16,8 @@ _FILE_BYTES, _VERSION_BYTES = 128, 1024
 
 Files: TypeAlias = dict[str, bytes]
 """Contents by path."""
+Modes: TypeAlias = dict[str, bool]
+"""Whether a file is executable, by path. Files that are not listed are executable if they begin with ``#!``."""
 Key: TypeAlias = tuple[str, str, str]
 """Namespace, kind and name."""
 Status: TypeAlias = Literal["draft", "online", "offline"]
@@ -37,6 +39,11 @@ class Version(msgspec.Struct, frozen=True, array_like=True):
     """Small values of its kind."""
     files: Files | None = None
     """Its new files, on their way to the log. None: the stored files stay (``Kind.read_files``)."""
+
+    @property
+    def modes(self) -> Modes:
+        """The files whose content does not tell whether they are executable."""
+        return msgspec.json.decode(self.attributes.get("modes", "{}"), type=Modes)
 
 
 class Resource(msgspec.Struct, frozen=True, array_like=True):

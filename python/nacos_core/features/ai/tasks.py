@@ -1,6 +1,6 @@
 """Lists the tools of an MCP server. The request contains its URL, so the operator must allow the network.
 
-The host name is resolved once, and all connections use the checked address (``naming.health_targets``). Neither a
+The host name is resolved once, and all connections use the checked address (``system.networks``). Neither a
 second DNS response nor a redirect can lead to another host (CWE-918, server-side request forgery).
 """
 

@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING, Final
 import msgspec
 
 from nacos_core.errors import DECODING_ERRORS
+from nacos_core.features.ai import server_json
 from nacos_core.features.ai.documents import (
     RESOURCES,
     SERVER,
@@ -14,9 +15,11 @@ from nacos_core.features.ai.documents import (
     Frontend,
     ServerRecord,
     ServiceRef,
+    Specification,
     VersionDetail,
     read_fields,
     read_specification,
+    to_json,
 )
 from nacos_core.features.ai.release import STDIO, address_of
 from nacos_core.features.ai.rules import Refused
@@ -50,7 +53,8 @@ def build_list_entry(server: ServerRecord) -> Document:
 
 def build_detail(hub: "Hub", server: ServerRecord, version: str, files: Files, now_ms: int) -> Document:
     """Return a version with its tools, resources and endpoints."""
-    specification = read_specification(files[SERVER])
+    stored = read_specification(files[SERVER])
+    specification = stored if stored.protocol else _convert_stored(files[SERVER]) or stored
     own = {name: value for name, value in specification.fields.items() if name not in _INTERNAL_FIELDS}
     shown: dict[str, object] = {
         **own,
@@ -65,12 +69,20 @@ def build_detail(hub: "Hub", server: ServerRecord, version: str, files: Files, n
     if (specification.protocol or "").lower() != STDIO:
         remote = specification.remote
         found = _Endpoints(hub, server.namespace, now_ms)
-        ref = remote.service_ref or ServiceRef()
+        ref = stored.remote.service_ref or ServiceRef()
         backends = found.of_service(ref, ref.transport_protocol, remote.export_path)
         frontends = [found.of_frontend(each, backends) for each in remote.front_endpoint_config_list or ()]
-        shown["backendEndpoints"] = backends
+        shown["backendEndpoints"] = backends if specification is stored else backends or frontends[0]
         shown["frontendEndpoints"] = [endpoint for each in frontends for endpoint in each]
     return shown
+
+
+def _convert_stored(content: bytes) -> Specification | None:
+    """Convert a standard ``server.json`` that 0.2.0 has stored as it was. Return None for any other specification."""
+    with suppress(Refused):
+        if server_json.is_standard(content):
+            return read_specification(to_json(server_json.convert(content).specification))
+    return None
 
 
 def add_nulls(detail: Document) -> dict[str, object]:
@@ -106,7 +118,7 @@ class _Endpoints:
         except ValueError:  # the name is not valid for a service
             return []
         # Keep a stable order: clients compare the document with the previous one.
-        addresses = sorted((host.ip, host.port) for host in hosts)
+        addresses = sorted((host.ip, host.port) for host in hosts if host.weight > 0)
         return [_endpoint(ip, port, protocol, path, headers) for ip, port in addresses]
 
     def of_frontend(self, frontend: Frontend, backends: list[Document]) -> list[Document]:

@@ -23,8 +23,6 @@ from nacos_core.server.parameters import ALWAYS, NAMESPACE_ID_INPUT, Input, Para
 from nacos_core.server.responses import Page, to_json
 
 _LISTED: Final = ("protocolVersion", "description", "version", "iconUrl", "capabilities", "skills", "registrationType")
-_REQUIRED: Final[Card] = {"description": "", "skills": [], "defaultInputModes": [], "defaultOutputModes": []}
-"""The Python client refuses a card without these fields."""
 _REGISTRATION: Final = text("registrationType", "URL: the addresses in the card; SERVICE: the registered endpoints.")
 
 
@@ -193,8 +191,7 @@ def query_card(call: GrpcCall, asked: QueriedCard) -> None:
         version, registration = registration, version  # the Python client 3.2.0 swaps them
     agent, registration = target.get(), cards.read_registration(registration)
     found = lifecycle.resolve(AGENT, agent, version)
-    card = cards.show_card(call.context.state, agent, found, registration)
-    call.answer(agentCardDetailInfo=_REQUIRED | card)
+    call.answer(agentCardDetailInfo=cards.show_card(call.context.state, agent, found, registration, is_for_calls=True))
 
 
 class ReleasedCard(OfAgent):

@@ -82,7 +82,7 @@ def _send(call: Call, files: Files, headers: Headers, key: object, build: Callab
 def _send_archive(call: Call, target: Target, resource: Resource, version: Version, more: Headers) -> Reply | Deferred:
     files = target.files(resource, version)
     own = ("Content-Type", "application/zip"), ("Content-Disposition", f"attachment;filename={resource.name}.zip")
-    pack = partial(archives.pack, files, f"{resource.name}/")
+    pack = partial(archives.pack, files, f"{resource.name}/", version.modes)
     return _send(call, files, (*responses.BASE, *own, *more), (resource.key, version.md5), pack)
 
 
@@ -271,10 +271,11 @@ def _declare(kind: PackageKind, path: str, prefix: str) -> list[Endpoint]:
 
         def edit(before: Resource, actor: Actor) -> Resource:
             if card is None and (asked.base or before.versions):
-                files = target.files(before, lifecycle.select(kind, before, asked.base))
+                base = lifecycle.select(kind, before, asked.base)
+                files, modes = target.files(before, base), base.modes
             else:
-                files = (card or Card()).read(kind)
-            after = lifecycle.add_version(kind, before, actor, files, asked.version, message=asked.message)
+                files, modes = (card or Card()).read(kind), before.latest.modes if before.latest else None
+            after = lifecycle.add_version(kind, before, actor, files, asked.version, message=asked.message, modes=modes)
             return _describe(kind, after, card)
 
         return target.answer_change(call, "draft", edit, lambda after: after.versions[-1].name, creates=not asked.base)

@@ -7,7 +7,7 @@ import msgspec
 from msgspec.structs import replace
 
 from nacos_core.errors import Denied
-from nacos_core.features.ai import lifecycle
+from nacos_core.features.ai import archives, lifecycle
 from nacos_core.features.ai.api.access import Target, check_permission, has_permission
 from nacos_core.features.ai.api.parameters import (
     LABEL,
@@ -26,7 +26,7 @@ from nacos_core.features.ai.api.parameters import (
 from nacos_core.features.ai.kind import Actor, Kind, check_word
 from nacos_core.features.ai.kinds import KINDS
 from nacos_core.features.ai.rules import Reason, Refused
-from nacos_core.features.ai.state import Files, Resource, Scope, Status, Version
+from nacos_core.features.ai.state import Files, Modes, Resource, Scope, Status, Version
 from nacos_core.names import namespace_of
 from nacos_core.server.authorization import action_of
 from nacos_core.server.call import Call, Deferred
@@ -104,12 +104,15 @@ class AiFile(msgspec.Struct):
     path: str
     content: str
     encoding: Literal["text", "base64"] = "text"
+    executable: bool | msgspec.UnsetType = msgspec.UNSET
+    """Absent: the file is executable if it begins with ``#!``."""
 
 
 class AiContent(AiVersion):
     """A version with its files."""
 
     files: list[AiFile]
+    warnings: list[str] | msgspec.UnsetType = msgspec.UNSET
 
 
 def _read_kind(call: Call, namespace: str, kind: str, name: str = "") -> Kind:
@@ -241,8 +244,13 @@ def get_files(call: Call, asked: ShownVersion) -> AiContent:
     """Return a version with its files: by default the latest, or the newest if none is online."""
     resource = asked.target.get()
     version = lifecycle.select(asked.target.kind, resource, asked.version, asked.label)
-    files = [_show_file(*each) for each in sorted(asked.target.files(resource, version).items())]
-    return AiContent(**msgspec.structs.asdict(_show_version(version)), files=files)
+    kind, stored, modes = asked.target.kind, asked.target.files(resource, version), version.modes
+    files = [_show_file(*each) for each in sorted(stored.items())]
+    for each in files if kind.has_modes else ():
+        if (is_executable := archives.is_executable(modes, each.path, stored[each.path])) or each.path in modes:
+            each.executable = is_executable
+    warnings = kind.list_warnings(stored)
+    return AiContent(**msgspec.structs.asdict(_show_version(version)), files=files, warnings=warnings or msgspec.UNSET)
 
 
 def _show_file(path: str, content: bytes) -> AiFile:
@@ -254,7 +262,7 @@ def _show_file(path: str, content: bytes) -> AiFile:
     return AiFile(path, base64.b64encode(content).decode(), "base64")
 
 
-def _read_files(text: str) -> Files:
+def _read_files(text: str) -> tuple[Files, Modes]:
     given = read_json("files", text, list[AiFile])
     try:
         files = {
@@ -267,7 +275,7 @@ def _read_files(text: str) -> Files:
         raise Refused(Reason.INVALID, f"parameter `files` has a content that is not base64: {error}") from None
     if len(files) < len(given):
         raise Refused(Reason.INVALID, "parameter `files` has a path twice")
-    return files
+    return files, {each.path: each.executable for each in given if each.executable is not msgspec.UNSET}
 
 
 def _read_status(status: str, *allowed: Status) -> Status:
@@ -278,7 +286,9 @@ def _read_status(status: str, *allowed: Status) -> Status:
 
 class NewVersion(OneResource):
     version: str = text("version", "Its name (default: the one in its files, or the next).", strip=True)
-    files: str = text("files", "A JSON array of objects with `path`, `content` and `encoding` (text or base64).")
+    files: str = text(
+        "files", "A JSON array of objects with `path`, `content`, `encoding` (text or base64) and `executable`."
+    )
     base: str = text("basedOnVersion", "The version to copy, instead of `files`.", strip=True)
     status: str = text("status", "draft (default), online or offline.", default="draft")
     message: str = text("message", "Message about the changes in this version.")
@@ -299,12 +309,18 @@ def add_version(call: Call, asked: NewVersion) -> Deferred:
     given = _read_files(asked.files) if asked.files else None
 
     def edit(each: Resource, actor: Actor) -> Resource:
-        files = target.files(each, lifecycle.get_version(kind, each, asked.base)) if given is None else given
-        version = asked.version or ("" if given is None else kind.read_version(given))
+        if given is None:
+            base = lifecycle.get_version(kind, each, asked.base)
+            files, modes, version = target.files(each, base), base.modes, asked.version
+        else:
+            files, modes = given
+            version = asked.version or kind.read_version(files)
         if asked.is_overwriting and each.draft is not None:
             version, each = version or each.draft.name, lifecycle.remove_draft(kind, each)
         version, actor = version or lifecycle.next_version(each), replace(actor, user=asked.author or actor.user)
-        return lifecycle.add_version(kind, each, actor, files, version, message=asked.message, status=status)
+        return lifecycle.add_version(
+            kind, each, actor, files, version, message=asked.message, status=status, modes=modes
+        )
 
     return target.answer_change(call, "add", edit, lambda after: after.versions[-1].name, creates=given is not None)
 

@@ -3,18 +3,18 @@
 import copy
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
-from typing import Final
+from typing import Final, NamedTuple
 
 import trio
 
 from nacos_core.errors import InvalidParameter
-from nacos_core.features.ai import archives, lifecycle
+from nacos_core.features.ai import archives, lifecycle, private_files
 from nacos_core.features.ai.api.access import Target
 from nacos_core.features.ai.api.parameters import MESSAGE, any_of, both
 from nacos_core.features.ai.kind import Actor, rank
 from nacos_core.features.ai.packages import AGENT_SPEC, SKILL, PackageKind, choose_version
 from nacos_core.features.ai.rules import Reason, Refused
-from nacos_core.features.ai.state import Files, Resource, Status
+from nacos_core.features.ai.state import Files, Modes, Resource, Status
 from nacos_core.server import responses
 from nacos_core.server.call import Call
 from nacos_core.server.endpoint import POST, endpoint
@@ -44,8 +44,13 @@ class SkillUpload(Upload):
     target: Target = any_of(SKILL)
 
 
+class _Package(NamedTuple):
+    files: Files
+    modes: Modes
+
+
 @asynccontextmanager
-async def _open(call: Call, kind: PackageKind, body: bytes) -> AsyncIterator[dict[str, Files]]:
+async def _open(call: Call, kind: PackageKind, body: bytes) -> AsyncIterator[dict[str, _Package]]:
     """Yield the files of each package by its folder. Other folders at the top have none. Uploads take turns."""
     if not body:
         raise RequestError(400, responses.DATA_EMPTY, "File is required: send a zip archive (curl -F file=@x.zip)")
@@ -61,16 +66,27 @@ async def _open(call: Call, kind: PackageKind, body: bytes) -> AsyncIterator[dic
         yield found
 
 
-def _unpack(kind: PackageKind, body: bytes) -> dict[str, Files]:
-    files = archives.unpack(body)
+def _unpack(kind: PackageKind, body: bytes) -> dict[str, _Package]:
+    files, modes = archives.unpack_with_modes(body)
     found = archives.split(files, kind.main)
     tops = {each.partition("/")[0] for each in found}
     others = {path.partition("/")[0] for path in files if "/" in path} - tops if found and "" not in tops else ()
-    return found | {f"{each}/": {} for each in sorted(others)}
+    return {
+        folder: _Package(own, {path: modes[folder + path] for path in own if folder + path in modes})
+        for folder, own in (found | {f"{each}/": {} for each in sorted(others)}).items()
+    }
 
 
-def _add(kind: PackageKind, asked: Upload, files: Files, before: Resource, actor: Actor) -> Resource:
+def _check_secrets(files: Files) -> None:
+    """Refuse credentials. The answer to an upload is only a name, so it could not report a skipped file."""
+    if paths := [path for path, content in files.items() if private_files.is_secret(path, content)]:
+        text = f"the archive has {', '.join(paths[:5])}, which may hold secrets that every reader would get"
+        raise Refused(Reason.INVALID, f"{text}: pack it without them, or use `nacos-core ai publish`")
+
+
+def _add(kind: PackageKind, asked: Upload, package: _Package, before: Resource, actor: Actor) -> Resource:
     """Return the resource with the uploaded files as its last version."""
+    files, modes = package
     action, heading, draft = asked.action.upper(), kind.read_heading(files), before.draft
     if action not in ("", *_ACTIONS):
         raise Refused(Reason.INVALID, f"uploadAction must be one of {', '.join(_ACTIONS)}")
@@ -79,24 +95,27 @@ def _add(kind: PackageKind, asked: Upload, files: Files, before: Resource, actor
         version = version if action == _REPLACE else draft.name if action == _OVERWRITE else version or draft.name
         before = lifecycle.remove_draft(kind, before)
     status: Status = "online" if asked.publishes and not before.revision else "draft"
-    after = lifecycle.add_version(kind, before, actor, files, version, message=asked.message, status=status)
+    after = lifecycle.add_version(
+        kind, before, actor, files, version, message=asked.message, status=status, modes=modes
+    )
     if kind is AGENT_SPEC:  # an earlier card may have set them
         description = "" if heading.description else None
         after = lifecycle.describe(after, description, heading.tags or None)
     return after
 
 
-async def _store(kind: PackageKind, asked: Upload, files: Files) -> str:
+async def _store(kind: PackageKind, asked: Upload, package: _Package) -> str:
     """Store one package, and return its name."""
     target, done = copy.copy(asked.target), trio.Event()
-    target.name = kind.read_name(files)
+    target.name = kind.read_name(package.files)
+    _check_secrets(package.files)
     results: list[Resource | Exception] = []
 
     def finish(result: Resource | Exception) -> None:
         results.append(result)
         done.set()
 
-    target.change("upload", lambda before, actor: _add(kind, asked, files, before, actor), finish, creates=True)
+    target.change("upload", lambda before, actor: _add(kind, asked, package, before, actor), finish, creates=True)
     await done.wait()
     if isinstance(result := results.pop(), Exception):
         raise result
@@ -105,7 +124,7 @@ async def _store(kind: PackageKind, asked: Upload, files: Files) -> str:
 
 async def _upload_one(call: Call, kind: PackageKind, asked: Upload) -> str:
     async with _open(call, kind, asked.body) as found:
-        packages = [each for each in found.values() if each]
+        packages = [each for each in found.values() if each.files]
         if len(packages) > 1:
             remedy = "use /upload/batch" if kind is SKILL else "upload each on its own"
             raise Refused(Reason.INVALID, f"the archive has {len(packages)} folders with {kind.main}: {remedy}")
@@ -129,11 +148,11 @@ async def upload_skills(call: Call, asked: SkillUpload) -> object:
     """Store each skill in an archive as its draft, and report which ones were refused."""
     succeeded, failed, results = [], [], []
     async with _open(call, SKILL, asked.body) as found:
-        for folder, files in found.items():
+        for folder, package in found.items():
             name, code, reason = folder.rstrip("/").rpartition("/")[2], "SUCCESS", None
             try:
-                name = SKILL.read_name(files)
-                succeeded.append(await _store(SKILL, asked, files))
+                name = SKILL.read_name(package.files)
+                succeeded.append(await _store(SKILL, asked, package))
             except EXPECTED_ERRORS as error:
                 code, reason = "UPLOAD_FAILED", str(error)
                 await trio.lowlevel.checkpoint()
@@ -154,14 +173,15 @@ async def precheck_skills(call: Call, asked: SkillUpload) -> object:
     return results
 
 
-def _precheck(asked: SkillUpload, folder: str, files: Files) -> dict[str, object]:
-    target = asked.target
+def _precheck(asked: SkillUpload, folder: str, package: _Package) -> dict[str, object]:
+    target, files = asked.target, package.files
     shown: dict[str, object] = {"namespaceId": target.namespace, "entryPath": folder, "exists": False}
     try:
         shown["skillName"] = name = SKILL.read_name(files)
         stored = SKILL.find(target.context.state, target.namespace, name)
         before = stored or SKILL.new(target.context.state, target.namespace, name, target.actor)
         SKILL.prepare(before, "", files)
+        _check_secrets(files)
     except InvalidParameter as error:
         return shown | {"precheckCode": "INVALID_SKILL" if files else "NOT_A_SKILL", "reason": str(error)}
     shown |= {"exists": stored is not None, "owner": stored.owner if stored and target.find(name) else None}

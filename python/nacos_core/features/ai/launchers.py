@@ -1,0 +1,139 @@
+"""Builds the command that starts a package of a ``server.json``. The node only stores it, and never runs it."""
+
+import re
+from typing import Final, NamedTuple
+
+from nacos_core.features.ai.shapes import Object, refuse
+
+
+class _Launcher(NamedTuple):
+    programs: tuple[str, ...]
+    """The default, and others with the same options."""
+    options: tuple[tuple[str, ...], ...]
+    """Options that it always needs, each with its other spellings."""
+    public_registries: tuple[str, ...]
+    registry_option: str = ""
+
+
+_LAUNCHERS: Final = {
+    "npm": _Launcher(("npx",), (("-y", "--yes"),), ("registry.npmjs.org",), "--registry"),
+    "pypi": _Launcher(("uvx",), (), ("pypi.org", "pypi.org/simple"), "--default-index"),
+    "nuget": _Launcher(("dnx",), (("--yes", "-y"),), ("api.nuget.org", "api.nuget.org/v3/index.json"), "--source"),
+    "oci": _Launcher(("docker", "podman"), (("-i", "--interactive", "-it"), ("--rm",)), ("docker.io",)),
+}
+_SOURCE_OPTIONS: Final = ("--from", "--package", "-p")
+"""Options that name the package. The name of its program follows."""
+_SIGNS_OF_VALUE: Final = frozenset({"format", "valueHint", "choices", "placeholder", "isSecret"})
+
+_find_variables = re.compile(r"\{([^{}]+)\}")
+_find_version = re.compile(r"(?<=.)(\[|@|==|:[^/]*\Z)").search
+
+
+def fill_in(template: str, variables: Object) -> tuple[str, list[str]]:
+    """Replace ``{name}`` by the value or default of a variable. Return the text, and the names that have neither."""
+    missing: list[str] = []
+
+    def replace(found: re.Match[str]) -> str:
+        if (variable := variables.get(found[1])) is None:
+            return found[0]
+        if value := variable.get("value") or variable.get("default"):
+            return str(value)
+        missing.append(found[1])
+        return _placeholder(found[1])
+
+    return _find_variables.sub(replace, template), missing
+
+
+def build_command(package: Object, path: str) -> Object:
+    """Return ``command``, ``args`` and ``env``. Values that the user must give are written as ``${NAME}``.
+
+    Raises:
+        Refused: no command makes this package a server on standard input and output.
+    """
+    kind, identifier, transport = package["registryType"], package["identifier"], package["transport"]["type"]
+    if transport != "stdio":
+        raise refuse(f"{path}.transport", f"is {transport}: start the package, and add its address to `remotes`")
+    if (launcher := _LAUNCHERS.get(kind)) is None:
+        raise refuse(f"{path}.registryType", f"is {kind[:40]!r}, but only {', '.join(_LAUNCHERS)} have a command")
+    if identifier.startswith("-") or any(each.isspace() for each in identifier):
+        raise refuse(f"{path}.identifier", f"is no name of a package: {identifier[:80]!r}")
+    given = [word for each in package.get("runtimeArguments", ()) for word in _to_words(each, is_for_runtime=True)]
+    program = package.get("runtimeHint") or launcher.programs[0]
+    if program not in launcher.programs:
+        if given:
+            raise refuse(f"{path}.runtimeHint", f"is {program[:40]!r}, but only {launcher.programs[0]} installs it")
+        program = launcher.programs[0]
+    environment = _build_environment(package)
+    given = given[1:] if kind == "oci" and given[:1] == ["run"] else given
+    named = {each.partition("=")[0] for each in given}
+    options = [names[0] for names in launcher.options if named.isdisjoint(names)]
+    registry = package.get("registryBaseUrl", "")
+    host = registry.partition("://")[2].rstrip("/")
+    is_public = not registry or host in launcher.public_registries
+    if kind == "oci":  # a container gets only the variables that its command names
+        options = ["run", *options, *(word for name in environment if name not in named for word in ("-e", name))]
+        identifier = identifier if is_public or identifier.startswith(f"{host}/") else f"{host}/{identifier}"
+    elif not is_public:  # the public registry may have another package with this name
+        options.append(f"{launcher.registry_option}={registry}")
+    version = "" if _find_version(identifier.partition("[")[0]) else package.get("version", "")
+    reference = f"{identifier}{':' if kind == 'oci' else '@'}{version}" if version else identifier
+    own = [word for each in package.get("packageArguments", ()) for word in _to_words(each, is_for_runtime=False)]
+    words = [*options, *_place_package(given, reference, path), *(["--"] if kind == "nuget" and own else []), *own]
+    return {"command": program, "args": words} | ({"env": environment} if environment else {})
+
+
+def _place_package(words: list[str], reference: str, path: str) -> list[str]:
+    """Return the arguments of a launcher with the package. Many files already name it there."""
+    name = _without_version(reference)
+    for place, word in enumerate(words):
+        before = words[place - 1] if place else ""
+        if _without_version(word) == name:
+            words = [*words[:place], word if _find_version(word) else reference, *words[place + 1 :]]
+            return [*words, name] if before in _SOURCE_OPTIONS and place == len(words) - 1 else words
+        if not word.startswith("-") and (not before.startswith("-") or before in ("-y", "--yes", "-i", "--rm")):
+            text = f"has {word[:40]!r}, which would be started instead of the package: move it to `packageArguments`"
+            raise refuse(f"{path}.runtimeArguments", text)
+    return [*words, name if "--from" in words else reference]
+
+
+def _without_version(reference: str) -> str:
+    found = _find_version(reference)
+    return (reference[: found.start()] if found else reference).removeprefix("docker.io/")
+
+
+def _build_environment(package: Object) -> dict[str, str]:
+    environment = {}
+    for each in package.get("environmentVariables", ()):
+        value = _read_value(each) or (each.get("isRequired") and f"${{{each['name']}}}")
+        if value and each["name"]:  # published files have entries without a name
+            environment[each["name"]] = value
+    return environment
+
+
+def _read_value(given: Object) -> str:
+    """Return the value or the default of an input. It is empty if an optional input needs an optional variable."""
+    variables = given.get("variables", {})
+    value, missing = fill_in(given.get("value") or given.get("default", ""), variables)
+    is_needed = given.get("isRequired") or any(variables[name].get("isRequired") for name in missing)
+    return value if is_needed or not missing else ""
+
+
+def _to_words(argument: Object, *, is_for_runtime: bool) -> list[str]:
+    """Return an argument as words of a command line; none for an optional one without a value."""
+    value, name, is_required = _read_value(argument), argument.get("name", ""), argument.get("isRequired", False)
+    if argument["type"] == "positional":
+        is_needed = is_required or is_for_runtime  # an option before it would take the package as its value
+        return [value or _placeholder(argument.get("valueHint") or name)] if value or is_needed else []
+    if argument.get("format") == "boolean" and value.lower() in ("", "true", "false"):
+        return [name] if value.lower() == "true" or (is_required and not value) else []
+    if value:
+        return [name, value]
+    # The format has no type for flags. A described option of a package usually expects a value from the user.
+    is_bare = _SIGNS_OF_VALUE.isdisjoint(argument) and not argument.get("value")
+    if is_bare and (is_for_runtime or not argument.get("description")):
+        return [name]
+    return [name, _placeholder(argument.get("valueHint") or name)] if is_required else []
+
+
+def _placeholder(name: str) -> str:
+    return "${" + (re.sub(r"\W+", "_", name).strip("_").upper() or "VALUE") + "}"
