@@ -54,14 +54,31 @@ def decode(data: bytes) -> Decoded:
         return Decoded(data.decode())
     except UnicodeDecodeError as error:
         line = data.count(b"\n", 0, error.start) + 1
-        found = _find_declared_encoding(data)
-        declared = found[1].decode() if found and found[1].lower() not in (b"utf-8", b"utf8") else ""
-        encoding = declared or "windows-1252"
-        kind = f"{encoding}, as it declares" if declared else "a legacy encoding such as windows-1252 or GBK"
-        raise NotText(
-            f"not UTF-8: byte 0x{data[error.start]:02x} in line {line}. It may be in {kind}: save it as UTF-8, "
-            f"or convert it, for example with iconv -f {encoding} -t UTF-8"
-        ) from None
+        raise NotText(f"not UTF-8: byte 0x{data[error.start]:02x} in line {line}. {_advise(data)}") from None
+
+
+def _advise(data: bytes) -> str:
+    """Return how to make a file UTF-8. Never guess an encoding: a conversion from a wrong one garbles the text."""
+    if any(not line.isascii() and _is_in(line, "utf-8") for line in data.splitlines()):
+        return "Other lines are UTF-8, so a conversion of the whole file may garble them: correct it in an editor"
+    found = _find_declared_encoding(data)
+    declared = found[1].decode() if found else ""
+    if declared and _is_in(data, declared):
+        origin, encoding = f"{declared}, as it declares", declared
+    else:
+        origin, encoding = "a legacy encoding such as windows-1252 or GBK", "ENCODING"
+    return (
+        f"It may be in {origin}: save it as UTF-8 in an editor that shows it correctly, or convert it with "
+        f"iconv -f {encoding} -t UTF-8 and read the result, because a wrong encoding garbles it without an error"
+    )
+
+
+def _is_in(data: bytes, encoding: str) -> bool:
+    try:
+        data.decode(encoding)
+    except (ValueError, LookupError):
+        return False
+    return True
 
 
 def decode_pem(data: bytes) -> str:

@@ -2,7 +2,7 @@
 
 import { xmlLanguage } from "@codemirror/lang-xml";
 import { parse as parseToml, TomlError } from "smol-toml";
-import { parseAllDocuments } from "yaml";
+import { type Document, isAlias, isScalar, isSeq, Lexer, type Node, parseAllDocuments, visit } from "yaml";
 import { t } from "./texts";
 
 export interface Problem {
@@ -68,12 +68,60 @@ function checkToml(text: string): Problem[] {
   }
 }
 
+const CONTROL_CHARACTER = /[^\t\n\r -~\x85\xa0-\ufffd]/;
+/** The values without quotes that Spring Boot reads as booleans. YAML 1.2 has only the first two. */
+const BOOLEAN = /^(?:true|false|yes|no|on|off)$/i;
+
+/** Mark errors of YAML, and the frequent ones that only Spring Boot has. The server's check knows all of those. */
 function checkYaml(text: string): Problem[] {
-  const documents = parseAllDocuments(text, { prettyErrors: false });
-  if (!Array.isArray(documents)) return [];
-  return documents.flatMap(({ errors }) =>
-    errors.map(({ pos: [from, to], message }) => ({ from, to: Math.max(to, from), message })),
-  );
+  const control = text.search(CONTROL_CHARACTER);
+  if (control >= 0) return [at(text, control, t("controlCharacter"))];
+  const found = parseAllDocuments(text, { prettyErrors: false, merge: true }).flatMap((document) => {
+    const errors = [...document.errors, ...document.warnings.filter(({ code }) => code === "TAG_RESOLVE_FAILED")];
+    const syntax = errors.map(({ pos: [from, to], message }) => ({ from, to: Math.max(to, from), message }));
+    return syntax.length > 0 ? syntax : checkYamlNodes(document);
+  });
+  return found.length > 0 ? found : checkYamlTabs(text);
+}
+
+function checkYamlNodes(document: Document): Problem[] {
+  const found: Problem[] = [];
+  const anchors = new Set<string>();
+  const mark = ({ range }: Node, message: string) => found.push({ from: range?.[0] ?? 0, to: range?.[1] ?? 0, message });
+  visit(document, {
+    Node: (role, node, path) => {
+      if (node.anchor) anchors.add(node.anchor);
+      if (isAlias(node)) {
+        if (!anchors.has(node.source)) mark(node, t("noAnchor"));
+      } else if (role === "key" && !isYamlKey(node, path.some(isSeq))) {
+        mark(node, t("badKey"));
+      }
+    },
+  });
+  return found;
+}
+
+/** Spring Boot takes no null as a key, and within a list only texts. */
+function isYamlKey(key: Node, isInList: boolean): boolean {
+  if (!isScalar(key)) return !isInList;
+  if (key.type !== "PLAIN" || key.tag || key.source === "<<") return true;
+  return isInList ? typeof key.value === "string" && !BOOLEAN.test(key.value) : key.value !== null;
+}
+
+/** Between two tokens, Spring Boot allows a tab only after a value without quotes. */
+function checkYamlTabs(text: string): Problem[] {
+  const scalarMark = "\x1f";
+  const found: Problem[] = [];
+  let position = 0;
+  let recent: string[] = [];
+  for (const token of new Lexer().lex(text)) {
+    if (/^[ \t]*\t[ \t]*$/.test(token) && !recent.includes(scalarMark)) {
+      found.push(at(text, position + token.indexOf("\t"), t("badTab")));
+    }
+    if (!CONTROL_CHARACTER.test(token)) position += token.length; // the lexer adds such marks
+    recent = [...recent.slice(-1), token];
+  }
+  return found;
 }
 
 function checkXml(text: string): Problem[] {
@@ -86,13 +134,11 @@ function checkXml(text: string): Problem[] {
   return found;
 }
 
-const BAD_ESCAPE = /(?<!\\)(?:\\\\)*(\\u(?![0-9a-fA-F]{4}).{0,4})/g;
+const COMMENT_OR_ESCAPE = /(?<!\\\r?\n)^[ \t\f]*[#!].*|(\\u(?![0-9a-fA-F]{4}).{0,4})|\\./gm;
 
-/** Java refuses the whole file because of one incomplete \uXXXX. */
+/** Java refuses the whole file because of one incomplete \uXXXX outside of comments. */
 function checkProperties(text: string): Problem[] {
-  return [...text.matchAll(BAD_ESCAPE)].map((match) => {
-    const bad = match[1] as string;
-    const from = match.index + match[0].length - bad.length;
-    return { from, to: from + bad.length, message: t("badEscape") };
-  });
+  return [...text.matchAll(COMMENT_OR_ESCAPE)].flatMap(({ 1: bad, index: from }) =>
+    bad ? [{ from, to: from + bad.length, message: t("badEscape") }] : [],
+  );
 }

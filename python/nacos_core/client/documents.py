@@ -18,6 +18,7 @@ import msgspec
 
 from nacos_core.client.errors import InvalidSettings
 from nacos_core.errors import SettingsError
+from nacos_core.features.config.parse_errors import explain_repeated, explain_toml
 from nacos_core.properties import parse_properties
 
 Format: TypeAlias = Literal["yaml", "json", "toml", "properties"]
@@ -46,7 +47,7 @@ def parse(text: str, format: str) -> Document:
     text = text.removeprefix("\ufeff")
     try:
         found = {"yaml": _parse_yaml, "json": _parse_json, "toml": _parse_toml, "properties": _nest}[format](text)
-    except (ValueError, TypeError, OverflowError, RecursionError) as error:
+    except (ValueError, TypeError, LookupError, AttributeError, OverflowError, RecursionError) as error:
         if isinstance(error, InvalidSettings):
             raise
         raise InvalidSettings(f"it is not valid {format}: a value is too large, too deep or no valid date") from None
@@ -178,7 +179,7 @@ def _parse_toml(text: str) -> object:
     try:
         return tomllib.loads(text)
     except tomllib.TOMLDecodeError as error:
-        raise InvalidSettings(f"it is not valid TOML: {error}") from None
+        raise InvalidSettings(f"it is not valid TOML: {explain_toml(error, text)}") from None
 
 
 def _parse_yaml(text: str) -> object:
@@ -187,7 +188,8 @@ def _parse_yaml(text: str) -> object:
     try:
         loader = yaml.SafeLoader(text)
         nodes = list(iter(lambda: loader.get_node() if loader.check_node() else None, None))
-        _check_size(nodes)
+        for mapping in _list_mappings(nodes):
+            _check_keys(mapping, loader.construct_object)
         documents = [each for each in map(loader.construct_document, nodes) if each is not None]
     except yaml.YAMLError as error:
         mark = getattr(error, "problem_mark", None)
@@ -196,18 +198,32 @@ def _parse_yaml(text: str) -> object:
     return _only(documents)
 
 
-def _check_size(nodes: Iterable[Any]) -> None:
-    rest = list(nodes)
+def _list_mappings(nodes: Iterable[Any]) -> list[Any]:
+    """Return each mapping once, in the order of the content. Raise ``InvalidSettings`` if aliases expand too far."""
+    rest, mappings = list(nodes), set[Any]()
     for _ in range(_VALUES_COUNT_MAX):
         if not rest:
-            return
+            return sorted(mappings, key=lambda each: each.start_mark.index)
         node = rest.pop()
+        if not isinstance(node, tuple) and node.id == "mapping":
+            mappings.add(node)
         children = node if isinstance(node, tuple) else node.value
         if not isinstance(children, str):
             rest += children
         if len(rest) > _VALUES_COUNT_MAX:
             break
     raise InvalidSettings(f"it has more than {_VALUES_COUNT_MAX:,} values once its aliases are expanded")
+
+
+def _check_keys(mapping: Any, construct: Callable[[Any], object]) -> None:
+    """Refuse a key that would replace an earlier one. Only ``<<`` is meant to be overridden."""
+    keys: dict[object, Any] = {}
+    for key, _ in mapping.value:
+        if key.id == "scalar" and not key.tag.endswith(":merge"):
+            name = key.value if key.tag.endswith(":value") else construct(key)  # PyYAML has that tag for "="
+            if name in keys:
+                raise InvalidSettings(f"it is not valid YAML: {explain_repeated(key, keys[name])}")
+            keys[name] = key
 
 
 def _only(documents: list[Any]) -> Any:

@@ -31,6 +31,7 @@ if TYPE_CHECKING:
 
 _logger = logging.getLogger(__name__)
 
+BLANK_REMEDY: Final = "Servers refuse blank configurations: add a comment to the file, or delete it"
 _CONFIGS: Final = "configs"
 _NAMESPACES: Final = "namespaces"
 _SERVICES: Final = ("services.yaml", "services.yml")
@@ -73,16 +74,19 @@ class Update(NamedTuple):
 
 
 class SeedFolder:
-    """A folder with start data."""
+    """A folder with start data. It logs the blank files that it skips, unless the caller reports ``blank`` itself."""
 
-    def __init__(self, path: str | os.PathLike[str]) -> None:
+    def __init__(self, path: str | os.PathLike[str], *, logs_blank: bool = True) -> None:
         self.path = Path(path)
+        self._logs_blank = logs_blank
         self.seeds = Seeds()
         """The current start data."""
         self.paths: dict[Key, Path] = {}
         """The file that has the content of each configuration."""
         self.items: dict[Key, dict[str, str]] = {}
         """The items of all ``.metadata.yml``, also those without a configuration."""
+        self.blank: list[Key] = []
+        """Configurations that are skipped, because their files are blank and servers refuse blank contents."""
         self._latest = self._loaded = _Scan({}, [], [])
         self._texts: dict[Path, str] = {}
         """Contents of configurations, and metadata."""
@@ -136,7 +140,11 @@ class SeedFolder:
         self._loaded = found
         self._mistakes = [*found.mistakes, *self._unreadable.values()]
         services = {key: instances for file in self._services.values() for key, instances in file.items()}
+        known = set(self.blank)
         self.seeds = Seeds(self._join_configs(), services, tuple(found.namespaces))
+        for key in self.blank:
+            if self._logs_blank and key not in known:
+                _logger.warning("%s is blank and is skipped. %s", self.paths[key], BLANK_REMEDY)
 
     def _read(self, path: Path, file: _File) -> None:
         text = _read_text(path)
@@ -152,7 +160,7 @@ class SeedFolder:
         paths: dict[Key, Path] = {}
         contents: dict[str, dict[tuple[str, str], str]] = {}
         metadata: dict[str, dict[Path, str]] = {}
-        self.paths, self.items = paths, {}
+        self.paths, self.items, self.blank = paths, {}, []
         for path, text in self._texts.items():
             namespace, group, _ = self._loaded.files[path]
             if not group:
@@ -169,6 +177,9 @@ class SeedFolder:
             described = self._join_metadata(namespace, texts, metadata.get(namespace, {}))
             for (group, data_id), text in texts.items():
                 key = (namespace, group, data_id)
+                if not text.strip() and key not in self.seeds.configs:
+                    self.blank.append(key)
+                    continue
                 config = described.get((group, data_id)) or ArchivedConfig(group, data_id, text)
                 try:
                     if config != self.seeds.configs.get(key):

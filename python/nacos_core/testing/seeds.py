@@ -270,7 +270,7 @@ def _read_config(key: Key, value: object) -> ArchivedConfig:
 def check_config(key: Key, config: ArchivedConfig) -> None:
     """Raise ``InvalidParameter`` if a node would refuse the configuration."""
     if not config.content or config.content.isspace():
-        raise InvalidParameter("it is blank, and servers refuse blank configurations")
+        raise InvalidParameter("it is blank, and servers refuse blank configurations: add a comment, or delete it")
     if config.type and config.type.lower() not in {*rules.TYPES, *rules.TYPE_ALIASES, _NO_TYPE}:
         raise InvalidParameter(f"unknown type {config.type!r} (known: {', '.join(sorted(rules.TYPES))})")
     attributes = config.attributes()

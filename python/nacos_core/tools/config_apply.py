@@ -19,7 +19,8 @@ from nacos_core.migration.model import Namespace
 from nacos_core.migration.server import Server, open_server
 from nacos_core.names import DEFAULT_NAMESPACE, namespace_of
 from nacos_core.printable import to_line
-from nacos_core.tools import config_checkout, config_plan, remote, review_options
+from nacos_core.testing.seed_folder import BLANK_REMEDY
+from nacos_core.tools import config_checkout, config_gray, config_plan, remote, review_options
 from nacos_core.tools.config_gray import format_time
 from nacos_core.tools.config_plan import APPLY_PATH, Plan, Step, query_of
 from nacos_core.tools.remote import DONE, REFUSED, administer, print_json, print_line, print_table
@@ -89,21 +90,26 @@ async def _prepare(args: argparse.Namespace, server: Server) -> tuple[Plan, bool
     elif not namespaces:
         raise SettingsError(f"{args.folder} has no configurations: create configs/ or namespaces/ID/configs/ in it")
     found = await config_plan.make_plan(server, folder, namespaces, args.group, prunes=args.prune)
-    if args.group and not (found.steps or found.unchanged or found.unmanaged):
+    if args.group and not (found.steps or found.unchanged or found.unmanaged or found.blank):
         raise SettingsError(f"neither {args.folder} nor its namespaces on the server have the group {args.group}")
     if args.reveal and found.is_atomic:  # for the audit log
         shown = [query_of(each.key) | {"secrets": "reveal"} for each in found.steps if each.old]
         await server.admin.read_many(config_plan.VERSION_PATH, shown)
     if not args.json:
         _print_plan(found, args)
-    errors, warnings = ([], []) if args.no_check else await config_plan.find_mistakes(found, is_revealed=args.reveal)
+    errors, warnings = ([], []) if args.no_check else await config_plan.find_mistakes(found)
     if errors:
         errors.append(f"{len(errors)} of the new contents failed the checks; --no-check skips them")
     errors += config_plan.find_losses(found)
+    for key, is_stored in found.blank.items():
+        if is_stored:
+            errors.append(f"{folder.paths[key]} is blank, but the server has a content for it. {BLANK_REMEDY}")
+        else:
+            warnings.append(f"{folder.paths[key]} is blank and is skipped. {BLANK_REMEDY}")
     removed = [each.key for each in found.steps if each.new is None]
     errors += (f"--prune is refused: {why}" for why in config_checkout.find_doubts(folder, removed))
     warnings += _find_accidents(found)
-    unused = sorted(folder.items.keys() - folder.seeds.configs.keys())
+    unused = sorted(folder.items.keys() - folder.paths.keys())
     warnings += [f"the metadata lists {'/'.join(key)}, but there is no such file" for key in unused]
     if found.steps and server.is_own:
         warnings += await _find_releases(server, found)
@@ -128,7 +134,8 @@ async def _find_releases(server: Server, found: Plan) -> list[str]:
         releases = await server.admin.request("GET", "/nacos/v3/console/cs/config/gray/all", {"namespaceId": "*"})
         keys = {(each["namespaceId"], each["groupName"], each["dataId"]) for each in releases}
         return [
-            f"{each.name} has a gray release, whose clients keep its content"
+            f"{each.name} has a gray release, "
+            + ("which ends with the removal" if each.new is None else "whose clients keep its content")
             for each in found.steps
             if each.key in keys
         ]
@@ -254,15 +261,18 @@ async def list_applies(args: argparse.Namespace) -> int:
 
 async def undo(args: argparse.Namespace) -> int:
     """Take an apply back."""
-    if args.namespace or args.group:
-        for each in (await _request(args, "GET", APPLY_PATH, {"id": args.apply}))["changes"]:
-            if not _is_named(args, each):
-                name = "{namespaceId}/{groupName}/{dataId}".format(**each)
-                raise ConfigRefused(f"apply {args.apply} also changed {name}, and is only taken back as a whole")
+    changes = (await _request(args, "GET", APPLY_PATH, {"id": args.apply}))["changes"]
+    for each in changes:
+        if not _is_named(args, each):
+            name = "{namespaceId}/{groupName}/{dataId}".format(**each)
+            raise ConfigRefused(f"apply {args.apply} also changed {name}, and is only taken back as a whole")
     done = await _request(args, "POST", f"{APPLY_PATH}/undo", {"id": args.apply, "changeMessage": args.message})
     print_json(done) if args.json else print_line(
         f"Took back apply {args.apply} as apply {done['id']}: {_count(done)}."
     )
+    async with administer(args, DEFAULT_NAMESPACE) as admin:
+        keys = {(each["namespaceId"], each["groupName"], each["dataId"]) for each in changes}
+        await config_gray.warn_of_changed(admin, keys, "config undo")
     return DONE
 
 

@@ -107,11 +107,13 @@ class Plan:
     new_namespaces: list[str] = field(default_factory=list)
     unmanaged: list[Key] = field(default_factory=list)
     """Configurations that only the server has, and that stay."""
+    blank: dict[Key, bool] = field(default_factory=dict)
+    """Configurations whose files are blank, and whether the server has them."""
 
 
 def read_folder(path: Path) -> SeedFolder:
     """Read a folder. Raise ``SettingsError`` with all mistakes in it."""
-    folder = SeedFolder(path)
+    folder = SeedFolder(path, logs_blank=False)
     folder.read()
     config_checkout.check_links(folder)
     for key, item in folder.items.items():
@@ -176,19 +178,19 @@ async def make_plan(server: Server, folder: SeedFolder, namespaces: Iterable[str
     created = {each.id for each in await server.namespaces()} | {DEFAULT_NAMESPACE}
     for namespace in namespaces:
         wanted = sorted(key for key in folder.seeds.configs if key[0] == namespace and group in ("", key[1]))
+        blank = [key for key in folder.blank if key[0] == namespace and group in ("", key[1])]
         try:
             listed = await list_keys(server, namespace)
         except AccessDenied:
             if prunes:
                 raise
-            listed = dict.fromkeys(wanted, "")  # the user may have rights for only some groups
+            listed = dict.fromkeys([*wanted, *blank], "")  # the user may have rights for only some groups
         if namespace not in created and not listed:
             plan.new_namespaces.append(namespace)
         count, listed = len(listed), {key: md5 for key, md5 in listed.items() if group in ("", key[1])}
-        others = sorted(key for key in listed.keys() - wanted if group or key[1] not in _REGISTRY_GROUPS)
-        current = await read_configs(
-            server, {key: md5 for key, md5 in listed.items() if prunes or key in folder.seeds.configs}
-        )
+        others = sorted(key for key in listed.keys() - folder.paths if group or key[1] not in _REGISTRY_GROUPS)
+        current = await read_configs(server, {key: md5 for key, md5 in listed.items() if prunes or key in folder.paths})
+        plan.blank |= {key: key in current for key in blank}
         for key in wanted:
             old = current.get(key)
             new = _complete(server, folder, key, old and old.config)
@@ -238,7 +240,7 @@ def _complete(server: Server, folder: SeedFolder, key: Key, old: Config | None) 
     return msgspec.structs.replace(new, **fields)
 
 
-async def find_mistakes(plan: Plan, *, is_revealed: bool) -> tuple[list[str], list[str]]:
+async def find_mistakes(plan: Plan) -> tuple[list[str], list[str]]:
     """Check the new contents against their types and schemas. Return the errors, and what could not be checked."""
     import trio  # the validation process is driven by it
 
@@ -263,16 +265,8 @@ async def find_mistakes(plan: Plan, *, is_revealed: bool) -> tuple[list[str], li
             subjects.append(subject)
     for subject, verdict, why in await anyio.to_thread.run_sync(trio.run, _check, subjects):
         found = warnings if verdict is schema.Verdict.UNKNOWN else errors
-        shown = why if is_revealed else _hide_quoted(subject, why)
-        found.append(f"{subject.namespace}: {schema.build_refusal(subject, verdict, shown)}")
+        found.append(f"{subject.namespace}: {schema.build_refusal(subject, verdict, why)}")
     return errors, warnings
-
-
-def _hide_quoted(subject: schema.Subject, why: str) -> str:
-    """Hide the parts of secrets that an error quotes: YAML takes a password that begins with ``*`` for an alias."""
-    content = subject.content.decode()
-    hidden = hiding.hide(content, subject.type, subject.data_id)
-    return re.sub(r"'([^']+)'", lambda it: hiding.MASK if it[1] in content and it[1] not in hidden else it[0], why)
 
 
 def find_losses(plan: Plan) -> Iterator[str]:

@@ -140,6 +140,35 @@ def test_unusable_content_is_an_error_of_one_type(format, content, monkeypatch) 
         documents.parse(content, format)
 
 
+@pytest.mark.parametrize(
+    ("content", "line"),
+    [
+        ("db:\n  pool: 50\nfee: 1\ndb:\n  hosts: []", 4),
+        ("a:\n- b: {c: 1,\n    'c': 2}", 3),
+        ("1: a\ntrue: b", 2),
+        ("a:\n  <<: {b: 1,\n    b: 2}", 3),
+    ],
+)
+def test_repeated_yaml_key_is_refused_with_its_line(content, line) -> None:
+    with pytest.raises(InvalidSettings, match=rf"is repeated, at line {line},"):
+        documents.parse(content, "yaml")
+
+
+def test_merged_yaml_key_may_be_overridden() -> None:
+    content = "a: {b: &b {<<: &x {c: 1, d: 1}, c: 2}}\ne: {<<: *b, <<: *x, d: 3, =: 4}"
+    assert documents.parse(content, "yaml")["e"].items() >= {"d": 3, "=": 4}.items()
+
+
+@pytest.mark.parametrize(
+    ("format", "content"),
+    [("toml", "[s3cret]\n[s3cret]"), ("yaml", "s3cret: 1\ns3cret: 2"), ("yaml", "a: !!bool s3cret")],
+)
+def test_syntax_error_quotes_nothing(format, content) -> None:
+    with pytest.raises(InvalidSettings) as caught:
+        documents.parse(content, format)
+    assert "s3cret" not in str(caught.value)
+
+
 def test_paths_and_enums_are_converted_without_quoting_a_wrong_value() -> None:
     @dataclass
     class Local:

@@ -31,8 +31,13 @@ def test_marked_text_is_decoded_with_its_line_ends(mark: bytes, codec: str, note
 @pytest.mark.parametrize(
     ("data", "reason"),
     [
-        ("a: 1\nb: ü\n".encode("windows-1252"), "byte 0xfc in line 2.*iconv -f windows-1252 -t UTF-8"),
-        ("名字: 你好\n".encode("gbk"), "legacy encoding such as windows-1252 or GBK"),
+        ("a: 1\nb: ü\n".encode("windows-1252"), "byte 0xfc in line 2.*iconv -f ENCODING -t UTF-8"),
+        (
+            "名字: 你好\n".encode("gbk"),
+            "legacy encoding such as windows-1252 or GBK.*iconv -f ENCODING .*read the result",
+        ),
+        ("a: 你好\n".encode() + "b: 你好\n".encode("gbk"), "line 2. Other lines are UTF-8.*correct it in an editor$"),
+        ('<?xml version="1.0" encoding="ascii"?><a>好</a>'.encode("gbk"), "iconv -f ENCODING"),
         ('<?xml version="1.0" encoding="GBK"?><a>好</a>'.encode("gbk"), "GBK, as it declares.*iconv -f GBK"),
         ("a: 1\nport: 80\n".encode("utf-16-le"), "UTF-16 without a byte-order mark: save it as UTF-8"),
         ("a: 1\nport: 80\n".encode("utf-16-be"), "UTF-16 without a byte-order mark: save it as UTF-8"),

@@ -151,7 +151,6 @@ BAD_FOLDERS: dict[str, tuple[dict[str, str | bytes], str]] = {
         r"seed/service.yaml is not used: .* contains configs/",
     ),
     "nested": ({"configs/a/b/c": "c"}, r"configs/a/b is nested too deeply"),
-    "blank": ({"configs/a": " \n"}, r"seed/configs/a: it is blank"),
     "legacy": ({"configs/a": "ü".encode("latin-1")}, r"seed/configs/a is not UTF-8: byte 0xfc in line 1.*iconv"),
     "utf-16": ({"configs/a": "abcdef".encode("utf-16-le")}, r"seed/configs/a is not UTF-8 but UTF-16 without"),
     "wrong mark": ({"configs/a": codecs.BOM_UTF8 + b"\xff"}, r"seed/configs/a is not UTF-8, though its byte-order"),
@@ -208,9 +207,17 @@ def test_mistake_in_a_seed_folder_is_refused_with_its_file(tmp_path: Path, case:
     assert "\n" not in str(caught.value), "one mistake"
 
 
+def test_blank_file_is_skipped_with_a_warning(tmp_path: Path, caplog: pytest.LogCaptureFixture) -> None:
+    write(tmp_path, {"configs/app.yaml": "a: 1", "configs/empty.yaml": "", "configs/G/blank": " \n"})
+    assert list(read_seeds(tmp_path).configs) == [APP]
+    assert caplog.text.count("is blank and is skipped") == 2
+
+
 def test_all_mistakes_of_a_seed_folder_are_listed(tmp_path: Path) -> None:
-    write(tmp_path, {"configs/a": "", "configs/b": b"\xff", "services.yaml": "a"})
-    with pytest.raises(SettingsError, match=r"(?s)3 mistakes in .*configs/b is not UTF-8.*services must .*configs/a:"):
+    write(tmp_path, {"configs/a b": "a", "configs/b": b"\xff", "services.yaml": "a"})
+    with pytest.raises(
+        SettingsError, match=r"(?s)3 mistakes in .*configs/b is not UTF-8.*services must .*configs/a b:"
+    ):
         read_seeds(tmp_path)
 
 

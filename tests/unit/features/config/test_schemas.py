@@ -106,7 +106,8 @@ UNREADABLE = [
     ("json", '{"port": 80', "Input data was truncated"),
     ("yaml", "port: [", "while parsing a flow node"),
     ("yaml", "a: &a [*a]", "it is nested too deeply"),
-    ("yaml", "!!python/object/apply:os.getcwd []", "could not determine a constructor for the tag"),
+    ("yaml", "!!python/object/apply:os.getcwd []", "unknown tag"),
+    ("yaml", LAUGHS, "more than 1,000,000 values once its aliases are expanded"),
     ("yaml", "[" * 60_000, "it is nested too deeply"),
     ("properties", "port=\\u1", "line 1"),
 ]
@@ -173,7 +174,6 @@ async def test_schema_references_are_never_fetched() -> None:
         ("json", branching("allOf"), "1", "it takes more than 1 s of processor time"),
         ("json", branching("anyOf"), "2", "it takes more than 1 s of processor time"),
         ("json", going_deep(), DEEP, "it is nested too deeply or takes too much memory"),
-        ("yaml", "{}", LAUGHS, ""),
         pytest.param("yaml", UNIQUE, HEAVY, "takes", marks=ON_LINUX),  # too much memory, or too much time before
     ],
 )

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import logging
 import sys
 from contextlib import asynccontextmanager
@@ -27,8 +28,8 @@ RIGHT = {
     "json": ['{"a": [1, "ü", null]}', "1", "[" * 500 + "]" * 500],
     "xml": ["<a b='c'><d/>ü</a>", '<?xml version="1.0"?><!DOCTYPE a><a/>', "<a>" * 50_000 + "</a>" * 50_000],
     "toml": ["a = 1\n[b]\nc = 'd'\n", "a" + ".a" * 90 + " = 1", f'a = "{"a b. " * 500}"'],
-    "properties": ["# \\u\na=\\u00fc\nb = \\\\uxyz\nc", "!\\u"],
-    "yaml": ["a: 1\nb:\n- c\n", "a: &x 1\nb: *x\n---\nsecond: !own true\n", "plain", "[" * 500 + "]" * 500],
+    "properties": ["# C:\\u\na=\\u00fc\nb = \\\\uxyz\nc", "! C:\\u"],
+    "yaml": ["a: 1\nb:\n- c\n", "a: &x 1\nb: *x\n---\nsecond: !!str true\n", "plain", "[" * 50 + "]" * 50],
 }
 WRONG = {
     "json": ['{"a": }', '{"a": 1', "{'a': 1}", "[" * 100_000],
@@ -67,6 +68,69 @@ def test_any_text_gets_a_verdict(content: str, type: str) -> None:
     assert schema_process._verdict(type, "", content.encode(errors="replace"))[0] in ("fits", "type")
 
 
+@pytest.mark.parametrize(
+    ("type", "content", "line"),
+    [
+        ("yaml", "a: 1\npassword: *Hunter2", 2),
+        ("yaml", "a: 1\npassword: !Hunter2", 2),
+        ("yaml", "a: 1\npassword: !Hunter2!x", 2),
+        ("yaml", "Hunter2: 1\nHunter2: 2", 2),
+        ("toml", "[Hunter2]\n[Hunter2]", 2),
+        ("toml", "a = 1\nb = {Hunter2 = 1, Hunter2 = 2}", 2),
+        ("toml", "Hunter2 = {}\nHunter2.b = 1", 2),
+        ("json", '{\n"ü": 1,\n"password": Hunter2}', 3),
+        ("xml", "<!DOCTYPE a [\n<!ENTITY Hunter2 'y'>]><a/>", 2),
+        ("xml", "<a>\n&Hunter2;</a>", 2),
+        ("properties", "a=1\r\npassword=\\uHunter2", 2),
+    ],
+)
+@pytest.mark.parametrize("schema", ["", "{}"])
+def test_syntax_error_names_the_line_and_quotes_nothing(type: str, content: str, line: int, schema: str) -> None:
+    verdict, why = schema_process._verdict(type, schema, content.encode())
+    assert (verdict, f"at line {line}" in why, "unter" in why) == ("type", True, False), why
+
+
+@pytest.mark.parametrize(
+    ("rule", "why"),
+    [
+        ({"additionalProperties": False, "properties": {"a": {}}}, "the schema does not allow this property"),
+        ({"unevaluatedProperties": False}, "the schema does not allow this property"),
+        ({"propertyNames": {"maxLength": 3}}, "the schema does not allow this name"),
+        ({"additionalProperties": {"type": "string"}}, 'value is not of type "string"'),
+    ],
+)
+@pytest.mark.parametrize(
+    ("type", "content"),
+    [("yaml", "db:\n  {password:Hunter2}"), ("json", '{"db":\n{"Hunter2": 1}}'), ("toml", "[db]\nHunter2 = 1")],
+)
+def test_schema_error_withholds_names_that_the_schema_lacks(type: str, content: str, rule: object, why: str) -> None:
+    schema = json.dumps({"properties": {"db": rule}})
+    assert schema_process._verdict(type, schema, content.encode()) == ("content", f"at /db/*: {why} (see line 2)")
+
+
+@pytest.mark.parametrize(
+    "rule",
+    [
+        *({name: False} for name in ("items", "unevaluatedItems", "contains", "additionalProperties")),
+        *({name: [{"type": "null"}]} for name in ("anyOf", "oneOf", "allOf", "enum")),
+        *({"not": {}}, {"const": 1}, {"uniqueItems": True}, {"maxItems": 0}, {"maxProperties": 0}, {"maximum": 1}),
+        *(
+            {"pattern": "^a"},
+            {"format": "email"},
+            {"contentEncoding": "base64"},
+            {"items": [], "additionalItems": False},
+        ),
+        {"contentMediaType": "application/json"},
+    ],
+    ids=str,
+)
+@pytest.mark.parametrize("draft", ["http://json-schema.org/draft-07/schema#", ""])
+def test_no_keyword_of_a_schema_quotes_the_content(rule: dict[str, object], draft: str) -> None:
+    schema = json.dumps(rule | ({"$schema": draft} if draft else {}))
+    for content in ('"7777!"', "7777", '["7777", "7777"]', '{"7777": "7777"}', '{"7777": 7777e7777}'):
+        assert "7777" not in schema_process._verdict("json", schema, content.encode())[1]
+
+
 @asynccontextmanager
 async def a_node(strictness: Strictness, **runtime: Any) -> AsyncIterator[Node]:
     settings = Settings(port=None, data=None, config_validation=strictness)
@@ -100,6 +164,12 @@ async def test_warning_node_publishes_invalid_content_and_logs_it(caplog: pytest
                 "config=public/DEFAULT_GROUP/a",
             )
         ]
+
+
+async def test_repeated_key_is_refused_with_both_lines() -> None:
+    async with a_node(Strictness.ERROR) as node:
+        with pytest.raises(ConfigRefused, match=r"the key of line 1 is repeated, at line 4, column 1 \(in "):
+            await node.config.publish("a", "db:\n  host: a\nthreads: 4\ndb:\n  port: 5\n", type="yaml")
 
 
 async def test_content_too_long_for_a_check_is_published_and_logged(caplog: pytest.LogCaptureFixture) -> None:

@@ -6,7 +6,8 @@ only this process. ``schemas.py`` is the node's side and starts a new process if
 
 Messages on stdin and stdout are msgpack with a length prefix of four bytes. A request has type, schema and content.
 With an empty type only the schema is checked, with an empty schema only the type. A response has a verdict
-(``features/config/schema.py``) and the reason. The process never loads anything from the network.
+(``features/config/schema.py``) and the reason. Reasons reach logs, so they quote nothing of the content. The process
+never loads anything from the network.
 """
 
 import base64
@@ -21,8 +22,12 @@ from typing import TYPE_CHECKING, Any, BinaryIO, Final
 
 import msgspec
 
+from nacos_core.features.config.parse_errors import TOO_DEEP, Malformed, describe_place, explain_toml
+from nacos_core.properties import find_malformed_escape
+
 if TYPE_CHECKING:
     import jsonschema_rs
+    import yaml
 
 _LENGTH_BYTES: Final = 4
 _REASON_CHARACTERS_MAX: Final = 300
@@ -30,11 +35,12 @@ _REASON_CHARACTERS_MAX: Final = 300
 _PATTERN_HINT: Final = ": patterns must be small, without look-around and backreferences"
 _SCHEMAS_COUNT: Final = 8
 """Number of compiled schemas to cache. An import often has many contents with the same schema."""
-_DEPTH_MAX: Final = 1000
-"""Maximum nesting of YAML collections. For JSON and TOML the recursion limit of Python has a similar effect."""
 _TOML_KEY_PARTS_MAX: Final = 100
 """Maximum number of names in a dotted key. Parsing time grows faster than the square of this number."""
-_TOO_DEEP: Final = "it is nested too deeply"
+_YAML_BYTES_PER_SECOND: Final = 64 * 1024
+"""Parsing gets one more second of processor time for this much YAML."""
+_PLACES_COUNT_MAX: Final = 3
+"""Lines that an error lists for a name that it withholds."""
 
 
 class _CheckFailed(Exception):
@@ -73,28 +79,63 @@ def _fetch_nothing(uri: str) -> Any:
     raise ValueError(f"{uri} is not part of the schema: external references are not supported")
 
 
-def _describe(error: "jsonschema_rs.ValidationError") -> str:
-    at = "/".join(["", *map(str, error.instance_path)])
-    return _cut(f"at {at}: {error.message}" if at else error.message)
+def _describe(path: Iterable[object], message: str) -> str:
+    at = "/".join(["", *map(str, path)])
+    return _cut(f"at {at}: {message}" if at else message)
 
 
 def _describe_schema_error(error: "jsonschema_rs.ValidationError") -> str:
     import jsonschema_rs
 
     is_pattern = isinstance(error.kind, jsonschema_rs.ValidationErrorKind.Format) and error.kind.format == "regex"
-    return _describe(error) + (_PATTERN_HINT if is_pattern else "")
+    return _describe(error.instance_path, error.message) + (_PATTERN_HINT if is_pattern else "")
+
+
+def _describe_violation(error: "jsonschema_rs.ValidationError", schema: str, content: bytes) -> str:
+    """Withhold names that the schema lacks: without its space, ``{password:secret}`` is a name."""
+    from jsonschema_rs import ValidationErrorKind as Kind
+
+    path, message = list(error.instance_path), error.message
+    match error.kind:
+        case Kind.AdditionalProperties() | Kind.UnevaluatedProperties():
+            path, message = [*path, error.kind.unexpected[0]], "the schema does not allow this property"
+        case Kind.PropertyNames():
+            path, message = [*path, str(error.kind.error.instance)], "the schema does not allow this name"
+        case Kind.AdditionalItems() | Kind.UnevaluatedItems():
+            message = "the list has more items than the schema allows"
+    known = msgspec.json.encode(msgspec.json.decode(schema))  # without optional escapes
+    withheld = [each for each in path if isinstance(each, str) and msgspec.json.encode(each) not in known]
+    lines = _find_lines(withheld[-1], content.decode()) if withheld else []
+    place = f" (see line {' or '.join(map(str, lines[:_PLACES_COUNT_MAX]))})" if lines else ""
+    return _describe(("*" if each in withheld else each for each in path), message) + place
+
+
+def _find_lines(name: str, text: str) -> list[int]:
+    """Return the numbers of the lines in which a name seems to be a key."""
+    has_key = re.compile(rf"""(?<![\w-]){re.escape(name)}["']?\s*[:=.,\]}}]""").search
+    return [number for number, line in enumerate(text.split("\n"), 1) if has_key(line)]
 
 
 def _cut(text: str) -> str:
     return text if len(text) <= _REASON_CHARACTERS_MAX else f"{text[:_REASON_CHARACTERS_MAX]}..."
 
 
+def _read_json(content: bytes, type: Any = Any) -> Any:
+    try:
+        return msgspec.json.decode(content, type=type)
+    except msgspec.ValidationError:  # its text has the names that lead to the number
+        raise Malformed("a number is out of range") from None
+    except msgspec.DecodeError as error:  # its texts are constant, but count bytes
+        problem, _, offset = str(error).removesuffix(")").partition(" (byte ")
+        raise Malformed(f"{problem}, at {_place_of(content, int(offset))}" if offset else problem) from None
+
+
+def _place_of(content: bytes, offset: int) -> str:
+    return describe_place(content[:offset].decode(errors="ignore"))
+
+
 def _check_json(content: bytes) -> None:
-    msgspec.json.decode(content, type=msgspec.Raw)  # parses everything without creating objects
-
-
-def _check_toml(content: bytes) -> None:
-    _read_toml(content)
+    _read_json(content, msgspec.Raw)  # parses everything without creating objects
 
 
 def _check_xml(content: bytes) -> None:
@@ -102,63 +143,37 @@ def _check_xml(content: bytes) -> None:
 
     parser = expat.ParserCreate("utf-8")
 
-    def refuse_entity(name: str, *_: object) -> None:
+    def refuse_entity(*_: object) -> None:
         # Nested entities can expand to more than any memory can hold.
-        raise ValueError(f"it declares the entity {name!r}")
+        raise Malformed(f"it declares an entity, at line {parser.CurrentLineNumber}")
 
     parser.EntityDeclHandler = refuse_entity
     try:
         parser.Parse(content, True)
     except expat.ExpatError as error:
-        raise ValueError(str(error)) from None
-
-
-_no_escape = re.compile(r"(?<!\\)(?:\\\\)*\\u(?![0-9a-fA-F]{4})").search
+        raise Malformed(f"{expat.ErrorString(error.code)}, at line {error.lineno}, column {error.offset + 1}") from None
 
 
 def _check_properties(content: bytes) -> None:
-    for number, line in enumerate(content.decode().splitlines(), 1):
-        if not line.lstrip().startswith(("#", "!")) and _no_escape(line):
-            raise ValueError(f"line {number}: \\u must be followed by four hexadecimal digits")
+    if (offset := find_malformed_escape(content)) is not None:
+        raise Malformed(f"\\u must be followed by four hexadecimal digits, at {_place_of(content, offset)}")
 
 
-def _check_yaml(content: bytes) -> None:
-    """Parse event by event: building a document recurses without a limit and could crash the process."""
-    import yaml
+def _read_yaml(content: bytes) -> "list[yaml.Node]":
+    """Extend the timer meanwhile: the parser is written in Python, and needs about a second for the longest YAML."""
+    from nacos_core.features.config import yaml_rules
 
-    anchors: set[str] = set()
-    depth = 0
+    left_seconds, _ = signal.getitimer(signal.ITIMER_PROF)
+    if left_seconds:
+        signal.setitimer(signal.ITIMER_PROF, left_seconds + len(content) / _YAML_BYTES_PER_SECOND)
     try:
-        for event in yaml.parse(content, getattr(yaml, "CSafeLoader", yaml.SafeLoader)):
-            match event:
-                case yaml.CollectionEndEvent():
-                    depth -= 1
-                    continue
-                case yaml.AliasEvent(anchor=anchor) if anchor not in anchors:
-                    raise ValueError(f"there is no anchor for the alias {anchor!r}")
-                case yaml.DocumentStartEvent():
-                    anchors.clear()
-                case yaml.NodeEvent(anchor=str(anchor)):
-                    anchors.add(anchor)
-            if isinstance(event, yaml.CollectionStartEvent):
-                depth += 1
-                if depth > _DEPTH_MAX:
-                    raise ValueError(f"{_TOO_DEEP}, in more than {_DEPTH_MAX} levels")
-    except yaml.YAMLError as error:
-        raise ValueError(" ".join(str(error).split())) from None
-
-
-_CHECKERS: Final[dict[str, Callable[[bytes], None]]] = {
-    "json": _check_json,
-    "properties": _check_properties,
-    "toml": _check_toml,
-    "xml": _check_xml,
-    "yaml": _check_yaml,
-}
+        return yaml_rules.read(content.decode())
+    finally:
+        signal.setitimer(signal.ITIMER_PROF, left_seconds)
 
 
 def _parse_json(content: bytes) -> Iterable[Any]:
-    return [msgspec.json.decode(content)]
+    return [_read_json(content)]
 
 
 def _parse_toml(content: bytes) -> Iterable[Any]:
@@ -174,26 +189,22 @@ def _read_toml(content: bytes) -> dict[str, Any]:
 
     text = content.decode()
     if _has_long_key(text):
-        raise ValueError(f"{_TOO_DEEP}: more than {_TOML_KEY_PARTS_MAX} names in a dotted key")
-    return tomllib.loads(text)
+        raise Malformed(f"{TOO_DEEP}: more than {_TOML_KEY_PARTS_MAX} names in a dotted key")
+    try:
+        return tomllib.loads(text)
+    except ValueError as error:
+        raise explain_toml(error, text) from None
 
 
 def _parse_yaml(content: bytes) -> Iterable[Any]:
-    import yaml
+    from yaml import YAMLError
+    from yaml.constructor import SafeConstructor
 
-    class Loader(getattr(yaml, "CSafeLoader", yaml.SafeLoader)):  # type: ignore[misc]
-        """Loader that keeps dates as text, as in JSON."""
-
-        yaml_implicit_resolvers = {  # noqa: RUF012 - as in the base class
-            first: [(tag, pattern) for tag, pattern in resolvers if tag != "tag:yaml.org,2002:timestamp"]
-            for first, resolvers in yaml.SafeLoader.yaml_implicit_resolvers.items()
-        }
-
-    _check_yaml(content)
+    roots = _read_yaml(content)
     try:
-        return [_as_json(document) for document in yaml.load_all(content, Loader)]
-    except yaml.YAMLError as error:
-        raise ValueError(" ".join(str(error).split())) from None
+        return [_as_json(SafeConstructor().construct_document(root)) for root in roots]
+    except (YAMLError, LookupError, ValueError):
+        raise _CheckFailed("content", "it has a key or a value that JSON cannot express") from None
 
 
 def _as_json(value: Any) -> Any:
@@ -215,6 +226,13 @@ def _as_key(key: Any) -> str:
     return key if isinstance(key, str) else msgspec.json.encode(_as_json(key)).decode().strip('"')
 
 
+_CHECKERS: Final[dict[str, Callable[[bytes], object]]] = {
+    "json": _check_json,
+    "properties": _check_properties,
+    "toml": _read_toml,
+    "xml": _check_xml,
+    "yaml": _read_yaml,
+}
 _PARSERS: Final[dict[str, Callable[[bytes], Iterable[Any]]]] = {
     "json": _parse_json,
     "yaml": _parse_yaml,
@@ -231,15 +249,17 @@ def _check(type: str, schema: str, content: bytes) -> tuple[str, str]:
         elif type:
             _CHECKERS[type](content)
     except RecursionError:
-        raise _CheckFailed("type", _TOO_DEEP) from None
-    except ValueError as error:  # includes the errors of msgspec
-        raise _CheckFailed("type", _cut(str(error))) from None
+        raise _CheckFailed("type", TOO_DEEP) from None
+    except UnicodeDecodeError:
+        raise _CheckFailed("type", "it is not UTF-8") from None
+    except Malformed as error:
+        raise _CheckFailed("type", str(error)) from None
     if validator is not None:
-        _validate(documents, validator)
+        _validate(documents, validator, schema, content)
     return "fits", ""
 
 
-def _validate(documents: Iterable[Any], validator: "jsonschema_rs.Validator") -> None:
+def _validate(documents: Iterable[Any], validator: "jsonschema_rs.Validator", schema: str, content: bytes) -> None:
     """Validate all documents. Raise ``_CheckFailed`` for the first one that does not match."""
     import jsonschema_rs
 
@@ -247,7 +267,7 @@ def _validate(documents: Iterable[Any], validator: "jsonschema_rs.Validator") ->
         try:
             validator.validate(document)
         except jsonschema_rs.ValidationError as error:  # only the first error: all of them may need too much memory
-            raise _CheckFailed("content", _describe(error)) from None
+            raise _CheckFailed("content", _describe_violation(error, schema, content)) from None
 
 
 def _verdict(type: str, schema: str, content: bytes) -> tuple[str, str]:
@@ -258,8 +278,8 @@ def _verdict(type: str, schema: str, content: bytes) -> tuple[str, str]:
         return verdict, text
     except MemoryError:
         return "unknown", "it takes too much memory"
-    except ValueError as error:  # numbers or nesting that the library does not support
-        return "content", _cut(str(error))
+    except ValueError:  # its text may quote the content
+        return "content", "it has a number or a nesting that the validation does not support"
 
 
 def _limit(memory_bytes: int) -> None:

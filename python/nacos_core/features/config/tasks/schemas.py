@@ -29,7 +29,7 @@ if TYPE_CHECKING:
     from nacos_core.system.services import OpenProcess
 
 SCHEMA_CPU_SECONDS: Final = 1.0
-"""Processor time for one check, including parsing. The validation process is ended after that."""
+"""Processor time for one check, plus some for long YAML. The validation process is ended after that."""
 SCHEMA_MEMORY_BYTES: Final = 512 * 1024 * 1024
 """Address space of the validation process."""
 SCHEMA_ANSWER_SECONDS: Final = 15.0

@@ -1,0 +1,65 @@
+"""Texts for the errors of parsers. They name the place and never quote the content, because they reach logs.
+
+The usual cause of such an error is a password without quotes, and the parsers' own texts would repeat it.
+"""
+
+import re
+from typing import TYPE_CHECKING, Final
+
+if TYPE_CHECKING:
+    import yaml
+
+TOO_DEEP: Final = "it is nested too deeply"
+_YAML_PROBLEMS: Final = {
+    "found character '\\t'": "a tab cannot stand here: use spaces",
+    "found character": "a value cannot begin with this character: put the value in quotes",
+    "found undefined alias": "there is no anchor for the alias; put a value that begins with * in quotes",
+    "found unknown escape": "unknown escape in double quotes: use single quotes, or double the backslash",
+    "expected escape sequence": "incomplete escape in double quotes: use single quotes, or double the backslash",
+    "found unexpected": "a quote is not closed",
+    "could not find expected ':'": "a key needs a colon and a space after it",
+    "mapping values are not allowed": "a colon cannot stand here: check the indentation, or put the value in quotes",
+    "expected <block end>": "unexpected text: check the indentation and the quotes",
+    "expected ','": "a comma or a closing bracket is missing",
+}
+"""Our texts, by the beginning of those of PyYAML."""
+_TOML_ERROR: Final = re.compile(r"(Expected .*|[A-Za-z ]*).*? \(at (?:(line \d+, column \d+)|end of document)\)", re.S)
+"""Only texts that begin with ``Expected`` quote nothing of the content."""
+
+
+class Malformed(ValueError):
+    """A content is not of its type. The message quotes nothing of it."""
+
+    @classmethod
+    def at(cls, mark: "yaml.Mark | yaml._yaml.Mark", problem: str) -> "Malformed":
+        """Return the error for a problem at a place in YAML."""
+        return cls(f"{problem}, at line {mark.line + 1}, column {mark.column + 1}")
+
+
+def describe_place(before: str) -> str:
+    """Return the line and column that follow this beginning of a content."""
+    lines = re.split(r"\r\n|\r|\n", before)
+    return f"line {len(lines)}, column {len(lines[-1]) + 1}"
+
+
+def explain_yaml(error: "yaml.MarkedYAMLError") -> Malformed:
+    """Return the replacement for an error of PyYAML's scanner, parser or composer."""
+    found = (text for start, text in _YAML_PROBLEMS.items() if (error.problem or "").startswith(start))
+    problem = next(found, "unexpected text")
+    if error.context_mark is not None:  # the contexts are constant, such as "while scanning a quoted scalar"
+        problem += f" ({error.context} from line {error.context_mark.line + 1})"
+    return Malformed(problem) if error.problem_mark is None else Malformed.at(error.problem_mark, problem)
+
+
+def explain_repeated(key: "yaml.Node", first: "yaml.Node") -> Malformed:
+    """Return the error for a key that its YAML mapping already has."""
+    return Malformed.at(key.start_mark, f"the key of line {first.start_mark.line + 1} is repeated")
+
+
+def explain_toml(error: ValueError, text: str) -> Malformed:
+    """Return the replacement for an error of ``tomllib``."""
+    found = _TOML_ERROR.fullmatch(str(error))
+    if found is None:
+        return Malformed("a value is out of range")
+    problem = found[1].strip().replace("Cannot declare", "A table is there twice")
+    return Malformed(f"{problem}, at {found[2] or describe_place(text)}")
