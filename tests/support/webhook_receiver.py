@@ -25,10 +25,14 @@ class Received(NamedTuple):
 
 
 class Receiver:
-    """Answers with `status`, `headers` and `body`. While `may_answer` is cleared, requests hang."""
+    """Answers with `status`, `headers` and `body`. While `may_answer` is cleared, requests hang.
+
+    A request that contains `refused_text` gets the status and the body of `refusal`.
+    """
 
     def __init__(self, tls: ssl.SSLContext | None = None) -> None:
         self.status, self.headers, self.body = 200, {}, b""
+        self.refused_text, self.refusal = b"", (403, b"")
         self.received: list[Received] = []
         self.may_answer = threading.Event()
         self.may_answer.set()
@@ -40,17 +44,19 @@ class Receiver:
             disable_nagle_algorithm = True
 
             def do_POST(self) -> None:
-                body, status = self.rfile.read(int(self.headers["content-length"])), receiver.status
+                body = self.rfile.read(int(self.headers["content-length"]))
+                is_refused = receiver.refused_text and receiver.refused_text in body
+                status, answer = receiver.refusal if is_refused else (receiver.status, receiver.body)
                 with receiver._changed:
                     headers = {name.lower(): value for name, value in self.headers.items()}
                     receiver.received.append(Received(self.path, headers, body, status))
                     receiver._changed.notify_all()
                 receiver.may_answer.wait()
                 self.send_response(status)
-                for name, value in {"content-length": str(len(receiver.body)), **receiver.headers}.items():
+                for name, value in {"content-length": str(len(answer)), **receiver.headers}.items():
                     self.send_header(name, value)
                 self.end_headers()
-                self.wfile.write(receiver.body)
+                self.wfile.write(answer)
 
             def log_message(self, *arguments) -> None:
                 pass

@@ -8,9 +8,10 @@ import msgspec
 from nacos_core.errors import InvalidParameter, NacosCoreError
 from nacos_core.features.namespaces.state import Namespaces
 from nacos_core.features.webhooks import rules
+from nacos_core.features.webhooks.answers import NotDelivered
 from nacos_core.features.webhooks.commands import AddTarget, ChangeTarget, RemoveTarget
 from nacos_core.features.webhooks.state import QUEUE_COUNT_MAX, Target, Webhooks
-from nacos_core.features.webhooks.tasks.sender import NotDelivered, Sender, resolve
+from nacos_core.features.webhooks.tasks.sender import Sender, resolve
 from nacos_core.names import DEFAULT_NAMESPACE
 from nacos_core.replication.events import Event
 from nacos_core.server.audit import Writes
@@ -38,6 +39,7 @@ class ListedWebhook(msgspec.Struct, rename="camel"):
     """Events that were not checked against its filters or not delivered yet."""
     delivered_count: int
     dropped_count: int
+    """Events that it did not get, or only in a shortened form."""
     error: str
     """Why the last attempt has failed; empty after a success."""
 

@@ -47,8 +47,8 @@ def _measure(context: Context) -> Iterator[Family]:
         dropped = [(labels, float(each.dropped_count)) for labels, each in found]
         failing = [(labels, float(bool(each.error))) for labels, each in found]
         yield Family("webhook_delivered_total", "counter", "Events that a webhook has received.", delivered)
-        yield Family("webhook_dropped_total", "counter", "Events that were given up for a webhook.", dropped)
-        yield Family("webhook_failing", "gauge", "1 if the last attempt to deliver has failed.", failing)
+        yield Family("webhook_dropped_total", "counter", "Events that were given up or shortened.", dropped)
+        yield Family("webhook_failing", "gauge", "1 while attempts to deliver fail.", failing)
 
 
 FEATURE: Final = Feature(

@@ -8,6 +8,7 @@ from typing import Final, NamedTuple
 from urllib.parse import urlencode
 
 import msgspec
+from msgspec.structs import replace
 
 from nacos_core.features.webhooks.rules import SECRET_PREFIX
 from nacos_core.features.webhooks.state import Target
@@ -25,6 +26,8 @@ _COUNTED: Final = {
     "service.down": "services without a serving instance",
     "service.recovered": "recovered services",
 }
+_FREE_TEXTS: Final = ("difference", "message", "reason")
+"""Details that may contain anything, such as a link or a word that a filter refuses."""
 _SLACK: Final = str.maketrans({"&": "&amp;", "<": "&lt;", ">": "&gt;"})
 # These chats have no escapes. Similar characters keep mentions and links with a false label from forming.
 _LOOKALIKES: Final = str.maketrans({"<": "\N{FULLWIDTH LESS-THAN SIGN}", "@": "\N{FULLWIDTH COMMERCIAL AT}"})
@@ -36,11 +39,6 @@ class Request(NamedTuple):
     url: str
     headers: dict[str, str]
     body: bytes
-
-
-class _ChatAnswer(msgspec.Struct):
-    errcode: int | None = None
-    code: int | None = None
 
 
 def build(target: Target, id: str, events: Sequence[Event], now_ms: int) -> Request:
@@ -71,18 +69,23 @@ def build(target: Target, id: str, events: Sequence[Event], now_ms: int) -> Requ
     return Request(url, headers | {"content-type": "application/json"}, encoded)
 
 
-def find_refusal(target: Target, status: int, body: bytes) -> str:
-    """Return why a response is a failure; empty for a success. Three chats refuse messages with status 200."""
-    if not 200 <= status < 300:
-        return f"it answers with status {status}" + (", and redirects are not followed" if status // 100 == 3 else "")
-    if target.format in ("standard", "slack"):
-        return ""
-    try:
-        answer = msgspec.json.decode(body, type=_ChatAnswer)
-    except (msgspec.DecodeError, UnicodeDecodeError, RecursionError):
-        return ""
-    code = answer.errcode or answer.code
-    return f"it refuses the message with code {str(code)[:20]}" if code else ""
+def shorten(target: Target, events: Sequence[Event]) -> list[list[Event]]:
+    """Return what to try instead of events that the receiver refuses: without free texts; for chats, only counted."""
+    versions = []
+    if any(each.details.get(name) for each in events for name in _FREE_TEXTS):
+        versions.append([_remove_texts(each) for each in events])
+    if target.format != "standard":
+        counted = ", ".join(f"{type}: {count}" for type, count in Counter(each.type for each in events).items())
+        versions.append([replace(events[-1], summary=f"Events of the type {counted}.", details={"isShortened": True})])
+    return versions
+
+
+def _remove_texts(event: Event) -> Event:
+    summary, details = event.summary, event.details | {"isShortened": True}
+    for name in _FREE_TEXTS:
+        if text := details.get(name):
+            summary, details[name] = summary.replace(f": {text}", ""), ""
+    return replace(event, summary=summary, details=details)
 
 
 def _write(events: Sequence[Event], replaced: dict[int, str]) -> str:
@@ -92,7 +95,9 @@ def _write(events: Sequence[Event], replaced: dict[int, str]) -> str:
         lines += [f"Further {_COUNTED[type]}: {count}" for type, count in counted.items()]
     if len(events) == 1 and (difference := events[0].details.get("difference")):
         lines += [f"| {each}" for each in to_lines(str(difference)).translate(replaced).splitlines()[2:]]
-    return _cut("nacos-core: " + "\n".join(lines), _CHAT_BYTES_MAX)
+    is_shortened = events[0].details.get("isShortened")
+    start = "nacos-core (shortened, because this chat refused the full text): " if is_shortened else "nacos-core: "
+    return _cut(start + "\n".join(lines), _CHAT_BYTES_MAX)
 
 
 def _cut(text: str, bytes_max: int) -> str:

@@ -17,6 +17,13 @@ from support.webhook_receiver import Receiver
 from wire.client import call_http
 
 PATH = "/nacos/v3/admin/core/webhook"
+CONFIRMATIONS = {
+    "standard": b"",
+    "slack": b"ok",
+    "dingtalk": b'{"errcode":0}',
+    "feishu": b'{"code":0}',
+    "wecom": b'{"errcode":0}',
+}
 
 
 @pytest.fixture
@@ -158,6 +165,7 @@ def test_cluster_without_a_majority_still_reports_its_trouble(start, receiver) -
 
 def test_chat_gets_one_message_for_many_changes_of_its_namespace(start, receiver) -> None:
     with start(1) as cluster:
+        receiver.body = CONFIRMATIONS["dingtalk"]
         add(cluster, receiver.url, format="dingtalk", namespaces="public")
         receiver.may_answer.clear()
         cluster[0].config.publish("first", "x")
@@ -240,3 +248,116 @@ def test_change_that_cannot_be_compared_is_sent_without_its_difference(start, re
         add(cluster, receiver.url)
         cluster[0].config.publish("a", "x")
         assert receiver.wait(1)[0].json["data"]["difference"] == ""
+
+
+def switch(cluster, service: str, *, enabled: bool) -> None:
+    cluster[0].naming.register(service, "10.0.0.1", 80, ephemeral=False, enabled=enabled)
+
+
+def taken(receiver, text: str) -> list[bytes]:
+    """Return the requests with a text that the receiver has not refused."""
+    return [each.body for each in receiver.received if text.encode() in each.body and b"poison" not in each.body]
+
+
+@pytest.mark.parametrize(
+    ("format", "refusal"),
+    [
+        ("standard", (403, b"")),
+        ("slack", (400, b"invalid_payload")),
+        ("dingtalk", (200, b'{"errcode":430101}')),
+        ("feishu", (200, b'{"code":19024}')),
+        ("wecom", (200, b'{"errcode":40058}')),
+    ],
+)
+def test_refused_change_arrives_shortened_and_counts_as_dropped(start, receiver, caplog, format, refusal) -> None:
+    receiver.body, receiver.refused_text, receiver.refusal = CONFIRMATIONS[format], b"poison", refusal
+    with start(1) as cluster:
+        add(cluster, receiver.url, format=format)
+        cluster[0].config.publish("links.yaml", "help: http://poison.test/")
+        pass_time(cluster, lambda: listed(cluster)["waitingCount"] == 0)
+        shown = listed(cluster)
+    (body,) = taken(receiver, "links.yaml")
+    assert b"shortened" in body.lower()
+    assert (shown["deliveredCount"], shown["droppedCount"], shown["error"]) == (0, 1, "")
+    assert "it has taken a shortened message instead" in caplog.text
+
+
+def test_chat_that_refuses_a_name_gets_a_count(start, receiver) -> None:
+    receiver.body, receiver.refused_text = b"ok", b"poison"
+    with start(1) as cluster:
+        add(cluster, receiver.url, format="slack")
+        switch(cluster, "poison", enabled=False)
+        pass_time(cluster, lambda: taken(receiver, "Events of the type service.down: 1."))
+
+
+@pytest.mark.parametrize(
+    ("format", "refusal"),
+    [
+        *(("standard", (status, b"")) for status in (302, 403, 404, 429, 500)),
+        ("dingtalk", (200, b"<html>blocked</html>")),
+    ],
+)
+def test_alarm_passes_a_failing_change_and_failing_alarms(start, receiver, format, refusal) -> None:
+    receiver.body, receiver.refused_text, receiver.refusal = CONFIRMATIONS[format], b"poison", refusal
+    with start(1) as cluster:
+        add(cluster, receiver.url, format=format)
+        cluster[0].config.publish("poison", "x")
+        for name in ("poison-1", "poison-2"):
+            switch(cluster, name, enabled=False)
+            pass_time(cluster, lambda name=name: any(name.encode() in each.body for each in receiver.received))
+        switch(cluster, "payments", enabled=False)
+        pass_time(cluster, lambda: listed(cluster)["deliveredCount"] == 1)
+        assert listed(cluster)["error"], "the others still fail"
+        receiver.refused_text = b""
+        pass_time(cluster, lambda: listed(cluster)["waitingCount"] == 0, step_s=5)
+        shown = listed(cluster)
+    assert len(taken(receiver, "payments")) == 1
+    assert (shown["deliveredCount"], shown["droppedCount"], shown["error"]) == (4, 0, "")
+
+
+def test_message_that_fails_while_others_arrive_is_dropped(start, receiver, monkeypatch) -> None:
+    monkeypatch.setattr(delivery, "OBJECTION_SECONDS", 0.0)
+    receiver.refused_text, receiver.refusal = b"poison", (500, b"")
+    with start(1) as cluster:
+        add(cluster, receiver.url)
+        for name in ("poison", "later"):
+            cluster[0].config.publish(name, "x")
+        pass_time(cluster, lambda: len(receiver.received) >= 3)
+        assert listed(cluster)["droppedCount"] == 0, "so far, it may be an outage"
+        switch(cluster, "payments", enabled=False)
+        pass_time(cluster, lambda: listed(cluster)["droppedCount"] == 1 and taken(receiver, "later"))
+
+
+def test_retry_after_pauses_all_requests(start, receiver) -> None:
+    receiver.status, receiver.headers = 429, {"retry-after": "60"}
+    with start(1) as cluster:
+        add(cluster, receiver.url)
+        cluster[0].config.publish("a", "x")
+        pass_time(cluster, lambda: listed(cluster)["error"])
+        receiver.status = 200
+        switch(cluster, "payments", enabled=False)
+        cluster.advance(seconds=15)
+        assert len(receiver.received) == 1
+        pass_time(cluster, lambda: listed(cluster)["deliveredCount"] == 2, step_s=20)
+
+
+def test_gone_receiver_gets_nothing_until_the_webhook_is_changed(start, receiver) -> None:
+    receiver.status = 410
+    with start(1) as cluster:
+        add(cluster, receiver.url)
+        cluster[0].config.publish("a", "x")
+        pass_time(cluster, lambda: "until the webhook is changed" in listed(cluster)["error"])
+        receiver.status = 200
+        cluster.advance(seconds=15)
+        assert len(receiver.received) == 1
+        assert call(cluster, "PUT", name="a").status == 200
+        pass_time(cluster, lambda: receiver.accepted("config.changed"))
+
+
+@pytest.mark.parametrize("format", list(CONFIRMATIONS)[1:])
+def test_test_of_a_chat_needs_its_confirmation(start, receiver, format) -> None:
+    with start(1) as cluster:
+        add(cluster, receiver.url, format=format)
+        assert "not the confirmation" in call(cluster, "POST", "/test", name="a").json["data"]["error"]
+        receiver.body = CONFIRMATIONS[format]
+        assert call(cluster, "POST", "/test", name="a").json["data"]["error"] == ""

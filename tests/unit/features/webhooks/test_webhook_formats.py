@@ -12,7 +12,7 @@ import pytest
 from standardwebhooks import Webhook, WebhookVerificationError
 
 from nacos_core.errors import InvalidParameter
-from nacos_core.features.webhooks import formats, rules
+from nacos_core.features.webhooks import answers, formats, rules
 from nacos_core.features.webhooks.state import QUEUE_COUNT_MAX, Progress, SavedWebhooks, Target, Webhooks
 from nacos_core.replication.events import Event
 
@@ -73,13 +73,70 @@ def test_robots_get_their_own_signatures() -> None:
         ("standard", 200, b'{"code":1}', ""),
         ("slack", 302, b"", "it answers with status 302, and redirects are not followed"),
         ("wecom", 200, b'{"errcode":0}', ""),
-        ("wecom", 200, b"\xff", ""),
+        ("wecom", 200, b"\xff", "its answer is not the confirmation of wecom"),
+        ("dingtalk", 200, b'{"errcode":"0","errmsg":"ok"}', ""),
+        ("feishu", 200, b'{"code":0,"msg":"success"}', ""),
+        ("feishu", 200, b'{"StatusCode":0}', ""),
+        ("slack", 200, b"ok", ""),
+        ("slack", 200, b'{"ok":true}', ""),
+        ("slack", 200, b'{"ok":false}', "its answer is not the confirmation of slack"),
+        ("dingtalk", 200, b'{"code":0}', "its answer is not the confirmation of dingtalk"),
+        ("dingtalk", 500, b'{"errcode":0}', "it answers with status 500"),
+        ("standard", 200, b'{"errcode":200,"errmsg":"ok","code":20000,"msg":"ok"}', ""),
+        (
+            "standard",
+            200,
+            b'{"errcode":40035,"errmsg":"x"}',
+            "it refuses the message with code 40035, like a robot: set the format dingtalk or wecom",
+        ),
+        (
+            "standard",
+            200,
+            b'{"code":19002,"msg":"x"}',
+            "it refuses the message with code 19002, like a robot: set the format feishu",
+        ),
         ("dingtalk", 200, b'{"errcode":310000}', "it refuses the message with code 310000"),
         ("feishu", 200, b'{"code":19021}', "it refuses the message with code 19021"),
     ],
 )
 def test_response_is_judged_by_its_format(format, status, body, refusal) -> None:
-    assert formats.find_refusal(target(format), status, body) == refusal
+    assert str(judge(format, status, body) or "") == refusal
+
+
+def judge(format, *answer) -> answers.NotDelivered | None:
+    try:
+        return answers.check(format, answers.Answer(*answer), 1_700_000_000_000)
+    except answers.NotDelivered as error:
+        return error
+
+
+@pytest.mark.parametrize("format", rules.FORMATS[1:])
+@pytest.mark.parametrize(
+    "body",
+    [b"", b"{}", b"[0]", b"<html>ok</html>", b'{"status":1111,"punish":"deny"}', b'{"errcode":false,"code":null}'],
+)
+def test_unknown_answer_of_a_chat_is_a_failure_that_drops_nothing(format, body) -> None:
+    error = judge(format, 200, body)
+    assert (str(error), error.is_about_event) == (f"its answer is not the confirmation of {format}", False)
+
+
+def test_rate_limit_of_a_chat_is_no_objection() -> None:
+    assert judge("dingtalk", 200, b'{"errcode":430101}').is_about_event
+    assert not judge("wecom", 200, b'{"errcode":45009}').is_about_event
+
+
+@pytest.mark.parametrize(
+    ("header", "seconds"),
+    [
+        ("120", 120),
+        ("Tue, 14 Nov 2023 22:15:20 GMT", 120),
+        ("9" * 400, 3600),
+        *((each, 0) for each in ("", "soon", "-5", "nan", "Tue, 14 Nov 2000 22:15:20 GMT", "1 Jan 99999 0:0 GMT")),
+    ],
+    ids=lambda value: str(value)[:20],
+)
+def test_retry_after_is_read_as_seconds_or_as_a_date(header, seconds) -> None:
+    assert judge("standard", 429, b"", header).pause_seconds == seconds
 
 
 @pytest.mark.parametrize(

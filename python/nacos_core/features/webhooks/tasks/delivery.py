@@ -2,23 +2,26 @@
 
 The leader works through the replicated queue and the history of configurations, and records its progress in the log
 afterwards. So the next leader repeats some events, but misses none. Every member also sends the events that it could
-not put into the log.
+not put into the log. Each of these three sources has a task, so that a failing message holds back no other source.
 """
 
 import logging
-from collections import deque
+import math
+from collections.abc import Callable, Sequence
 from contextlib import suppress
-from typing import TYPE_CHECKING, Final, NamedTuple
+from dataclasses import dataclass
+from typing import TYPE_CHECKING, Final
 
 import trio
 from msgspec.structs import replace
 
 from nacos_core.errors import NacosCoreError
-from nacos_core.features.webhooks import changes
+from nacos_core.features.webhooks import changes, formats
+from nacos_core.features.webhooks.answers import NotDelivered
 from nacos_core.features.webhooks.commands import Advance
-from nacos_core.features.webhooks.formats import CHAT_LINES_COUNT
+from nacos_core.features.webhooks.line import Batch, Line
 from nacos_core.features.webhooks.state import QUEUE_COUNT_MAX, Progress, Target, Webhooks, is_ahead
-from nacos_core.features.webhooks.tasks.sender import NotDelivered, Sender
+from nacos_core.features.webhooks.tasks.sender import Sender
 
 if TYPE_CHECKING:
     from nacos_core._core import HistoryEvent
@@ -33,6 +36,8 @@ FILTERED_CHANGES_COUNT_MAX: Final = 1_000_000
 """Changes in all namespaces that a target for some namespaces may be behind. They take no memory here."""
 _CHAT_PAUSE_SECONDS: Final = 3.1
 """DingTalk and WeCom take 20 messages per minute."""
+_ALARM_SECONDS: Final = 2.0
+"""A new alarm shortens the pause before a retry to this time."""
 _POLL_SECONDS: Final = 0.2
 _RECORD_SECONDS: Final = 1.0
 _SCAN_COUNT: Final = 200
@@ -41,13 +46,18 @@ _UNLOGGED_COUNT_MAX: Final = 100
 _logger = logging.getLogger(__name__)
 
 
-class _Batch(NamedTuple):
-    """The events of one request."""
+@dataclass(eq=False, slots=True)
+class _Message:
+    """The events of one request, and the state of its attempts."""
 
     id: str
-    events: "list[Event]"
-    progress: Progress | None
-    """The positions after them; None for an event that is not in the log."""
+    """A repeated request keeps it."""
+    events: "Sequence[Event]"
+    failures_count: int = 0
+    failed_at: float = math.inf
+    objected_at: float = math.inf
+    """When the receiver has first objected to this message."""
+    is_given_up: bool = False
 
 
 class Delivery:
@@ -55,62 +65,121 @@ class Delivery:
 
     def __init__(self, host: "Host", target: Target) -> None:
         self.target = target
-        self.unlogged: deque[Event] = deque(maxlen=_UNLOGGED_COUNT_MAX)
-        """Events of this member that the log could not take."""
         self._host = host
         self._webhooks = host.context.state[Webhooks]
         self._progress = self._webhooks.progress[target.name]
         self._is_chat = target.format != "standard"
-        self._recorded_at = 0.0
+        self._unlogged = Line(is_chat=self._is_chat)
+        """Events of this member that the log could not take."""
+        self._sender = Sender(host.context, target)
+        self._turn = trio.StrictFIFOLock()
+        self._paused_until = self._accepted_at = -math.inf
+        self._paused_target: Target | None = target
+        """The stored target at the beginning of the pause. ``webhook change`` replaces it, and so ends the pause."""
+        self._errors: dict[str, str] = {}
+        """Why the first message of a source fails."""
+
+    def add_unlogged(self, event: "Event") -> None:
+        """Send an event that is not in the log."""
+        number = self._unlogged.last_number + 1
+        self._unlogged.add(number, event)
+        self._drop(self._unlogged.drop_before(number + 1 - _UNLOGGED_COUNT_MAX), "the queue was full")
 
     async def run(self) -> None:
         """Deliver until cancelled."""
-        async with Sender(self._host.context, self.target) as sender:
+        async with self._sender, trio.open_nursery() as nursery:
+            nursery.start_soon(self._send_line, f"u{self._host.random_bytes(8).hex()}_", self._unlogged, lambda: None)
             while True:
-                before = self._progress
-                if (batch := await self._next_batch()) is not None:
-                    await self._deliver(sender, batch)
-                await self._record()
-                if batch is not None and self._is_chat:
-                    await trio.sleep(_CHAT_PAUSE_SECONDS)
-                else:
-                    await trio.sleep(_POLL_SECONDS if batch is None and self._progress == before else 0)
+                if not self._is_leading:
+                    self._progress = self._recorded
+                if self._is_leading:
+                    await self._lead()
+                await trio.sleep(_POLL_SECONDS)
 
     @property
-    def _is_leader(self) -> bool:
-        return self._host.raft.replica.is_leader
+    def _recorded(self) -> Progress:
+        return self._webhooks.progress.get(self.target.name, self._progress)
 
-    async def _next_batch(self) -> _Batch | None:
-        if self.unlogged:
-            return _Batch(f"msg_{self._host.random_bytes(12).hex()}", [self.unlogged.popleft()], None)
-        recorded = self._webhooks.progress.get(self.target.name, self._progress)
-        if not self._is_leader or not is_ahead(self._progress, recorded):
-            self._progress = recorded
-        return (self._next_events() or await self._next_changes()) if self._is_leader else None
+    @property
+    def _is_leading(self) -> bool:
+        """Whether this member is the leader, and no former leader has got further."""
+        return self._host.raft.replica.is_leader and is_ahead(self._progress, self._recorded)
 
-    def _next_events(self) -> _Batch | None:
-        webhooks, events = self._webhooks, list["Event"]()
-        lost_count = max(0, webhooks.first_number - 1 - self._progress.event_number)
-        self._drop(lost_count, "the queue was full")
-        number = self._progress.event_number + lost_count
-        for _ in range(min(_SCAN_COUNT, webhooks.last_number - number)):
-            event = webhooks.event(number + 1)
+    async def _lead(self) -> None:
+        line = Line(is_chat=self._is_chat)
+        line.last_number = self._progress.event_number
+        async with trio.open_nursery() as nursery:
+            nursery.start_soon(self._send_line, "e", line, lambda: self._fill(line))
+            nursery.start_soon(self._send_changes)
+            while self._is_leading:
+                if self._progress == self._recorded:
+                    await trio.sleep(_POLL_SECONDS)
+                    continue
+                with suppress(NacosCoreError):  # the next round tries again
+                    await self._host.proposer.apply(Advance(self.target.name, self._progress))
+                await trio.sleep(_RECORD_SECONDS)
+            nursery.cancel_scope.cancel()
+        self._errors.clear()
+
+    def _fill(self, line: Line) -> None:
+        """Add the new events of the replicated queue to the line, and note how far the line has got."""
+        webhooks = self._webhooks
+        unseen_count = max(0, webhooks.first_number - 1 - line.last_number)
+        self._drop(line.drop_before(webhooks.first_number) + unseen_count, "the queue was full")
+        for number in range(line.last_number + unseen_count + 1, webhooks.last_number + 1):
+            event = webhooks.event(number)
             if self.target.wants(event.type, event.namespace):
-                if len(events) >= CHAT_LINES_COUNT and not event.type.startswith("service."):  # those are counted
-                    break
-                events.append(event)
-            number += 1
-            if events and not self._is_chat:
-                break
-        self._progress = replace(self._progress, event_number=self._progress.event_number + lost_count)
-        return self._make_batch(f"e{number}", events, replace(self._progress, event_number=number))
+                line.add(number, event)
+        line.last_number = max(line.last_number, webhooks.last_number)
+        self._progress = replace(self._progress, event_number=line.done_number)
 
-    async def _next_changes(self) -> _Batch | None:
+    async def _send_line(self, source: str, line: Line, fill: Callable[[], None]) -> None:
+        def make_message(batch: Batch) -> _Message:
+            number = max(batch)  # numbers repeat after a restore
+            return _Message(f"msg_{source}{number}_{batch[number].time_ms}", list(batch.values()))
+
+        while True:
+            await self._wait_for_receiver()  # first, so that a chat gets the events of the pause in one message
+            fill()
+            if not (batch := line.first()):
+                await trio.sleep(_POLL_SECONDS)
+                continue
+            message = make_message(batch)
+            while line.done_number < max(batch) and not await self._try(source, message):
+                # Alarms pass only right after a repeated failure, so that the end of an outage keeps the order.
+                while message.failures_count > 1 and (alarms := line.take_passing(batch)):
+                    if await self._send(make_message(alarms), may_shorten=True) is not None:
+                        break
+                    line.settle(alarms, has_arrived=True)
+                retry_at = trio.current_time() + _find_pause(message)
+                while (left_seconds := retry_at - trio.current_time()) > 0:
+                    await trio.sleep(min(left_seconds, _ALARM_SECONDS))
+                    fill()
+                    if line.has_new_alarm(batch):
+                        break
+            line.settle(batch, has_arrived=not message.is_given_up)
+            self._errors.pop(source, None)
+            fill()
+
+    async def _send_changes(self) -> None:
+        while self.target.takes("config.changed"):
+            await self._wait_for_receiver()
+            found, last_id = self._scan_changes()
+            if found:
+                events = [changes.describe(each) for each in found]
+                if len(found) == 1:
+                    events[0].details["difference"] = await self._compare(found[0])
+                message = _Message(f"msg_c{last_id}_{events[-1].time_ms}", events)
+                while not await self._try("c", message):  # noqa: ASYNC110 - these are retries
+                    await trio.sleep(_find_pause(message))
+                self._progress = replace(self._progress, change_id=last_id)
+            await trio.sleep(0 if last_id < self._host.hub.configs.last_event_id else _POLL_SECONDS)
+
+    def _scan_changes(self) -> "tuple[list[HistoryEvent], int]":
+        """Return the changes for the next request, and the position in the history after them."""
         configs = self._host.hub.configs
         found: list[HistoryEvent] = []
         id, last_id = self._progress.change_id, configs.last_event_id
-        if not self.target.takes("config.changed"):
-            return None
         first_id = id = max(id, last_id - (FILTERED_CHANGES_COUNT_MAX if self.target.namespaces else QUEUE_COUNT_MAX))
         lost_count = id - self._progress.change_id
         while id < min(last_id, first_id + _SCAN_COUNT) and (self._is_chat or not found):
@@ -124,10 +193,7 @@ class Delivery:
                 found.append(change)
         self._drop(lost_count, "they have left the history of configurations, or the queue was full")
         self._progress = replace(self._progress, change_id=found[0].id - 1 if found else id)
-        events = [changes.describe(each) for each in found]
-        if len(found) == 1:
-            events[0].details["difference"] = await self._compare(found[0])
-        return self._make_batch(f"c{id}", events, replace(self._progress, change_id=id))
+        return found, id
 
     async def _compare(self, change: "HistoryEvent") -> str:
         try:
@@ -136,45 +202,66 @@ class Delivery:
             _logger.error("cannot compare the contents of history event %d: %s", change.id, type(error).__name__)
             return ""
 
-    def _make_batch(self, place: str, events: "list[Event]", progress: Progress) -> _Batch | None:
-        if not events:
-            self._progress = progress
-            return None
-        return _Batch(f"msg_{place}_{events[-1].time_ms}", events, progress)  # places repeat after a restore
+    async def _try(self, source: str, message: _Message) -> bool:
+        """Make one attempt with the first message of a source. Return whether it has arrived or is given up."""
+        error = await self._send(message, may_shorten=message.failures_count > 0)
+        if error is None:
+            self._errors.pop(source, None)
+            self._progress = replace(self._progress, error=next(iter(self._errors.values()), ""))
+            return True
+        if str(error) != self._errors.get(source):
+            _logger.warning("cannot deliver to webhook %s, retrying: %s", self.target.name, error)
+        self._errors[source] = str(error)
+        self._progress = replace(self._progress, error=str(error))
+        now = trio.current_time()
+        if error.is_about_event or self._accepted_at > message.failed_at:  # or it has taken another one meanwhile
+            message.objected_at = min(message.objected_at, now)
+            message.is_given_up = now - message.objected_at >= OBJECTION_SECONDS
+        message.failures_count, message.failed_at = message.failures_count + 1, now
+        if message.is_given_up:
+            self._drop(len(message.events), self._errors.pop(source))
+        return message.is_given_up
 
-    async def _deliver(self, sender: Sender, batch: _Batch) -> None:
-        """Try until the receiver has the batch, or the next leader has to do it."""
-        failures_count, objected_at = 0, None
-        while batch.progress is None or self._is_leader:
+    async def _send(self, message: _Message, *, may_shorten: bool) -> NotDelivered | None:
+        """Send a message, or else a shortened form. Return None if one of them has arrived."""
+        count = len(message.events)
+        error = await self._post(message.id, message.events)
+        if error is None:
+            self._progress = replace(self._progress, delivered_count=self._progress.delivered_count + count)
+        elif error.is_about_event and may_shorten:
+            for events in formats.shorten(self.target, message.events):
+                if await self._post(message.id, events) is None:
+                    self._drop(count, f"{error}; it has taken a shortened message instead")
+                    return None
+        return error
+
+    async def _post(self, id: str, events: "Sequence[Event]") -> NotDelivered | None:
+        pause_seconds = _CHAT_PAUSE_SECONDS if self._is_chat else 0.0
+        async with self._turn:
+            await self._wait_for_receiver()
+            self._paused_target = self._webhooks.targets.get(self.target.name)
             try:
-                await sender.send(batch.id, batch.events)
+                await self._sender.send(id, events)
             except NotDelivered as error:
-                now = trio.current_time()
-                objected_at = (objected_at or now) if error.is_about_event else None
-                if objected_at is not None and now - objected_at >= OBJECTION_SECONDS:
-                    self._progress = batch.progress or self._progress
-                    self._drop(len(batch.events), str(error))
-                    return
-                if str(error) != self._progress.error:
-                    _logger.warning("cannot deliver to webhook %s, retrying: %s", self.target.name, error)
-                    self._progress = replace(self._progress, error=str(error))
-                await self._record(at_once=True)
-                await trio.sleep(RETRY_SECONDS[min(failures_count, len(RETRY_SECONDS) - 1)])
-                failures_count += 1
-            else:
-                progress = batch.progress or self._progress
-                count = progress.delivered_count + len(batch.events)
-                self._progress = replace(progress, delivered_count=count, error="")
+                self._paused_until = trio.current_time() + max(pause_seconds, error.pause_seconds)
+                return error
+            self._accepted_at = trio.current_time()
+            self._paused_until = self._accepted_at + pause_seconds
+            return None
+
+    async def _wait_for_receiver(self) -> None:
+        """Wait for the end of the pause that the receiver needs or has asked for."""
+        while (left_seconds := self._paused_until - trio.current_time()) > 0:
+            if self._webhooks.targets.get(self.target.name) is not self._paused_target:
+                self._paused_until = -math.inf
                 return
+            await trio.sleep(min(left_seconds, _RECORD_SECONDS))
 
     def _drop(self, count: int, reason: str) -> None:
         if count:
             _logger.warning("dropped %d events for webhook %s: %s", count, self.target.name, reason)
             self._progress = replace(self._progress, dropped_count=self._progress.dropped_count + count)
 
-    async def _record(self, *, at_once: bool = False) -> None:
-        is_due = at_once or trio.current_time() >= self._recorded_at + _RECORD_SECONDS
-        if is_due and self._is_leader and self._progress != self._webhooks.progress.get(self.target.name):
-            with suppress(NacosCoreError):  # the next round tries again
-                await self._host.proposer.apply(Advance(self.target.name, self._progress))
-            self._recorded_at = trio.current_time()
+
+def _find_pause(message: _Message) -> float:
+    return RETRY_SECONDS[min(message.failures_count, len(RETRY_SECONDS)) - 1]

@@ -7,7 +7,9 @@ from typing import TYPE_CHECKING, Final, Self
 
 import trio
 
-from nacos_core.features.webhooks import formats
+from nacos_core.features.webhooks import answers, formats
+from nacos_core.features.webhooks.answers import NotDelivered
+from nacos_core.system.authorities import trusting
 from nacos_core.system.networks import Address, NotAllowed, parse_networks
 
 if TYPE_CHECKING:
@@ -22,16 +24,6 @@ if TYPE_CHECKING:
 ATTEMPT_SECONDS: Final = 15.0
 _CONNECT_SECONDS: Final = 5.0
 _ANSWER_BYTES_MAX: Final = 64 * 1024
-_BAD_REQUEST_STATUSES: Final = (400, 413, 422)
-
-
-class NotDelivered(Exception):
-    """An attempt has failed. The message never contains the path of the URL or a text of the receiver."""
-
-    def __init__(self, reason: str, *, is_about_event: bool = False) -> None:
-        super().__init__(reason)
-        self.is_about_event = is_about_event
-        """The receiver works, and objects to this request."""
 
 
 async def resolve(networks_text: str, host: str) -> list[Address]:
@@ -65,7 +57,7 @@ class Sender:
         import httpx
 
         is_encrypted = self._target.url.lower().startswith("https:")
-        trusted = await run_in_thread(ssl.create_default_context) if is_encrypted else False
+        trusted = await run_in_thread(trusting, None) if is_encrypted else False
         # Not a client: that would log the URL, keep cookies and use proxies.
         self._transport = httpx.AsyncHTTPTransport(verify=trusted, trust_env=False)
         return self
@@ -79,17 +71,16 @@ class Sender:
 
         try:
             with trio.fail_after(ATTEMPT_SECONDS):
-                status, body = await self._post(formats.build(self._target, id, events, self._context.wall_clock()))
+                answer = await self._post(formats.build(self._target, id, events, self._context.wall_clock()))
         except trio.TooSlowError:
             raise NotDelivered(f"it does not answer within {ATTEMPT_SECONDS:g} s") from None
         except (httpx.ConnectError, httpx.ConnectTimeout, ssl.SSLError) as error:
             raise NotDelivered(f"no connection: {_explain(error)}") from None
         except (httpx.HTTPError, httpx.InvalidURL, UnicodeError) as error:
             raise NotDelivered(f"the request has failed: {type(error).__name__}") from None
-        if refusal := formats.find_refusal(self._target, status, body):
-            raise NotDelivered(refusal, is_about_event=status in _BAD_REQUEST_STATUSES or status // 100 == 2)
+        answers.check(self._target.format, answer, self._context.wall_clock())
 
-    async def _post(self, request: formats.Request) -> tuple[int, bytes]:
+    async def _post(self, request: formats.Request) -> answers.Answer:
         import httpx
 
         url = httpx.URL(request.url)
@@ -109,7 +100,7 @@ class Sender:
                     raise
 
 
-async def _read(response: "httpx.Response") -> tuple[int, bytes]:
+async def _read(response: "httpx.Response") -> answers.Answer:
     body = b""
     try:
         async for chunk in response.aiter_raw():
@@ -118,7 +109,7 @@ async def _read(response: "httpx.Response") -> tuple[int, bytes]:
                 break
     finally:
         await response.aclose()
-    return response.status_code, body
+    return answers.Answer(response.status_code, body, response.headers.get("retry-after", ""))
 
 
 def _explain(error: BaseException) -> str:

@@ -21,7 +21,7 @@ async def run_webhooks(host: "Host") -> None:
     def send_directly(event: "Event") -> None:
         for delivery, _ in running.values():
             if delivery.target.wants(event.type, event.namespace):
-                delivery.unlogged.append(event)
+                delivery.add_unlogged(event)
 
     async def deliver(delivery: Delivery, scope: trio.CancelScope) -> None:
         with scope:
