@@ -147,7 +147,7 @@ tests:
       - { series: 'nacos_core_beats_watched{instance="a"}', values: "100x20" }
       - { series: 'nacos_core_beats_missing{instance="b", next="removed"}', values: "30x20" }
       - { series: 'nacos_core_beats_watched{instance="b"}', values: "1000x20" }
-      - { series: 'nacos_core_task_failures_total{instance="a", task="dns"}', values: "0x5 1x15" }
+      - { series: 'nacos_core_task_failures_total{instance="a", task="dns"}', values: "_x5 1x15" }
     alert_rule_test:
       - eval_time: 12m
         alertname: NacosCoreFollowerLagging
@@ -189,3 +189,70 @@ tests:
           - exp_labels: { severity: warning, instance: a, budget: output }
             exp_annotations: { summary: "Clients of a exceed the budget for output" }
       - { eval_time: 20m, alertname: NacosCoreBudgetExceeded }
+
+  - name: a task fails twice; its series begins with the first failure
+    interval: 1m
+    input_series:
+      - { series: 'nacos_core_task_failures_total{instance="a", task="dns"}', values: "_x5 1x20 _x10 1x15 2x10" }
+    alert_rule_test:
+      - { eval_time: 4m, alertname: NacosCoreTaskFailed }
+      - eval_time: 6m
+        alertname: NacosCoreTaskFailed
+        exp_alerts: &task_failed
+          - exp_labels: { severity: warning, instance: a, task: dns }
+            exp_annotations: { summary: "The part dns of a failed and was started again" }
+      - { eval_time: 20m, alertname: NacosCoreTaskFailed }
+      - { eval_time: 43m, alertname: NacosCoreTaskFailed } # after a gap in the scrapes
+      - { eval_time: 55m, alertname: NacosCoreTaskFailed, exp_alerts: *task_failed }
+
+  - name: a node counts events between its restart and the next scrape
+    interval: 1m
+    input_series:
+      - { series: 'process_start_time_seconds{instance="a"}', values: "-9000x79 4800x80" }
+      - { series: 'nacos_core_task_failures_total{instance="a", task="dns"}', values: "1x160" }
+      - { series: 'nacos_core_failed_commands_total{instance="a"}', values: "0x160" }
+      - { series: 'nacos_core_repairs_total{instance="a"}', values: "1x160" }
+      - { series: 'nacos_core_budget_excesses_total{instance="a", budget="output"}', values: "_x80 9x80" }
+    alert_rule_test:
+      - { eval_time: 79m, alertname: NacosCoreTaskFailed }
+      - { eval_time: 79m, alertname: NacosCoreDataDiffered }
+      - { eval_time: 82m, alertname: NacosCoreTaskFailed, exp_alerts: *task_failed }
+      - eval_time: 82m
+        alertname: NacosCoreDataDiffered
+        exp_alerts:
+          - exp_labels: { severity: warning, instance: a }
+            exp_annotations: { summary: "a failed to apply a change, or had to repair its data" }
+      - eval_time: 82m
+        alertname: NacosCoreBudgetExceeded
+        exp_alerts:
+          - exp_labels: { severity: warning, instance: a, budget: output }
+            exp_annotations: { summary: "Clients of a exceed the budget for output" }
+      - { eval_time: 95m, alertname: NacosCoreBudgetExceeded }
+      - { eval_time: 150m, alertname: NacosCoreDataDiffered }
+
+  - name: the series of a follower begins with an election, and the follower catches up
+    interval: 1m
+    input_series:
+      - { series: 'nacos_core_raft_follower_lag{instance="a", member="b"}', values: "_x5 5000 2000 0x5" }
+    alert_rule_test:
+      - { eval_time: 6m, alertname: NacosCoreFollowerLagging }
+
+  - name: a new webhook drops events and fails; later a member restarts with older values
+    interval: 1m
+    input_series:
+      - { series: 'nacos_core_webhook_failing{instance="a", webhook="team"}', values: "_x5 1x9 0x30" }
+      - { series: 'nacos_core_webhook_dropped_total{instance="a", webhook="team"}', values: "_x5 2x40" }
+      - { series: 'nacos_core_webhook_dropped_total{instance="b", webhook="team"}', values: "_x5 2x24 1 2x14" }
+    alert_rule_test:
+      - { eval_time: 7m, alertname: NacosCoreWebhookFailing }
+      - eval_time: 12m
+        alertname: NacosCoreWebhookFailing
+        exp_alerts:
+          - exp_labels: { severity: warning, webhook: team }
+            exp_annotations: { summary: "The webhook team does not take its events" }
+      - eval_time: 7m
+        alertname: NacosCoreWebhookDropped
+        exp_alerts:
+          - exp_labels: { severity: warning, webhook: team }
+            exp_annotations: { summary: "2 events for the webhook team were dropped or shortened" }
+      - { eval_time: 33m, alertname: NacosCoreWebhookDropped }

@@ -1,5 +1,8 @@
 # Alert rules for Prometheus. docs/monitoring.md explains the response to each alert. The scrape job must be called
 # nacos-core, or its name must begin with it.
+#
+# increase() misses what a counter has counted before its first scrape. So the rules for rare events also look at the
+# counters of a process that has just started, and at series that are new.
 groups:
   - name: nacos-core
     rules:
@@ -25,7 +28,10 @@ groups:
           summary: "{{ $labels.instance }}: {{ $labels.text }}"
 
       - alert: NacosCoreDataDiffered
-        expr: increase(nacos_core_failed_commands_total[1h]) > 0 or increase(nacos_core_repairs_total[1h]) > 0
+        expr: |
+          increase(nacos_core_failed_commands_total[1h]) > 0 or increase(nacos_core_repairs_total[1h]) > 0
+          or (nacos_core_failed_commands_total > 0 or nacos_core_repairs_total > 0)
+            and on (job, instance) time() - process_start_time_seconds < 3600
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} failed to apply a change, or had to repair its data"
@@ -58,7 +64,8 @@ groups:
           summary: "The disk of {{ $labels.instance }} has {{ $value | humanizePercentage }} free space"
 
       - alert: NacosCoreFollowerLagging
-        expr: min_over_time(nacos_core_raft_follower_lag[5m]) > 1000
+        expr: nacos_core_raft_follower_lag > 1000
+        for: 5m
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.member }} misses {{ $value }} entries of the log"
@@ -107,7 +114,9 @@ groups:
           summary: "Clients of {{ $labels.instance }} do not acknowledge {{ $value | humanizePercentage }} of the pushes"
 
       - alert: NacosCoreBudgetExceeded
-        expr: increase(nacos_core_budget_excesses_total[10m]) > 0
+        expr: |
+          increase(nacos_core_budget_excesses_total[10m]) > 0
+          or nacos_core_budget_excesses_total > 0 and on (job, instance) time() - process_start_time_seconds < 600
         labels: { severity: warning }
         annotations:
           summary: "Clients of {{ $labels.instance }} exceed the budget for {{ $labels.budget }}"
@@ -121,10 +130,31 @@ groups:
           summary: "{{ $value }} addresses at {{ $labels.instance }} are about to be removed: their heartbeats stopped"
 
       - alert: NacosCoreTaskFailed
-        expr: increase(nacos_core_task_failures_total[10m]) > 0
+        expr: |
+          increase(nacos_core_task_failures_total[10m]) > 0
+          or nacos_core_task_failures_total unless last_over_time(nacos_core_task_failures_total[1d] offset 10m)
+          or nacos_core_task_failures_total and on (job, instance) time() - process_start_time_seconds < 600
         labels: { severity: warning }
         annotations:
           summary: "The part {{ $labels.task }} of {{ $labels.instance }} failed and was started again"
+
+      # All members export the same values for a webhook, and one that starts may show older ones for a moment.
+      - alert: NacosCoreWebhookFailing
+        expr: max by (job, webhook) (nacos_core_webhook_failing) == 1
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "The webhook {{ $labels.webhook }} does not take its events"
+
+      - alert: NacosCoreWebhookDropped
+        expr: |
+          max by (job, webhook) (nacos_core_webhook_dropped_total) - (
+            max by (job, webhook) (last_over_time(nacos_core_webhook_dropped_total[1d] offset 15m))
+            or max by (job, webhook) (nacos_core_webhook_dropped_total) * 0
+          ) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $value }} events for the webhook {{ $labels.webhook }} were dropped or shortened"
 
       - alert: NacosCoreBackupOverdue
         expr: nacos_core_backup_age_seconds > 2 * nacos_core_backup_interval_seconds

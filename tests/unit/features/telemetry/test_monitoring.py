@@ -171,6 +171,7 @@ def test_failures_count_only_errors_of_the_server() -> None:
     assert count_failures(rows) == {"http": 3, "grpc": 1}
 
 
+@pytest.mark.external
 def test_dashboard_shows_nodes_that_are_down_and_one_failure(tmp_path: Path) -> None:
     need("promtool")
     panels = {each["title"]: each for each in json.loads((MONITORING / "dashboard.json").read_text())["panels"]}
@@ -200,6 +201,7 @@ def test_dashboard_shows_nodes_that_are_down_and_one_failure(tmp_path: Path) -> 
     run_promtool(tmp_path / "test.yaml")
 
 
+@pytest.mark.external
 def test_rules_fire_as_expected() -> None:
     need("promtool")
     run_promtool(MONITORING / "alerts-test.yaml")
