@@ -1,16 +1,21 @@
-"""``nacos-core migrate`` between a node and servers with the routes of Nacos 2 and 3."""
+"""``nacos-core migrate`` between two nodes. One of them may be limited to the routes that a Nacos or an r-nacos has.
+
+`tests/nacos/test_migrate.py` and `test_migrate_recorded.py` have the responses of Nacos itself.
+"""
 
 from __future__ import annotations
 
 import json
 from typing import TYPE_CHECKING, Any
+from unittest.mock import AsyncMock
 
 import httpx
 import pytest
 
 import nacos_core.testing
+from nacos_core.migration import configs
 from nacos_core.tools import migrate
-from support.nacos_server import NacosServer
+from support.migration_sides import Side, named, treat_as_nacos
 from support.node_thread import NodeThread
 from support.patience import PATIENCE_S
 
@@ -58,6 +63,30 @@ def node(server: nacos_core.testing.Server, capsys: pytest.CaptureFixture[str]) 
     return Node(f"http://{server.address}", capsys)
 
 
+@pytest.fixture(scope="module")
+def other_server() -> Iterator[nacos_core.testing.Server]:
+    with nacos_core.testing.server() as running:
+        yield running
+
+
+def open_side(server: nacos_core.testing.Server) -> Iterator[Side]:
+    with httpx.Client(base_url=f"{server.url}/nacos", timeout=PATIENCE_S, trust_env=False, verify=False) as http:
+        yield Side(server.url, http, "dev")
+
+
+@pytest.fixture
+def old(other_server: nacos_core.testing.Server) -> Iterator[Side]:
+    """The other side of a move."""
+    other_server.reset()
+    yield from open_side(other_server)
+
+
+@pytest.fixture
+def new(server: nacos_core.testing.Server, node: Node) -> Iterator[Side]:
+    """The server of `node`."""
+    yield from open_side(server)
+
+
 def counts(report: Any) -> dict[str, tuple[int, ...]]:
     """Return the numbers of new, changed, equal and refused objects of each kind that occurs."""
     found = {kind: value for kind, value in report.items() if isinstance(value, dict)}
@@ -67,57 +96,51 @@ def counts(report: Any) -> dict[str, tuple[int, ...]]:
     return {kind: value for kind, value in numbers.items() if any(value)}
 
 
-def fill(nacos: NacosServer) -> None:
-    nacos.namespaces["dev"] = "Development", "for tests"
+def fill(old: Side) -> None:
+    old.create_namespace()
     given = {"type": "yaml", "appName": "shop", "desc": "all shops", "use": "tests", "effect": "soon"}
-    nacos.publish("dev", "G", "app.yaml", "a: 1", configTags="x,y", **given)
-    nacos.publish("public", "G", "plain", "text")
-    beta = {"type": "beta", "version": "1.0.0", "expr": "10.0.0.1", "priority": 2147483647}
-    nacos.betas["dev", "G", "app.yaml"] = {
-        "content": "a: 2",
-        "grayName": "beta",
-        "grayRule": json.dumps(beta),
-        "betaIps": "10.0.0.1",
+    old.call("POST", "cs/config", None, dataId="app.yaml", content="a: 1", configTags="x,y", **given)
+    old.publish("plain", "text", namespaceId="public")
+    old.call("POST", "cs/config", {"betaIps": "10.0.0.1"}, dataId="app.yaml", content="a: 2")
+    old.call("POST", "cs/capacity", quota="77")
+    old.call("POST", "ns/service", serviceName="orders", ephemeral="false", protectThreshold="0.5", metadata="a=b")
+    old.instance("POST", 80, "orders", ip="10.0.0.7", clusterName="C", weight="3", metadata="v=1")
+    old.instance("POST", 80, "web")
+    checker = json.dumps({"type": "HTTP", "path": "/up", "headers": "", "expectedResponseCode": 200})
+    check = {"checkPort": "9", "useInstancePort4Check": "false", "healthChecker": checker, "metadata": "zone=1"}
+    old.call("PUT", "ns/cluster", None, serviceName="orders", clusterName="C", **check)
+    old.account("POST", "ann")
+
+
+@pytest.mark.parametrize("version", [1, 3])
+def test_migrate_copies_everything_that_nacos_tells(
+    node: Node, old: Side, monkeypatch: pytest.MonkeyPatch, version: int
+) -> None:
+    treat_as_nacos(monkeypatch, old.url, version)
+    fill(old)
+    dry = counts(node.migrate(old.url, "--dry-run"))
+    assert [each["namespace"] for each in node.get("core/namespace/list")] == ["public"]
+    report = node.migrate(old.url)
+    assert counts(report) == dry
+    assert dry == {
+        "namespaces": (1, 0, 1, 0),
+        "configurations": (2, 0, 0, 0),
+        "gray releases": (1, 0, 0, 0),
+        "quotas": (1, 0, 0, 0),
+        "services": (2, 0, 0, 0),
+        "instances": (1, 0, 0, 0),
+        "users": (1, 0, 0, 0),
+        "roles": (1, 0, 0, 0),
+        "permissions": (1, 0, 0, 0),
     }
-    nacos.quotas["dev"] = {"quota": "77", "maxSize": "102400"}
-    key = ("dev", "G", "orders")
-    nacos.register(key, "10.0.0.7", 80, ephemeral=False, clusterName="C", weight=3.0, metadata={"v": "1"})
-    nacos.register(("dev", "G", "live"), "10.0.0.8", 80)
-    nacos.services[key] |= {"protectThreshold": 0.5, "metadata": {"a": "b"}}
-    checker = {"type": "HTTP", "path": "/up", "headers": "", "expectedResponseCode": 200}
-    nacos.services[key]["clusters"]["C"] = {"healthChecker": checker, "metadata": {"zone": "1"}}
-    nacos.users["ann"] = "******"
-    nacos.roles.append(("reads", "ann"))
-    nacos.permissions.append(("reads", ":*:*", "r"))
-
-
-@pytest.mark.parametrize("version", [2, 3])
-def test_migrate_copies_everything_that_nacos_tells(node: Node, version: int) -> None:
-    with NacosServer(version) as nacos:
-        fill(nacos)
-        dry = counts(node.migrate(nacos.url, "--dry-run"))
-        assert [each["namespace"] for each in node.get("core/namespace/list")] == ["public"]
-        report = node.migrate(nacos.url)
-        assert counts(report) == dry
-        assert dry == {
-            "namespaces": (1, 0, 1, 0),
-            "configurations": (2, 0, 0, 0),
-            "gray releases": (1, 0, 0, 0),
-            "quotas": (1, 0, 0, 0),
-            "services": (2, 0, 0, 0),
-            "instances": (1, 0, 0, 0),
-            "users": (1, 0, 0, 0),
-            "roles": (1, 0, 0, 0),
-            "permissions": (1, 0, 0, 0),
-        }
-        assert any("no password hashes" in note and "ann" in note for note in report["notes"])
-        again = counts(node.migrate(nacos.url))
-        assert {(value[0], value[1], value[3]) for value in again.values()} == {(0, 0, 0)}
+    assert any("no password hashes" in note and "ann" in note for note in report["notes"])
+    again = counts(node.migrate(old.url))
+    assert {(value[0], value[1], value[3]) for value in again.values()} == {(0, 0, 0)}
     place = {"namespaceId": "dev", "groupName": "G"}
     config = node.get("cs/config", dataId="app.yaml", **place)
     wanted = {"content": "a: 1", "type": "yaml", "appName": "shop", "desc": "all shops", "configTags": "x,y"}
     assert {name: config[name] for name in wanted} == wanted
-    if version == 2:  # version 3 does not tell them
+    if version == 1:  # version 3 does not tell them
         v1 = {"show": "all", "tenant": "dev", "group": "G", "dataId": "app.yaml"}
         config = httpx.get(f"{node.url}/nacos/v1/cs/configs", params=v1, timeout=PATIENCE_S).json()
         assert (config["use"], config["effect"]) == ("tests", "soon")
@@ -132,69 +155,63 @@ def test_migrate_copies_everything_that_nacos_tells(node: Node, version: int) ->
     assert instance["ephemeral"] is False
 
 
-def test_copies_of_followed_instances_become_lasting(node: Node) -> None:
-    with NacosServer() as nacos:
-        fill(nacos)
-        copy = {"ip": "10.0.0.7", "port": "80", "clusterName": "C", "ephemeral": "false"}
-        place = {"namespaceId": "dev", "groupName": "G", "serviceName": "orders"}
-        node.post("ns/instance", metadata='{"v":"1","syncSource":"nacos-core-migrate"}', **copy, **place)
-        assert counts(node.migrate(nacos.url))["instances"] == (0, 1, 0, 0)
-    (instance,) = node.get("ns/instance/list", **place)
-    assert instance["metadata"] == {"v": "1"}
+def test_copies_of_followed_instances_become_lasting(node: Node, old: Side, new: Side) -> None:
+    old.create_namespace()
+    old.instance("POST", 1, metadata="v=1")
+    new.instance("POST", 1, metadata="v=1,syncSource=nacos-core-migrate")
+    assert counts(node.migrate(old.url))["instances"] == (0, 1, 0, 0)
+    assert new.instances()[1]["metadata"] == {"v": "1"}
 
 
-def test_migrate_works_with_r_nacos_in_both_directions(node: Node) -> None:
-    with NacosServer(1) as nacos:
-        fill(nacos)
-        nacos.publish("public", "G", "plain", '{"content": "of the content"}')
-        report = node.migrate(nacos.url)
-        assert (report["configurations"]["new"], report["instances"]["new"]) == (2, 1)
-        assert all(text in str(report["notes"]) for text in ("descriptions stay behind", "disabled instances"))
-        config = node.get("cs/config", dataId="app.yaml", groupName="G", namespaceId="dev")
-        assert (config["content"], config["type"]) == ("a: 1", "yaml")
-        assert node.get("cs/config", dataId="plain", groupName="G")["content"] == '{"content": "of the content"}'
-        node.post("cs/config", dataId="app.yaml", content="a: 9", groupName="G", namespaceId="dev")
-        assert counts(node.migrate(node.url, server=nacos.url))["configurations"] == (0, 1, 1, 0)
-        assert nacos.configs["dev", "G", "app.yaml"]["content"] == "a: 9"
+def test_migrate_works_with_r_nacos_in_both_directions(node: Node, old: Side, monkeypatch: pytest.MonkeyPatch) -> None:
+    treat_as_nacos(monkeypatch, old.url, 1, is_rnacos=True)
+    fill(old)
+    old.publish("plain", '{"content": "of the content"}', namespaceId="public")
+    report = node.migrate(old.url)
+    assert (report["configurations"]["new"], report["instances"]["new"]) == (2, 1)
+    assert all(text in str(report["notes"]) for text in ("descriptions stay behind", "disabled instances"))
+    config = node.get("cs/config", dataId="app.yaml", groupName="G", namespaceId="dev")
+    assert (config["content"], config["type"]) == ("a: 1", "yaml")
+    assert node.get("cs/config", dataId="plain", groupName="G")["content"] == '{"content": "of the content"}'
+    node.post("cs/config", dataId="app.yaml", content="a: 9", groupName="G", namespaceId="dev")
+    assert counts(node.migrate(node.url, server=old.url))["configurations"] == (0, 1, 1, 0)
+    assert old.text("app.yaml") == "a: 9"
 
 
-def test_migrate_never_overwrites_changes_on_the_target(node: Node) -> None:
-    key = {"groupName": "G", "namespaceId": "public"}
-    with NacosServer() as nacos:
-        for name in "abcd":
-            nacos.publish("public", "G", name, "first")
-        node.post("cs/config", dataId="d", content="own", **key)
-        report = node.migrate(nacos.url, code=1)
-        assert [each["name"] for each in report["configurations"]["refusedItems"]] == ["public/G/d"]
-        node.post("cs/config", dataId="a", content="changed here", **key)
-        httpx.delete(f"{node.url}{V3}/cs/config", params=key | {"dataId": "b"}, timeout=PATIENCE_S)
-        for name in "abcd":
-            nacos.publish("public", "G", name, "second", desc="new")
-        report = node.migrate(nacos.url, code=1)
-        assert counts(report)["configurations"] == (0, 1, 0, 3)
-        assert {each["name"][-1] for each in report["configurations"]["refusedItems"]} == {"a", "b", "d"}
-        assert node.get("cs/config", dataId="a", **key)["content"] == "changed here"
-        assert node.get("cs/config", dataId="c", **key)["content"] == "second"
-        assert counts(node.migrate(nacos.url, "--overwrite"))["configurations"] == (1, 2, 1, 0)
-        assert node.get("cs/config", dataId="a", **key)["content"] == "second"
+def test_migrate_never_overwrites_changes_on_the_target(node: Node, old: Side, new: Side) -> None:
+    old.namespace = new.namespace = "public"
+    for name in "abcd":
+        old.publish(name, "first")
+    new.publish("d", "own")
+    assert named(node.migrate(old.url, code=1), "refused") == {"configurations": ["public/G/d"]}
+    new.publish("a", "changed here")
+    new.remove("b")
+    for name in "abcd":
+        old.publish(name, "second", desc="new")
+    report = node.migrate(old.url, code=1)
+    assert counts(report)["configurations"] == (0, 1, 0, 3)
+    assert {each["name"][-1] for each in report["configurations"]["refusedItems"]} == {"a", "b", "d"}
+    assert (new.text("a"), new.text("c")) == ("changed here", "second")
+    assert counts(node.migrate(old.url, "--overwrite"))["configurations"] == (1, 2, 1, 0)
+    assert new.text("a") == "second"
 
 
-@pytest.mark.parametrize("version", [2, 3])
-def test_migrate_copies_back_to_nacos(node: Node, version: int) -> None:
-    with NacosServer(version) as nacos:
-        fill(nacos)
-        node.migrate(nacos.url)
-        key = {"groupName": "G", "namespaceId": "dev"}
-        node.post("cs/config", dataId="app.yaml", content="a: 9", type="yaml", **key)
-        node.post("cs/config", dataId="new", content="n", configTags="t", desc="d", **key)
-        node.post("cs/config", dataId="bulk", content="n", **key)
-        node.post("ns/instance", serviceName="orders", ip="10.0.0.9", port="80", ephemeral="false", **key)
-        report = counts(node.migrate(node.url, server=nacos.url))
-        assert (report["configurations"], report["instances"]) == ((2, 1, 1, 0), (1, 0, 1, 0))
-        assert nacos.configs["dev", "G", "app.yaml"]["content"] == "a: 9"
-        assert nacos.configs["dev", "G", "new"]["configTags"] == "t"
-        assert ("10.0.0.9", 80, "DEFAULT") in nacos.instances["dev", "G", "orders"]
-        assert counts(node.migrate(nacos.url))["configurations"] == (0, 0, 4, 0)
+@pytest.mark.parametrize("version", [1, 3])
+def test_migrate_copies_back_to_nacos(
+    node: Node, old: Side, new: Side, monkeypatch: pytest.MonkeyPatch, version: int
+) -> None:
+    treat_as_nacos(monkeypatch, old.url, version)
+    fill(old)
+    node.migrate(old.url)
+    new.publish("app.yaml", "a: 9", type="yaml")
+    new.publish("new", configTags="t", desc="d")
+    new.publish("bulk")
+    new.instance("POST", 81, "orders")
+    report = counts(node.migrate(node.url, server=old.url))
+    assert (report["configurations"], report["instances"]) == ((2, 1, 1, 0), (1, 0, 1, 0))
+    assert (old.text("app.yaml"), old.find("cs/config", dataId="new")["configTags"]) == ("a: 9", "t")
+    assert 81 in old.instances("orders")
+    assert counts(node.migrate(old.url))["configurations"] == (0, 0, 4, 0)
 
 
 def test_migrate_copies_history_of_new_configurations(node: Node, capsys: pytest.CaptureFixture[str]) -> None:
@@ -207,42 +224,45 @@ def test_migrate_copies_history_of_new_configurations(node: Node, capsys: pytest
     assert [each["opType"].strip() for each in events] == ["U", "U", "I"]
 
 
-def test_gray_release_is_counted_once_with_many_pages(node: Node, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_gray_release_is_counted_once_with_many_pages(node: Node, old: Side, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("nacos_core.migration.configs.PAGE_COUNT", 1)
     for name in "abc":
         node.post("cs/config", dataId=name, groupName="G", content="1")
     node.post("cs/config", {"betaIps": "10.0.0.1"}, dataId="a", groupName="G", content="2")
-    with NacosServer() as nacos:
-        assert counts(node.migrate(node.url, server=nacos.url))["gray releases"] == (1, 0, 0, 0)
+    assert counts(node.migrate(node.url, server=old.url))["gray releases"] == (1, 0, 0, 0)
 
 
-def test_ephemeral_service_is_not_created_on_nacos_2_1(node: Node) -> None:
+def test_ephemeral_service_is_not_created_on_nacos_2_1(node: Node, old: Side, monkeypatch: pytest.MonkeyPatch) -> None:
     """It would be persistent there, and applications could not register."""
-    node.post("ns/service", serviceName="web", ephemeral="true")
-    with NacosServer(2) as nacos:
-        nacos.release = "2.1.2"
-        assert counts(node.migrate(node.url, server=nacos.url, code=1))["services"] == (0, 0, 0, 1)
-        assert not nacos.services
+    treat_as_nacos(monkeypatch, old.url, 1, release="2.1.2")
+    node.post("ns/service", serviceName="web", groupName="G", ephemeral="true")
+    assert counts(node.migrate(node.url, server=old.url, code=1))["services"] == (0, 0, 0, 1)
+    assert old.find("ns/service", serviceName="web", namespaceId="public") is None
 
 
-def test_configuration_that_nacos_decrypts_is_refused(node: Node) -> None:
-    key = "public", "G", "cipher-aes-a"
-    with NacosServer() as nacos:
-        nacos.publish(*key, "encrypted", encryptedDataKey="a2V5")
-        nacos.configs[key]["content"] = "plain"
-        nacos.betas[key] = nacos.configs[key] | {"betaIps": "10.0.0.1"}
-        assert counts(node.migrate(nacos.url, code=1)) == {"namespaces": (0, 0, 1, 0), "configurations": (0, 0, 0, 1)}
+def test_configuration_that_nacos_decrypts_is_refused(node: Node, old: Side, monkeypatch: pytest.MonkeyPatch) -> None:
+    treat_as_nacos(monkeypatch, old.url)
+    for is_beta in (False, True):
+        old.publish("cipher-aes-a", "secret", is_beta=is_beta, encryptedDataKey="a2V5", namespaceId="public")
+    monkeypatch.setattr(configs, "_md5", lambda _: "of the plain text")
+    assert counts(node.migrate(old.url, code=1)) == {"namespaces": (0, 0, 1, 0), "configurations": (0, 0, 0, 1)}
 
 
 def test_terminal_shows_the_progress(
-    node: Node, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
+    node: Node, old: Side, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     monkeypatch.setattr("sys.stderr.isatty", lambda: True)
-    with NacosServer() as nacos:
-        fill(nacos)
-        assert migrate.main([nacos.url, "--server", node.url]) == 0
+    fill(old)
+    assert migrate.main([old.url, "--server", node.url]) == 0
     shown = capsys.readouterr().err
     assert shown.index("] 50 %") < shown.index("] 100 %")
+
+
+def test_port_of_the_console_gets_a_hint(node: Node, monkeypatch: pytest.MonkeyPatch) -> None:
+    with nacos_core.testing.server(auth=True) as console:  # it also refuses the first request
+        monkeypatch.setattr("nacos_core.migration.server._CONSOLE_PORT", httpx.URL(console.url).port)
+        monkeypatch.setattr("nacos_core.migration.server._is_own", AsyncMock(return_value=False))
+        assert "its API on 8848" in node.migrate(console.url, code=2)
 
 
 def test_source_with_authentication_needs_a_login(node: Node, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:

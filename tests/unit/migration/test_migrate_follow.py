@@ -1,254 +1,362 @@
-"""``nacos-core migrate --follow``: a node and a server with the routes of Nacos show each other's data."""
+"""``nacos-core migrate --follow`` between two nodes. The old one is limited to the routes of Nacos."""
 
 from __future__ import annotations
 
-from contextlib import AsyncExitStack, asynccontextmanager
-from typing import TYPE_CHECKING
+import threading
+from typing import TYPE_CHECKING, Any
 
 import anyio
 import pytest
 
-import nacos_core
 from nacos_core.client.admin import Admin
 from nacos_core.client.errors import ServerRefused
-from nacos_core.client.servers import parse_servers
-from nacos_core.migration import follow, registry_bridge
-from nacos_core.migration.follow import Event, Follower
-from nacos_core.migration.server import open_server
-from nacos_core.migration.state import State
-from support.nacos_server import NacosServer, Refused
+from nacos_core.migration import follow, registry_bridge, services
+from nacos_core.migration.model import Namespace
+from nacos_core.migration.server import Server
+from support.migration_sides import Side, named, open_bridge, run, treat_as_nacos
 from support.patience import PATIENCE_S
+from unit.migration.test_migrate import new, node, old, other_server, server  # noqa: F401 - fixtures
 
 if TYPE_CHECKING:
-    from collections.abc import AsyncIterator
+    from collections.abc import AsyncIterator, Callable
+    from contextlib import AbstractContextManager
+    from pathlib import Path
 
-SERVICE = ("public", "G", "orders")
+    import nacos_core.testing
+    from support.migration_sides import Bridge
+
+# ruff: noqa: F811 - the fixtures are imported
 
 
-class Bridge:
-    """Two servers with a follower that compares them when a test says so."""
+class Pair:
+    """Both servers with their state file."""
 
-    def __init__(self, nacos: NacosServer, node: nacos_core.Node) -> None:
-        self.nacos, self.node = nacos, node
-        self.events: list[Event] = []
-        self.stack = AsyncExitStack()
-        self.state = self.stack.enter_context(State(None, "a", "b"))
+    def __init__(self, old: Side, new: Side, state: Path) -> None:
+        self.old, self.new, self.state = old, new, state
 
-    async def follower(self, *namespaces: str) -> Follower:
-        """Return a new follower, like one that starts again with the same state."""
-        servers = []
-        for url in (self.nacos.url, f"http://{self.node.address}"):
-            admin = Admin(parse_servers(url), "public", timeout_seconds=PATIENCE_S)
-            servers.append(await open_server(await self.stack.enter_async_context(admin)))
-        return Follower(servers[0], servers[1], self.state, namespaces, self.events.append)
+    def follow(self, *namespaces: str) -> AbstractContextManager[Bridge]:
+        return open_bridge(self.old, self.new, self.state, *namespaces)
 
-    def here(self) -> list[str]:
-        return sorted(each.ip for each in self.node.naming.list("orders", group="G").hosts)
+    def migrate(self, code: int = 0) -> Any:
+        return run(self.old, self.new, "--state", str(self.state), code=code)
 
-    def there(self) -> list[str]:
-        return sorted(place[0] for place in self.nacos.instances.get(SERVICE, {}))
+    def ports(self, service: str = "web") -> tuple[list[int], list[int]]:
+        return sorted(self.old.instances(service)), sorted(self.new.instances(service))
 
     def text(self, data_id: str) -> tuple[str | None, str | None]:
-        """Return the contents on both servers."""
-        there = self.nacos.configs.get(("public", "G", data_id), {}).get("content")
-        here = self.node.config.get(data_id, group="G")
-        return there, None if here is None else here.text
+        return self.old.text(data_id), self.new.text(data_id)
 
 
-@asynccontextmanager
-async def open_bridge(version: int = 3) -> AsyncIterator[Bridge]:
-    with NacosServer(version) as nacos:
-        async with nacos_core.open_node() as node:
-            bridge = Bridge(nacos, node)
-            async with bridge.stack:
-                yield bridge
+@pytest.fixture
+def pair(old: Side, new: Side, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Pair:
+    treat_as_nacos(monkeypatch, old.url)
+    old.namespace = new.namespace = "public"
+    return Pair(old, new, tmp_path / "state.db")
 
 
-@pytest.mark.parametrize("version", [2, 3])
-async def test_consumers_find_providers_of_both_servers(version: int) -> None:
-    async with open_bridge(version) as bridge:
-        follower = await bridge.follower()
-        bridge.nacos.register(SERVICE, "10.0.0.1", 80, metadata={"v": "1"})
-        await bridge.node.naming.register("orders", "10.0.0.2", 80, group="G", weight=3.0)
-        await follower.sync()
-        both = ["10.0.0.1", "10.0.0.2"]
-        assert (bridge.here(), bridge.there()) == (both, both)
-        assert bridge.nacos.instances[SERVICE]["10.0.0.2", 80, "DEFAULT"]["weight"] == 3.0
-        count = len(bridge.events)
-        await follower.sync()
-        assert len(bridge.events) == count, "copies are not copied back"
-        await bridge.node.naming.deregister("orders", "10.0.0.2", 80, group="G")
-        await follower.sync()
-        assert (bridge.here(), bridge.there()) == (["10.0.0.1"], ["10.0.0.1"])
+def intercept(monkeypatch: pytest.MonkeyPatch, side: Side, look: Callable[[str, Any], None]) -> None:
+    """Show `look` the path and the parameters of each request to a server. It may raise an error."""
+    request = Admin.request
+
+    async def send(admin: Admin, method: str, path: str, parameters: Any, *more: Any) -> Any:
+        if admin.servers[0].url == side.url:
+            look(path, parameters)
+        return await request(admin, method, path, parameters, *more)
+
+    monkeypatch.setattr(Admin, "request", send)
 
 
-async def test_copies_outlive_the_bridge_and_its_successor_removes_them() -> None:
-    async with open_bridge() as bridge:
-        bridge.nacos.register(SERVICE, "10.0.0.1", 80)
-        await bridge.node.naming.register("orders", "10.0.0.2", 80, group="G")
-        follower = await bridge.follower()
-        await follower.sync()
-        copy = bridge.nacos.instances[SERVICE]["10.0.0.2", 80, "DEFAULT"]
-        assert int(copy["metadata"]["preserved.ip.delete.timeout"]) >= 60_000
-        copy["beat"] = 0.0
-        await follower._bridges["public"].beat()
-        assert copy["beat"] > 0
-        await bridge.node.naming.deregister("orders", "10.0.0.2", 80, group="G")
-        assert bridge.there() == ["10.0.0.1", "10.0.0.2"], "nobody follows"
-        await (await bridge.follower()).sync()
-        assert bridge.there() == ["10.0.0.1"]
+@pytest.mark.parametrize("version", [1, 3])
+def test_consumers_find_providers_of_both_servers(pair: Pair, monkeypatch: pytest.MonkeyPatch, version: int) -> None:
+    treat_as_nacos(monkeypatch, pair.old.url, version)
+    with pair.follow() as bridge:
+        pair.old.instance("POST", 1, "web")
+        pair.new.instance("POST", 2, "web", weight="3")
+        bridge.sync()
+        assert pair.old.weights("web") == pair.new.weights("web") == {1: 1, 2: 3}
+        assert bridge.sync() == [], "copies are not copied back"
+        pair.new.instance("DELETE", 2, "web")
+        bridge.sync()
+        assert pair.ports() == ([1], [1])
 
 
-async def test_restart_of_a_server_does_not_remove_copies(monkeypatch: pytest.MonkeyPatch) -> None:
-    async with open_bridge() as bridge:
-        for number in range(5):
-            bridge.nacos.register(SERVICE, f"10.0.0.{number}", 80)
-        follower = await bridge.follower()
-        await follower.sync()
-        instances = bridge.nacos.instances.pop(SERVICE)
-        await follower.sync()
-        assert len(bridge.here()) == 5
-        bridge.nacos.instances[SERVICE] = instances
-        await follower.sync()
+def test_copies_outlive_the_bridge_and_its_successor_removes_them(
+    pair: Pair, other_server: nacos_core.testing.Server
+) -> None:
+    pair.old.instance("POST", 1, "web")
+    pair.new.instance("POST", 2, "web")
+    with pair.follow() as bridge:
+        bridge.sync()
+        for _ in range(2):
+            other_server.advance(seconds=200)
+            bridge.beat("public")
+    pair.new.instance("DELETE", 2, "web")
+    assert pair.ports()[0] == [1, 2], "nobody follows"
+    with pair.follow() as bridge:
+        bridge.sync()
+    assert pair.ports()[0] == [1]
+
+
+def test_restart_of_a_server_does_not_remove_copies(pair: Pair, monkeypatch: pytest.MonkeyPatch) -> None:
+    def send_all(method: str) -> None:
+        for port in range(1, 6):
+            pair.old.instance(method, port, "web")
+
+    def fail(*_: object) -> None:
+        raise ServerRefused("starting", 503)
+
+    with pair.follow() as bridge:
+        for method in ("POST", "DELETE", "POST"):
+            send_all(method)
+            bridge.sync()
+            assert len(pair.ports()[1]) == 5
         with monkeypatch.context() as failing:
-            failing.setattr(bridge.nacos, "respond", lambda *_: (503, b"starting"))
+            intercept(failing, pair.old, fail)
             with pytest.raises(ServerRefused):
-                await follower.sync()
-        assert len(bridge.here()) == 5
-        del bridge.nacos.instances[SERVICE]
+                bridge.sync()
+        assert len(pair.ports()[1]) == 5
+        send_all("DELETE")
         monkeypatch.setattr(registry_bridge, "_LOSS_SECONDS", 0.0)
-        await follower.sync()
-        assert bridge.here() == []
+        bridge.sync()
+        assert pair.ports()[1] == []
 
 
-async def test_configurations_follow_in_both_directions(monkeypatch: pytest.MonkeyPatch) -> None:
-    async with open_bridge() as bridge:
-        nacos, node = bridge.nacos, bridge.node
-        nacos.publish("public", "G", "a", "1")
-        await node.config.publish("b", "1", group="G")
-        follower = await bridge.follower()
-        await follower.sync()
-        assert (bridge.text("a"), bridge.text("b")) == (("1", "1"), ("1", "1"))
-        await node.config.publish("a", "2", group="G")
-        nacos.publish("public", "G", "b", "2")
-        await follower.sync()
-        assert (bridge.text("a"), bridge.text("b")) == (("2", "2"), ("2", "2"))
+def test_configurations_follow_in_both_directions(pair: Pair, monkeypatch: pytest.MonkeyPatch) -> None:
+    pair.old.publish("a")
+    pair.new.publish("b")
+    with pair.follow() as bridge:
+        bridge.sync()
+        assert (pair.text("a"), pair.text("b")) == (("1", "1"), ("1", "1"))
+        pair.new.publish("a", "2")
+        pair.old.publish("b", "2")
+        bridge.sync()
+        assert (pair.text("a"), pair.text("b")) == (("2", "2"), ("2", "2"))
 
-        await follower.sync()
-        await node.config.publish("a", "here", group="G")
-        nacos.publish("public", "G", "a", "there")
-        del nacos.configs["public", "G", "b"]
-        await follower.sync()
-        assert bridge.text("a") == ("there", "here"), "nobody knows which one is right"
+        bridge.sync()
+        pair.new.publish("a", "here")
+        pair.old.publish("a", "there")
+        pair.old.remove("b")
+        bridge.sync()
+        assert pair.text("a") == ("there", "here"), "nobody knows which one is right"
         assert "refused" in {each.change for each in bridge.events if each.name == "public/G/a"}
-        assert bridge.text("b") == (None, None)
+        assert pair.text("b") == (None, None)
 
-        nacos.publish("public", "G", "c", "1")
-        await follower.sync()
-        monkeypatch.setattr(nacos, "_list", lambda *_: {"pageItems": [], "pagesAvailable": 0})
-        await follower.sync()
-        assert bridge.text("c") == ("1", "1"), "the list was incomplete"
+        pair.old.publish("c")
+        bridge.sync()
+        pages = Server.pages
+
+        async def lose_pages(server: Server, *arguments: Any) -> AsyncIterator[Any]:
+            async for each in pages(server, *arguments):
+                yield each if server.is_own else []
+
+        monkeypatch.setattr(Server, "pages", lose_pages)
+        bridge.sync()
+        assert pair.text("c") == ("1", "1"), "the list was incomplete"
 
 
-async def test_many_lost_configurations_stay_on_the_other_server(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_follower_removes_only_unchanged_copies(pair: Pair) -> None:
+    for name in ("own", "edited", "tried"):
+        pair.old.publish(name)
+    pair.new.publish("own")
+    with pair.follow() as bridge:
+        bridge.sync(2)
+        pair.new.publish("edited", "2")
+        pair.new.publish("tried", "2", is_beta=True)
+        pair.old.remove("own", "edited", "tried")
+        assert bridge.sync(3) == ["refused configuration"] * 3
+    assert [pair.text(name) for name in ("own", "edited", "tried")] == [(None, "1"), (None, "2"), (None, "1")]
+
+
+def test_many_lost_configurations_stay_on_the_other_server(pair: Pair, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(follow, "_LOSS_COUNT_MIN", 3)
-    async with open_bridge() as bridge:
-        for name in "abcd":
-            bridge.nacos.publish("public", "G", name, "1")
-        follower = await bridge.follower()
-        await follower.sync()
-        bridge.nacos.configs.clear()
-        await follower.sync()
-        await follower.sync()
-        assert [bridge.text(name) for name in "abcd"] == [(None, "1")] * 4
+    for name in "abcde":
+        pair.old.publish(name)
+    with pair.follow() as bridge:
+        bridge.sync()
+        pair.old.remove(*"abcd")
+        bridge.sync(2)
         assert "disappeared at once" in bridge.events[-1].reason
+    assert len(named(pair.migrate(code=1), "refused")["configurations"]) == 4
+    assert [pair.text(name) for name in "abcd"] == [(None, "1")] * 4
 
 
-async def test_refusals_do_not_stop_the_bridge() -> None:
-    async with open_bridge() as bridge:
-        bridge.nacos.namespaces["not valid!"] = "invalid", ""
-        bridge.nacos.register(SERVICE, "10.0.0.1", 80, clusterName="not valid!")
-        bridge.nacos.register(SERVICE, "10.0.0.2", 80)
-        bridge.nacos.publish("public", "G", "a", "1")
-        follower = await bridge.follower()
-        await follower.sync()
-        await follower.sync()
-        assert (bridge.here(), bridge.text("a")) == (["10.0.0.2"], ("1", "1"))
+def test_refusals_do_not_stop_the_bridge(pair: Pair, monkeypatch: pytest.MonkeyPatch) -> None:
+    namespaces = Server.namespaces
+
+    async def add_invalid(server: Server) -> list[Namespace]:
+        return await namespaces(server) + [Namespace("not valid!", "invalid")] * (not server.is_own)
+
+    def refuse_first(_: str, parameters: Any) -> None:
+        if parameters.get("port") == "1":
+            raise ServerRefused("invalid", 400)
+
+    monkeypatch.setattr(Server, "namespaces", add_invalid)
+    intercept(monkeypatch, pair.new, refuse_first)
+    for port in (1, 2):
+        pair.old.instance("POST", port, "web")
+    pair.old.publish("a")
+    with pair.follow() as bridge:
+        bridge.sync(2)
+        assert (pair.ports()[1], pair.text("a")) == ([2], ("1", "1"))
         assert [each.kind for each in bridge.events if each.change == "refused"] == ["namespace", "instance"]
 
 
-async def test_unhealthy_persistent_instance_loses_its_copy() -> None:
-    async with open_bridge() as bridge:
-        follower = await bridge.follower()
+def test_unhealthy_persistent_instance_loses_its_copy(pair: Pair) -> None:
+    pair.old.create_service()
+    pair.old.instance("POST", 1)
+    with pair.follow() as bridge:
         for is_healthy in (True, False, True):
-            bridge.nacos.register(SERVICE, "10.0.0.1", 80, ephemeral=False, healthy=is_healthy)
-            await follower.sync()
-            assert bridge.here() == ["10.0.0.1"] * is_healthy
+            place = {"serviceName": "db", "ip": "127.0.0.1", "port": "1", "clusterName": "DEFAULT"}
+            pair.old.call("PUT", "ns/health/instance", None, healthy=str(is_healthy).lower(), **place)
+            bridge.sync()
+            assert pair.ports("db")[1] == [1] * is_healthy
 
 
-async def test_removed_namespace_is_not_created_again() -> None:
-    async with open_bridge() as bridge:
-        bridge.nacos.namespaces["dev"] = "dev", ""
-        follower = await bridge.follower()
-        await follower.sync()
-        bridge.nacos.namespaces.clear()
-        await follower.sync()
-        assert not bridge.nacos.namespaces
+def test_removed_namespace_is_not_created_again(pair: Pair) -> None:
+    pair.old.call("POST", "core/namespace", namespaceId="dev", namespaceName="dev")
+    with pair.follow() as bridge:
+        bridge.sync()
+        pair.old.call("DELETE", "core/namespace", namespaceId="dev")
+        bridge.sync()
+    with pair.follow() as bridge:
+        assert bridge.sync(2) == ["refused namespace"]
+    assert list(pair.old.namespaces()) == ["public"]
 
 
-async def test_unchanged_registry_of_nacos_2_takes_one_request() -> None:
-    async with open_bridge(2) as bridge:
-        for name in "ab":
-            bridge.nacos.register(("public", "G", name), "10.0.0.1", 80, ephemeral=name == "a")
-        follower = await bridge.follower()
-        await follower.sync()
-        bridge.nacos.requests.clear()
-        await follower.sync()
-        assert [path for _, path in bridge.nacos.requests if "/ns/" in path] == ["/nacos/v1/ns/catalog/services"]
-        assert [each.change for each in bridge.events] == ["copied", "copied"]
+def test_unchanged_registry_of_nacos_2_takes_one_request(pair: Pair, monkeypatch: pytest.MonkeyPatch) -> None:
+    treat_as_nacos(monkeypatch, pair.old.url, 1)
+    for service in ("web", "db"):
+        pair.old.instance("POST", 1, service)
+    paths: list[str] = []
+    with pair.follow() as bridge:
+        assert bridge.sync() == ["copied instance"] * 2
+        intercept(monkeypatch, pair.old, lambda path, _: paths.append(path))
+        assert bridge.sync() == []
+    assert [each for each in paths if "/ns/" in each] == ["/nacos/v1/ns/catalog/services"]
 
 
-async def test_cluster_that_disappears_while_listed_is_empty(monkeypatch: pytest.MonkeyPatch) -> None:
-    def refuse(*_: object) -> None:
-        raise Refused(404, "cluster DEFAULT is not found!")
+def test_cluster_that_disappears_while_listed_is_empty(pair: Pair, monkeypatch: pytest.MonkeyPatch) -> None:
+    def remove_last(path: str, _: object) -> None:
+        if path.endswith("/catalog/instances"):
+            pair.old.instance("DELETE", 1, "web")
 
-    async with open_bridge(2) as bridge:
-        bridge.nacos.register(SERVICE, "10.0.0.1", 80)
-        monkeypatch.setattr(bridge.nacos, "_instances_of_cluster", refuse)
-        await (await bridge.follower()).sync()
-        assert bridge.here() == []
+    treat_as_nacos(monkeypatch, pair.old.url, 1)
+    pair.old.instance("POST", 1, "web")
+    intercept(monkeypatch, pair.old, remove_last)
+    with pair.follow() as bridge:
+        bridge.sync()
+    assert pair.ports() == ([], [])
 
 
-async def test_slow_configurations_do_not_delay_instances(monkeypatch: pytest.MonkeyPatch) -> None:
-    listing = anyio.Event()
+def test_slow_configurations_do_not_delay_instances(pair: Pair, monkeypatch: pytest.MonkeyPatch) -> None:
+    listing = threading.Event()
 
     async def list_forever(*_: object) -> None:
         listing.set()
         await anyio.sleep_forever()
 
     monkeypatch.setattr("nacos_core.migration.copying.ConfigCopier.list_target", list_forever)
-    async with open_bridge() as bridge, anyio.create_task_group() as tasks:
-        tasks.start_soon((await bridge.follower()).run)
-        with anyio.fail_after(PATIENCE_S):
-            await listing.wait()
-            bridge.nacos.register(SERVICE, "10.0.0.1", 80)
-            while not bridge.here():  # noqa: ASYNC110 - the bridge itself polls
-                await anyio.sleep(0.01)
-        tasks.cancel_scope.cancel()
+    with pair.follow() as bridge:
+        copied = threading.Event()
+        monkeypatch.setattr(bridge.follower, "_notify", lambda _: copied.set())
+        running = bridge.portal.start_task_soon(bridge.follower.run)
+        try:
+            assert listing.wait(PATIENCE_S)
+            pair.old.instance("POST", 1, "web")
+            assert (copied.wait(PATIENCE_S), pair.ports()) == (True, ([1], [1]))
+        finally:
+            running.cancel()
 
 
-async def test_follower_copies_a_namespace_that_no_server_lists() -> None:
-    async with open_bridge() as bridge:
-        bridge.nacos.register(("dev", "G", "orders"), "10.0.0.1", 80)
-        bridge.nacos.publish("dev", "G", "a", "text")
-        await (await bridge.follower("dev")).sync()
-        assert [each.name for each in bridge.events] == ["dev/G/orders 10.0.0.1:80", "dev/G/a"]
+def test_follower_copies_a_namespace_that_no_server_lists(pair: Pair) -> None:
+    pair.old.instance("POST", 1, "web", namespaceId="dev")
+    pair.old.publish("a", namespaceId="dev")
+    with pair.follow("dev") as bridge:
+        bridge.sync()
+        assert [each.name for each in bridge.events] == ["dev/G/web 127.0.0.1:1", "dev/G/a"]
 
 
-async def test_empty_server_at_an_old_address_removes_nothing() -> None:
-    async with open_bridge() as bridge:
-        bridge.nacos.publish("public", "G", "a", "text")
-        await (await bridge.follower()).sync()
-        bridge.nacos.configs.clear()
-        await (await bridge.follower()).sync()
-        assert (bridge.text("a"), bridge.events[-1].change) == ((None, "text"), "refused")
+def test_empty_server_at_an_old_address_removes_nothing(pair: Pair) -> None:
+    pair.old.publish("a")
+    with pair.follow() as bridge:
+        bridge.sync()
+    pair.old.remove("a")
+    with pair.follow() as bridge:
+        assert (bridge.sync(), pair.text("a")) == (["refused configuration"], (None, "1"))
+
+
+def copy_instances(pair: Pair, count: int = 2) -> None:
+    pair.old.create_service()
+    for port in range(1, count + 1):
+        pair.old.instance("POST", port)
+    pair.migrate()
+
+
+def test_retired_instance_loses_the_copy_of_a_plain_run(pair: Pair) -> None:
+    copy_instances(pair)
+    with pair.follow() as bridge:
+        bridge.sync()
+        pair.old.instance("DELETE", 1)
+        assert (bridge.sync(3), pair.ports("db")) == (["removed instance"], ([2], [2]))
+        pair.new.instance("POST", 1)
+        assert (bridge.sync(3), pair.ports("db")) == (["copied instance"], ([1, 2], [1, 2])), "it has moved"
+
+
+@pytest.mark.parametrize("cause", ["lost state", "changed copy", "removed copy"])
+def test_instance_in_doubt_is_named_once_and_not_copied(pair: Pair, cause: str) -> None:
+    copy_instances(pair)
+    if cause == "lost state":
+        pair.state.unlink()
+    with pair.follow() as bridge:
+        bridge.sync()
+        if cause == "changed copy":
+            pair.new.instance("PUT", 1, weight="2")
+        (pair.new if cause == "removed copy" else pair.old).instance("DELETE", 1)
+        assert bridge.sync(3) == ["refused instance"]
+    assert pair.ports("db") == (([1, 2], [2]) if cause == "removed copy" else ([2], [1, 2]))
+
+
+@pytest.mark.parametrize("count", [1, services.LOSS_COUNT_MIN])
+def test_emptied_server_keeps_its_persistent_copies(
+    pair: Pair, other_server: nacos_core.testing.Server, count: int
+) -> None:
+    copy_instances(pair, count)
+    with pair.follow() as bridge:
+        bridge.sync()
+        other_server.reset()
+        if count > 1:
+            pair.old.create_service()
+        assert bridge.sync(2) == ["refused instance"] * count
+    assert pair.ports("db") == ([], list(range(1, count + 1)))
+
+
+def test_weights_of_persistent_instances_follow(pair: Pair) -> None:
+    copy_instances(pair, 3)
+    with pair.follow() as bridge:
+        for side, port, weight in ((pair.old, 1, "2"), (pair.new, 2, "3"), (pair.old, 3, "4"), (pair.new, 3, "5")):
+            side.instance("PUT", port, weight=weight)
+        assert bridge.sync(3) == ["copied instance"] * 2 + ["refused instance"] * 2
+    assert (pair.old.weights(), pair.new.weights()) == ({1: 2, 2: 3, 3: 4}, {1: 2, 2: 3, 3: 5})
+
+
+def test_plain_run_after_the_follower_knows_its_copies(pair: Pair) -> None:
+    pair.old.publish("a")
+    for side, ports in ((pair.old, (1, 2)), (pair.new, (3, 4))):
+        for port in ports:
+            side.instance("POST", port)
+    with pair.follow() as bridge:
+        bridge.sync(2)
+    for port in (1, 3):  # an original and a copy
+        pair.old.instance("DELETE", port)
+    report = pair.migrate()
+    assert named(report, "removed") == {"instances": ["public/G/db 127.0.0.1:1"]}
+    assert {port: each["metadata"] for port, each in pair.new.instances().items()} == {2: {}, 3: {}, 4: {}}
+
+
+def test_new_follower_reports_a_weight_of_an_operator_once(pair: Pair) -> None:
+    pair.old.instance("POST", 1, "web")
+    with pair.follow() as bridge:
+        bridge.sync()
+    pair.new.instance("PUT", 1, "web", weight="7")
+    with pair.follow() as bridge:
+        assert bridge.sync(registry_bridge._SETTLE_COUNT + 4) == ["copied instance", "refused instance"]

@@ -1,6 +1,6 @@
 """``nacos-core migrate`` with recorded responses of Nacos 2.5.1 and 3.0.3: standalone, with Derby and authentication.
 
-`support.recorded_nacos` explains how to record. Each test has its own namespace, so that one Nacos serves all of them.
+Each test has its own namespace, so that one Nacos serves all of them. `tests/nacos` has the current version.
 """
 
 from __future__ import annotations
@@ -11,6 +11,7 @@ from contextlib import AsyncExitStack, closing
 from pathlib import Path
 from types import SimpleNamespace
 from typing import TYPE_CHECKING, Any
+from unittest.mock import AsyncMock
 
 import httpx
 import pytest
@@ -129,6 +130,8 @@ def move(
     request: pytest.FixtureRequest, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> Iterator[Move]:
     monkeypatch.setenv("XDG_STATE_HOME", str(tmp_path))
+    if request.param == "3.0.3":  # the recordings have no requests for the AI registry
+        monkeypatch.setattr("nacos_core.migration.resources._Nacos.load", AsyncMock(return_value=[]))
     subject = request.node.originalname.split("_")[1]
     name = f"{subject}_{request.node.callspec.params.get('direction', 'both')}"
     has_login = subject == "users"  # each login takes time

@@ -10,7 +10,8 @@ import httpx
 import pytest
 
 import nacos_core.testing
-from support.nacos_server import Fields, NacosServer
+from nacos_core.migration import resources
+from support.migration_sides import named, treat_as_nacos
 from support.patience import PATIENCE_S
 from unit.migration.test_migrate import V3, Node, _own_state, counts, node, server  # noqa: F401 - fixtures
 from unit.migration.test_migrate_sources import refused, save
@@ -114,42 +115,44 @@ def test_all_kinds_arrive_and_later_runs_copy_the_differences(node: Node, source
     assert outline(node) == outline(source)
 
 
-def test_resources_are_refused_by_a_target_without_the_registry(node: Node) -> None:
+def test_resources_are_refused_by_a_target_without_the_registry(
+    node: Node, source: Node, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    treat_as_nacos(monkeypatch, source.url)
+    add(source, "agent", "trip 1", "1.0.0", {"card.json": json.dumps(CARD)})
+    node.migrate(source.url)
     add(node, "skill", "pdf", "v1", {"SKILL.md": SKILL})
-    with NacosServer() as nacos:
-        assert list(refused(node.migrate(node.url, server=nacos.url, code=1), AI)) == ["public/skill/pdf"]
+    assert list(refused(node.migrate(node.url, server=source.url, code=1), AI)) == ["public/skill/pdf"]
+    change(node, "DELETE", "agent", "trip 1")
+    assert "public/agent/trip 1" in refused(node.migrate(node.url, server=source.url, code=1), AI)
 
 
-def page(*items: Any) -> Any:
-    return {"pageItems": items, "pagesAvailable": 1}
+def test_removed_resources_and_versions_are_removed(node: Node, source: Node) -> None:
+    for version in ("1.0.0", "2.0.0"):
+        for name in ("kept", "gone", "edited", "extended"):
+            add(source, "prompt", name, version, {"template.txt": version})
+        for name in ("maps", "mail"):
+            add(source, "mcp", name, version, {"server.json": '{"protocol": "stdio"}'})
+    add(source, "skill", "pdf", "v1", {"SKILL.md": SKILL})
+    node.migrate(source.url)
+    for kind, name in (("prompt", "kept"), ("mcp", "maps")):
+        query = {"resourceType": kind, "name": name, "version": "1.0.0"}
+        httpx.delete(f"{source.url}{V3}/ai/resources", params=query, timeout=PATIENCE_S).raise_for_status()
+    for kind, name in (("prompt", "gone"), ("mcp", "mail"), ("skill", "pdf")):
+        change(source, "DELETE", kind, name)
+    dry = named(node.migrate(source.url, "--dry-run"), "removed")[AI]
+    assert {"public/prompt/gone", "public/prompt/kept (1.0.0)", "public/skill/pdf", "public/mcp/mail"} <= set(dry)
+    node.migrate(source.url)
+    assert outline(node) == outline(source)
+    assert counts(node.migrate(source.url))[AI] == (0, 0, 4, 0)
 
-
-class NacosWithAi(NacosServer):
-    """Has one resource of most kinds, in the forms that the classes of the Java client declare."""
-
-    def respond(self, method: str, path: str, fields: Fields, body: bytes) -> tuple[int, bytes]:
-        versions = [
-            {"version": "0.0.2", "status": "reviewing"},
-            {"version": "0.0.1", "status": "online", "author": "ann"},
-        ]
-        logo = {"name": "logo.png", "type": "a", "content": LOGO, "metadata": {"encoding": "base64"}}
-        agent = {"name": "trip 1", "registrationType": "SERVICE", "latestPublishedVersion": "1.0.0"}
-        routes = {
-            "skills/list": page({"name": "pdf", "owner": "ann"}),
-            "skills": {"versions": versions, "labels": {"latest": "0.0.1"}, "scope": "PRIVATE", "bizTags": '["x"]'},
-            "skills/version": {"name": "pdf", "skillMd": SKILL, "resource": {"a_logo__png": logo}},
-            "prompt/list": page({"promptKey": "hello", "latestVersion": "1.0.0", "labels": {"stable": "1.0.0"}}),
-            "prompt/versions": page({"version": "1.0.0", "status": "online"}),
-            "prompt/version": {"template": "Hi", "variables": None},
-            "a2a/list": page(agent | {"versionDetails": [{"version": "1.0.0"}]}),
-            "a2a": CARD,
-            "agents/list": page({"agentName": "neutral"}),
-            "agentspecs/list": page({"name": "broken"}),
-            "agentspecs": {},
-        }
-        if (found := routes.get(path.removeprefix(f"{V3}/ai/"))) is None:
-            return super().respond(method, path, fields, body)
-        return 200, json.dumps({"code": 0, "data": found}).encode()
+    change(node, "PUT", "prompt", "edited", tags="own")
+    add(node, "prompt", "extended", "3.0.0", {"template.txt": "own"}, "draft")
+    node.migrate(source.url, code=1)
+    for name in ("edited", "extended"):
+        change(source, "DELETE", "prompt", name)
+    assert refused(node.migrate(source.url, code=1), AI).keys() == {"public/prompt/edited", "public/prompt/extended"}
+    assert registry(node).keys() == {"kept", "maps", "edited", "extended"}
 
 
 def group_of(prefix: str, name: str, version: str) -> str:
@@ -166,34 +169,41 @@ def check_copies(found: dict[str, Any]) -> None:
     assert (card["url"], card["registrationType"]) == ("http://a", "SERVICE")
 
 
-def test_running_nacos_gives_the_draft_of_an_mcp_server(node: Node) -> None:
-    detail = {"serverSpecification": {"protocol": "stdio"}, "scope": "PUBLIC", "resourceStatus": "enable"}
-    routes = {
-        "mcp/list": page({"name": "maps", "id": ID}),
-        "mcp/versions": page({"version": "1", "status": "draft"}),
-        "mcp/version": detail,
-    }
-
-    class Nacos(NacosServer):
-        def respond(self, method: str, path: str, fields: Fields, body: bytes) -> tuple[int, bytes]:
-            if (name := path.removeprefix(f"{V3}/ai/")) not in routes:
-                return super().respond(method, path, fields, body)
-            if name != "mcp/list" and "mcpName" not in fields:
-                return 400, b'{"code":10000,"message":"parameter missing"}'
-            return 200, json.dumps({"code": 0, "data": routes[name]}).encode()
-
-    with Nacos() as nacos:
-        node.migrate(nacos.url)
-    assert node.get("ai/resources", resourceType="mcp", name="maps")["draft"] == "1"
+def test_running_nacos_gives_the_draft_of_an_mcp_server(
+    node: Node, source: Node, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    treat_as_nacos(monkeypatch, source.url)
+    for version, status in (("1", "online"), ("2", "draft")):
+        add(source, "mcp", "maps", version, {"server.json": '{"protocol": "stdio"}'}, status)
+    node.migrate(source.url)
+    assert node.get("ai/resources", resourceType="mcp", name="maps")["draft"] == "2"
 
 
-def test_running_nacos_gives_its_resources(node: Node) -> None:
-    with NacosWithAi() as nacos:
-        for group in (group_of("skill_", "pdf", "0.0.1"), "agent"):
-            nacos.publish("public", group, "SKILL.md", "text")
-        report = node.migrate(nacos.url, code=1)
-        assert refused(report, AI).keys() == {"public/agent/neutral", "public/agentspec/broken"}
-        assert counts(node.migrate(nacos.url, code=1))[AI] == (0, 0, 3, 2)
+def test_running_nacos_gives_its_resources(node: Node, source: Node, monkeypatch: pytest.MonkeyPatch) -> None:
+    treat_as_nacos(monkeypatch, source.url)
+    files = [{"path": "SKILL.md", "content": SKILL}, {"path": "a/logo.png", "content": LOGO, "encoding": "base64"}]
+    for version, status in (("0.0.1", "online"), ("0.0.2", "draft")):
+        change(source, "POST", "skill", "pdf", "/version", version=version, files=files, status=status)
+    change(source, "PUT", "skill", "pdf", owner="ann", scope="PRIVATE", tags="x")
+    add(source, "prompt", "hello", "1.0.0", {"template.txt": "Hi"})
+    change(source, "PUT", "prompt", "hello", labels={"latest": "1.0.0", "stable": "1.0.0"})
+    add(source, "agent", "trip 1", "1.0.0", {"card.json": json.dumps(CARD | {"registrationType": "SERVICE"})})
+    add(source, "agentspec", "broken", "v1", {"manifest.json": "{}"})
+    for group in (group_of("skill_", "pdf", "0.0.1"), "agent"):
+        source.post("cs/config", groupName=group, dataId="SKILL.md", content="text")
+    get, list_all = resources._Nacos._get, resources._Nacos._list
+
+    async def lose_details(nacos: Any, path: str, **query: str) -> Any:
+        return {} if path == "agentspecs" else await get(nacos, path, **query)
+
+    async def add_agent_without_card(nacos: Any, path: str, **query: str) -> Any:
+        return await list_all(nacos, path, **query) + [{"agentName": "neutral"}] * (path == "agents/list")
+
+    monkeypatch.setattr(resources._Nacos, "_get", lose_details)
+    monkeypatch.setattr(resources._Nacos, "_list", add_agent_without_card)
+    report = node.migrate(source.url, code=1)
+    assert refused(report, AI).keys() == {"public/agent/neutral", "public/agentspec/broken"}
+    assert counts(node.migrate(source.url, code=1))[AI] == (0, 0, 3, 2)
     check_copies(registry(node))
     assert groups(node) == {"agent", "nacos-ai-prompt"}
 

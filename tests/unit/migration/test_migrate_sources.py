@@ -14,19 +14,22 @@ from typing import TYPE_CHECKING, Any
 
 import httpx
 import pytest
+from anyio.from_thread import start_blocking_portal
 
 from nacos_core.client.admin import Admin
+from nacos_core.client.errors import AccessDenied
 from nacos_core.client.servers import ServerAddress, parse_servers
 from nacos_core.errors import SettingsError
 from nacos_core.migration.database_address import parse_address
 from nacos_core.migration.server import open_server
+from nacos_core.migration.source import RunningServer
 from nacos_core.migration.state import default_path
 from nacos_core.node import run_node
 from nacos_core.settings import Settings
-from support.nacos_server import NacosServer
+from support.migration_sides import Side, treat_as_nacos
 from support.node_thread import NodeThread
 from support.patience import PATIENCE_S
-from unit.migration.test_migrate import Node, _own_state, counts, node, server  # noqa: F401 - fixtures
+from unit.migration.test_migrate import Node, _own_state, counts, fill, new, node, old, other_server, server  # noqa: F401
 from unit.migration.test_migrate_dumps import HASH
 
 if TYPE_CHECKING:
@@ -210,47 +213,59 @@ def test_accounts_without_effect_do_not_fail_the_run(node: Node, tmp_path: Path)
     assert sum("reads" in note for note in report["notes"]) == 2
 
 
-def test_accounts_that_the_source_hides_fail_the_run(node: Node) -> None:
-    with NacosServer() as nacos:
-        nacos.denied_path = "/auth/"
-        assert list(refused(node.migrate(nacos.url, code=1), "users")) == ["all users"]
+def test_accounts_that_the_source_hides_fail_the_run(node: Node, old: Side, monkeypatch: pytest.MonkeyPatch) -> None:
+    async def deny(_: object) -> None:
+        raise AccessDenied("denied", 403)
+
+    monkeypatch.setattr(RunningServer, "accounts", deny)
+    assert list(refused(node.migrate(old.url, code=1), "users")) == ["all users"]
 
 
-@pytest.mark.parametrize("version", [2, 3])
-def test_namespace_that_nacos_does_not_list_is_copied(node: Node, version: int) -> None:
-    with NacosServer(version) as nacos:
-        nacos.publish("dev", "G", "a", "text")
-        nacos.register(("live", "G", "orders"), "10.0.0.7", 80, ephemeral=False)
-        assert any("--namespace" in note for note in node.migrate(nacos.url)["notes"])
-        report = node.migrate(nacos.url, *(f"--namespace={id}" for id in ("dev", "live", "typo")), code=1)
+@pytest.mark.parametrize("version", [1, 3])
+def test_namespace_that_nacos_does_not_list_is_copied(
+    node: Node, old: Side, monkeypatch: pytest.MonkeyPatch, version: int
+) -> None:
+    treat_as_nacos(monkeypatch, old.url, version)
+    old.publish("a", "text")
+    old.instance("POST", 1, namespaceId="live")
+    assert any("--namespace" in note for note in node.migrate(old.url)["notes"])
+    report = node.migrate(old.url, *(f"--namespace={id}" for id in ("dev", "live", "typo")), code=1)
     assert (contents(node, "dev"), report["instances"]["new"]) == ({"a": "text"}, 1)
     assert list(refused(report, "namespaces")) == ["typo"]
+    node.migrate(old.url)
+    assert contents(node, "dev") == {"a": "text"}, "a run that does not see the namespace removes nothing in it"
 
 
-def test_unlisted_configurations_of_a_node_fail_the_run(node: Node) -> None:
+def test_unlisted_configurations_of_a_node_fail_the_run(node: Node, old: Side) -> None:
     node.post("cs/config", namespaceId="dev", groupName="G", dataId="a", content="text")
     node.post("cs/config", groupName="G", dataId="a", content="text")
-    with NacosServer() as nacos:
-        assert list(refused(node.migrate(node.url, server=nacos.url, code=1), "namespaces")) == ["1 configurations"]
+    assert list(refused(node.migrate(node.url, server=old.url, code=1), "namespaces")) == ["1 configurations"]
 
 
-def test_check_port_of_nacos_1_arrives(node: Node) -> None:
-    with NacosServer(2) as nacos:
-        key = "public", "G", "orders"
-        nacos.register(key, "10.0.0.7", 80, ephemeral=False, clusterName="C")
-        ports = {"defCkport": 9, "defaultCheckPort": 80, "useIPPort4Check": False}
-        nacos.services[key]["clusters"]["C"] = {"healthChecker": {"type": "TCP"}, **ports}
-        node.migrate(nacos.url)
-    assert node.get("ns/service", groupName="G", serviceName="orders")["clusterMap"]["C"]["healthyCheckPort"] == 9
+def test_check_port_of_nacos_1_arrives(node: Node, old: Side, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Nacos 1 has the port only in `defCkport`, and leaves `defaultCheckPort` at 80."""
+    request = Admin.request
+
+    async def leave_default(*arguments: Any) -> Any:
+        found = await request(*arguments)
+        for each in found["clusters"] if arguments[2].endswith("/catalog/service") else ():
+            each |= {"defCkport": each["defaultCheckPort"], "defaultCheckPort": 80}
+        return found
+
+    treat_as_nacos(monkeypatch, old.url, 1)
+    monkeypatch.setattr(Admin, "request", leave_default)
+    fill(old)
+    node.migrate(old.url)
+    service = node.get("ns/service", namespaceId="dev", groupName="G", serviceName="orders")
+    assert service["clusterMap"]["C"]["healthyCheckPort"] == 9
 
 
-def test_overwrite_removes_settings_of_a_service(node: Node) -> None:
+def test_overwrite_removes_settings_of_a_service(node: Node, old: Side) -> None:
     selector = '{"type":"label","expression":"CONSUMER.label.a = PROVIDER.label.a"}'
-    node.post("ns/service", groupName="G", serviceName="orders", ephemeral="true", selector=selector)
-    with NacosServer() as nacos:
-        nacos.register(("public", "G", "orders"), "10.0.0.7", 80)
-        node.migrate(nacos.url, "--overwrite")
-        assert counts(node.migrate(nacos.url))["services"] == (0, 0, 1, 0)
+    node.post("ns/service", groupName="G", serviceName="web", ephemeral="true", selector=selector)
+    old.instance("POST", 1, "web", namespaceId="public")
+    node.migrate(old.url, "--overwrite")
+    assert counts(node.migrate(old.url))["services"] == (0, 0, 1, 0)
 
 
 @pytest.mark.parametrize("has_file", [False, True], ids=["default file", "--state"])
@@ -276,31 +291,45 @@ def test_cluster_keeps_its_state_at_another_address(node: Node, tmp_path: Path) 
     assert "same cluster" in node.migrate(other, code=2)
 
 
-def test_empty_nacos_at_the_same_address_gets_everything(node: Node, tmp_path: Path) -> None:
-    with NacosServer() as nacos:
-        node.migrate(save(tmp_path, ONE), server=nacos.url)
-        nacos.configs.clear()
-        assert counts(node.migrate(save(tmp_path, ONE), server=nacos.url))["configurations"] == (1, 0, 0, 0)
+def test_empty_nacos_at_the_same_address_gets_everything(
+    node: Node, old: Side, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    treat_as_nacos(monkeypatch, old.url)
+    node.migrate(save(tmp_path, ONE), server=old.url)
+    old.call("DELETE", "cs/config", dataId="a", namespaceId="public")
+    assert counts(node.migrate(save(tmp_path, ONE), server=old.url))["configurations"] == (1, 0, 0, 0)
 
 
 def test_state_of_version_0_1_is_taken_over(node: Node, tmp_path: Path) -> None:
-    path, old = save(tmp_path, ONE), tmp_path / "old"
-    node.migrate(path, "--state", str(old))
-    with closing(sqlite3.connect(old)) as db:
+    path, file = save(tmp_path, ONE), tmp_path / "old"
+    node.migrate(path, "--state", str(file))
+    with closing(sqlite3.connect(file)) as db:
         ((table,),) = db.execute("SELECT name FROM sqlite_master")
         db.execute(f"ALTER TABLE {table} RENAME TO configs")
     default_path(path, node.url).parent.mkdir()
-    old.rename(default_path(path, node.url))
+    file.rename(default_path(path, node.url))
     save(tmp_path, ONE.replace("text", "next"))
     for more in (["--dry-run"], []):
         assert counts(node.migrate(path, *more))["configurations"] == (0, 1, 0, 0)
 
 
-def test_addresses_with_a_path_reach_both_servers(capsys: pytest.CaptureFixture[str]) -> None:
-    with NacosServer(2, "/registry") as old, NacosServer(3, "/a/b") as new:
-        old.publish("public", "G", "a", "text")
-        Node(new.url, capsys).migrate(old.url)
-        assert new.configs["public", "G", "a"]["content"] == "text"
+def test_addresses_with_a_path_reach_both_servers(
+    capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    with (
+        start_blocking_portal("trio") as portal,
+        portal.wrap_async_context_manager(run_node(Settings(port=0, data=None, context_path="/registry"))) as first,
+        portal.wrap_async_context_manager(run_node(Settings(port=0, data=None, context_path="/a/b"))) as second,
+    ):
+        source, target = f"http://{first.address}/registry", f"http://{second.address}/a/b"
+        treat_as_nacos(monkeypatch, source, 1)
+        treat_as_nacos(monkeypatch, target, 3)
+        urls, url_of = [], ServerAddress.url_of
+        monkeypatch.setattr(ServerAddress, "url_of", lambda *arguments: urls.append(url_of(*arguments)) or urls[-1])
+        Node(f"http://{first.address}", capsys).post("cs/config", groupName="G", dataId="a", content="text")
+        Node(target, capsys).migrate(source)
+        assert contents(Node(f"http://{second.address}", capsys)) == {"a": "text"}
+    assert all(url.startswith((source, target)) for url in urls)
 
 
 async def test_node_is_recognized_below_its_context_path(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
