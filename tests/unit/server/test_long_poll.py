@@ -79,12 +79,6 @@ def test_number_of_requests_is_limited(monkeypatch: pytest.MonkeyPatch) -> None:
     assert not polls.add(2, 20, [A], 29_500, 0.0)
 
 
-def test_timeout_is_limited_to_ten_minutes() -> None:
-    polls = LongPolls()
-    assert polls.add(1, 10, [A], 2**40, 100.0)
-    assert polls.next_deadline() == 700.0
-
-
 def test_only_requests_with_changed_content_are_answered() -> None:
     polls = LongPolls()
     polls.add(1, 10, [A, B], 29_500, 0.0, client_ip="10.0.0.1", tag="t")

@@ -12,7 +12,6 @@ import trio.testing
 
 from nacos_core.features.naming.switches import Switches
 from nacos_core.server.push.driver import Pushes
-from nacos_core.server.push.long_poll import LONG_POLL_HANG_MS_MAX
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator
@@ -220,7 +219,7 @@ async def test_users_without_permission_get_no_notification(
                 tag=None,
                 user=user,
                 keys=keys,
-                hang_ms=LONG_POLL_HANG_MS_MAX,
+                hang_ms=600_000,
             )
             world.pushes.add_long_poll(poll)  # type: ignore[arg-type]
         world.hub.denied.add("bob")

@@ -5,12 +5,12 @@ node does not run all checks at once after its start. The health changes after s
 once after a definite failure such as a refused connection.
 """
 
-import heapq
 import re
 import string
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass
 from enum import Enum
+from itertools import islice
 from typing import Final, TypeAlias
 from urllib.parse import quote
 
@@ -19,6 +19,7 @@ import msgspec
 from nacos_core.features.naming.changes import HealthChecker, InstanceName
 from nacos_core.features.naming.limits import HEALTH_HTTP_HEAD_BYTES_MAX
 from nacos_core.features.naming.switches import IntervalSettings, Switches
+from nacos_core.system.deadlines import Deadlines
 
 Key: TypeAlias = tuple[str, str, str, str, int, str]
 """Namespace, group, service, ip, port, cluster."""
@@ -92,8 +93,7 @@ class HealthSchedule:
     def __init__(self, rng: Callable[[], float]) -> None:
         self._rng = rng
         self._watched: dict[Key, Watched] = {}
-        self._due: list[tuple[float, int, Watched]] = []
-        self._sequence = 0
+        self._due: Deadlines[Watched] = Deadlines()
         self._round = 0
 
     def __len__(self) -> int:
@@ -116,21 +116,16 @@ class HealthSchedule:
         """Finish a scan: drop the instances that it did not find."""
         gone = [key for key, watched in self._watched.items() if watched.round != self._round]
         for key in gone:
-            del self._watched[key]
+            self._due.discard(self._watched.pop(key))
         self._round += 1
 
     def take_due(self, now: float, count: int) -> list[Watched]:
         """Return up to ``count`` instances to check now. ``record_result`` or ``reschedule`` schedules them again."""
-        found: list[Watched] = []
-        while self._due and self._due[0][0] <= now and len(found) < count:
-            watched = heapq.heappop(self._due)[2]
-            if self._watched.get(watched.target.key) is watched:
-                found.append(watched)
-        return found
+        return list(islice(self._due.take_due(now), count))
 
     def next_due(self) -> float:
         """Return the time of the next check; infinite if there is none."""
-        return self._due[0][0] if self._due else float("inf")
+        return self._due.earliest()
 
     def reschedule(self, watched: Watched, now: float) -> None:
         """Schedule an instance again that was not checked, after the same interval."""
@@ -158,8 +153,8 @@ class HealthSchedule:
         watched.target = msgspec.structs.replace(watched.target, healthy=healthy)
 
     def _schedule(self, watched: Watched, now: float) -> None:
-        self._sequence += 1
-        heapq.heappush(self._due, (now + watched.interval_ms / 1000, self._sequence, watched))
+        if self._watched.get(watched.target.key) is watched:  # a scan may have dropped it during its check
+            self._due.set(watched, now + watched.interval_ms / 1000)
 
 
 def read_targets(json: bytes) -> list[Target]:

@@ -1,6 +1,5 @@
 """Long polls: listener requests of 1.x clients that wait for a change (protocol/semantics.md section 4.2)."""
 
-import heapq
 from collections.abc import Callable, Iterable
 from typing import Final, TypeAlias
 
@@ -8,9 +7,9 @@ import msgspec
 
 from nacos_core.names import namespace_of
 from nacos_core.server.push.outdated_polls import OutdatedPolls
+from nacos_core.system.deadlines import Deadlines
 
 LONG_POLLS_COUNT_MAX: Final = 100_000
-LONG_POLL_HANG_MS_MAX: Final = 10 * 60 * 1000
 
 
 ListenKey: TypeAlias = tuple[str, str, str | None]
@@ -31,13 +30,11 @@ class WaitingRequest(msgspec.Struct, eq=False):
     connection: int
     call: int
     keys: list[KnownKey]
-    ends_at: float
     client_ip: str = ""
     tag: str | None = None
     """Address and tag decide which version of a configuration the client gets."""
     user: str | None = None
     """User of the request. None: authentication is off."""
-    answered: bool = False
 
 
 class LongPolls:
@@ -46,16 +43,14 @@ class LongPolls:
     def __init__(self) -> None:
         self._by_key: dict[_StoreKey, dict[WaitingRequest, KnownKey]] = {}
         self._by_connection: dict[int, dict[WaitingRequest, None]] = {}
-        self._deadlines: list[tuple[float, int, WaitingRequest]] = []
-        self._count = 0
-        self._sequence = 0
+        self._deadlines: Deadlines[WaitingRequest] = Deadlines()
         self.outdated = OutdatedPolls()
         """Recent requests that did not wait, because their client was behind."""
         self.broken: dict[_StoreKey, set[str]] = {}
         """For the keys that a rollout has entered here: addresses that have closed their connection during a poll."""
 
     def __len__(self) -> int:
-        return self._count
+        return len(self._deadlines)
 
     def add(
         self,
@@ -70,18 +65,15 @@ class LongPolls:
         user: str | None = None,
     ) -> bool:
         """Keep a request until something changes. Return False if too many are waiting: answer this one now."""
-        if self._count >= LONG_POLLS_COUNT_MAX:
+        if len(self) >= LONG_POLLS_COUNT_MAX:
             return False
-        hang_seconds = min(hang_ms, LONG_POLL_HANG_MS_MAX) / 1000
-        request = WaitingRequest(connection, call, list(keys), now + hang_seconds, client_ip, tag, user)
+        request = WaitingRequest(connection, call, list(keys), client_ip, tag, user)
         for key in request.keys:
             store_key = _store_key(key)
             self._by_key.setdefault(store_key, {})[request] = key
             self.outdated.note_current(store_key, client_ip, tag)
         self._by_connection.setdefault(connection, {})[request] = None
-        self._sequence += 1
-        heapq.heappush(self._deadlines, (request.ends_at, self._sequence, request))
-        self._count += 1
+        self._deadlines.set(request, now + hang_ms / 1000)  # the core limits this time
         return True
 
     def take_changed(
@@ -105,12 +97,9 @@ class LongPolls:
 
     def take_expired(self, now: float) -> list[WaitingRequest]:
         """Remove and return the requests whose timeout has passed without a change."""
-        answered = []
-        while self._deadlines and self._deadlines[0][0] <= now:
-            request = heapq.heappop(self._deadlines)[2]
-            if not request.answered:
-                self._forget(request)
-                answered.append(request)
+        answered = list(self._deadlines.take_due(now))
+        for request in answered:
+            self._forget(request)
         return answered
 
     def drop_connection(self, connection: int) -> None:
@@ -124,9 +113,7 @@ class LongPolls:
 
     def next_deadline(self) -> float:
         """Return when the next request times out; infinite if there is none."""
-        while self._deadlines and self._deadlines[0][2].answered:
-            heapq.heappop(self._deadlines)
-        return self._deadlines[0][0] if self._deadlines else float("inf")
+        return self._deadlines.earliest()
 
     def find_listeners(self, namespace: str, group: str, data_id: str) -> list[tuple[str, str]]:
         """Return the clients that listen to a key: their IP address, and the md5 of their content."""
@@ -148,8 +135,7 @@ class LongPolls:
         return [(*_store_key(key), key[3]) for request in of_all if request.client_ip == ip for key in request.keys]
 
     def _forget(self, request: WaitingRequest) -> None:
-        request.answered = True
-        self._count -= 1
+        self._deadlines.discard(request)
         for key in request.keys:
             store_key = _store_key(key)
             waiting = self._by_key.get(store_key)

@@ -1,10 +1,11 @@
 """Tracks acknowledgements of the pushes of fuzzy watches, and schedules retries. The core tracks all other pushes."""
 
-import heapq
 from collections.abc import Callable
 from typing import Generic, TypeVar
 
 import msgspec
+
+from nacos_core.system.deadlines import Deadlines
 
 Key = TypeVar("Key")
 
@@ -15,7 +16,6 @@ class _Awaited(msgspec.Struct, Generic[Key], eq=False):
     tries: int
     request_id: int | None
     """None: the push failed and waits for its retry."""
-    ends_at: float
 
 
 class Due(msgspec.Struct, Generic[Key], frozen=True):
@@ -47,8 +47,7 @@ class PushTracker(Generic[Key]):
         self._tries_max = tries_max
         self._by_connection: dict[int, dict[Key, _Awaited[Key]]] = {}
         self._by_request: dict[tuple[int, int], _Awaited[Key]] = {}
-        self._deadlines: list[tuple[float, int, _Awaited[Key]]] = []
-        self._sequence = 0
+        self._deadlines: Deadlines[_Awaited[Key]] = Deadlines()
 
     def __len__(self) -> int:
         return len(self._by_request)
@@ -60,10 +59,10 @@ class PushTracker(Generic[Key]):
         tries = before.tries + 1 if is_retry and before is not None else 1
         if before is not None:
             self._cancel(before)
-        awaited = _Awaited(connection, key, tries, request_id, now + self._ack_timeout_seconds)
+        awaited = _Awaited(connection, key, tries, request_id)
         awaited_by_key[key] = awaited
         self._by_request[connection, request_id] = awaited
-        self._wait(awaited)
+        self._deadlines.set(awaited, now + self._ack_timeout_seconds)
 
     def record_response(self, connection: int, request_id: int, succeeded: bool, now: float) -> Key | None:
         """Record the response of a client. Return the key of the push, or None if this tracker did not send it."""
@@ -80,17 +79,13 @@ class PushTracker(Generic[Key]):
         """Return pushes to retry and connections to give up. Report each retry with ``record_sent`` or ``drop``."""
         retries: list[tuple[int, Key]] = []
         given_up: list[int] = []
-        while self._deadlines and self._deadlines[0][0] <= now:
-            ends_at, _, awaited = heapq.heappop(self._deadlines)
-            if awaited.ends_at != ends_at:
-                continue
+        for awaited in self._deadlines.take_due(now):
             if awaited.request_id is not None:
                 self._fail(awaited, now)
             elif self._is_last_try(awaited):
                 given_up.append(awaited.connection)
                 self.drop_connection(awaited.connection)
             else:
-                awaited.ends_at = float("inf")
                 retries.append((awaited.connection, awaited.key))
         return Due(retries, given_up)
 
@@ -107,22 +102,15 @@ class PushTracker(Generic[Key]):
 
     def next_deadline(self) -> float:
         """Return the earliest time at which ``take_due`` may return something; infinite if there is none."""
-        while self._deadlines and self._deadlines[0][2].ends_at != self._deadlines[0][0]:
-            heapq.heappop(self._deadlines)
-        return self._deadlines[0][0] if self._deadlines else float("inf")
+        return self._deadlines.earliest()
 
     def _fail(self, awaited: "_Awaited[Key]", now: float) -> None:
         self._cancel(awaited)
         awaited.request_id = None
-        awaited.ends_at = now if self._is_last_try(awaited) else now + self._retry_seconds(awaited.tries)
-        self._wait(awaited)
+        self._deadlines.set(awaited, now if self._is_last_try(awaited) else now + self._retry_seconds(awaited.tries))
 
     def _is_last_try(self, awaited: "_Awaited[Key]") -> bool:
         return self._tries_max is not None and awaited.tries >= self._tries_max
-
-    def _wait(self, awaited: "_Awaited[Key]") -> None:
-        self._sequence += 1
-        heapq.heappush(self._deadlines, (awaited.ends_at, self._sequence, awaited))
 
     def _forget(self, awaited: "_Awaited[Key]") -> None:
         self._cancel(awaited)
@@ -135,4 +123,4 @@ class PushTracker(Generic[Key]):
     def _cancel(self, awaited: "_Awaited[Key]") -> None:
         if awaited.request_id is not None:
             self._by_request.pop((awaited.connection, awaited.request_id), None)
-        awaited.ends_at = float("inf")
+        self._deadlines.discard(awaited)

@@ -4,10 +4,11 @@ A subscription expires three minutes after the last list request. A datagram wit
 after ten seconds, and then dropped: these clients poll anyway.
 """
 
-import heapq
 from typing import Final, TypeAlias
 
 import msgspec
+
+from nacos_core.system.deadlines import Deadlines
 
 UDP_ACK_TIMEOUT_SECONDS: Final = 10.0
 UDP_SUBSCRIPTION_SECONDS: Final = 180.0
@@ -29,22 +30,13 @@ class Subscriber(msgspec.Struct, frozen=True):
     """User of the subscription. None: authentication is off."""
 
 
-class _Sent(msgspec.Struct, eq=False):
-    address: Address
-    stamp: int
-    datagram: bytes
-    ends_at: float
-    is_resend: bool
-
-
 class UdpSubscribers:
     """Subscriptions over UDP, and datagrams that are not acknowledged yet."""
 
     def __init__(self) -> None:
         self._by_service: dict[ServiceKey, dict[Subscriber, float]] = {}
-        self._awaited: dict[tuple[Address, int], _Sent] = {}
-        self._deadlines: list[tuple[float, int, _Sent]] = []
-        self._sequence = 0
+        self._awaited: dict[tuple[Address, int], bytes] = {}
+        self._deadlines: Deadlines[tuple[Address, int]] = Deadlines()
         self._count = 0
 
     def __len__(self) -> int:
@@ -78,38 +70,18 @@ class UdpSubscribers:
 
     def record_sent(self, address: Address, stamp: int, datagram: bytes, now: float) -> None:
         """Record a datagram that was sent. Its acknowledgement repeats ``stamp``."""
-        self._await(_Sent(address, stamp, datagram, now + UDP_ACK_TIMEOUT_SECONDS, False))
+        self._awaited[address, stamp] = datagram
+        self._deadlines.set((address, stamp), now + UDP_ACK_TIMEOUT_SECONDS)
 
     def record_ack(self, address: Address, stamp: int) -> None:
         """Record an acknowledgement."""
-        record_sent = self._awaited.pop((address, stamp), None)
-        if record_sent is not None:
-            record_sent.ends_at = float("inf")
+        self._awaited.pop((address, stamp), None)
+        self._deadlines.discard((address, stamp))
 
     def take_due(self, now: float) -> list[tuple[Address, bytes]]:
-        """Return the datagrams to send again now."""
-        again: list[tuple[Address, bytes]] = []
-        while self._deadlines and self._deadlines[0][0] <= now:
-            ends_at, _, record_sent = heapq.heappop(self._deadlines)
-            if record_sent.ends_at != ends_at:
-                continue
-            del self._awaited[record_sent.address, record_sent.stamp]
-            if not record_sent.is_resend:
-                again.append((record_sent.address, record_sent.datagram))
-                ends_at = now + UDP_ACK_TIMEOUT_SECONDS
-                self._await(_Sent(record_sent.address, record_sent.stamp, record_sent.datagram, ends_at, True))
-        return again
+        """Return the datagrams to send again now. They are not awaited any longer."""
+        return [(sent[0], self._awaited.pop(sent)) for sent in self._deadlines.take_due(now)]
 
     def next_deadline(self) -> float:
         """Return the earliest time at which ``take_due`` may return something; infinite if there is none."""
-        while self._deadlines and self._deadlines[0][2].ends_at != self._deadlines[0][0]:
-            heapq.heappop(self._deadlines)
-        return self._deadlines[0][0] if self._deadlines else float("inf")
-
-    def _await(self, record_sent: _Sent) -> None:
-        before = self._awaited.get((record_sent.address, record_sent.stamp))
-        if before is not None:
-            before.ends_at = float("inf")
-        self._awaited[record_sent.address, record_sent.stamp] = record_sent
-        self._sequence += 1
-        heapq.heappush(self._deadlines, (record_sent.ends_at, self._sequence, record_sent))
+        return self._deadlines.earliest()
