@@ -2,17 +2,66 @@
 
 from __future__ import annotations
 
+from fnmatch import fnmatch
 from itertools import groupby
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from nacos_core.node.features import ROUTES
+from nacos_core.features.accounts.commands import BindRole, PermitRole
+from nacos_core.features.config.commands import PublishConfig, PublishGray, RemoveConfig, Transaction
+from nacos_core.features.locks.commands import ReleaseLock
+from nacos_core.node.features import FEATURES, ROUTES
+from nacos_core.replication.versions import FIRST_EXPLICIT_VERSION, RELEASES
 from nacos_core.settings import OPTIONS
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
+    from nacos_core.replication.commands import Command
+
 MARK = "<!-- `make api` writes the rest of this page -->"
+
+COMMANDS = {str(each.__struct_config__.tag): each for feature in FEATURES for each in feature.commands}
+NEWER_COMMANDS = {
+    "a new access token": "token.add",
+    "`config apply` as one change, and its undoing": "config.apply",
+    "any step of a [rollout](rollouts.md)": "rollout.*",
+    "protecting a namespace, and all requests for [review](review.md)": "namespace.*protect review.*",
+    "[locks](locks.md) of clients since 3.3 and of our Python client": (
+        "lock.claim lock.renew lock.unclaim lock.cancel lock.disconnect"
+    ),
+    "any change in the [AI registry](ai.md), except MCP servers while a member has 0.1.0": "ai.change",
+    "adding a [webhook](webhooks.md), and its deliveries": "webhook.*",
+    "keeping [locks](locks.md#outages) whose lease ends during an outage": "lock.prolong",
+}
+"""The changes as users know them, with the tags of their commands. Each ``min_version`` above 0 is here."""
+
+_KEY = ("public", "G", "a")
+NEWER_FIELDS: dict[str, list[Command]] = {
+    "the roles `ROLE_ADMIN` and `ROLE_READ_ALL` for a user": [BindRole("ROLE_ADMIN", "ann")],
+    "a permission for the role of a group": [PermitRole("dev", "*", "r", creates_role=True)],
+    "any change of a configuration with a message; a member of 0.1.0 costs only the message": [
+        PublishConfig(*_KEY, b"", "text", message="why"),
+        Transaction(*_KEY, "", [], [RemoveConfig(*_KEY, message="why")]),
+    ],
+    "a [gray release](gray.md) with a `tagv2` rule": [PublishGray(*_KEY, "a", 1, "tagv2", "", b"", "text")],
+    "a permission to view (`v`)": [PermitRole("dev", "*", "v")],
+    "freeing a `REENTRANT` or `NON_REENTRANT` lock as an administrator": [ReleaseLock("a", kind="REENTRANT")],
+}
+"""The same for fields, with examples. Each definition of ``needed_version`` is here."""
+
+
+def find_tags(patterns: str) -> list[str]:
+    return [tag for tag in COMMANDS if any(fnmatch(tag, each) for each in patterns.split())]
+
+
+def list_versions() -> Iterator[str]:
+    rows = [(COMMANDS[tag].min_version, text) for text, tags in NEWER_COMMANDS.items() for tag in find_tags(tags)]
+    rows += [(each.needed_version(), text) for text, examples in NEWER_FIELDS.items() for each in examples]
+    yield from ("", "| Change | Needs | Cluster version | Waits for `finish-upgrade` |", "|---|---|---|---|")
+    for version, text in sorted(dict.fromkeys(rows), key=lambda row: row[0]):
+        waits = version >= FIRST_EXPLICIT_VERSION
+        yield f"| {text} | {RELEASES[version]} | {version} | {'yes' if waits else 'no'} |"
 
 
 def list_options() -> Iterator[str]:
@@ -34,7 +83,7 @@ def list_routes() -> Iterator[str]:
         yield f"| `{request_type}` | `{response_type}` |"
 
 
-TABLES = {"settings.md": list_options, "compatibility.md": list_routes}
+TABLES = {"settings.md": list_options, "compatibility.md": list_routes, "upgrading.md": list_versions}
 
 
 def render() -> dict[Path, str]:

@@ -38,7 +38,7 @@ def test_server_survives_changes_through_old_and_new_members(cluster_of: Callabl
     cluster = cluster_of()
     cluster.nodes[2].use(RELEASED)
     cluster.start()
-    wait_for_version(cluster.nodes[:2], VERSION - 1)
+    wait_for_version(cluster.nodes[:2], 1)
     new, other, old = (Registry(node.port, "public") for node in cluster.nodes)
     old.do("POST", "mcp", **documents("1", "old"))
     new.do("PUT", "mcp", **documents("2", "new"), resourceSpecification='{"resources":[{"uri":"a"}]}')

@@ -53,13 +53,14 @@ def test_message_is_audited_and_part_of_a_backup(tmp_path: Path) -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.upgrade
 @pytest.mark.skipif(not os.path.exists(RELEASED), reason="needs the last release: make test-upgrade")
 def test_released_member_costs_the_message_but_not_the_change(cluster_of: Callable[..., ClusterProcess]) -> None:
     cluster = cluster_of()
     new, other, old = cluster.nodes
     old.use(RELEASED)
     cluster.start()
-    wait_for_version([new, other], VERSION - 1)
+    wait_for_version([new, other], 1)
     for number, node in enumerate(cluster.nodes):
         publish(node.port, str(number), "lost")
     assert [messages(node.port) for node in cluster.nodes] == [[None] * 3] * 3

@@ -189,6 +189,7 @@ def test_cluster_turns_it_on_member_by_member(cluster_of: Callable[..., ClusterP
 
 
 @pytest.mark.slow
+@pytest.mark.upgrade
 @pytest.mark.skipif(not os.path.exists(RELEASED), reason="needs the last release: make test-upgrade")
 def test_released_version_refuses_an_encrypted_folder_unharmed(key_file: Path, tmp_path: Path) -> None:
     released = NodeProcess(tmp_path / "node")
@@ -248,6 +249,7 @@ def test_audit_log_has_no_digest_to_test_guesses_against(start_node: StartNode, 
 
 
 @pytest.mark.slow
+@pytest.mark.upgrade
 @pytest.mark.skipif(not os.path.exists(RELEASED), reason="needs the last release: make test-upgrade")
 def test_released_member_works_beside_encrypted_ones(cluster_of: Callable[..., ClusterProcess], key_file: Path) -> None:
     cluster = cluster_of()

@@ -1,6 +1,7 @@
-"""Rolling upgrade of a cluster from the released version, and back, while clients write.
+"""Rolling upgrade of a cluster from each released version, and back, while clients write.
 
-NACOS_CORE_RELEASED is the path of an interpreter with the released version. `make test-upgrade` installs one.
+NACOS_CORE_RELEASED is the path of an interpreter with 0.1.0, NACOS_CORE_RELEASED_0_2 that of one with 0.2.0.
+`make test-upgrade` installs both.
 """
 
 from __future__ import annotations
@@ -28,6 +29,7 @@ if TYPE_CHECKING:
     from wire.client import HttpAnswer
 
 RELEASED = os.environ.get("NACOS_CORE_RELEASED", "")
+RELEASED_0_2 = os.environ.get("NACOS_CORE_RELEASED_0_2", "")
 WRITES_BETWEEN_RESTARTS = 50
 """Number of acknowledged writes before the next member is replaced."""
 WITHIN_S = 60.0
@@ -35,18 +37,25 @@ WITHIN_S = 60.0
 
 pytestmark = [
     pytest.mark.slow,
-    pytest.mark.skipif(not os.path.exists(RELEASED), reason="needs the last release: make test-upgrade"),
+    pytest.mark.upgrade,
+    pytest.mark.skipif(
+        not all(map(os.path.exists, (RELEASED, RELEASED_0_2))), reason="needs the releases: make test-upgrade"
+    ),
     pytest.mark.timeout(900),
 ]
+each_release = pytest.mark.parametrize("released", [RELEASED, RELEASED_0_2], ids=["0.1.0", "0.2.0"])
 
 
-def test_rolling_upgrade_and_downgrade_lose_no_acknowledged_write(cluster_of: Callable[..., ClusterProcess]) -> None:
+@each_release
+def test_rolling_upgrade_and_downgrade_lose_no_acknowledged_write(
+    cluster_of: Callable[..., ClusterProcess], released: str
+) -> None:
     cluster = cluster_of()
     for node in cluster.nodes:
-        node.use(RELEASED)
+        node.use(released)
     cluster.start()
     with Writers(cluster.nodes, count=2) as writers:
-        for interpreter in (sys.executable, RELEASED):
+        for interpreter in (sys.executable, released):
             for node in cluster.nodes:
                 writers.wait_acknowledged(WRITES_BETWEEN_RESTARTS, WITHIN_S)
                 restart(node, interpreter)
@@ -82,14 +91,14 @@ def restart(node: NodeProcess, interpreter: str) -> None:
 def test_command_of_a_new_version_waits_for_all_members_and_ends_the_way_back(
     cluster_of: Callable[..., ClusterProcess], tmp_path: Path
 ) -> None:
-    """The new members run a program in which creating a namespace needs the newest version."""
+    """The new members run a program in which creating a namespace needs 0.2.0, which has no explicit step."""
     program = tmp_path / "python"
     program.write_text(
         f"#!{sys.executable}\n"
         "import sys\n"
         "from nacos_core import cli\n"
         "from nacos_core.features.namespaces.commands import CreateNamespace\n"
-        f"CreateNamespace.min_version = {VERSION}\n"
+        "CreateNamespace.min_version = 2\n"
         "sys.exit(cli.main(sys.argv[3:]))\n"
     )
     program.chmod(0o700)
@@ -103,7 +112,7 @@ def test_command_of_a_new_version_waits_for_all_members_and_ends_the_way_back(
         form = {"namespaceId": "dev", "namespaceName": "dev"}
         return call_http(first.port, "POST", "/nacos/v2/console/namespace", form=form)
 
-    wait_for_version([first, second], VERSION - 1)
+    wait_for_version([first, second], 1)
     wait_until(lambda: gauge(first, "compared_index") > 0 or cluster.leader() is last, WITHIN_S, lambda: "no digests")
     last.end(within_s=WITHIN_S)
     assert f"upgrade and start {last.address}" in create().text
@@ -114,7 +123,7 @@ def test_command_of_a_new_version_waits_for_all_members_and_ends_the_way_back(
     wait_for_version([first, second], VERSION)
     wait_ready(last, WITHIN_S)
     restart(last, RELEASED)
-    wait_for_version([first, second], VERSION - 1)
+    wait_for_version([first, second], 1)
     assert f"upgrade and start {last.address}" in create().text
 
     restart(last, str(program))
@@ -145,21 +154,24 @@ def wait_for_data(port: int, written: dict[str, Any]) -> None:
     wait_until(is_same, WITHIN_S, lambda: "\n".join(found))
 
 
-def test_members_of_both_versions_share_all_kinds_of_data(cluster_of: Callable[..., ClusterProcess]) -> None:
+@each_release
+def test_members_of_both_versions_share_all_kinds_of_data(
+    cluster_of: Callable[..., ClusterProcess], released: str
+) -> None:
     """Write through an upgraded member of a released cluster, restart all members in turn, and read it everywhere."""
     cluster = cluster_of("--auth", "on")
     first, *others = cluster.nodes
     for node in cluster.nodes:
         node.environment = node.environment | {"NACOS_CORE_ADMIN_PASSWORD": ADMINISTRATOR_PASSWORD}
     for node in others:
-        node.use(RELEASED)
+        node.use(released)
     cluster.start()
     login = {"username": "nacos", "password": ADMINISTRATOR_PASSWORD}
     path = "/nacos/v1/auth/login"
     wait_until(lambda: call_http(first.port, "POST", path, form=login).status == 200, WITHIN_S, lambda: "no login")
     write(first.port)
     written = read(others[0].port)
-    for interpreter in (sys.executable, RELEASED):
+    for interpreter in (sys.executable, released):
         for node in cluster.nodes:
             restart(node, interpreter)
             cluster.leader()

@@ -102,6 +102,8 @@ async def diagnose(
     if any(cause in findings[-1].text for cause in (UNKNOWN_NAME, USES_TLS)):  # of the other port, too
         return findings
     if state is not None:
+        if unfinished := state.get("unfinished_upgrade"):
+            findings.append(_note("upgrade", str(unfinished)))
         is_required = state.get("auth_enabled") == "true"
         if is_required or not is_login_optional:
             await _check_login(server, tls, credentials, is_required, timeout_seconds, findings)

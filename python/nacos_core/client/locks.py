@@ -69,6 +69,7 @@ class HeldLock:
         """Return whether this process surely has the lock.
 
         After a reconnection, or 15 s without a renewal as in a paused process, it is false until the next renewal.
+        The same holds if the lease ends during an outage of the servers.
         """
         now, number = monotonic_seconds(), self._connection_number
         is_kept = number is None or (
@@ -146,8 +147,10 @@ class _Claim:
     async def _keep(self) -> None:
         pause_seconds = usual_seconds = min(self._lease_seconds / 3, _RENEWAL_SECONDS_MAX)
         while True:
-            await self._pause(min(pause_seconds, self.lock._until - monotonic_seconds()))
-            if monotonic_seconds() >= self.lock._until:
+            # With a token, the server can confirm even after the lease that nobody else has had the lock.
+            can_resume = self.lock.token is not None
+            await self._pause(pause_seconds if can_resume else min(pause_seconds, self._rest_seconds()))
+            if self._rest_seconds() <= 0 and not (can_resume and self._is_wanted):
                 raise self._lose("its lease has ended without a renewal")
             if not self._is_wanted:
                 return
@@ -160,6 +163,9 @@ class _Claim:
                 pause_seconds = max(_RETRY_SECONDS, min(self._lease_seconds / 30, _RENEWAL_SECONDS_MAX / 2))
                 if isinstance(error, ServerRefused) and self._fields["lockType"] == "NACOS_LOCK":
                     self.lock._confirmed_at = sent_at  # this type keeps its lease while its connection is open
+
+    def _rest_seconds(self) -> float:
+        return self.lock._until - monotonic_seconds()
 
     async def _release(self) -> None:
         self.lock._until = -math.inf

@@ -33,11 +33,13 @@ from nacos_core.features.audit.tasks import AuditLog
 from nacos_core.features.config.service import ConfigCommands
 from nacos_core.features.config.tasks.schemas import ContentValidator
 from nacos_core.features.locks.state import Locks
+from nacos_core.features.replicas.commands import FinishUpgrade
 from nacos_core.node.embedded import ConfigService, LockService, Naming
 from nacos_core.node.features import find_routes, make_state_machine
 from nacos_core.node.runtime import Runtime, check_runs_on_trio
 from nacos_core.replication.proposals import Proposer
 from nacos_core.replication.state_machine import StateMachine
+from nacos_core.replication.versions import VERSION
 from nacos_core.server.background import Background
 from nacos_core.server.clients.queries import ClusterQuery
 from nacos_core.server.compatibility import Compatibility
@@ -344,6 +346,14 @@ class Node:
 
         return await find_status(self._context)
 
+    async def finish_upgrade(self) -> None:
+        """Allow the changes that need this version in a folder of an older one. This ends the way back.
+
+        Raises:
+            CommandRefused: a member is older.
+        """
+        await self._proposer.apply(FinishUpgrade(VERSION))
+
     async def serve_stream(
         self, stream: trio.abc.Stream, *, grpc: bool = False, remote_ip: str = "127.0.0.1", remote_port: int = 0
     ) -> None:
@@ -508,7 +518,7 @@ class Node:
             member = Member(self.identity.node_id, settings.own.name, settings.own.peer_port)
         else:
             member = Member(self.identity.node_id, "" if self._listeners is None else self.address, 0)
-        bootstrap(self._log, Members.make(self._random_bytes(8).hex(), [member]))
+        bootstrap(self._log, Members.make(self._random_bytes(8).hex(), [member], VERSION))
 
     def _is_log_empty(self) -> bool:
         return self._log.last_index == 0 and self._log.term == 0

@@ -5,7 +5,7 @@ the end and have a default, so that all existing logs remain readable.
 """
 
 import hashlib
-from typing import TYPE_CHECKING, Any, ClassVar, TypeAlias
+from typing import TYPE_CHECKING, Any, ClassVar, Final, TypeAlias
 
 import msgspec
 
@@ -21,7 +21,7 @@ from nacos_core.errors import (
 )
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
+    from collections.abc import Callable, Sequence
 
 Outcome: TypeAlias = str | int | bool | CommandRefused | OutcomeUnknown | None
 """The outcome of a command: the md5 of a publication, the token of a lock, whether something changed, or a refusal."""
@@ -31,6 +31,8 @@ RawOutcome: TypeAlias = str | int | bool | list[str] | None
 
 encode = msgspec.msgpack.Encoder().encode
 
+_PLAIN: Final = frozenset({str, bytes, int, bool, type(None)})
+
 
 class Command(msgspec.Struct, frozen=True, array_like=True, tag_field="command", gc=False):
     """A change of the replicated state. Its tag is also its action in the audit log.
@@ -39,18 +41,27 @@ class Command(msgspec.Struct, frozen=True, array_like=True, tag_field="command",
     """
 
     min_version: ClassVar[int] = 0
-    """The first version that knows this command. A new command sets it to the present value of ``versions.VERSION``."""
+    """The first version that knows this command. A new command sets it to the present number of ``versions.VERSION``,
+    and gets a row in docs/tables.py."""
 
     def needed_version(self) -> int:
         """Return the version that all members must have. Override this if a later version has added a field."""
         return self.min_version
 
+    def encoded_parts(self) -> "Sequence[bytes]":
+        """Return the commands that this one carries as bytes. They need their versions too."""
+        return ()
+
+    def was_refused(self, outcome: RawOutcome) -> bool:
+        """Return whether an outcome means that nothing has changed, so that older programs may skip this command."""
+        return isinstance(outcome, list) and outcome[0] != "failed"
+
     def for_older_members(self) -> "Command | None":
-        """Return the command to use if a member is too old for this one: the same change without an optional part."""
+        """Return the command to use while the cluster refuses this one: the same change without an optional part."""
         return None
 
     def encode_for_older_members(self) -> bytes:
-        """Return an equivalent encoding that older members apply faster."""
+        """Return an equivalent encoding that members of 0.1.0 apply faster."""
         return encode(self)
 
     def apply(self, state: Any, index: int, now_ms: int) -> RawOutcome:
@@ -86,6 +97,20 @@ class Command(msgspec.Struct, frozen=True, array_like=True, tag_field="command",
     def digest_after(self, state: Any, now_ms: int) -> str | None:
         """Return the same once the command is applied."""
         return self.digest(state, now_ms)
+
+
+def find_needed_version(value: object, decode: "Callable[[bytes], Command]") -> int:
+    """Return the highest version that a command needs, or any command inside it."""
+    own = 0
+    if isinstance(value, Command):
+        own, value = value.needed_version(), (*msgspec.structs.astuple(value), *map(decode, value.encoded_parts()))
+    elif isinstance(value, msgspec.Struct):
+        value = msgspec.structs.astuple(value)
+    elif isinstance(value, dict):
+        value = tuple(value.values())
+    if not isinstance(value, list | tuple):
+        return 0
+    return max([own, *(find_needed_version(each, decode) for each in value if type(each) not in _PLAIN)])
 
 
 def md5(content: bytes) -> str:

@@ -10,15 +10,16 @@ from typing import TYPE_CHECKING, Any, Final, Protocol, TypeVar, runtime_checkab
 import msgspec
 
 from nacos_core.replication import chunked_msgpack, digests, versions
+from nacos_core.replication.versions import SNAPSHOT_VERSION
 
 if TYPE_CHECKING:
     from nacos_core import _core
 
-SNAPSHOT_VERSION: Final = 2
-"""It rises with the used version (``versions``), so that programs refuse a state that is too new for them."""
 Saved = TypeVar("Saved", bound=msgspec.Struct)
 
 _ABSENT: Final = msgspec.Raw()
+_UNCOMPARED: Final = ("member_versions", "version")
+"""Pieces in which members may differ for a moment (``VersionState``)."""
 
 
 @runtime_checkable
@@ -40,7 +41,7 @@ class _Version(msgspec.Struct, array_like=True):
 
 
 class _Layout(msgspec.Struct, array_like=True):
-    version: int
+    version: msgspec.Raw
     administrator: msgspec.Raw
     stores: memoryview
     namespaces: msgspec.Raw
@@ -69,14 +70,13 @@ class Frozen:
 
     def encode(self) -> bytes:
         """Return the bytes for ``decode``."""
-        version = max(SNAPSHOT_VERSION, self.pieces.get("used_version", 0) + 1)
-        rest = {**self.pieces, "version": version, "stores": memoryview(self.stores.encode())}
+        rest = {**self.pieces, "stores": memoryview(self.stores.encode())}
         placed = [rest.pop(name) for name in _PLACED]
         return chunked_msgpack.encode_array([*placed, rest] if rest else placed, _PLACED.index("stores"))
 
     def digests(self) -> dict[str, bytes]:
         """Return a digest of each store and piece, by name, for comparisons between members. This is slow too."""
-        compared = {name: value for name, value in self.pieces.items() if name != "member_versions"}
+        compared = {name: value for name, value in self.pieces.items() if name not in _UNCOMPARED}
         return self.stores.digests() | {name: digests.digest(value) for name, value in compared.items()}
 
 
@@ -92,7 +92,7 @@ def decode(data: bytes | memoryview, types: Sequence[type[msgspec.Struct]]) -> t
     if version < SNAPSHOT_VERSION:
         raise ValueError(f"the state has version {version}, this program reads {SNAPSHOT_VERSION}")
     layout = msgspec.msgpack.decode(data, type=_Layout)
-    pieces = {name: getattr(layout, name) for name in _PLACED if name not in ("version", "stores")} | layout.by_name
+    pieces = {name: getattr(layout, name) for name in _PLACED if name != "stores"} | layout.by_name
     saved = []
     for kind in types:
         found = [(each, pieces.pop(each.name, _ABSENT)) for each in msgspec.structs.fields(kind)]

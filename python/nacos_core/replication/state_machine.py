@@ -129,16 +129,20 @@ class StateMachine:
     def _apply_entry(self, index: int, stamped_ms: int, entry: bytes | msgspec.Raw) -> RawOutcome:
         if index in self.fatal_entries.record.skipped:
             return self._fail(index, ApplyFailed("this entry has stopped the node twice, so it is skipped"))
-        encoded = self[VersionState].apply(entry)
+        versions = self[VersionState]
+        encoded = versions.apply(entry)
         if encoded is None:
             return 0  # as older programs answer a record of versions
         try:
             command = self.decode_command(encoded)
-            if self.intercept is not None:
-                return self.intercept(command, index, stamped_ms)
+            outcome = (self.intercept or self.apply_command)(command, index, stamped_ms)
+            if not versions.needed and not command.was_refused(outcome):
+                versions.note_change(command.needed_version())
+        except ApplyFailed:
+            raise
         except Exception as error:
             return self._fail(index, error)
-        return self.apply_command(command, index, stamped_ms)
+        return outcome
 
     def _fail(self, index: int, error: Exception) -> RawOutcome:
         """Record an unexpected error. The command may be half applied here, and fully applied on other members."""

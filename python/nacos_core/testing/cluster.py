@@ -19,6 +19,7 @@ from nacos_core.errors import StartError
 from nacos_core.features.accounts.state import Accounts
 from nacos_core.node.embedded_cluster import EmbeddedCluster, cluster_settings, run_cluster
 from nacos_core.node.runtime import Runtime
+from nacos_core.replication.versions import VERSION
 from nacos_core.settings import Settings
 from nacos_core.system.identity import NODE_ID_BYTES
 from nacos_core.testing.background import Background
@@ -106,7 +107,7 @@ class RunningCluster:
             Member(os.urandom(NODE_ID_BYTES).hex(), address, port + limits.PEER_PORT_OFFSET)
             for address, port in zip(self.addresses, self._ports, strict=True)
         ]
-        configuration = Configuration.make(os.urandom(8).hex(), members)
+        configuration = Configuration.make(os.urandom(8).hex(), members, VERSION)
         for storage, member in zip(self._storages, members, strict=True):
             storage.found_cluster(member.node_id, configuration)
 

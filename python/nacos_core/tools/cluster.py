@@ -4,6 +4,7 @@ import argparse
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
+from nacos_core.client.errors import NotFound, ServerRefused
 from nacos_core.names import DEFAULT_NAMESPACE
 from nacos_core.tools import recover, remote
 from nacos_core.tools.parser import Parser
@@ -14,6 +15,7 @@ if TYPE_CHECKING:
 
 MEMBER_PATH = "/nacos/v3/admin/core/cluster/member"
 _MEMBERS_PATH = "/nacos/v3/admin/core/cluster/node/list"
+_UPGRADE_PATH = "/nacos/v3/admin/core/cluster/upgrade"
 PATIENCE_SECONDS = 10.0
 """The server contacts a new member and commits the change before it responds."""
 
@@ -26,7 +28,9 @@ def build_parser() -> Parser:
         epilog=remote.EPILOG,
     )
     common = remote.server_options(PATIENCE_SECONDS)
-    commands = parser.add_subparsers(dest="command", required=True, metavar="list|add|remove|transfer|recover")
+    commands = parser.add_subparsers(
+        dest="command", required=True, metavar="list|add|remove|transfer|finish-upgrade|recover"
+    )
 
     def command(name: str, help: str) -> argparse.ArgumentParser:
         return commands.add_parser(name, parents=[common], help=help, description=help, epilog=remote.EPILOG)
@@ -43,6 +47,7 @@ def build_parser() -> Parser:
     transfer.add_argument(
         "member", metavar="ID|HOST:PORT", nargs="?", default="", help="new leader (default: the most up-to-date voter)"
     )
+    command("finish-upgrade", "allow the features of the new version, once all members have it; ends the way back")
     help = "make a new cluster from one survivor after a majority was lost for good"
     recover.add_arguments(
         commands.add_parser("recover", help=help, description=recover.DESCRIPTION, epilog=recover.EPILOG)
@@ -66,6 +71,12 @@ async def run_command(args: argparse.Namespace) -> int:
         print_json(response)
     elif args.command == "list":
         _print_members(response)
+        if response["upgrade"] is not None:
+            _print_upgrade(response["upgrade"])
+    elif args.command == "finish-upgrade":
+        print_line(
+            f"the upgrade to {response['release']} is finished: going back to an earlier version is not possible"
+        )
     else:
         print_line("done" if args.command != "transfer" else "begun")
     return DONE
@@ -75,7 +86,13 @@ async def _request(admin: "Admin", args: argparse.Namespace) -> Any:
     match args.command:
         case "list":
             members = await admin.request("GET", _MEMBERS_PATH, {})
-            return {"members": members, "raft": await admin.request("GET", "/nacos/v3/admin/core/raft/state", {})}
+            raft = await admin.request("GET", "/nacos/v3/admin/core/raft/state", {})
+            return {"members": members, "raft": raft, "upgrade": await _read_upgrade(admin)}
+        case "finish-upgrade":
+            if await _read_upgrade(admin) is None:
+                text = "this server has no such step: it is Nacos, or older than 0.3.0 (upgrade all members first)"
+                raise ServerRefused(text, 404)
+            return await admin.request("POST", f"{_UPGRADE_PATH}/finish", {})
         case "add":
             return await _add(admin, args.member)
         case "remove":
@@ -85,13 +102,31 @@ async def _request(admin: "Admin", args: argparse.Namespace) -> Any:
             return await admin.request("POST", "/nacos/v3/admin/core/raft/transfer", named)
 
 
+async def _read_upgrade(admin: "Admin") -> Any:
+    """Return the state of the upgrade; None if the server is older than 0.3.0."""
+    try:
+        return await admin.request("GET", _UPGRADE_PATH, {})
+    except NotFound:
+        return None
+
+
 async def _add(admin: "Admin", address: str) -> Any:
     """Add a member. One that has a vote is no error, although servers of 0.1.0 refuse it."""
     for member in await admin.request("GET", _MEMBERS_PATH, {}):
-        if (member["address"], member["state"], member["extendInfo"]["part"]) == (address, "UP", "voter"):
+        if (member["address"], member["state"], member["extendInfo"].get("part")) == (address, "UP", "voter"):
             remote.print_message("cluster add", f"{address} is a voter already")
             return "ok"
     return await admin.request("POST", MEMBER_PATH, {"address": address})
+
+
+def _print_upgrade(upgrade: Any) -> None:
+    if not upgrade["isFinished"]:
+        older = ", ".join(upgrade["olderMembers"])
+        step = f"upgrade and start {older}, then run" if older else "all members have that version, so you can run"
+        print_line(
+            f"the upgrade to {upgrade['release']} is not finished: {step} `nacos-core cluster finish-upgrade`. "
+            f"Until then, the members can go back as far as {upgrade['oldestRelease']}"
+        )
 
 
 def _print_members(response: Any) -> None:

@@ -2,9 +2,12 @@
 
 from __future__ import annotations
 
+from pathlib import Path
+
 import pytest
 import trio
 
+from nacos_core._core import GrpcRequest
 from nacos_core.server.connections.budgets import log_excesses
 from support.hub_clients import World, open_world
 from wire import phrases
@@ -174,6 +177,47 @@ async def test_refusal_by_a_limit_is_readable_for_every_sdk(autojump_clock, kind
     refusal = client.call(kind, {})
     assert client.last_answer_type == answer_type
     assert refusal.items() >= (fields | {"errorCode": 503, "success": False}).items()
+
+
+@pytest.mark.parametrize(
+    ("body", "is_limited"),
+    [
+        (b'{"lockOperationEnum":"RENEW","lockInstance":{"key":"k"}}', False),
+        (b'{"lockOperationEnum":"ACQUIRE","lockInstance":{"key":"RENEW","lockOperationEnum":"RENEW"}}', True),
+        (b'{"lockOperationEnum":"RENEW","lockOperationEnum":"ACQUIRE"}', True),
+        (b'{"lockOperationEnum":"RENEW","lockOperation\\u0045num":"ACQUIRE"}', True),
+        (b'{"lockOperationEnum":"RELEASE"}', True),
+    ],
+)
+async def test_only_renewals_of_locks_pass_the_limits(autojump_clock, body: bytes, is_limited: bool) -> None:
+    world = World()
+    world.hub.connections.set_request_limits(per_address=1, per_user=0, is_enforced=True)
+    client = world.connect()
+    assert client.call("ServiceListRequest", {"pageNo": 1, "pageSize": 1})["success"]
+    client._engine.call("LockOperationRequest", {}, body)
+    events = world.hub.connections.feed(client.id, client._engine.take_output(), 0)
+    assert (any(isinstance(each, GrpcRequest) for each in events), bool(world.excesses())) == (
+        not is_limited,
+        is_limited,
+    )
+
+
+async def test_renewal_at_a_node_that_does_not_serve_leads_to_another_member(autojump_clock) -> None:
+    world = World()
+    client = world.connect()
+    world.hub.set_ready(False)
+    answers = [client.call("LockOperationRequest", {"lockOperationEnum": each}) for each in ("RENEW", "ACQUIRE")]
+    assert [each["errorCode"] for each in answers] == [301, 300]
+
+
+async def test_long_poll_waits_no_longer_than_the_manual_says(autojump_clock) -> None:
+    connections = World().hub.connections
+    form = b"Listening-Configs=a%02G%02%01"
+    head = "POST /nacos/v1/cs/configs/listener HTTP/1.1\r\nHost: h\r\nLong-Pulling-Timeout: 3000000\r\n"
+    head += f"Content-Type: application/x-www-form-urlencoded\r\nContent-Length: {len(form)}\r\n\r\n"
+    (poll,) = connections.feed(connections.open("10.0.0.1", 1, grpc=False, now_ms=0), head.encode() + form, 0)
+    manual = (Path(__file__).parents[3] / "docs" / "limits.md").read_text()
+    assert f"| long poll / waiting long polls of a node | {poll.hang_ms / 60_000:g} minutes /" in manual
 
 
 async def test_heaviest_addresses_are_those_with_most_bytes_and_most_requests(autojump_clock) -> None:

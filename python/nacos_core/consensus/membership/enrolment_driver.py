@@ -26,6 +26,7 @@ from nacos_core.consensus.raft.configuration import (
 )
 from nacos_core.consensus.raft.state import State
 from nacos_core.errors import NacosCoreError
+from nacos_core.replication.versions import VERSION
 from nacos_core.system.troubles import Trouble
 
 if TYPE_CHECKING:
@@ -143,6 +144,7 @@ class Enrolment:
             is_waiting=self.is_waiting,
             committed_configuration_index=state.configurations[0][0] if state.configurations else 0,
             reached_ids=tuple(filter(self._peers.is_connected, node_ids)),
+            version=VERSION,
         )
 
     def is_reached(self, node_id: str) -> bool:

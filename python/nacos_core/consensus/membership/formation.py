@@ -102,7 +102,7 @@ def decide(
         if one.node_id == other.node_id:
             return _wait_for_copies(one, other)
     members = [Member(node.node_id, node.address, node.peer_port) for node in nodes]
-    return Adopt(Configuration.make(new_cluster_id(), members))
+    return Adopt(Configuration.make(new_cluster_id(), members, min(node.version for node in nodes)))
 
 
 def _wait_for_copies(one: Introduction, other: Introduction) -> Wait:

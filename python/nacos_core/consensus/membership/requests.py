@@ -39,6 +39,8 @@ class Introduction(_Response, frozen=True, tag="introduction"):
     """Index of the newest configuration that it knows to be committed; None: it runs an older version."""
     reached_ids: tuple[str, ...] = ()
     """The members to which it has a connection."""
+    version: int = 0
+    """Its cluster version; 0 before 0.3.0."""
 
 
 class Join(_Request, frozen=True, tag="join"):

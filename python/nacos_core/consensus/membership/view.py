@@ -94,6 +94,11 @@ class ClusterView:
         return members
 
     @property
+    def founding_version(self) -> int:
+        """See ``Configuration``."""
+        return self._raft.replica.machine.state.founding_version
+
+    @property
     def stands_alone(self) -> bool:
         """Whether the node was started without a cluster."""
         return self._cluster is None

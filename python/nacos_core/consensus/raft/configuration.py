@@ -74,11 +74,13 @@ class Configuration(msgspec.Struct, frozen=True, array_like=True):
 
     cluster_id: str
     members: tuple[Member, ...]
+    founding_version: int = 0
+    """The cluster version that all founders had; 0 before 0.3.0. Its commands need no step that finishes an upgrade."""
 
     @staticmethod
-    def make(cluster_id: str, members: "list[Member]") -> "Configuration":
+    def make(cluster_id: str, members: "list[Member]", founding_version: int = 0) -> "Configuration":
         """Return a configuration with sorted members, so that equal configurations compare equal."""
-        return Configuration(cluster_id, tuple(sorted(members, key=lambda member: member.node_id)))
+        return Configuration(cluster_id, tuple(sorted(members, key=lambda member: member.node_id)), founding_version)
 
     @property
     def voters(self) -> tuple[str, ...]:
@@ -170,17 +172,17 @@ class Configuration(msgspec.Struct, frozen=True, array_like=True):
             raise MetadataChangeError(f"node {member.node_id} is a member already")
         stale = self.at(member.address)
         rest = self if stale is None else self._without_voter(stale.node_id)
-        return Configuration.make(self.cluster_id, [*rest.members, member])
+        return Configuration.make(self.cluster_id, [*rest.members, member], self.founding_version)
 
     def _without_voter(self, node_id: str) -> "Configuration":
         if self.voters == (node_id,):
             raise MetadataChangeError(f"node {node_id} is the only voter")
         kept = [member for member in self.members if member.node_id != node_id]
-        return Configuration.make(self.cluster_id, kept)
+        return Configuration.make(self.cluster_id, kept, self.founding_version)
 
     def _replaced(self, member: Member) -> "Configuration":
         kept = [other for other in self.members if other.node_id != member.node_id]
-        return Configuration.make(self.cluster_id, [*kept, member])
+        return Configuration.make(self.cluster_id, [*kept, member], self.founding_version)
 
     def _existing(self, node_id: str) -> Member:
         member = self.find(node_id)

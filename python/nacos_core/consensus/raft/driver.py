@@ -273,6 +273,12 @@ class RaftDriver:
         """Process the effects of all messages received so far."""
         self._process_events()
 
+    @property
+    def applied_term(self) -> int | None:
+        """The current term, if it has a leader and this node has applied all entries of earlier terms."""
+        term = self.replica.machine.current_term
+        return term if self.replica.leader_id and self._log.term_at(self.replica.last_applied) == term else None
+
     def bootstrap(self, configuration: "Configuration") -> None:
         """Set the first configuration of the cluster."""
         self.replica.bootstrap(configuration, trio.current_time())

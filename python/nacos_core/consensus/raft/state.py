@@ -75,6 +75,11 @@ class State(msgspec.Struct):
         return self.configurations[-1][1] if self.configurations else None
 
     @property
+    def founding_version(self) -> int:
+        """See ``Configuration``; 0 if there is none."""
+        return self.configurations[-1][1].founding_version if self.configurations else 0
+
+    @property
     def configuration_index(self) -> int:
         """The log index of the configuration in force; 0 if there is none."""
         return self.configurations[-1][0] if self.configurations else 0

@@ -98,11 +98,12 @@ def _write(
     snapshot: "Snapshot", index: int, folder: Path, node_id: str, cluster_id: str, keyring: "Keyring | None"
 ) -> None:
     members = [msgspec.structs.replace(_PLACEHOLDER, node_id=node_id)]
+    founding_version = 0 if snapshot.configuration is None else snapshot.configuration.founding_version
     restored = msgspec.structs.replace(
         snapshot,
         index=index,
         configuration_index=index,
-        configuration=Configuration.make(cluster_id, members),
+        configuration=Configuration.make(cluster_id, members, founding_version),
         sessions={},
     )
     storage = Folder(folder, keyring=keyring)

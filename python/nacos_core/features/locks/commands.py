@@ -2,7 +2,7 @@
 
 from typing import TYPE_CHECKING, ClassVar, Final
 
-from nacos_core.features.locks.model import MUTEX, Claimant, Link, Name
+from nacos_core.features.locks.model import MUTEX, Claimant, Link, Name, Verdict
 from nacos_core.features.locks.state import Locks
 from nacos_core.replication.commands import Command, RawOutcome, digest_of
 
@@ -59,6 +59,11 @@ class ClaimantCommand(Command, frozen=True):
     min_version: ClassVar[int] = 2
     name: Name
     claimant: Claimant
+
+    def was_refused(self, outcome: RawOutcome) -> bool:
+        if isinstance(outcome, str):
+            return Verdict.decode(outcome).status not in ("done", "waiting")
+        return super().was_refused(outcome)
 
 
 class ClaimLock(ClaimantCommand, frozen=True, tag="lock.claim"):
@@ -122,7 +127,17 @@ class DisconnectLocks(Command, frozen=True, tag="lock.disconnect"):
         return state[Locks].disconnect(self.links, now_ms, self.grace_ms, self.count_max)
 
 
+class ProlongLocks(Command, frozen=True, tag="lock.prolong"):
+    """Give claimants ``grace_ms`` to renew their locks, after a time in which they could not."""
+
+    min_version: ClassVar[int] = 3
+    grace_ms: int
+
+    def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
+        return state[Locks].prolong(now_ms + self.grace_ms)
+
+
 COMMANDS: Final = (
     *(AcquireLock, ReleaseLock, ExpireLocks),
-    *(ClaimLock, RenewLock, UnclaimLock, CancelWait, DisconnectLocks),
+    *(ClaimLock, RenewLock, UnclaimLock, CancelWait, DisconnectLocks, ProlongLocks),
 )

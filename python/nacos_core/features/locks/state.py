@@ -1,7 +1,8 @@
 """Replicated state of the distributed locks and their queues.
 
 All times come from the timestamps of commands. A lock is free from its expiry time on, even if its record still exists.
-So mutual exclusion does not depend on any local clock, nor on when expired locks are deleted.
+So mutual exclusion does not depend on any local clock, nor on when expired locks are deleted. Only ``prolong`` makes
+such a record count again.
 
 A free lock is not handed over, because its first waiter may be gone. That waiter gets a turn in which it asks again.
 """
@@ -38,6 +39,8 @@ TURN_MS: Final = 10_000
 """Time in which the first waiter must take a free lock. Then it loses its place."""
 LINKS_COUNT_MAX: Final = 4
 """Connections of one holder that keep its lock."""
+PROLONG_MS_MIN: Final = 1000
+"""A lease is not prolonged by less, so that the copies of a command cost little."""
 LOCKS_RELEASED_COUNT: Final = 1000
 """Number of outdated expiry entries, left by released locks, above which they are removed."""
 
@@ -248,6 +251,20 @@ class Locks:
                 self._hold(replace(lock, claimant=claimant, earlier_links=tuple(rest), expires_ms=expires_ms))
             self._settle(name, now_ms)
         return len(claims)
+
+    def find_ending(self, before_ms: int) -> Iterator[ClaimedLock]:
+        """Yield the locks of claimants whose lease ends before a time, or has ended without anybody noticing."""
+        return (each for each in self if each.expires_ms < before_ms and isinstance(each, ClaimedLock))
+
+    def prolong(self, until_ms: int) -> int:
+        """Let no lock of a claimant expire before a time, and return the number of changed ones.
+
+        An expired lock that still has its record is held again: nobody has taken it, or was told that it is free.
+        """
+        ending = list(self.find_ending(until_ms - PROLONG_MS_MIN))
+        for lock in ending:
+            self._hold(replace(lock, expires_ms=until_ms))
+        return len(ending)
 
     def expire(self, now_ms: int, count_max: int) -> int:
         """Delete up to ``count_max`` expired locks and waiters, the earliest first.

@@ -7,10 +7,11 @@ import msgspec
 
 from nacos_core._core import __version__
 from nacos_core.errors import DECODING_ERRORS, StartError
+from nacos_core.features.replicas import api
+from nacos_core.features.replicas.commands import FinishUpgrade
 from nacos_core.features.replicas.tasks.comparisons import Comparisons
 from nacos_core.features.replicas.tasks.versions import Versions
 from nacos_core.replication.fatal_entries import FatalEntries, FatalRecord
-from nacos_core.replication.versions import VersionState
 from nacos_core.server.context import Context
 from nacos_core.server.feature import Feature, Host
 from nacos_core.server.metrics import Family, single
@@ -23,7 +24,7 @@ def _open(host: Host) -> None:
     """Start the tasks at once: a member that is still catching up may already fail to apply a command, or lead."""
     context = host.context
     context.state.fatal_entries = _load_fatal_entries(host.storage)
-    versions = host.keep(Versions(host.raft, host.cluster, context.state[VersionState]))
+    versions = host.keep(Versions(host.raft, host.cluster, context.state))
     host.raft.encode_command = versions.encode
     host.keep_running("versions", versions.run)
     if host.cluster is not None:
@@ -64,4 +65,4 @@ def _metrics(context: Context) -> Iterator[Family]:
         yield single("repairs_total", "counter", text, comparisons.repairs_count)
 
 
-FEATURE: Final = Feature(open=_open, metrics=_metrics)
+FEATURE: Final = Feature(commands=[FinishUpgrade], endpoints=[api], open=_open, metrics=_metrics)

@@ -77,6 +77,10 @@ class Permit(_OfReview, frozen=True, tag="review.permit"):
     def unwrap(self) -> Command:
         return self.change  # type: ignore[no-any-return]
 
+    def for_older_members(self) -> Command | None:
+        older = self.unwrap().for_older_members()
+        return None if older is None else replace(self, change=older)
+
     def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
         command = state.decode_command(encode(self.change))
         creator = find_person(state, self.user) if isinstance(command, AddToken) else ""
@@ -120,6 +124,9 @@ class SaveRequest(_OfReview, frozen=True, tag="review.save"):
     at_ms: int | None
     is_draft: bool
     changes: list[bytes]
+
+    def encoded_parts(self) -> list[bytes]:
+        return self.changes
 
     def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
         reviews, new = state[Reviews], [state.decode_command(each) for each in self.changes]

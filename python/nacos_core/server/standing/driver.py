@@ -88,7 +88,9 @@ class Standing:
         self.sources: list[Callable[[], Iterable[Trouble]]] = [] if cluster is None else [cluster.troubles]
         """Each returns the current troubles of one part of the node."""
         self.on_redirect: Callable[[int], None] = lambda connection: None
-        """Called for each connection whose client an administrator sends away."""
+        """Called for each connection whose client is sent away."""
+        self.find_staying: Callable[[], set[int]] = set
+        """Returns connections that would lose something by a move. They stay as long as this node serves."""
         self.is_serving = False
         """Whether the node answers the requests of clients."""
         self.is_current = False
@@ -148,7 +150,7 @@ class Standing:
         self._hub.set_ready(False)
 
     def redirect(self, clients: Iterable[tuple[int, str]], address: str) -> None:
-        """Ask clients to move to another server, although this node is current. See ``ask_to_reconnect``."""
+        """Ask clients to move to another server. See ``ask_to_reconnect``."""
         for client in clients:
             self.on_redirect(client[0])
             ask_to_reconnect(self._hub, [client], address)
@@ -209,12 +211,13 @@ class Standing:
         if self.is_serving and prospects is Prospects.NONE:
             return False
         now, connections = trio.current_time(), self._hub.connections
-        ids = self._connection_ids = dict(connections.clients())
+        staying = self.find_staying() if self.is_serving else ()
+        ids = self._connection_ids = {each: name for each, name in connections.clients() if each not in staying}
         if self._moves is None:
             self._moves = Moves(self._describe_client, now)
             _logger.warning("this member is out of date and asks its clients to try another one: count=%d", len(ids))
         step = self._moves.step(ids, now, is_unlikely=prospects is Prospects.UNLIKELY, is_refusing=not self.is_serving)
-        ask_to_reconnect(self._hub, [(each, ids[each]) for each in step.asked], _BETTER_MEMBER)
+        self.redirect([(each, ids[each]) for each in step.asked], _BETTER_MEMBER)
         for connection in step.closed:
             connections.close(connection)
         for poll in self._pushes.long_polls.take_expired(inf) if step.ends_long_polls else ():

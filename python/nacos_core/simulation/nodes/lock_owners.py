@@ -10,9 +10,16 @@ import trio
 from nacos_core.client.servers import ServerAddress
 from nacos_core.client.session import GrpcResponse
 from nacos_core.errors import NacosCoreError
-from nacos_core.features.locks.commands import CancelWait, ClaimLock, DisconnectLocks, RenewLock, UnclaimLock
+from nacos_core.features.locks.commands import (
+    CancelWait,
+    ClaimLock,
+    DisconnectLocks,
+    ProlongLocks,
+    RenewLock,
+    UnclaimLock,
+)
 from nacos_core.features.locks.model import NON_REENTRANT, REENTRANT, Link, Verdict
-from nacos_core.features.locks.state import LINKS_COUNT_MAX, TURN_MS
+from nacos_core.features.locks.state import LINKS_COUNT_MAX, PROLONG_MS_MIN, TURN_MS
 from nacos_core.simulation.clients import PATIENCE_SECONDS
 from nacos_core.simulation.invariants import Violation
 from nacos_core.simulation.nodes.applications import simulated_session
@@ -114,7 +121,9 @@ class ClaimsCheck:
         if now_ms >= self.until_ms + TURN_MS:  # their turn may have passed
             for place in self.places.values():
                 place.until_ms = 0
-        if isinstance(command, DisconnectLocks):
+        if isinstance(command, ProlongLocks):
+            self._follow_prolongation(command, record)
+        elif isinstance(command, DisconnectLocks):
             self.places = {name: place for name, place in self.places.items() if place.link not in command.links}
             rest = [link for link in self.links if link not in command.links]
             if self.links and not rest:
@@ -130,6 +139,15 @@ class ClaimsCheck:
                 rule = self._follow_other(command, verdict, record.index, now_ms)
             if rule:
                 raise Violation(rule, f"entry {record.index} at {now_ms}, {command}, has {verdict}; expected {self}")
+
+    def _follow_prolongation(self, command: ProlongLocks, record: Record) -> None:
+        """Follow the outcome: a lock whose lease has run out may be held again, but none that was released."""
+        now_ms = record.stamped_ms
+        is_ending = now_ms < self.until_ms < now_ms + command.grace_ms - PROLONG_MS_MIN
+        if (is_ending and not record.expected) or (record.expected and not self.count):
+            raise Violation("Outages Are Made Up For", f"entry {record.index} has {record.expected}; expected {self}")
+        if record.expected:
+            self.until_ms = now_ms + command.grace_ms
 
     def _follow_holder(self, command: ClaimLock | RenewLock | UnclaimLock, verdict: Verdict, now_ms: int) -> str:
         if isinstance(command, RenewLock):

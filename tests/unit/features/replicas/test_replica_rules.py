@@ -96,7 +96,8 @@ def test_entries_stay_readable_for_0_1_0_until_a_newer_command_is_used() -> None
     assert machine[VersionState].recorded == {"a": 2, "b": 2}
     assert msgspec.msgpack.decode(machine.freeze().encode())[0] == 2
 
-    assert apply(machine, admit(command, 2, 0, {"a:1": 2})) is True
+    assert admit(command, 2, 0, {"a:1": 2}) == command, "it may be refused"
+    assert apply(machine, b"\x93\xabcluster.use\x02" + command) is True, "as 0.2.0 writes it"
     snapshot, other = machine.freeze().encode(), a_machine()
     assert msgspec.msgpack.decode(snapshot)[0] == 3, "0.1.0 reads only version 2"
     other.restore(snapshot)

@@ -12,11 +12,11 @@ from nacos_core.features.locks.acquisitions import NOT_KNOWN, Acquisitions
 from nacos_core.features.locks.commands import CancelWait, ClaimLock, ReleaseLock, RenewLock, UnclaimLock
 from nacos_core.features.locks.model import MUTEX, Claimant, Name, Verdict, owner_name
 from nacos_core.features.locks.state import NOT_ACQUIRED, Locks
-from nacos_core.features.locks.tasks import Claimants
+from nacos_core.features.locks.tasks import Claimants, Outages, is_outage
 from nacos_core.replication.versions import MembersTooOld
 from nacos_core.server.authorization import check_not_read_only, is_administrator
 from nacos_core.server.grpc_endpoint import GrpcCall, GrpcParameters, grpc_endpoint
-from nacos_core.server.grpc_responses import OVER_THRESHOLD
+from nacos_core.server.grpc_responses import ERROR_RESPONSE, OVER_THRESHOLD, UNREGISTERED, fail
 
 if TYPE_CHECKING:
     from nacos_core.replication.proposals import Result
@@ -56,6 +56,8 @@ class _Operation:
         self._name: Name = rules.name_of(lock.key, lock.lock_type)
         self._kind, self._key = self._name
         self._acquisitions = call.context.own(Acquisitions)
+        self._outages = call.context.own(Outages)
+        self._propose = partial(self._outages.guard, call.context.propose)
         self._acquired = call.request.connection, (call.request.user, self._key)
         self._is_of_old_client = self._kind == MUTEX and lock.wait_time is None
 
@@ -70,13 +72,13 @@ class _Operation:
             else ClaimLock(self._name, self._claimant(), held_ms, wait_ms, bool(lock.waiter_retry), self._request_id())
         )
         if self._kind != MUTEX:
-            self._context.propose(command, self._answer)
+            self._propose(command, self._answer)
             return
         remember = self._acquisitions.begin(*self._acquired)
 
         def finish(result: "Result") -> None:
             if isinstance(result, MembersTooOld):  # no queue then, but the client asks again by itself
-                self._context.propose(plain, finish)
+                self._propose(plain, finish)
                 return
             if isinstance(result, NacosCoreError):
                 remember(NOT_KNOWN if isinstance(result, OutcomeUnknown) else None)
@@ -84,22 +86,44 @@ class _Operation:
                 remember(_verdict_of(result).token or None)
             self._answer(result)
 
-        self._context.propose(command, finish)
+        self._propose(command, finish)
 
     def release(self) -> None:
         """Undo one acquisition."""
         if self._kind == MUTEX:
             self._find_token(self._release_mutex)
-        else:
-            command = UnclaimLock(self._name, self._claimant(), self._lock.fencing_token or 0, self._request_id())
-            self._context.propose(command, partial(self._answer, taken=_NOT_OWN))
+            return
+        claimant = self._claimant()
+
+        def finish(result: "Result") -> None:
+            if is_outage(result):
+                self._outages.hand_back(self._name, claimant)
+            self._answer(result, _NOT_OWN)
+
+        self._propose(UnclaimLock(self._name, claimant, self._lock.fencing_token or 0, self._request_id()), finish)
 
     def renew(self) -> None:
         """Set the end of the lease anew."""
         claimant, held_ms = self._claimant(), rules.lease_ms(self._lock.expired_time)
 
+        def finish(result: "Result") -> None:
+            if is_outage(result) and not self._context.standing.is_serving:
+                # After this response, clients repeat the request at another member.
+                fail(self._context, self._call.request, ERROR_RESPONSE, UNREGISTERED, str(result))
+                return
+            # Our own client names its token and tries again. Nobody renews a NACOS_LOCK in the background.
+            is_automatic = self._kind != MUTEX and not self._lock.fencing_token
+            if (
+                is_outage(result)
+                and is_automatic
+                and self._context.own(Claimants).is_open(self._call.request.connection)
+            ):
+                self._outages.take_over(self._name, claimant)
+            self._answer(result)
+
         def renew(token: int | None) -> None:
-            self._context.propose(RenewLock(self._name, claimant, held_ms, token or 0), self._answer)
+            self._outages.hand_back(self._name, claimant)
+            self._propose(RenewLock(self._name, claimant, held_ms, token or 0), finish)
 
         if self._kind == MUTEX:
             self._find_token(renew)
@@ -109,7 +133,7 @@ class _Operation:
     def cancel_wait(self) -> None:
         """Leave the queue. A cluster with old members has none."""
         command = CancelWait(self._name, self._claimant())
-        self._context.propose(command, lambda result: self._answer(isinstance(result, MembersTooOld) or result))
+        self._propose(command, lambda result: self._answer(isinstance(result, MembersTooOld) or result))
 
     def _find_token(self, found: Callable[[int | None], None]) -> None:
         """Find the acquisition of a ``NACOS_LOCK`` that is meant: the named one, or the last one of the connection."""
@@ -137,7 +161,7 @@ class _Operation:
             return
 
         def check(error: NacosCoreError | None) -> None:
-            lock = self._context.state[Locks].holder(self._key, self._context.wall_clock())
+            lock = self._context.state[Locks].holder(self._key, 0)  # the command decides whether it has expired
             if error is not None:
                 self._call.fail(error)
             elif lock is not None and token in (0, lock.token) and rules.belongs_to(lock.owner, user):

@@ -2,6 +2,7 @@
 
 from typing import Final
 
+from nacos_core.replication.versions import VERSION, VersionState, explain_unfinished
 from nacos_core.server import responses
 from nacos_core.server.call import Call
 from nacos_core.server.context import Context
@@ -124,7 +125,9 @@ def get_guide(call: Call) -> str:
 
 def _state(context: Context) -> dict[str, str | None]:
     settings = context.settings
+    is_upgraded = context.state[VersionState].allows(VERSION, context.cluster.founding_version)
     return {
+        **({} if is_upgraded else {"unfinished_upgrade": explain_unfinished(VERSION)}),
         "version": context.version,
         "startup_mode": _mode(context),
         "function_mode": None,

@@ -8,6 +8,7 @@ import trio
 
 from nacos_core.consensus.membership.loads import CountClients
 from nacos_core.errors import NacosCoreError, NotReady
+from nacos_core.features.replicas.commands import FinishUpgrade
 from nacos_core.replication import commands, versions
 from nacos_core.replication.versions import FIRST_TRACKED_VERSION, VersionState
 
@@ -15,6 +16,7 @@ if TYPE_CHECKING:
     from nacos_core.consensus.membership.driver import ClusterDriver
     from nacos_core.consensus.raft.configuration import Member
     from nacos_core.consensus.raft.driver import RaftDriver
+    from nacos_core.replication.state_machine import StateMachine
 
 _logger = logging.getLogger(__name__)
 
@@ -30,16 +32,17 @@ class Versions:
         cluster: None for a single node.
     """
 
-    def __init__(self, raft: "RaftDriver", cluster: "ClusterDriver | None", state: VersionState) -> None:
+    def __init__(self, raft: "RaftDriver", cluster: "ClusterDriver | None", machine: "StateMachine") -> None:
         self._raft, self._replica = raft, raft.replica
         self._cluster = cluster
-        self._state = state
+        self._state = state = machine[VersionState]
+        self._decode = machine.decode_command
         self._seen: dict[str, int] = {}
         """Versions from handshakes, by node id. That of a stopped member stays until the log has it."""
         self._unannounced: set[str] = set()
         """Connected members that announce no version, until they have shown whether they run the preview."""
-        self._saved_used = state.used
-        """The used version of the snapshot on disk."""
+        self._saved_needed = state.needed
+        """The version that the snapshot on disk needs."""
         self._is_recording = False
         self._changed = trio.Event()
         state.on_change = self._handle_change
@@ -60,12 +63,20 @@ class Versions:
         """Return the log entry for a command.
 
         Raises:
-            MembersTooOld: not all members are known to have the version that it needs.
+            MembersTooOld: not all members are known to have the version that it needs, or the upgrade is unfinished.
         """
+        state = self._state
         encoded = command.encode_for_older_members() if self._has_older_member else commands.encode(command)
-        needed = command.needed_version()
+        needed = 0 if state.used == versions.VERSION else commands.find_needed_version(command, self._decode)
+        if needed <= state.used:
+            return encoded
+        founding_version = self._replica.machine.state.founding_version
         try:
-            return versions.admit(encoded, needed, self._state.used, self.by_address()) if needed else encoded
+            if not state.allows(needed, founding_version) and not isinstance(command, FinishUpgrade):
+                older_members = versions.find_older(self.by_address(), needed)
+                reason = versions.explain_unfinished(needed, older_members)
+                raise versions.UpgradeUnfinished(f"this change needs a newer cluster version, and {reason}")
+            return versions.admit(encoded, needed, state.used, self.by_address())
         except versions.MembersTooOld:
             if (older := command.for_older_members()) is None:
                 raise
@@ -76,7 +87,9 @@ class Versions:
         record_at = float("inf")
         while True:
             self._changed = trio.Event()
-            await self._save_used()
+            if self._state.needed > self._state.used:
+                self._propose(versions.encode_mark(self._state.needed))
+            await self._save_needed()
             for node_id in sorted(self._unannounced):
                 await self._probe(node_id)
             if (record := self._find_record()) is None:
@@ -84,8 +97,8 @@ class Versions:
             else:
                 record_at = min(record_at, trio.current_time() + FOLLOWER_DELAY_SECONDS)
                 if self._replica.is_leader or trio.current_time() >= record_at:
-                    self._record(record)
-            is_settled = self._cluster is None and self._saved_used == self._state.used
+                    self._propose(versions.encode_record(record))
+            is_settled = self._cluster is None and self._saved_needed == self._state.needed == self._state.used
             with trio.move_on_after(float("inf") if is_settled else RETRY_SECONDS):
                 await self._changed.wait()
 
@@ -99,9 +112,9 @@ class Versions:
         return self._seen.get(node_id, self._state.recorded.get(node_id))
 
     def _handle_change(self) -> None:
-        self._has_older_member = any(each < versions.VERSION for each in self._state.recorded.values())
-        if self._cluster is not None and self._state.used:
-            self._cluster.require_version(self._state.used)
+        self._has_older_member = any(each < FIRST_TRACKED_VERSION for each in self._state.recorded.values())
+        if self._cluster is not None and self._state.needed:
+            self._cluster.require_version(self._state.needed)
         self._changed.set()
 
     def _handle_connected(self, node_id: str) -> None:
@@ -141,20 +154,20 @@ class Versions:
         record = {node_id: version for node_id in node_ids if (version := self._version_of(node_id)) is not None}
         return None if record.items() <= recorded.items() else record
 
-    def _record(self, record: dict[str, int]) -> None:
+    def _propose(self, entry: bytes) -> None:
         def complete(result: object) -> None:
             self._is_recording = False  # after an error, ``run`` tries again
 
         if self._replica.leader_id and not self._replica.has_to_apply and not self._is_recording:
             self._is_recording = True
-            self._replica.propose(versions.encode_record(record), complete, trio.current_time())
+            self._replica.propose(entry, complete, trio.current_time())
             self._raft.flush()
 
-    async def _save_used(self) -> None:
+    async def _save_needed(self) -> None:
         """Take a snapshot once a newer command was used: 0.1.0 would skip it in the log, but refuses the snapshot."""
-        used = self._state.used
-        if used > self._saved_used:
+        needed = self._state.needed
+        if needed > self._saved_needed:
             with suppress(NotReady):  # ``run`` tries again
                 await self._raft.snapshot()
-                self._saved_used = used
-                _logger.info("going back to a version before %s is no longer possible", versions.RELEASES[used])
+                self._saved_needed = needed
+                _logger.info("going back to a version before %s is no longer possible", versions.RELEASES[needed])

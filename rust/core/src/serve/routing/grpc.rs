@@ -104,7 +104,9 @@ pub(crate) fn route(
     let sender = sender.unwrap_or_else(|| state.stores.access.grpc_sender(|| token(&payload), state.now_ms));
     let mut call = Call { client, call, payload: &payload, sender };
     if !state.stores.ready {
-        return error_response(state, FAIL, INVALID_SERVER_STATUS, "Server is starting, try again later.");
+        // Only after this code does the Java client look for another member before it repeats a request.
+        let code = if is_lock_renewal(&call) { UNREGISTERED } else { INVALID_SERVER_STATUS };
+        return error_response(state, FAIL, code, "Server is starting, try again later.");
     }
     if payload.kind == "ServerCheckRequest" {
         return server_check(state, &call);
@@ -126,6 +128,7 @@ pub(crate) fn route(
     // A fuzzy watch is routed again for each slice of its scan.
     if state.has_request_limits()
         && (is_new || !payload.kind.ends_with("FuzzyWatchRequest"))
+        && !is_lock_renewal(&call)
         && let Some(reason) = state.limit_request(&client.remote_ip, is_new, call.sender.name())
     {
         return failure(state, response_type(payload.kind), OVER_THRESHOLD, &reason);
@@ -149,6 +152,18 @@ pub(crate) fn route(
     }
     state.events.push(Event::Grpc(describe(&call, message, denied)));
     if matches!(call.sender, Sender::Unknown) { Outcome::SenderRequired } else { Outcome::Delegated }
+}
+
+/// Return whether a request renews a lock. The Java client stops renewing after one refusal, and loses its lock.
+fn is_lock_renewal(call: &Call<'_>) -> bool {
+    #[derive(Deserialize)]
+    #[serde(rename_all = "camelCase")]
+    struct LockOperation<'a> {
+        #[serde(borrow)]
+        lock_operation_enum: Text<'a>,
+    }
+    call.payload.kind == "LockOperationRequest"
+        && read::<LockOperation<'_>>(call).is_some_and(|request| &*request.lock_operation_enum == "RENEW")
 }
 
 /// Return the type for the refusal of a request. Clients take an `ErrorResponse` for a broken connection.

@@ -1,0 +1,49 @@
+"""Endpoints that show and finish an upgrade (docs/upgrading.md)."""
+
+from typing import Final
+
+import msgspec
+
+from nacos_core.features.replicas.commands import FinishUpgrade
+from nacos_core.features.replicas.tasks.versions import Versions
+from nacos_core.replication.versions import RELEASES, VERSION, VersionState, find_older
+from nacos_core.server.call import Call, Deferred
+from nacos_core.server.context import Context
+from nacos_core.server.endpoint import GET, POST, endpoint
+
+_PATH: Final = "/nacos/v3/admin/core/cluster/upgrade"
+
+
+class Upgrade(msgspec.Struct, rename="camel"):
+    """The state of the upgrade to the version of the member that answers."""
+
+    release: str
+    """The first release of that version."""
+    is_finished: bool
+    """Whether the changes that need this version are allowed without a further step."""
+    older_members: list[str]
+    """Addresses of the members that are not known to have this version."""
+    oldest_release: str
+    """The oldest release to which the members can go back."""
+
+
+@endpoint(GET(_PATH), access="reader", response=Upgrade)
+def get_upgrade(call: Call) -> Upgrade:
+    """Return whether the last upgrade is finished, and the oldest release to which the members can go back."""
+    return _describe(call.context)
+
+
+@endpoint(POST(f"{_PATH}/finish"), access="administrator", response=Upgrade)
+def finish_upgrade(call: Call) -> Deferred:
+    """Allow the changes that need this version. This ends the way back. Refused while a member is older."""
+    return call.propose(FinishUpgrade(VERSION), lambda _: _describe(call.context))
+
+
+def _describe(context: Context) -> Upgrade:
+    state, founding = context.state[VersionState], context.cluster.founding_version
+    return Upgrade(
+        release=RELEASES[VERSION],
+        is_finished=state.allows(VERSION, founding),
+        older_members=[] if state.used == VERSION else find_older(context.own(Versions).by_address(), VERSION),
+        oldest_release=RELEASES[max(1, state.needed, founding)],
+    )
