@@ -91,6 +91,14 @@ def test_update_of_the_health_alone_is_refused(operator: Operator, method: str, 
     assert succeeded(operator.instance(method, path, healthy="true", weight="2"))
 
 
+def test_health_needs_the_cluster_of_the_instance(operator: Operator) -> None:
+    """The checks of its own cluster would set the health back."""
+    operator.register(ephemeral="false")
+    unchecked = {"checkPort": 80, "useInstancePort4Check": "true", "healthChecker": '{"type":"NONE"}'}
+    assert succeeded(operator.call("PUT", f"{V1}/cluster", clusterName="c1", **unchecked))
+    assert operator.instance("PUT", f"{V1}/health/instance", clusterName="c1", healthy="false").status == 404
+
+
 def test_disable_waits_for_the_first_registration(timed: Operator, timed_node: TimedNode) -> None:
     assert succeeded(timed.instance("PUT", f"{V1}/instance", enabled="false"))
     timed_node.server.advance(seconds=150)

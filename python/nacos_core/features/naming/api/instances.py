@@ -174,8 +174,8 @@ def set_health(call: Call, asked: ChangedHealth) -> Deferred:
     if cluster is None or cluster.health_checker["type"] != "NONE":
         raise RequestError(400, CHECK_RUNNING, f"health check is still working, service: {grouped(key)}")
     persistent = (each for each in read_instances(call.context.hub.naming.all_instances(*key)) if not each.ephemeral)
-    if (name.ip, name.port) not in ((each.ip, each.port) for each in persistent):
-        text = f"no persistent instance {name.ip}:{name.port} in service {grouped(key)}"
+    if (name.ip, name.port, name.cluster_name) not in ((each.ip, each.port, each.cluster) for each in persistent):
+        text = f"no persistent instance {name.ip}:{name.port} in cluster {name.cluster_name} of service {grouped(key)}"
         raise RequestError(404, NOT_FOUND, text)
     return change_service(call, key, SetHealth(name, asked.healthy))
 
