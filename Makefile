@@ -95,7 +95,7 @@ serve: build
 # Tests mostly wait for servers and clients, so there are more workers than processors. One worker runs all tests of a
 # file, because they share servers. Folders with slow files come first.
 PYTEST := $(BIN)/python -m pytest --numprocesses=6 --dist=loadfile --no-loadscope-reorder --durations=15
-PLAIN := -m "not (slow or external or upgrade)" --ignore tests/sdk --ignore tests/console
+PLAIN := -m "not (slow or external or upgrade)"
 FAST := tests/unit tests/property tests/raft
 OTHER_MAKE := $(MAKE) --no-print-directory# a variable, because `make -n` runs lines that contain $(MAKE)
 
