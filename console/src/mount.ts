@@ -13,6 +13,10 @@ export const BASE = tidy(new URL(import.meta.url).pathname).replace(/\/ui\/(src\
 /** Path of the node, without a slash at its end; empty at the root. */
 export const MOUNT = BASE.slice(0, -"/ui/".length);
 
+// Browsers resolve the icon's relative address anew whenever the page's address changes.
+const icon = document.querySelector<HTMLLinkElement>("link[rel=icon]");
+icon?.setAttribute("href", icon.href);
+
 // `ui` becomes `ui/`, and `ui/configs/` becomes `ui/configs`.
 const path = BASE + tidy(location.pathname).slice(BASE.length).replace(/\/$/, "");
 if (path !== location.pathname) history.replaceState(null, "", path + location.search + location.hash);

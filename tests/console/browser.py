@@ -22,7 +22,7 @@ if TYPE_CHECKING:
 
 NAMES = ("chromium-headless-shell", "chromium", "chromium-browser", "google-chrome")
 """The first one needs the least processor time."""
-CHROMIUM = next(filter(None, map(shutil.which, NAMES)), None)
+CHROMIUM = os.environ.get("NACOS_TEST_BROWSER") or next(filter(None, map(shutil.which, NAMES)), None)
 QUIET = (
     "--disable-background-networking",
     "--disable-component-update",

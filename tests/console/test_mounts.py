@@ -84,9 +84,18 @@ def create_service_and_follow_its_link(page: Page, mount: str) -> None:
         page.goto(address)
         expect(page.get_by_role("heading", name=name)).to_be_visible()
         expect(page).to_have_url(link)
+        check_icon(page)
     page.goto(f"{mount}/ui?namespace=dev")
     expect(page.get_by_role("heading", name="Configurations")).to_be_visible()
     expect(page).to_have_url(f"{mount}/ui/?namespace=dev")
+    check_icon(page)
+
+
+def check_icon(page: Page) -> None:
+    """Load the icon as an ordinary browser does. The headless shell loads none by itself."""
+    address = page.evaluate("new URL(document.querySelector('link[rel=icon]').getAttribute('href'), location).href")
+    answer = page.request.get(address)
+    assert (answer.status, answer.headers["content-type"]) == (200, "image/svg+xml")
 
 
 @pytest.mark.parametrize("prefix", ["/registry", "", "/a/ui"])
@@ -115,7 +124,8 @@ def test_token_is_not_sent_to_the_node_under_another_prefix(proxy: str, page: Pa
 def test_console_works_under_a_context_path(tmp_path: Path, page: Page, context_path: str) -> None:
     with NodeProcess(tmp_path, "--context-path", context_path or "/") as node:
         mount = f"http://{node.address}{context_path}"
-        for start in (f"http://{node.address}/nacos", f"http://{node.address}/", mount):
+        root = f"http://{node.address}"
+        for start in (f"{root}/nacos", f"{root}/", f"{root}/index.html", f"{mount}/index.html#/login", mount):
             page.goto(start)
             expect(page.get_by_role("heading", name="Configurations")).to_be_visible()
         create_service_and_follow_its_link(page, mount)

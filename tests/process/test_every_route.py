@@ -62,6 +62,7 @@ OPEN = (
     | {("POST", "/nacos/v3/auth/oidc/token")}
     | {("GET", path) for path in ("/health", "/health/live", "/health/ready")}
     | {("GET", "/"), ("GET", "/nacos"), ("GET", "/nacos/ui"), ("GET", "/nacos/ui/{name}")}
+    | {("GET", "/index.html"), ("GET", "/nacos/index.html")}
 )
 """Routes without authentication: health, state, login, start page, API document, and the server list that clients
 request before they log in.

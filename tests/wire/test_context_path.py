@@ -1,6 +1,8 @@
-"""The routes below another path than /nacos, and those of the console of Nacos 3 at the root."""
+"""The routes below another path than /nacos, and those at the root: the console of Nacos 3, bookmarks, metrics."""
 
 from __future__ import annotations
+
+from urllib.parse import urljoin
 
 import pytest
 
@@ -30,6 +32,13 @@ def test_routes_are_served_and_protected_below_the_context_path(tmp_path, given,
         assert call_http(node.port, "GET", "/v3/console/core/namespace/list", token).status == 200
         assert call_http(node.port, "POST", "/v3/auth/user/login", form=LOGIN).status == 200
         assert call_http(node.port, "GET", "/health/ready").status == 200
+        assert call_http(node.port, "GET", "/metrics").status == 403
+        assert "nacos_core_up 1\n" in call_http(node.port, "GET", "/metrics", token).text
+
+        for bookmark in ("/index.html", f"{path}/index.html", "/nacos/index.html", "/nacos/index.html/"):
+            target = urljoin(bookmark, call_http(node.port, "GET", bookmark).headers["location"])
+            assert target in (f"{path}/ui/", "/nacos/ui/")
+            assert '<div id="app">' in call_http(node.port, "GET", target).text
 
 
 def test_only_console_routes_of_nacos_3_are_at_the_root(node: NodeProcess) -> None:

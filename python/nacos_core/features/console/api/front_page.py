@@ -50,6 +50,23 @@ def redirect_to_front_page(call: Call) -> Reply:
     return _redirect(f".{call.context.settings.context_path or '/nacos'}/")
 
 
+@endpoint(GET("/nacos/index.html"), access="open", content="bare", statuses=(302,))
+def redirect_bookmark(call: Call) -> Reply:
+    """Redirect to the web console. Nacos 1 and 2 have theirs at this address."""
+    return _redirect(f"{_own_folder(call)}/ui/")
+
+
+@endpoint(GET("/index.html"), access="open", content="bare", statuses=(302,))
+def redirect_bookmark_at_root(call: Call) -> Reply:
+    """Redirect to the web console. Nacos 3 has its own at this address."""
+    return _redirect(f"{_own_folder(call)}{call.context.settings.context_path}/ui/")
+
+
+def _own_folder(call: Call) -> str:
+    """Return the relative address of the folder that contains the requested file."""
+    return ".." if call.request.has_trailing_slash else "."
+
+
 def _folder_of(path: str) -> str:
     """Return the relative address that leads from a path to the same path with a slash at its end."""
     return f".{'/..' * (path.count('/') - 1)}{path}/"

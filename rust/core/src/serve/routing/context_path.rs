@@ -8,6 +8,8 @@ const DECLARED: &str = "/nacos";
 const PROBES: &str = "/health";
 /// Nacos 3 serves these routes on a port of their own, without a prefix.
 const ALSO_AT_THE_ROOT: [&str; 2] = ["/v3/console", "/v3/auth"];
+/// Where Prometheus asks by default, and the route that answers there.
+const METRICS: (&str, &str) = ("/metrics", "/nacos/actuator/prometheus");
 
 /// A path such as `/registry`. Empty: the root.
 #[derive(Debug, Clone)]
@@ -24,6 +26,9 @@ impl ContextPath {
     pub fn declared<'a>(&self, path: &'a str) -> Cow<'a, str> {
         if below(DECLARED, path).is_some() || below(PROBES, path).is_some() {
             return Cow::Borrowed(path);
+        }
+        if path == METRICS.0 && path != self.0 {
+            return Cow::Borrowed(METRICS.1);
         }
         let is_at_the_root = || ALSO_AT_THE_ROOT.iter().any(|folder| below(folder, path).is_some());
         match below(&self.0, path).or_else(|| is_at_the_root().then_some(path)) {
@@ -61,6 +66,9 @@ mod tests {
             ("", "/v1/cs/configs", "/nacos/v1/cs/configs"),
             ("", "/", "/nacos"),
             ("", "/health/live", "/health/live"),
+            ("/nacos", "/metrics", "/nacos/actuator/prometheus"),
+            ("", "/metrics", "/nacos/actuator/prometheus"),
+            ("/metrics", "/metrics", "/nacos"),
         ] {
             assert_eq!(ContextPath(context.to_owned()).declared(path), declared, "{context} {path}");
         }
