@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 from typing import TYPE_CHECKING, Any
 
 import pytest
@@ -9,6 +10,7 @@ from playwright.sync_api import expect
 
 from console.conftest import accessibility_errors
 from nacos_core.features.ai import archives
+from support.ai_samples import REMOTE_SERVER
 from support.node_process import NodeProcess
 from wire import phrases
 from wire.client import call_http
@@ -65,6 +67,16 @@ def test_skill_is_uploaded_changed_and_compared(node: NodeProcess, open_view: Op
     assert archives.unpack(download.value.path().read_bytes())["pdf/logo.png"] == b"\xff\0"
 
 
+def test_server_json_is_added_with_its_address(open_view: OpenView) -> None:
+    page = open_view(f"ai?namespace={phrases.unique('ai')}&kind=mcp")
+    page.get_by_role("button", name="Add").click()
+    dialog = page.get_by_role("dialog")
+    dialog.get_by_label("Name").fill("parcels")
+    dialog.get_by_label("Content").fill(json.dumps(REMOTE_SERVER))
+    dialog.get_by_role("button", name="Save as draft").click()
+    expect(page.get_by_text("parcels.example").first).to_be_visible()
+
+
 def test_prompt_gets_settings_and_is_deleted(node: NodeProcess, open_view: OpenView) -> None:
     namespace = phrases.unique("ai")
     page = open_view(f"ai?namespace={namespace}")
@@ -85,6 +97,7 @@ def test_prompt_gets_settings_and_is_deleted(node: NodeProcess, open_view: OpenV
     dialog.get_by_role("button", name="Save").click()
     page.get_by_role("button", name="Versions").click()
     expect(page.get_by_text("stable, latest")).to_be_visible()
+    expect(page.get_by_text("Only ann, administrators")).to_be_visible()
     found = get(node, namespace, "prompt", "hello")
     assert [found[each] for each in ("owner", "grants", "tags")] == ["ann", {"bob": "r"}, ["a", "b"]]
     page.get_by_role("link", name="AI registry").click()

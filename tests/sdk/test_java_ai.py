@@ -30,7 +30,9 @@ from java_objects import (
     outcomes,
 )
 from scenarios import wait_until
+from support import ai_samples
 from support.patience import PATIENCE_S
+from wire.client import call_http
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
@@ -258,6 +260,22 @@ def test_agent_card_is_released_served_and_followed(ai: Registry) -> None:
     consumer.unsubscribeAgentCard(name, heard)
     ai.services[0].shutdown()
     becomes(urls, ["http://127.0.0.1:7000/a2a"])
+
+
+def test_published_formats_are_decoded(ai: Registry) -> None:
+    agent, remote, local = unique("agent"), unique("remote"), unique("local")
+    for path, parameter, document in (
+        ("a2a", "agentCard", ai_samples.SECURE_CARD | {"name": agent}),
+        ("mcp", "serverSpecification", ai_samples.REMOTE_SERVER | {"name": remote}),
+        ("mcp", "serverSpecification", ai_samples.LOCAL_SERVER | {"name": local}),
+    ):
+        form, login = {parameter: json.dumps(document)}, {"accessToken": ai.site.accounts.token}
+        assert call_http(ai.site.nodes[0].port, "POST", f"/nacos/v3/admin/ai/{path}", None, form, login).status == 200
+    for found in (ai.client("agent").getAgentCard(agent), ai.maintainer("a2a").getAgentCard(agent)):
+        assert (found["url"], found["security"]) == (ai_samples.OLD_INTERFACE["url"], ai_samples.SECURITY)
+    servers = ai.client("mcp")
+    assert servers.getMcpServer(remote)["backendEndpoints"][0].items() >= ai_samples.ADDRESS.items()
+    assert servers.getMcpServer(local)["localServerConfig"] == {"mcpServers": {local: ai_samples.COMMAND}}
 
 
 def test_agent_card_is_maintained(ai: Registry) -> None:

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 import msgspec
 
-from nacos_core.client.errors import NotFound, ServerRefused
+from nacos_core.client.errors import ClientError, NotFound
 from nacos_core.client.resources import RemoteResource, list_resources
 from nacos_core.errors import DECODING_ERRORS, InvalidParameter, SettingsError
 from nacos_core.features.ai import archives
@@ -253,8 +253,8 @@ async def _check_prompt_name(args: "argparse.Namespace", resource: RemoteResourc
 
 
 async def _find(resource: RemoteResource) -> Any:
-    """Return a resource; None if it is absent, or if the user may only write it."""
-    with suppress(ServerRefused):
+    """Return a resource; None if it is absent, or cannot be read. A warning must not fail a publication."""
+    with suppress(ClientError):
         return await resource.request("GET")
     return None
 

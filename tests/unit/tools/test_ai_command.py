@@ -13,7 +13,7 @@ from nacos_core.client.resources import RemoteResource
 from nacos_core.features.ai import archives
 from nacos_core.tools import ai
 from support.ai_samples import PACKAGE
-from support.nacos_server import NacosServer
+from support.node_process import NodeProcess
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
@@ -117,8 +117,8 @@ def test_mistakes_get_their_cause(run: Run, tmp_path: Path) -> None:
     for line, cause in [("skill pdf", "is a link"), ("skill none", "no SKILL.md"), ("mcp bad.json", "bad.json")]:
         assert cause in run(f"publish {line}", 2)
     assert "no namespace absent" in run("list --namespace absent", 1)
-    with NacosServer() as nacos:
-        assert "no AI registry" in run("list", 1, nacos.url)
+    with NodeProcess(tmp_path / "off", "--ai", "off") as node:
+        assert "no AI registry" in run("list", 1, f"http://{node.address}")
 
 
 def test_path_from_a_server_cannot_leave_the_folder(run: Run, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:

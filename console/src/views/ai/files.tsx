@@ -30,6 +30,7 @@ export function Files({ resource, content }: FilesProps) {
     <>
       <div class="filters">
         <FileChoice path={path} paths={paths} />
+        {file?.executable && <span class="tag">{t("executable")}</span>}
       </div>
       {file?.encoding === "base64" ? (
         <Empty title={t("binary", { count: atob(file.content).length })} />

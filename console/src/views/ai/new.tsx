@@ -1,4 +1,4 @@
-/** Dialog that adds a prompt or an agent card from a text, or a skill or an agent spec from an archive. */
+/** Dialog that adds an MCP server, an agent card or a prompt from a text, or a skill or an agent spec from an archive. */
 
 import { useId, useState } from "preact/hooks";
 import { namespace, open } from "../../address";
@@ -9,11 +9,10 @@ import { Checkbox, SelectField, TextArea, TextField } from "../../components/fie
 import { KINDS, mainFile, RESOURCE, VERSION } from "./resources";
 import { t } from "./texts";
 
-const CHOICES = KINDS.filter((each) => each !== "mcp");
 const UPLOADS = { skill: "/nacos/v3/console/ai/skills/upload", agentspec: "/nacos/v3/console/ai/agentspecs/upload" } as const;
 
 export function NewResource(props: { kind: string; onClose: () => void }) {
-  const [kind, setKind] = useState<string>(CHOICES.find((each) => each === props.kind) ?? "prompt");
+  const [kind, setKind] = useState<string>(KINDS.find((each) => each === props.kind) ?? "prompt");
   const [name, setName] = useState("");
   const [content, setContent] = useState("");
   const [file, setFile] = useState<File>();
@@ -53,7 +52,7 @@ export function NewResource(props: { kind: string; onClose: () => void }) {
         label={t("kind")}
         value={kind}
         onInput={(chosen) => (setKind(chosen), setFile(undefined))}
-        options={CHOICES.map((value) => ({ value, text: t(value) }))}
+        options={KINDS.map((value) => ({ value, text: t(value) }))}
       />
       {uploadPath ? (
         <div class="field" key={kind}>

@@ -101,6 +101,12 @@ function Details({ resource, content, server, reload }: Awaited<ReturnType<typeo
             </Fragment>
           ))}
       </dl>
+      {resource.scope === "PRIVATE" && resource.owner && resource.writable && <p class="notice">{t("onlyOwner", { owner: resource.owner })}</p>}
+      {content?.warnings?.map((each) => (
+        <p class="notice" key={each}>
+          {each}
+        </p>
+      ))}
       {content ? (
         <>
           <VersionBar resource={resource} content={content} onChange={() => setDialog("files")} reload={reload} />

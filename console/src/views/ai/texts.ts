@@ -30,6 +30,7 @@ export const t = textsOf({
   emptyDiffers: ["This file is empty, and only one of the two has it.", "该文件为空，且仅存在于其中一个版本。"],
   enabled: ["Applications get its online versions", "应用可以获取其已上线的版本"],
   endpoints: ["Endpoints", "端点"],
+  executable: ["Executable", "可执行"],
   file: ["File", "文件"],
   files: ["Files", "文件列表"],
   grants: ["Grants", "授权"],
@@ -57,6 +58,10 @@ export const t = textsOf({
   online: ["Online", "已上线"],
   onlineText: ["It becomes the latest version, which applications get by default.", "它将成为应用默认获取的最新版本。"],
   onlineTitle: ["Put {name} online?", "上线 {name}？"],
+  onlyOwner: [
+    "Only {owner}, administrators and users with a grant see this resource. Share it in its settings.",
+    "仅 {owner}、管理员和被授权的用户可见。可在设置中共享。",
+  ],
   overview: ["Overview", "概览"],
   owner: ["Owner", "所有者"],
   parameters: ["Parameters: {names}", "参数：{names}"],

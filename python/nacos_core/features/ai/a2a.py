@@ -192,7 +192,7 @@ def _derive_old_addresses(card: Object) -> Object:
     usable = [each for each in versioned if is_old(each["protocolVersion"])] or versioned
     found: Object = {} if card.get("signatures") else {"supportedInterfaces": versioned}  # a signature covers them
     if url := card.get("url"):
-        same = next((each for each in (*usable, *versioned) if each["url"] == url), {})
+        same: Object = next((each for each in (*usable, *versioned) if each["url"] == url), {})
         transport = card.get("preferredTransport") or same.get("transport", JSONRPC)
         version = card.get("protocolVersion") or same.get("protocolVersion", _OLD_VERSION)
         return found | {"preferredTransport": transport, "protocolVersion": version}

@@ -80,9 +80,10 @@ async def list_tools(
         raise ServerNotAllowed("this node may not connect to MCP servers: --health-check-networks lists no network")
     with trio.move_on_after(MCP_IMPORT_SECONDS):
         await background.run_in_thread(import_module, "httpx")  # the import takes longer than heartbeats may be delayed
-        import ssl
 
         import httpx
+
+        from nacos_core.system.authorities import trusting
 
         try:
             url = httpx.URL(server.url)
@@ -94,7 +95,7 @@ async def list_tools(
             raise ConversationFailed("its token must be ASCII, because it is sent in a header")
         address = await _resolve(networks, url.host, url.port or _PORTS[url.scheme])
         # Loading the trusted certificates is slow as well.
-        trusted = await background.run_in_thread(ssl.create_default_context) if url.scheme == "https" else False
+        trusted = await background.run_in_thread(trusting, None) if url.scheme == "https" else False
         async with httpx.AsyncClient(verify=trusted, trust_env=False, timeout=None) as client:
             connection = _Connection(client, str(address), server.token)
             open_session = _open_sse if server.transport == SSE else _open_streamable

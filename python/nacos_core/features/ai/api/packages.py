@@ -274,7 +274,7 @@ def _declare(kind: PackageKind, path: str, prefix: str) -> list[Endpoint]:
                 base = lifecycle.select(kind, before, asked.base)
                 files, modes = target.files(before, base), base.modes
             else:
-                files, modes = (card or Card()).read(kind), before.latest.modes if before.latest else None
+                files, modes = (card or Card()).read(kind), before.latest.modes if before.latest else {}
             after = lifecycle.add_version(kind, before, actor, files, asked.version, message=asked.message, modes=modes)
             return _describe(kind, after, card)
 
