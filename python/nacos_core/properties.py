@@ -17,7 +17,7 @@ _REST: Final = re.compile(rb"[^\r\n]*%b" % _LINE_END)
 _ENTRY: Final = re.compile(rb"(?P<read>(?:[^\\\r\n]++|\\%b|\\.)*+)%b" % (_LINE_END, _LINE_END))
 _COMMENT: Final = re.compile(
     rb"(?P<read>(?P<indent>[ \t\f]+)?%b\\?(?P<sign>[#!])" % _CONTINUATIONS
-    + rb"(?(indent)%b|(?:%b-){0,2}%b{2}))" % (_CHARACTER, _CONTINUATIONS, _CHARACTER)
+    + rb"(?(indent)%b|(?:%b\\?-){0,2}%b{2}))" % (_CHARACTER, _CONTINUATIONS, _CHARACTER)
     + _REST.pattern
 )
 """A comment. Spring reads one character after an indented sign; otherwise up to two hyphens and two characters."""

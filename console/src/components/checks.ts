@@ -87,7 +87,8 @@ function checkYaml(text: string): Problem[] {
 function checkYamlNodes(document: Document): Problem[] {
   const found: Problem[] = [];
   const anchors = new Set<string>();
-  const mark = ({ range }: Node, message: string) => found.push({ from: range?.[0] ?? 0, to: range?.[1] ?? 0, message });
+  const mark = ({ range }: Node, message: string) =>
+    found.push({ from: range?.[0] ?? 0, to: range?.[1] ?? 0, message });
   visit(document, {
     Node: (role, node, path) => {
       if (node.anchor) anchors.add(node.anchor);

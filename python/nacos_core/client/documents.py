@@ -28,6 +28,8 @@ Value = TypeVar("Value")
 FORMATS: Final[tuple[str, ...]] = get_args(Format)
 _VALUES_COUNT_MAX: Final = 1_000_000
 """Aliases of YAML can multiply the values of a small content."""
+_QUOTING_ERRORS: Final = ("union_tag_invalid", "uuid_parsing", "bytes_invalid_encoding", "import_error")
+"""The errors of pydantic whose texts quote the value."""
 _INDEX: Final = re.compile(r"\[(\d{1,9})\]")
 
 
@@ -137,9 +139,14 @@ def _validate_with_msgspec(schema: type[Value], document: Document) -> Value:
     try:
         return msgspec.convert(document, schema, strict=False, dec_hook=_convert_other)
     except msgspec.ValidationError as error:
-        raise InvalidSettings(
-            re.sub(r"^Invalid (enum )?value .*?( - at `\$.*)?$", r"Invalid value\2", str(error))
-        ) from None
+        text = re.sub(r"^Invalid (enum )?value .*?( - at `\$.*)?$", r"Invalid value\2", str(error))
+        text = re.sub(r"(?s)(?<=unknown field `).*?(?=`(?: - at `\$.*)?$)", lambda found: _show_name(found[0]), text)
+        raise InvalidSettings(text) from None
+
+
+def _show_name(name: object) -> str:
+    """Withhold what is no ordinary name: without its space, ``{password:secret}`` is a name."""
+    return "*" if re.search(r"[:=]", str(name)) else str(name)
 
 
 def _convert_other(kind: type, value: object) -> object:
@@ -159,8 +166,12 @@ def explain_pydantic(create: Callable[[], Value]) -> Value:
     try:
         return create()
     except sys.modules["pydantic"].ValidationError as error:
-        reasons = (f"{'.'.join(map(str, each['loc'])) or 'settings'}: {each['msg']}" for each in error.errors())
-        raise InvalidSettings("; ".join(reasons)) from None
+        raise InvalidSettings("; ".join(map(_describe_pydantic, error.errors()))) from None
+
+
+def _describe_pydantic(error: Mapping[str, Any]) -> str:
+    text = "Invalid value" if error["type"] in _QUOTING_ERRORS else error["msg"]
+    return f"{'.'.join(map(_show_name, error['loc'])) or 'settings'}: {text}"
 
 
 def _parse_json(text: str) -> object:

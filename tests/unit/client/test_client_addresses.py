@@ -277,8 +277,6 @@ def test_given_authority_is_not_checked_strictly(monkeypatch: pytest.MonkeyPatch
     monkeypatch.setattr(ssl, "create_default_context", create_as_python_3_13)
     for name in ("SSL_CERT_FILE", "SSL_CERT_DIR"):
         monkeypatch.delenv(name, raising=False)
-    for name in ("SSL_CERT_FILE", "SSL_CERT_DIR"):
-        monkeypatch.delenv(name, raising=False)
     given = trusting(CERTIFICATE)
     assert not given.verify_flags & ssl.VERIFY_X509_STRICT
     assert (given.verify_mode, given.check_hostname) == (ssl.CERT_REQUIRED, True)

@@ -5,6 +5,7 @@ import logging
 import os
 import queue
 import sys
+import uuid
 from dataclasses import dataclass, field
 from pathlib import Path
 
@@ -167,6 +168,19 @@ def test_syntax_error_quotes_nothing(format, content) -> None:
     with pytest.raises(InvalidSettings) as caught:
         documents.parse(content, format)
     assert "s3cret" not in str(caught.value)
+
+
+def test_error_of_the_class_quotes_no_value() -> None:
+    class Strict(msgspec.Struct, forbid_unknown_fields=True):
+        pass
+
+    class Model(pydantic.BaseModel, extra="forbid"):
+        token: uuid.UUID
+
+    for schema in (Strict, Model):
+        with pytest.raises(InvalidSettings) as caught:
+            documents.make_validator(schema)(documents.parse("{password:ZZZ, token: ZZZ}", "yaml"))
+        assert "Z" not in str(caught.value)
 
 
 def test_paths_and_enums_are_converted_without_quoting_a_wrong_value() -> None:
