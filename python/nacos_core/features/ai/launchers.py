@@ -11,15 +11,16 @@ class _Launcher(NamedTuple):
     """The default, and others with the same options."""
     options: tuple[tuple[str, ...], ...]
     """Options that it always needs, each with its other spellings."""
-    public_registries: tuple[str, ...]
     registry_option: str = ""
+    registry_path: str = ""
+    """What that option needs after a URL without a path."""
 
 
 _LAUNCHERS: Final = {
-    "npm": _Launcher(("npx",), (("-y", "--yes"),), ("registry.npmjs.org",), "--registry"),
-    "pypi": _Launcher(("uvx",), (), ("pypi.org", "pypi.org/simple"), "--default-index"),
-    "nuget": _Launcher(("dnx",), (("--yes", "-y"),), ("api.nuget.org", "api.nuget.org/v3/index.json"), "--source"),
-    "oci": _Launcher(("docker", "podman"), (("-i", "--interactive", "-it"), ("--rm",)), ("docker.io",)),
+    "npm": _Launcher(("npx",), (("-y", "--yes"),), "--registry"),
+    "pypi": _Launcher(("uvx",), (), "--default-index", "/simple"),
+    "nuget": _Launcher(("dnx",), (("--yes", "-y"),), "--source", "/v3/index.json"),
+    "oci": _Launcher(("docker", "podman"), (("-i", "--interactive", "-it"), ("--rm",))),
 }
 _SOURCE_OPTIONS: Final = ("--from", "--package", "-p")
 """Options that name the package. The name of its program follows."""
@@ -67,14 +68,13 @@ def build_command(package: Object, path: str) -> Object:
     given = given[1:] if kind == "oci" and given[:1] == ["run"] else given
     named = {each.partition("=")[0] for each in given}
     options = [names[0] for names in launcher.options if named.isdisjoint(names)]
-    registry = package.get("registryBaseUrl", "")
-    host = registry.partition("://")[2].rstrip("/")
-    is_public = not registry or host in launcher.public_registries
+    registry = package.get("registryBaseUrl", "").rstrip("/")
+    place = registry.rpartition("://")[2]
     if kind == "oci":  # a container gets only the variables that its command names
         options = ["run", *options, *(word for name in environment if name not in named for word in ("-e", name))]
-        identifier = identifier if is_public or identifier.startswith(f"{host}/") else f"{host}/{identifier}"
-    elif not is_public:  # the public registry may have another package with this name
-        options.append(f"{launcher.registry_option}={registry}")
+        identifier = identifier if not place or identifier.startswith(f"{place}/") else f"{place}/{identifier}"
+    elif registry:  # the default registry of a client may have another package with this name
+        options.append(f"{launcher.registry_option}={registry}{'' if '/' in place else launcher.registry_path}")
     version = "" if _find_version(identifier.partition("[")[0]) else package.get("version", "")
     reference = f"{identifier}{':' if kind == 'oci' else '@'}{version}" if version else identifier
     own = [word for each in package.get("packageArguments", ()) for word in _to_words(each, is_for_runtime=False)]
@@ -87,8 +87,10 @@ def _place_package(words: list[str], reference: str, path: str) -> list[str]:
     name = _without_version(reference)
     for place, word in enumerate(words):
         before = words[place - 1] if place else ""
-        if _without_version(word) == name:
-            words = [*words[:place], word if _find_version(word) else reference, *words[place + 1 :]]
+        given = _without_version(word)
+        if given == name or ("/" in given and name.endswith(f"/{given}")):  # an image, without its registry
+            own = name + word.removeprefix(given) if given != word else reference
+            words = [*words[:place], own, *words[place + 1 :]]
             return [*words, name] if before in _SOURCE_OPTIONS and place == len(words) - 1 else words
         if not word.startswith("-") and (not before.startswith("-") or before in ("-y", "--yes", "-i", "--rm")):
             text = f"has {word[:40]!r}, which would be started instead of the package: move it to `packageArguments`"
@@ -98,7 +100,7 @@ def _place_package(words: list[str], reference: str, path: str) -> list[str]:
 
 def _without_version(reference: str) -> str:
     found = _find_version(reference)
-    return (reference[: found.start()] if found else reference).removeprefix("docker.io/")
+    return reference[: found.start()] if found else reference
 
 
 def _build_environment(package: Object) -> dict[str, str]:

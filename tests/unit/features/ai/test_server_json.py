@@ -65,7 +65,14 @@ def test_frontends_have_one_transport_and_their_headers() -> None:
     [
         ({}, "npx -y @shop/parcels@1.0.0"),
         ({"runtimeHint": "node"}, "npx -y @shop/parcels@1.0.0"),
-        ({"registryBaseUrl": "https://registry.npmjs.org/"}, "npx -y @shop/parcels@1.0.0"),
+        (
+            PYPI | {"registryBaseUrl": "https://r.example/"},
+            "uvx --default-index=https://r.example/simple parcels@1.0.0",
+        ),
+        (
+            OCI | {"identifier": "r.example/shop/parcels:2", "runtimeArguments": words("run", "shop/parcels:2")},
+            "docker run -i --rm r.example/shop/parcels:2",
+        ),
         ({"registryBaseUrl": "https://npm.example"}, "npx -y --registry=https://npm.example @shop/parcels@1.0.0"),
         ({"runtimeArguments": words("--yes", "@shop/parcels")}, "npx --yes @shop/parcels@1.0.0"),
         (PYPI, "uvx parcels@1.0.0"),
