@@ -19,7 +19,6 @@ from nacos_core.features.config import change_sets
 from nacos_core.tools import config, config_apply, namespace, remote, review
 from support.accounts import ADMINISTRATOR_PASSWORD, Accounts
 from support.examples import copy, path_with_command
-from support.nacos_server import NacosServer
 from support.node_process import clean_environment
 from support.patience import PATIENCE_S
 from support.tools import need
@@ -179,9 +178,9 @@ def test_any_change_since_the_read_refuses_the_whole_apply(
         ({"configs/z.yaml": "token: '******'"}, 1, "instead of a secret"),
         ({"configs/z.txt": "<<<<<<< HEAD\r\na=1\r\n=======\r\na=2\r\n>>>>>>> b\r\n"}, 1, "merge conflict"),
         ({"configs/z.txt": "version https://git-lfs.github.com/spec/v1\noid sha256:0\n"}, 1, "Git LFS"),
-        ({"configs/z.yaml": "password: *hunter2"}, 1, "no anchor for the alias ******"),
+        ({"configs/z.yaml": "password: *hunter2"}, 1, "begins with * in quotes, at line 1, column 11"),
         ({"configs/cipher-a": "plain"}, 1, "is encrypted"),
-        ({"configs/z.txt": " "}, 2, "it is blank"),
+        ({"configs/a.yaml": " "}, 1, "is blank, but the server has a content"),
         ({"configs/.metadata.yml": "metadata: [{dataId: ok.txt, group: DEFAULT_GROUP, descr: x}]"}, 2, "'descr'"),
     ],
 )
@@ -330,27 +329,6 @@ def test_export_updates_a_folder_and_deletes_only_on_request(server: nacos_core.
     assert (folder.run("export", "--prune"), folder.run("plan", "--prune", "--exit-code")) == (0, 0)
     server.config.publish("b.txt", "b", namespace="other", description="drift")
     assert (folder.run("plan", "--exit-code"), "desc: 'drift' -> ''" in folder.output) == (5, True)
-
-
-@pytest.mark.parametrize("version", [2, 3])
-def test_nacos_is_changed_one_by_one(folder: Folder, monkeypatch: pytest.MonkeyPatch, version: int) -> None:
-    with NacosServer(version) as nacos:
-        folder.url = nacos.url
-        nacos.publish("public", "g", "a.yml", "v: 1", type="yml", configTags="b,a")
-        nacos.publish("public", "g", "old", "old")
-        assert (folder.run("export"), folder.run("plan", "--prune", "--exit-code")) == (0, 0)
-        (folder.path / "configs/g/old").unlink()
-        folder.write({"configs/g/a.yml": "v: 2", "namespaces/dev/configs/n.txt": "n"})
-        assert (folder.run("apply", "--prune", "--yes"), "not all or nothing" in folder.errors) == (0, True)
-        assert {key[::2]: each["content"] for key, each in nacos.configs.items()} == {
-            ("public", "a.yml"): "v: 2",
-            ("dev", "n.txt"): "n",
-        }
-        assert ("dev" in nacos.namespaces, folder.run("plan", "--prune", "--exit-code")) == (True, 0)
-        assert (folder.run("undo", "1"), "records no applies" in folder.errors) == (1, True)
-        folder.write({"configs/g/a.yml": "v: 3", "configs/0.txt": "first"})
-        before_writing(monkeypatch, lambda: nacos.publish("public", "g", "a.yml", "theirs"))
-        assert (folder.run("apply"), "nothing was applied" in folder.errors, len(nacos.configs)) == (1, True, 2)
 
 
 def test_apply_on_a_follower_is_taken_back_after_a_change_of_leader(folder: Folder) -> None:

@@ -85,11 +85,15 @@ class Nacos:
         assert response.json()["code"] in (0, 200), response.text
         return response.json()["data"]
 
+    @property
+    def options(self) -> list[str]:
+        """The options of a command for this server. The last ones log in as the administrator."""
+        login = [] if self.password is None else ["--username", "nacos", "--password", self.password]
+        return ["--server", self.url, "--timeout", str(PATIENCE_S), *login]
+
     def run(self, *arguments: object) -> Printed:
         """Run a command in this process, as the administrator unless the arguments name a user."""
-        words = [*map(str, arguments), "--server", self.url, "--timeout", str(PATIENCE_S)]
-        if self.password is not None and "--username" not in words:
-            words += ["--username", "nacos", "--password", self.password]
+        words = [*map(str, arguments), *self.options[: 4 if "--username" in arguments else None]]
         with redirect_stdout(io.StringIO()) as out, redirect_stderr(io.StringIO()) as err:
             code = cli.main(words)
         return Printed(code, out.getvalue(), err.getvalue())

@@ -12,7 +12,8 @@ from anyio.streams.stapled import StapledObjectStream
 
 from nacos_core import limits
 from nacos_core.client import session
-from nacos_core.client.connection import Connection, ConnectionLost
+from nacos_core.client.connection import Connection
+from nacos_core.client.errors import ServerRefused
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -55,8 +56,7 @@ def add_grpc(recording: RecordedNacos, patch: pytest.MonkeyPatch) -> None:
             await anyio.lowlevel.checkpoint()
             exchange = recording.replay(_describe(type, fields, headers))
             if exchange.status != 200:
-                self.drain(exchange.body.decode())
-                raise ConnectionLost(self.reason, was_sent=True)
+                raise ServerRefused(exchange.body.decode())
             return exchange.body
 
     def connect(stream: Any, authority: str, on_push: Any) -> Connection:

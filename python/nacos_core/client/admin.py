@@ -6,7 +6,7 @@ Requests use the API of Nacos 3.x (``V3``). If a server does not have it, they f
 import copy
 import ssl
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterator, Mapping, Sequence
-from contextlib import aclosing, contextmanager
+from contextlib import aclosing, contextmanager, suppress
 from dataclasses import dataclass
 from functools import partial
 from types import TracebackType
@@ -19,8 +19,8 @@ import msgspec
 
 from nacos_core import limits
 from nacos_core.client.bulk import read_many
-from nacos_core.client.errors import AccessDenied, NotFound, ServerRefused, Unreachable
-from nacos_core.client.location import locate
+from nacos_core.client.errors import AccessDenied, NoSuchRoute, NotFound, ServerRefused, Unreachable
+from nacos_core.client.location import identify, locate
 from nacos_core.client.login import Login, explain_denial
 from nacos_core.client.paging import read_pages
 from nacos_core.client.remedies import PATH_REMEDY, USES_TLS, demands_tls, explain
@@ -44,6 +44,8 @@ Result = TypeVar("Result")
 _CHUNK_BYTES: Final = 64 * 1024
 _NOT_FOUND: Final = (20004, 404)
 _ACCESS_DENIED: Final = (10001, 403)
+_MISSING_EVENT: Final = ("Please check dataId", "Source must not be null")
+"""How Nacos reports the event of another configuration, and an unknown event."""
 _PLAIN: Final = (b"", b"ok", b"null")
 """Bodies of successful responses of 1.x that have no data."""
 
@@ -69,7 +71,7 @@ V3: Final = Dialect(
     list=("/nacos/v3/admin/cs/config/list", {}),
     history_list=("/nacos/v3/admin/cs/history/list", {}),
     history=("/nacos/v3/admin/cs/history", {}),
-    export=("/nacos/v3/admin/cs/config/export", {}),
+    export=("/nacos/v3/admin/cs/config/export", {"ids": ""}),  # Nacos 3.1 fails without it
     import_=("/nacos/v3/admin/cs/config/import", {}),
 )
 V1: Final = Dialect(
@@ -235,7 +237,8 @@ class Admin:
             with _report_missing_event(data_id, id):
                 done = await self._send("POST", _ROLLBACK, form=parameters)
         except _NoSuchPath:
-            raise ServerRefused("this server cannot roll back: publish the content of the event instead") from None
+            remedy = "publish the content of the event instead"
+            raise ServerRefused(f"this server cannot roll back: it is Nacos, so {remedy}") from None
         md5 = done.get("md5")
         return None if md5 is None else str(md5)
 
@@ -268,7 +271,7 @@ class Admin:
                 return await self._send(method, path, form=parameters, headers=headers)
             return await self._send(method, path, query=parameters, headers=headers)
         except _NoSuchPath as error:
-            raise NotFound(str(error), 404) from None
+            raise NoSuchRoute(str(error), partial(self._explain_absence, path, error)) from None
 
     async def send_json(self, path: str, query: Mapping[str, str], content: bytes) -> Any:
         """Post JSON, on which the server may work for long. Returns and raises as ``request``."""
@@ -281,7 +284,7 @@ class Admin:
         try:
             return await self._send("POST", path, query=query, headers=headers, body=chunks, http_timeout=http_timeout)
         except _NoSuchPath as error:
-            raise NotFound(str(error), 404) from None
+            raise NoSuchRoute(str(error), partial(self._explain_absence, path, error)) from None
 
     async def read_raw(
         self, path: str, query: Mapping[str, str], read: Callable[[httpx.Response], Awaitable[Result]]
@@ -290,7 +293,7 @@ class Admin:
         try:
             result: Result = await self._send("GET", path, query=query, read_body=read)
         except _NoSuchPath as error:
-            raise NotFound(str(error), 404) from None
+            raise NoSuchRoute(str(error), partial(self._explain_absence, path, error)) from None
         return result
 
     async def read_many(self, path: str, queries: Sequence[Mapping[str, str]]) -> list[Any]:
@@ -325,6 +328,21 @@ class Admin:
             except Unreachable as error:
                 failures.append(str(error))
         raise Unreachable(f"no server answers: {'; '.join(failures)}")
+
+    async def identify(self) -> str:
+        """Return "nacos-core", or "Nacos" with its version; empty if no such server answers."""
+        for server in self.servers:
+            with suppress(Unreachable):
+                if kind := await identify(await self._locate(server), self._tls):
+                    return kind
+        return ""
+
+    async def _explain_absence(self, path: str, error: _NoSuchPath) -> str:
+        """Return why the server lacks a path. Only a server that does not tell what it is may have a wrong address."""
+        kind = await self.identify()
+        if kind.startswith("Nacos"):
+            return f"this server cannot do that: it is {kind}, which has no {path}"
+        return f"this server has no {path}: it is an older version, or has turned it off" if kind else str(error)
 
     async def _load_version(self, data_id: str, id: str, group: str) -> tuple[str, str]:
         event = await self.event(data_id, id, group=group)
@@ -409,7 +427,7 @@ class Admin:
             query = {renamed.get(name, name): value for name, value in parameters.items() if value or dialect is V1}
             # Servers of 1.x and 2.x use an empty name for the default namespace (protocol/semantics.md section 1).
             namespace = "" if dialect is V1 and self._namespace == DEFAULT_NAMESPACE else self._namespace
-            query |= fixed | {dialect.namespace: namespace}
+            query = fixed | query | {dialect.namespace: namespace}
             if dialect is V1 and operation == "import_":
                 query["namespace"] = namespace
             try:
@@ -463,10 +481,13 @@ class Admin:
 
     async def _prepare(self, server: ServerAddress) -> tuple[ServerAddress, dict[str, str]]:
         """Return the address at which a server answers, and the headers of the login."""
+        located = await self._locate(server)
+        return located, {} if self._login is None else await self._login.headers(located)
+
+    async def _locate(self, server: ServerAddress) -> ServerAddress:
         if server not in self._located:
             self._located[server] = await locate(server, self._tls)
-        located = self._located[server]
-        return located, {} if self._login is None else await self._login.headers(located)
+        return self._located[server]
 
     @contextmanager
     def _explain_denial(self, server: ServerAddress) -> Iterator[None]:
@@ -487,6 +508,9 @@ def _check_sender(server: ServerAddress, response: httpx.Response, body: bytes) 
     is_page = body.lstrip().startswith(b"<") and "html" in response.headers.get("content-type", "")
     if status == 404 and (is_page or b'"path":' in body):  # the second is the error page of Spring
         raise _NoSuchPath(f"{server} has no {response.url.path}: {PATH_REMEDY}")
+    if status == 200 and not body and "/v3/auth/" in response.url.path:  # Nacos 3.1 loses the text of these errors
+        causes = "the name may exist already or be reserved, or the user or role may not exist"
+        raise ServerRefused(f"Nacos has refused the change without a reason: {causes}", 400)
     if status == 200 and is_page:
         raise Unreachable(f"{server}: answers with a web page: {PATH_REMEDY}")
     if status in (502, 503, 504) and is_page:
@@ -515,11 +539,11 @@ def _save_to(file: IO[bytes], progress: Progress) -> Callable[[httpx.Response], 
 
 @contextmanager
 def _report_missing_event(data_id: str, id: str) -> Iterator[None]:
-    """Raise ``NotFound`` for an event of another configuration. Servers report it as a denied access."""
+    """Raise ``NotFound`` for an event that does not exist, or belongs to another configuration."""
     try:
         yield
-    except (NotFound, AccessDenied) as error:
-        if isinstance(error, AccessDenied) and "Please check dataId" not in str(error):
+    except ServerRefused as error:
+        if not isinstance(error, NotFound) and not any(text in str(error) for text in _MISSING_EVENT):
             raise
         raise NotFound(f"there is no event {id} of {data_id}", error.code) from None
 

@@ -4,6 +4,7 @@ import hashlib
 import logging
 from collections.abc import AsyncIterator, Callable, Collection, Iterator, Sequence
 from contextlib import AbstractContextManager, asynccontextmanager, contextmanager
+from functools import partial
 from typing import Any, Final, TypeVar
 
 import anyio
@@ -16,6 +17,7 @@ from nacos_core.client.configuration import Config as Config
 from nacos_core.client.documents import Format
 from nacos_core.client.errors import ClientError, InvalidSettings, ServerRefused, Unreachable
 from nacos_core.client.live import Layers, LiveSettings
+from nacos_core.client.own_writes import OwnWrites
 from nacos_core.client.session import GrpcResponse, Session
 from nacos_core.errors import AlreadyExists, CasMismatch, InvalidParameter, NacosCoreError, SettingsError
 from nacos_core.features.config.contents import read_content
@@ -29,6 +31,10 @@ Value = TypeVar("Value")
 
 _CACHE: Final = "config"
 _ABSENT: Final = 300
+_BUSY: Final = "requested file is being modified"
+"""The text of Nacos. Its code is also that of an invalid request."""
+_BUSY_TRIES: Final = 20
+_BUSY_PAUSE_SECONDS: Final = 0.05
 
 
 class _ConfigResponse(GrpcResponse, rename="camel"):
@@ -61,6 +67,11 @@ def _is_newer(config: Config, other: Config | None) -> bool:
     return other is None or config.last_modified_ms > other.last_modified_ms
 
 
+def _follows_publication(md5: str, cas_md5: str, config: Config | None) -> bool:
+    """Return whether a version is that of a publication. After a compare-and-set, a later one is recognized, too."""
+    return config is not None and (config.md5 == md5 or cas_md5 not in ("", config.md5))
+
+
 class ConfigClient:
     """The configurations of a namespace. ``run`` keeps the watched ones up to date."""
 
@@ -75,6 +86,7 @@ class ConfigClient:
         self._tenant = "" if namespace == DEFAULT_NAMESPACE else namespace
         self._watched: dict[tuple[str, str], _Watched] = {}
         self._has_work = anyio.Event()
+        self._own_writes = OwnWrites[Config | None](session)
 
     def __repr__(self) -> str:
         return f"<nacos_core.client.ConfigClient namespace={self._namespace!r}>"
@@ -87,7 +99,7 @@ class ConfigClient:
             ServerRefused: the server refused the request.
         """
         try:
-            return await self._query(data_id, group)
+            return await self._own_writes.read((group, data_id), partial(self._query, data_id, group))
         except Unreachable:
             cached = await self._cache.load(_CACHE, (self._namespace, group, data_id), Config)
             if cached is None:
@@ -150,7 +162,9 @@ class ConfigClient:
             if cas_md5 and "cas" in str(error).lower() and "md5" in str(error):
                 raise (AlreadyExists if create_only else CasMismatch) from None
             raise
-        return hashlib.md5(content.encode(), usedforsecurity=False).hexdigest()
+        md5 = hashlib.md5(content.encode(), usedforsecurity=False).hexdigest()
+        self._own_writes.note((group, data_id), partial(_follows_publication, md5, cas_md5))
+        return md5
 
     async def remove(self, data_id: str, *, group: str = DEFAULT_GROUP, message: str = "") -> None:
         """Remove a configuration. Succeed if it does not exist. The history keeps ``message``.
@@ -160,6 +174,7 @@ class ConfigClient:
         """
         fields = self._names(data_id, group) | ({"changeMessage": message} if message else {})
         await self._session.request("ConfigRemoveRequest", fields, GrpcResponse)
+        self._own_writes.note((group, data_id), lambda config: config is None)
 
     @asynccontextmanager
     async def watch(self, data_id: str, *, group: str = DEFAULT_GROUP) -> AsyncIterator[LatestValue[Config | None]]:
@@ -328,7 +343,7 @@ class ConfigClient:
     async def _query(self, data_id: str, group: str) -> Config | None:
         key = (self._namespace, group, data_id)
         try:
-            found = await self._session.request("ConfigQueryRequest", self._names(data_id, group), _ConfigResponse)
+            found = await self._request_content(data_id, group)
         except ClientError as error:
             if getattr(error, "code", 0) != _ABSENT:
                 raise
@@ -346,6 +361,18 @@ class ConfigClient:
         )
         await self._cache.save(_CACHE, key, config)
         return config
+
+    async def _request_content(self, data_id: str, group: str) -> _ConfigResponse:
+        """Send a query. Nacos refuses it for a moment while it stores a new version."""
+        query = partial(self._session.request, "ConfigQueryRequest", self._names(data_id, group), _ConfigResponse)
+        for _ in range(_BUSY_TRIES):
+            try:
+                return await query()
+            except ServerRefused as error:
+                if _BUSY not in str(error):
+                    raise
+            await anyio.sleep(_BUSY_PAUSE_SECONDS)
+        return await query()
 
     def _names(self, data_id: str, group: str) -> dict[str, object]:
         return {"module": "config", "dataId": data_id, "group": group, "tenant": self._tenant}

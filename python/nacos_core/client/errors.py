@@ -1,5 +1,7 @@
 """Errors of the client. It shares ``CasMismatch`` and ``OutcomeUnknown`` with the node."""
 
+from collections.abc import Awaitable, Callable
+
 from nacos_core.errors import NacosCoreError
 
 
@@ -37,6 +39,14 @@ class AccessDenied(ServerRefused):
 
 class NotFound(ServerRefused):
     """The requested object does not exist."""
+
+
+class NoSuchRoute(NotFound):
+    """The server does not have a path of the HTTP API. ``explain`` asks it what it is, and returns a better message."""
+
+    def __init__(self, message: str, explain: Callable[[], Awaitable[str]]) -> None:
+        super().__init__(message, 404)
+        self.explain = explain
 
 
 class InvalidSettings(ClientError, ValueError):

@@ -12,7 +12,7 @@ import msgspec
 
 from nacos_core.client.errors import NotFound, ServerRefused, Unreachable
 from nacos_core.client.remedies import PATH_REMEDY
-from nacos_core.client.session import OUTCOME_UNKNOWN, Connected, Response, Session
+from nacos_core.client.session import NO_HANDLER, OUTCOME_UNKNOWN, Connected, Response, Session
 from nacos_core.errors import OutcomeUnknown
 
 if TYPE_CHECKING:
@@ -140,6 +140,12 @@ async def _change_instance(admin: "Admin", fields: Fields) -> Fields:
     return {}
 
 
+async def _get_standing(admin: "Admin", fields: Fields) -> Fields:
+    if (await admin.identify()).startswith("Nacos"):
+        raise ServerRefused("Nacos has no such request", NO_HANDLER)
+    return {}
+
+
 def _to_text(value: object) -> str:
     return value if isinstance(value, str) else msgspec.json.encode(value).decode()
 
@@ -151,4 +157,5 @@ _HTTP_FORMS: Final[dict[str, Callable[["Admin", Fields], Awaitable[Fields]]]] = 
     "ServiceQueryRequest": _list_instances,
     "ServiceListRequest": _list_services,
     "PersistentInstanceRequest": _change_instance,
+    "MemberStandingRequest": _get_standing,
 }

@@ -6,6 +6,7 @@ addresses cost no request.
 """
 
 import ssl
+from contextlib import suppress
 from dataclasses import replace
 from typing import TYPE_CHECKING, Final
 
@@ -53,6 +54,24 @@ async def locate(server: "ServerAddress", tls: "Tls | None") -> "ServerAddress":
     if failure:
         raise Unreachable(f"{server.host}: port {server.http_port}: {failure}; port {server.web_port}: {reason}")
     return usual  # the request of the caller reports the cause
+
+
+async def identify(server: "ServerAddress", tls: "Tls | None") -> str:
+    """Return "nacos-core", or "Nacos" with its version; empty if no such server answers. No credentials are sent."""
+    async with httpx.AsyncClient(
+        timeout=limits.CLIENT_REQUEST_SECONDS, trust_env=False, verify=http_context(tls)
+    ) as http:
+        try:
+            state = parse_state(await request_state(http, server))
+            if state is None:
+                return ""
+            front = await http.get(server.url_of("/nacos/"), headers={"Accept": "application/json"})
+        except (httpx.HTTPError, ssl.SSLError):
+            return ""
+    with suppress(msgspec.MsgspecError):
+        if msgspec.json.decode(front.content, type=dict[str, object]).get("name") == "nacos-core":
+            return "nacos-core"
+    return f"Nacos {state['version'] or ''}".rstrip()
 
 
 async def request_state(http: httpx.AsyncClient, server: "ServerAddress") -> httpx.Response:

@@ -24,6 +24,8 @@ CLIENT_TOKEN_FRESH_SECONDS: Final = 1.0
 
 _PATHS: Final = ("/nacos/v3/auth/user/login", "/nacos/v1/auth/users/login")
 """Nacos 2.x has only the second path."""
+_UNHANDLED_REFUSAL: Final = b'"message":"No message available"'
+"""Nacos 3.1 does not handle its own error for a wrong password, so Spring sends its error page with this text."""
 
 
 class _LoggedIn(msgspec.Struct, rename="camel"):
@@ -135,6 +137,8 @@ def _read(server: ServerAddress, response: "httpx.Response") -> _LoggedIn:
             raise _NoLogin(f"{server}: the response to the login is not one of a Nacos server; {PATH_REMEDY}") from None
     if response.status_code in (401, 403):
         raise AccessDenied(f"{server}: wrong user name or password", 403)
+    if response.status_code == 500 and _UNHANDLED_REFUSAL in response.content:
+        raise AccessDenied(f"{server}: wrong user name or password (Nacos reports this as HTTP status 500)", 403)
     if demands_tls(response.status_code, response.content):
         raise Unreachable(f"{server}: port {server.http_port} {USES_TLS}")
     remedy = f"; {PATH_REMEDY}" if response.status_code == 404 else ""

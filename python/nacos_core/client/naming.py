@@ -4,6 +4,7 @@ import logging
 import random
 from collections.abc import AsyncIterator, Awaitable, Callable, Mapping, Sequence
 from contextlib import AbstractAsyncContextManager, asynccontextmanager, suppress
+from functools import partial
 from typing import Final
 
 import anyio
@@ -12,6 +13,7 @@ import msgspec
 from nacos_core import limits
 from nacos_core.client.cache import Cache
 from nacos_core.client.errors import AccessDenied, ServerRefused, Unreachable
+from nacos_core.client.own_writes import OwnWrites
 from nacos_core.client.services import ServiceName, ServiceWatches
 from nacos_core.client.session import Connected, GrpcResponse, Session
 from nacos_core.errors import NacosCoreError, SettingsError
@@ -83,6 +85,7 @@ class NamingClient:
         """Cancelled to wake ``run``."""
         self._to_save: dict[ServiceKey, Service] = {}
         self._has_pushes = anyio.Event()
+        self._own_writes = OwnWrites[Service](session)
         self.watches = ServiceWatches(session, namespace, self._all_names)
 
     def __repr__(self) -> str:
@@ -155,6 +158,8 @@ class NamingClient:
                 _logger.warning("will register with service %s as soon as a server responds: %s", key[2], error)
                 self._has_unsent = True
                 self._idle.cancel()
+            else:
+                self._expect(key, instances, is_removal=False)
             self._registered.keep(key, whole)
 
     async def deregister(
@@ -179,12 +184,15 @@ class NamingClient:
             return
         key = (self._namespace, group, service)
         async with self._lock:
+            count = len(self._registered.of(key))
             rest = self._registered.without_instance(key, ip, port, cluster)
             self._registered.keep(key, rest)
             if rest:
                 await self._publish(key, rest)
             else:
                 await self._change("InstanceRequest", key, {"type": "deregisterInstance", "instance": instance})
+            if len(rest) < count:
+                self._expect(key, [instance], is_removal=True)
 
     async def list(
         self, service: str, *, group: str = DEFAULT_GROUP, clusters: str = "", healthy_only: bool = False
@@ -202,7 +210,8 @@ class NamingClient:
         """
         key = (self._namespace, group, service)
         try:
-            found = await self._query(key, clusters, healthy_only)
+            query = partial(self._query, key, clusters, healthy_only)
+            found = await (query() if clusters or healthy_only else self._own_writes.read(key, query))
         except Unreachable:
             subscribed = self._subscribed.get(key)
             known = subscribed.service if subscribed else None
@@ -272,7 +281,7 @@ class NamingClient:
         is_new = subscribed.service is None
         if is_new:
             try:
-                await self._subscribe(key, subscribed)
+                await self._catch_up(key, subscribed)
             except Unreachable as error:
                 await self._load(key, subscribed, error)
             except AccessDenied:
@@ -283,7 +292,7 @@ class NamingClient:
         try:
             if self._session.server is not None:
                 if _current_service(subscribed).is_stale or subscribed.seen_writes_count < subscribed.writes_count:
-                    await self._subscribe(key, subscribed)
+                    await self._catch_up(key, subscribed)
                 responses = subscribed.by_clusters  # a change during the request replaces this dict
                 known = responses.get(clusters) if clusters else subscribed.service
                 if known is None or not (is_new or _usable(known)):  # an instance may have come before its push
@@ -321,7 +330,7 @@ class NamingClient:
         subscribed.values.append(value)
         try:
             try:
-                await self._subscribe(key, subscribed)
+                await self._catch_up(key, subscribed)
             except Unreachable as error:
                 if subscribed.service is None:
                     await self._load(key, subscribed, error)
@@ -453,6 +462,12 @@ class NamingClient:
     async def _persist(self, type: str, service: str, group: str, instance: Instance) -> None:
         key = (self._namespace, group, service)
         await self._write("PersistentInstanceRequest", key, self._names(key) | {"type": type, "instance": instance})
+        self._expect(key, [instance], is_removal=type == "deregisterInstance")
+
+    def _expect(self, key: ServiceKey, instances: Sequence[Instance], *, is_removal: bool) -> None:
+        for each in instances:
+            is_shown = partial(_lacks if is_removal or not each.enabled else _has, each)
+            self._own_writes.note(key, is_shown, (each.ip, each.port, each.cluster))
 
     async def _write(self, type: str, key: ServiceKey, fields: dict[str, object], at: Connected | None = None) -> None:
         try:
@@ -466,16 +481,21 @@ class NamingClient:
         fields = self._names(key) | {"cluster": clusters, "healthyOnly": healthy_only, "udpPort": 0}
         return (await self._session.request("ServiceQueryRequest", fields, _ServiceResponse)).service_info
 
-    async def _subscribe(self, key: ServiceKey, subscribed: _Subscribed) -> None:
+    async def _catch_up(self, key: ServiceKey, subscribed: _Subscribed) -> None:
+        """Subscribe, and wait until the instances show the changes of this client."""
         writes_count = subscribed.writes_count
+        await self._own_writes.read(key, partial(self._subscribe, key, subscribed))
+        subscribed.seen_writes_count = max(subscribed.seen_writes_count, writes_count)
+
+    async def _subscribe(self, key: ServiceKey, subscribed: _Subscribed) -> Service:
         fields = self._names(key) | {"subscribe": True, "clusters": ""}
         found = (await self._session.request("SubscribeServiceRequest", fields, _ServiceResponse)).service_info
         is_changed = self._update(subscribed, found)
-        subscribed.seen_writes_count = max(subscribed.seen_writes_count, writes_count)
         if is_changed or not subscribed.is_saved:  # now, because a short program may end right after its first call
             subscribed.is_saved = True
             self._to_save.pop(key, None)
             await self._cache.save(_CACHE, key, subscribed.service)
+        return _current_service(subscribed)
 
     async def _load(self, key: ServiceKey, subscribed: _Subscribed, error: Unreachable) -> None:
         """Start a subscription with the cached instances. Raise ``error`` if there are none."""
@@ -529,6 +549,23 @@ def check_types(instance: Instance) -> None:
         msgspec.convert(msgspec.to_builtins(instance), Instance)
     except msgspec.ValidationError as error:
         raise SettingsError(f"invalid instance: {error}") from None
+
+
+def _find_listed(instance: Instance, service: Service) -> list[Instance]:
+    place = instance.ip, instance.port, instance.cluster
+    return [each for each in service.hosts if (each.ip, each.port, each.cluster) == place]
+
+
+def _lacks(instance: Instance, service: Service) -> bool:
+    return not _find_listed(instance, service)
+
+
+def _has(instance: Instance, service: Service) -> bool:
+    return any(
+        (each.weight, each.healthy) == (instance.weight, instance.healthy)
+        and each.metadata.items() >= instance.metadata.items()
+        for each in _find_listed(instance, service)
+    )
 
 
 def _usable(service: Service) -> list[Instance]:

@@ -4,6 +4,7 @@ Protocol: protocol/grpc.md section 5.1.
 """
 
 import logging
+import math
 from collections.abc import AsyncIterator, Awaitable, Callable, Sequence
 from contextlib import asynccontextmanager
 from typing import Final, NamedTuple
@@ -61,6 +62,8 @@ class _Watched:
         """Set when the initial set of services is complete."""
         self.is_pushed = True
         """False: this server does not push changes, so the client polls it."""
+        self.renew_at = math.inf
+        """When the server is asked to compare its services with ``known`` again."""
         self.values: list[LatestValue[Names]] = []
 
     def matches_pattern(self, found: ServiceName) -> bool:
@@ -128,6 +131,9 @@ class ServiceWatches:
             known = set(watched.known)
             for change in sync.contexts or ():
                 _apply(known, change)
+            if known != watched.known:
+                # Nacos delays such a difference longer than the pushes of later changes, so it may have undone those.
+                watched.renew_at = anyio.current_time()
             watched.replace(known)
             if sync.sync_type == _FINISHED:
                 watched.is_complete.set()
@@ -142,20 +148,21 @@ class ServiceWatches:
                 watched.replace(known)
 
     async def run(self) -> None:
-        """Restore the watches after each new connection, and poll servers that do not push changes, forever."""
+        """Restore the watches after each new connection, renew them, and poll servers that do not push, forever."""
         number = 0
         while True:
             is_new = False
             with anyio.move_on_after(CLIENT_SERVICES_SECONDS):
                 number, is_new = await self._session.connected_after(number), True
             for text, watched in list(self._watched.items()):
-                if not (is_new or not watched.is_pushed):
+                is_due = watched.is_complete.is_set() and anyio.current_time() >= watched.renew_at
+                if self._watched.get(text) is not watched or (watched.is_pushed and not (is_new or is_due)):
                     continue
                 try:
-                    await self._send_watch(text, watched, try_push=is_new)
+                    await self._send_watch(text, watched, try_push=is_new or watched.is_pushed)
                 except NacosCoreError as error:
                     _logger.info("cannot watch services that match %s, will retry: %s", text, error)
-                    number = 0 if is_new else number
+                    number, watched.renew_at = 0 if is_new else number, anyio.current_time()
                     await anyio.sleep(limits.CLIENT_RETRY_SECONDS)
 
     async def _send_watch(self, text: str, watched: _Watched, *, try_push: bool = True) -> None:
@@ -165,6 +172,7 @@ class ServiceWatches:
                 "receivedGroupKeys": keys,
                 "initializing": not watched.is_complete.is_set(),
             }
+            watched.renew_at = anyio.current_time() + limits.CLIENT_REFRESH_SECONDS
             try:
                 await self._session.request("NamingFuzzyWatchRequest", fields, GrpcResponse)
                 watched.is_pushed = True

@@ -35,6 +35,8 @@ CLIENT_BACK_OFF_SECONDS_MAX: Final = 2.0
 _logger = logging.getLogger(__name__)
 
 _UNREGISTERED: Final = 301
+_UNKNOWN_TO_REGISTRY: Final = -401
+"""The registry of Nacos learns of a new connection a moment after the connection has passed its health check."""
 NO_HANDLER: Final = 302
 _FORBIDDEN: Final = 403
 _OK: Final = 200
@@ -119,6 +121,8 @@ class Session:
         self._failures: dict[ServerAddress, ClientError] = {}
         self._changed = anyio.Event()
         self._has_requests = anyio.Event()
+        self._kind: tuple[int, bool] | None = None
+        """The number of a connection, and whether its server is Nacos."""
 
     @property
     def server(self) -> ServerAddress | None:
@@ -164,6 +168,20 @@ class Session:
             await self._changed.wait()
         return self._current.number
 
+    async def is_nacos(self) -> bool:
+        """Return whether the server lacks the requests that only nacos-core has. Version 0.1.0 lacks them, too.
+
+        Raises:
+            Unreachable: no server responds.
+        """
+        if self._kind is None or self._kind[0] != self.connection_number:
+            try:
+                await self.request("MemberStandingRequest", {}, GrpcResponse)
+                self._kind = self.connection_number, False
+            except ServerRefused as error:
+                self._kind = self.connection_number, error.code == NO_HANDLER
+        return self._kind[1]
+
     async def request(
         self,
         type: str,
@@ -201,6 +219,11 @@ class Session:
                     await self._wait_until_disconnected(current)
                 except _TokenRefused:
                     continue
+                except ServerRefused as error:
+                    if error.code != _UNKNOWN_TO_REGISTRY:
+                        raise
+                    was_sent = False
+                    await anyio.sleep(_SETUP_PAUSE_SECONDS)
         seconds = f"{self._timeout_seconds:g} s"
         if was_sent:
             raise OutcomeUnknown(f"the server did not respond within {seconds}; the outcome is unknown")

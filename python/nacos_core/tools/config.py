@@ -15,7 +15,7 @@ from nacos_core.errors import NacosCoreError, SettingsError
 from nacos_core.features.config.rules import known_type
 from nacos_core.names import DEFAULT_GROUP
 from nacos_core.system.atomic_file import replace_atomically
-from nacos_core.tools import config_content, config_gray, remote, review_options
+from nacos_core.tools import config_attributes, config_content, config_gray, remote, review_options
 from nacos_core.tools.config_gray import format_time, key_of
 from nacos_core.tools.namespace import add_namespace
 from nacos_core.tools.parser import Parser
@@ -230,20 +230,23 @@ async def _set(args: argparse.Namespace) -> int:
     content = config_content.read_content(args, "config set")
     schema = "" if args.no_schema else args.schema and config_content.read_schema(args.schema, "config set")
     async with connect(args) as client:
+        kept = await config_attributes.read_kept(client, args)
         md5 = await client.config.publish(
             args.data_id,
             content,
             group=args.group,
-            type=None if args.type is None else known_type(args.type),
+            type=kept.type if args.type is None else known_type(args.type),
             cas_md5=args.cas,
             create_only=args.create_only,
             encrypted_data_key=args.encrypted_data_key,
-            description=args.description,
+            description=kept.description if args.description is None else args.description,
             application=args.application,
             tags=args.tags,
-            schema=schema,
+            schema=kept.schema if schema is None else schema,
             message=args.message,
         )
+    if kept.warning:
+        remote.print_message("config set", kept.warning)
     if args.json:
         print_json({"md5": md5})
     else:  # scripts read the plain MD5
@@ -423,6 +426,8 @@ async def _import(args: argparse.Namespace) -> int:
                 await add_namespace(admin, args.namespace)
                 result = await admin.import_(content, policy=args.policy.upper(), progress=bar)
                 remote.print_message("config import", f"namespace {args.namespace} did not exist, and was created")
+            if args.policy == "overwrite":
+                await config_gray.warn_of_namespace(admin, args.namespace, "config import")
     finally:
         bar.end()
     failed, skipped = result.get("failData") or [], result.get("skipData") or []

@@ -20,6 +20,11 @@ if TYPE_CHECKING:
 
 _PAGE_COUNT = 1000
 _ALL_INSTANCES_PATH = "/nacos/v3/admin/ns/instance/list"
+_SERVICE_PATH = "/nacos/v3/admin/ns/service"
+
+
+class _Details(msgspec.Struct, rename="camel"):
+    cluster_map: dict[str, object]
 
 
 def build_parser() -> Parser:
@@ -152,12 +157,11 @@ async def _with_disabled(service: "Service", args: argparse.Namespace) -> "Servi
     found: dict[tuple[str, int, str], Instance] = {}
     try:
         async with remote.administer(args, names["namespaceId"]) as admin:
-            # Without a cluster, this server lists all of them, and Nacos only the default one.
-            for cluster in wanted or ["", *sorted({each.cluster for each in service.hosts})]:
-                if all(place[2] != cluster for place in found):
-                    query = names | ({"clusterName": cluster} if cluster else {})
-                    listed = msgspec.convert(await admin.request("GET", _ALL_INSTANCES_PATH, query), list[Instance])
-                    found |= {(each.ip, each.port, each.cluster): each for each in listed}
+            # Nacos lists one cluster at a time, and refuses the name of a cluster that the service does not have.
+            clusters = msgspec.convert(await admin.request("GET", _SERVICE_PATH, names), _Details).cluster_map
+            for cluster in sorted(clusters.keys() & (wanted or clusters)):
+                listed = await admin.request("GET", _ALL_INSTANCES_PATH, names | {"clusterName": cluster})
+                found |= {(each.ip, each.port, each.cluster): each for each in msgspec.convert(listed, list[Instance])}
     except (ClientError, msgspec.ValidationError) as error:
         remote.print_message("naming list", f"disabled instances are missing, because the admin API failed: {error}")
     known = {(each.ip, each.port, each.cluster): each for each in service.hosts}

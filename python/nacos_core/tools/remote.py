@@ -20,7 +20,7 @@ import anyio
 
 from nacos_core import limits
 from nacos_core.cli import INTERRUPTED
-from nacos_core.client.errors import AccessDenied, ServerRefused, Unreachable
+from nacos_core.client.errors import AccessDenied, NoSuchRoute, ServerRefused, Unreachable
 from nacos_core.errors import NacosCoreError, OutcomeUnknown, ParameterRefused, SettingsError
 from nacos_core.features.config import rules
 from nacos_core.names import DEFAULT_GROUP, DEFAULT_NAMESPACE, namespace_of
@@ -192,7 +192,10 @@ async def run_reporting_errors(name: str, work: Callable[[], Awaitable[int]], ke
     try:
         return await work()
     except SettingsError as error:
-        return _fail(name, error, USAGE)
+        print_message(name, *str(error).split("\n  "))  # our own list of mistakes, unlike the texts of servers
+        return USAGE
+    except NoSuchRoute as error:
+        return _fail(name, await error.explain(), REFUSED)
     except Unreachable as error:
         return _fail(name, error, UNREACHABLE)
     except OutcomeUnknown as error:
@@ -232,9 +235,9 @@ def _explain_names(key: Key | None) -> str:
     return ""
 
 
-def print_message(name: str, text: str) -> None:
-    """Print a line about a command to stderr."""
-    print(f"nacos-core {name}: {to_line(text)}", file=sys.stderr, flush=True)
+def print_message(name: str, text: str, *details: str) -> None:
+    """Print a line about a command to stderr, and an indented line for each detail. Control characters are escaped."""
+    print("\n  ".join(map(to_line, (f"nacos-core {name}: {text}", *details))), file=sys.stderr, flush=True)
 
 
 async def _until_signalled(work: Callable[[], Awaitable[int]], code: int) -> int:

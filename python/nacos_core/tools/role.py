@@ -85,5 +85,9 @@ async def _remove(admin: "Admin", args: argparse.Namespace) -> int:
         remote.print_message("role remove", text)
         return remote.REFUSED
     await admin.request("DELETE", _PATH, named)
+    if not args.user:  # Nacos keeps the permissions, and a later role of this name would have them
+        for each in await accounts.load_all(admin, "permission", role=args.role):
+            permission = {name: each[name] for name in ("role", "resource", "action")}
+            await admin.request("DELETE", f"{accounts.PATH}/permission", permission)
     done = f"{args.user} no longer has the role {args.role}" if args.user else f"deleted the role {args.role}"
     return accounts.report(args, "removed", args.role, done)

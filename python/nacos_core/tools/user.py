@@ -4,6 +4,7 @@ import argparse
 from collections import defaultdict
 from typing import TYPE_CHECKING, Final
 
+from nacos_core.client.errors import AccessDenied
 from nacos_core.errors import SettingsError
 from nacos_core.tools import accounts, remote
 from nacos_core.tools.new_password import SOURCES, read_new_password
@@ -73,9 +74,17 @@ async def _remove(admin: "Admin", args: argparse.Namespace) -> int:
         remote.print_message("user remove", f"there is no user {args.user}")
         return remote.REFUSED
     await admin.request("DELETE", _PATH, {"username": args.user})
+    for each in await accounts.load_all(admin, "role", username=args.user):  # Nacos keeps them for a later namesake
+        await admin.request("DELETE", f"{accounts.PATH}/role", {"role": each["role"], "username": args.user})
     return accounts.report(args, "removed", args.user, f"removed {args.user}")
 
 
 async def _set_password(admin: "Admin", args: argparse.Namespace) -> int:
-    await admin.request("PUT", _PATH, {"username": args.user, "newPassword": args.new_password})
+    try:
+        await admin.request("PUT", _PATH, {"username": args.user, "newPassword": args.new_password})
+    except AccessDenied as error:
+        if args.username not in (None, args.user) and (kind := await admin.identify()).startswith("Nacos"):
+            remedy = f"{kind} may refuse even administrators, so log in with --username {args.user}"
+            raise AccessDenied(f"{error} ({remedy})", error.code) from None
+        raise
     return accounts.report(args, "changed", args.user, f"changed the password of {args.user}")

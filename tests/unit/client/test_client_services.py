@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+import json
 from typing import TYPE_CHECKING, Any
 
 import anyio
 import pytest
+import trio
 
 from nacos_core.client import ServerRefused, ServiceName, open_client
 from nacos_core.client.services import ServiceWatches, check_pattern, matches_pattern
@@ -137,3 +139,38 @@ def test_patterns_of_service_names() -> None:
     for pattern in ("", "**", "a*b", "*a*b*", "***"):
         with pytest.raises(SettingsError, match="invalid pattern"):
             check_pattern(pattern)
+
+
+class SessionThatPushes(SessionWithoutWatches):
+    """A session that answers each watch as Nacos does, with the difference to `names`."""
+
+    def __init__(self) -> None:
+        super().__init__()
+        self.watches = ServiceWatches(self, "public", self.list_names)  # type: ignore[arg-type]
+
+    async def request(self, type: str, fields: Any, *_: object) -> None:
+        self.requests.append(type)
+        known = {key.rpartition("@@")[2] for key in fields["receivedGroupKeys"]}
+        self.push_difference(set(self.names) - known, known - set(self.names))
+
+    def push_difference(self, added: set[str], removed: set[str]) -> None:
+        changes = [(name, "ADD_SERVICE") for name in added] + [(name, "DELETE_SERVICE") for name in removed]
+        contexts = [{"serviceKey": f"public@@g@@{name}", "changedType": kind} for name, kind in changes]
+        push = {"groupKeyPattern": "public>>g>>*", "syncType": "FINISH_FUZZY_WATCH_INIT_NOTIFY", "contexts": contexts}
+        self.watches.synced(json.dumps(push).encode())
+
+
+async def test_watch_repairs_late_and_lost_pushes(nursery: trio.Nursery, autojump_clock: object) -> None:
+    """After its restart, Nacos reports services as removed that have registered again in the meantime."""
+    session = SessionThatPushes()
+    nursery.start_soon(session.watches.run)
+    async with session.watches.watch("*", "g") as states:
+        await trio.sleep(5)
+        session.push_difference(set(), {"shop", "other"})
+        assert names(await next_state(states)) == []
+        assert names(await next_state(states, 3)) == ["other", "shop"]
+        await trio.sleep(5)
+        session.names, session.requests = ["shop"], []
+        assert names(await next_state(states, 61)) == ["shop"]
+        await trio.sleep(30)
+        assert len(session.requests) == 2

@@ -92,7 +92,7 @@ def test_unconfirmed_write_exits_with_4(arguments: list[str], capsys: pytest.Cap
 def test_help_of_each_command_explains_exit_codes(tool: str, capsys: pytest.CaptureFixture[str]) -> None:
     def commands_below(*words: str) -> list[tuple[str, ...]]:
         assert run(tool, *words, "--help") == 0
-        found = re.search(r"\s((?:[a-z]+[|])+[a-z]+)\s+[.]{3}", capsys.readouterr().out)
+        found = re.search(r"\s((?:[a-z-]+[|])+[a-z-]+)\s+[.]{3}", capsys.readouterr().out)
         return (
             [words]
             if found is None

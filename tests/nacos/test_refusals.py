@@ -1,0 +1,65 @@
+"""Commands that need nacos-core change nothing at Nacos, and say that it is Nacos."""
+
+from __future__ import annotations
+
+import shlex
+from typing import TYPE_CHECKING
+
+import pytest
+
+if TYPE_CHECKING:
+    from pathlib import Path
+
+    from support.nacos_target import Nacos
+
+COMMANDS = {
+    "config": [
+        "rollback a 1",
+        "applies",
+        "undo 1",
+        "gray list a",
+        "gray start a 2 --percent 10",
+        "gray promote a",
+        "gray stop a",
+    ],
+    "rollout": ["start a 2", "wait a", "status a", "list", "pause a", "continue a", "abort a"],
+    "namespace": ["protect dev", "unprotect dev"],
+    "review": [
+        "list",
+        "show 1",
+        "approve 1 --revision 1",
+        "reject 1",
+        "withdraw 1",
+        "submit 1",
+        "renew 1",
+        "schedule 1 --now",
+    ],
+    "cluster": ["list", "add 127.0.0.1:1", "remove 127.0.0.1:1", "transfer", "finish-upgrade"],
+    "token": ["list", "remove ci"],
+    "webhook": ["list", "add w http://127.0.0.1:1/", "change w", "test w", "remove w"],
+    "key": ["status"],
+    "backup": ["file"],
+}
+
+
+@pytest.mark.parametrize("tool", COMMANDS)
+def test_command_says_that_the_server_is_nacos(
+    nacos: Nacos, tool: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.chdir(tmp_path)
+    results = {each: nacos.run(tool, *shlex.split(each)) for each in COMMANDS[tool]}
+    assert not {each: it for each, it in results.items() if (it.code, it.out) != (1, "") or "is Nacos" not in it.err}
+    assert not list(tmp_path.glob("file*"))
+
+
+@pytest.mark.with_login
+def test_request_for_a_review_publishes_nothing(nacos: Nacos) -> None:
+    refused = nacos.run("config", "set", "a", "1", "--review", "why", "--namespace", nacos.namespace)
+    assert (refused.code, refused.err.count("\n"), "is Nacos" in refused.err) == (1, 1, True), refused
+    assert nacos.run("config", "list", "--namespace", nacos.namespace, "--json").json() == []
+
+
+@pytest.mark.without_grpc
+def test_wrong_path_is_not_blamed_on_nacos(nacos: Nacos) -> None:
+    nacos.url, nacos.password = f"{nacos.url}/wrong", None
+    assert "add that path to its address" in nacos.run("review", "list").err

@@ -1,0 +1,32 @@
+"""Errors of commands have a line for each mistake, and the text of a server cannot add one."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from nacos_core.client.errors import ServerRefused
+from nacos_core.tools import config, remote
+from support.ports import closed_address
+
+if TYPE_CHECKING:
+    from pathlib import Path
+
+    import pytest
+
+
+def test_each_mistake_of_a_folder_has_its_line(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+    (tmp_path / "configs").mkdir()
+    for name in ("a b", "c\x1b[2J\nd"):
+        (tmp_path / "configs" / name).write_text("text")
+    assert config.main(["export", "--folder", str(tmp_path), "--server", closed_address()]) == 2
+    head, *mistakes = capsys.readouterr().err.splitlines()
+    assert ("2 mistakes" in head, [each[:2] for each in mistakes]) == (True, ["  ", "  "])
+    assert r"c\x1b[2J\nd" in mistakes[1]
+
+
+async def test_text_of_a_server_stays_on_one_line(capsys: pytest.CaptureFixture[str]) -> None:
+    async def work() -> int:
+        raise ServerRefused("no\n  done\x1b[2J")
+
+    assert await remote.run_reporting_errors("config set", work) == 1
+    assert capsys.readouterr().err == "nacos-core config set: no\\n  done\\x1b[2J\n"
