@@ -261,20 +261,18 @@ async def list_applies(args: argparse.Namespace) -> int:
 
 async def undo(args: argparse.Namespace) -> int:
     """Take an apply back."""
-    if args.namespace or args.group:
-        for each in (await _request(args, "GET", APPLY_PATH, {"id": args.apply}))["changes"]:
-            if not _is_named(args, each):
-                name = "{namespaceId}/{groupName}/{dataId}".format(**each)
-                raise ConfigRefused(f"apply {args.apply} also changed {name}, and is only taken back as a whole")
+    changes = (await _request(args, "GET", APPLY_PATH, {"id": args.apply}))["changes"]
+    for each in changes:
+        if not _is_named(args, each):
+            name = "{namespaceId}/{groupName}/{dataId}".format(**each)
+            raise ConfigRefused(f"apply {args.apply} also changed {name}, and is only taken back as a whole")
     done = await _request(args, "POST", f"{APPLY_PATH}/undo", {"id": args.apply, "changeMessage": args.message})
     print_json(done) if args.json else print_line(
         f"Took back apply {args.apply} as apply {done['id']}: {_count(done)}."
     )
-    with suppress(NacosCoreError):  # the undo has succeeded
-        async with administer(args, DEFAULT_NAMESPACE) as admin:
-            changes = (await admin.request("GET", APPLY_PATH, {"id": str(done["id"])}))["changes"]
-            keys = {(each["namespaceId"], each["groupName"], each["dataId"]) for each in changes}
-            await config_gray.warn_of_changed(admin, keys, "config undo")
+    async with administer(args, DEFAULT_NAMESPACE) as admin:
+        keys = {(each["namespaceId"], each["groupName"], each["dataId"]) for each in changes}
+        await config_gray.warn_of_changed(admin, keys, "config undo")
     return DONE
 
 
