@@ -36,6 +36,7 @@ if TYPE_CHECKING:
 
 __all__ = ["pytestmark"]
 UPGRADE = f"{ADMIN}/core/cluster/upgrade"
+GRAYS_COUNT_MAX = 10
 ALARMS = ("Traceback", "data of this member", "different data", "cannot apply")
 
 
@@ -69,7 +70,7 @@ def write_in_vain(node: NodeProcess) -> None:
     form = KEY | {"content": "refused", "changeMessage": "why"}
     assert call_http(node.port, "POST", f"{ADMIN}/cs/config", form=form | {"casMd5": "0" * 32}).status >= 400
     gray = form | {"grayName": "tagv2_a", "grayVersion": "1.0.0", "grayRuleExp": "zone=a", "grayType": "tagv2"}
-    assert call_http(node.port, "POST", f"{ADMIN}/cs/config/gray", form=gray | {"casMd5": "0" * 32}).status >= 400
+    assert call_http(node.port, "POST", f"{ADMIN}/cs/config/gray", form=gray).status >= 400, "there are too many"
     with Owner(node, "a") as a:
         assert a.ask("RENEW")["result"] is False
 
@@ -166,6 +167,8 @@ def test_refused_writes_leave_the_way_back_to_0_1_0(cluster_of: Callable[..., Cl
     cluster = cluster_of()
     new, other, middle = start(cluster, *[RELEASED] * 3)
     publish(new.port, "1", "")
+    for number in range(GRAYS_COUNT_MAX):
+        publish(new.port, "gray", "", tag=f"t{number}")
     for node, interpreter in ((middle, RELEASED_0_2), (new, sys.executable), (other, sys.executable)):
         restart(node, interpreter)
     wait_for_version(cluster.nodes, 2)
@@ -178,7 +181,7 @@ def test_refused_writes_leave_the_way_back_to_0_1_0(cluster_of: Callable[..., Cl
             assert "no longer possible" not in node.errors
             restart(node, interpreter)
             assert call_http(node.port, "GET", f"{ADMIN}/cs/config", KEY).json["data"]["content"] == "2"
-            assert call_http(node.port, "GET", f"{ADMIN}/cs/config/gray/list", KEY).json["data"] == []
+            assert "tagv2" not in call_http(node.port, "GET", f"{ADMIN}/cs/config/gray/list", KEY).text
     wait_compared(cluster.nodes)
     assert [text for node in cluster.nodes for text in ALARMS[1:3] if text in node.errors] == []
 

@@ -4,8 +4,10 @@ from __future__ import annotations
 
 import json
 import os
+import shutil
 from pathlib import Path
 
+import pytest
 import trio
 
 from nacos_core.features.backup.restoration import restore
@@ -13,7 +15,8 @@ from nacos_core.node import run_node
 from nacos_core.node.backup_content import BackupContent
 from nacos_core.node.runtime import Runtime
 from nacos_core.settings import Settings
-from released import content
+from nacos_core.system.data_keys import open_keyring
+from released import content, content_0_2
 from support.accounts import ADMINISTRATOR_PASSWORD
 
 FOLDER = Path(content.__file__).parent
@@ -38,6 +41,26 @@ async def test_released_backup_is_restored(tmp_path: Path) -> None:
     settings = Settings(port=0, data=tmp_path / "data", auth=True)
     async with run_node(settings, runtime=Runtime(wall_clock=lambda: then_ms)) as node:
         found = await trio.to_thread.run_sync(content.read, node.http_port, ADMINISTRATOR_PASSWORD)
+    assert content.differences(recorded, found) == []
+
+
+@pytest.mark.parametrize("name", ["plain.tar.xz", "plain.backup", "encrypted.tar.xz", "encrypted.backup"])
+async def test_folders_and_backups_of_0_2_0_open_whole(name: str, tmp_path: Path) -> None:
+    folder, data = FOLDER / "0.2.0", tmp_path / "data"
+    recorded = json.loads((folder / "found.json").read_text())
+    then_ms, key_file = recorded.pop("now_ms"), None
+    if name.startswith("encrypted"):
+        key_file = Path(shutil.copy(folder / "sample.key", tmp_path))
+        key_file.chmod(0o600)
+    if name.endswith(".backup"):
+        keyring = open_keyring(key_file)
+        with (folder / name).open("rb") as file:
+            restore(BackupContent(file, keyring and keyring.keys).snapshot, data, os.urandom, keyring=keyring)
+    else:
+        content.unpack(folder / name, tmp_path)
+    settings = Settings(port=0, data=data, auth=True, data_key_file=key_file)
+    async with run_node(settings, runtime=Runtime(wall_clock=lambda: then_ms)) as node:
+        found = await trio.to_thread.run_sync(content_0_2.read, node.http_port)
     assert content.differences(recorded, found) == []
 
 

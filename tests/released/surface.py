@@ -10,27 +10,40 @@ import contextlib
 import importlib
 import inspect
 import json
+import pkgutil
+import re
 import urllib.request
 from typing import Any
 from unittest import mock
 
 import trio
 
-MODULES = ("nacos_core", "nacos_core.client")
+MODULES = ("nacos_core", "nacos_core.client", "nacos_core.testing")
+SINGLE_NAMES = (
+    *("client.admin.Admin", "client.locks.LockClient"),
+    *(
+        "client.blocking.BlockingConfigClient",
+        "client.blocking.BlockingNamingClient",
+        "client.blocking.BlockingLockClient",
+    ),
+    *("integrations.asgi.Registration", "integrations.gunicorn.register", "integrations.httpx.ServiceTransport"),
+)
+"""Public names of modules without `__all__`."""
 PARTS = ("config", "naming", "locks")
 """Attributes of a node whose classes have no public name."""
-COMMANDS = ("serve", "cluster", "config", "naming", "simulate")
 
 
 def describe() -> dict[str, dict[str, Any]]:
-    """Return names, options and routes with their parameters."""
+    """Return names, options and routes with their parameters, and metrics with their types."""
     names: dict[str, Any] = {}
     for module_name in MODULES:
         module = importlib.import_module(module_name)
         for name in module.__all__:
             names |= _describe(f"{module_name}.{name}", getattr(module, name))
-    parts, routes = trio.run(_ask_node)
-    return {"names": names | parts, "options": _options(), "routes": routes}
+    for name in SINGLE_NAMES:
+        names |= _describe(f"nacos_core.{name}", pkgutil.resolve_name(f"nacos_core.{name}"))
+    parts, routes, metrics = trio.run(_ask_node)
+    return {"names": names | parts, "options": _options(), "routes": routes, "metrics": metrics}
 
 
 def _describe(name: str, value: Any) -> dict[str, Any]:
@@ -57,25 +70,26 @@ def _parameters(function: Any) -> list[list[Any]]:
     ]
 
 
-async def _ask_node() -> tuple[dict[str, Any], dict[str, list[str]]]:
+async def _ask_node() -> tuple[dict[str, Any], dict[str, list[str]], dict[str, str]]:
     import nacos_core
 
     async with nacos_core.open_node(port=0) as node:
         names: dict[str, Any] = {}
         for part in PARTS:
             names |= _describe(f"nacos_core.Node.{part}", type(getattr(node, part)))
-        document = await trio.to_thread.run_sync(_api_document, node.http_port)
-    return names, {
+        document = json.loads(await trio.to_thread.run_sync(_read, node.http_port, "v3/api-docs"))
+        metrics = await trio.to_thread.run_sync(_read, node.http_port, "actuator/prometheus")
+    routes = {
         f"{method.upper()} {path}": sorted(_route_parameters(operation))
         for path, operations in document["paths"].items()
         for method, operation in operations.items()
     }
+    return names, routes, dict(re.findall(r"^# TYPE (\S+) (\S+)", metrics, re.MULTILINE))
 
 
-def _api_document(port: int) -> dict[str, Any]:
-    with urllib.request.urlopen(f"http://127.0.0.1:{port}/nacos/v3/api-docs", timeout=60) as answer:
-        document: dict[str, Any] = json.load(answer)
-        return document
+def _read(port: int, path: str) -> str:
+    with urllib.request.urlopen(f"http://127.0.0.1:{port}/nacos/{path}", timeout=60) as answer:
+        return str(answer.read().decode())
 
 
 def _route_parameters(operation: dict[str, Any]) -> set[str]:
@@ -90,6 +104,7 @@ def _route_parameters(operation: dict[str, Any]) -> set[str]:
 def _options() -> dict[str, list[str]]:
     """Return the options and arguments of each command, taken from its parser."""
     from nacos_core import cli
+    from nacos_core.tools import TOOLS
 
     found: dict[str, list[str]] = {}
 
@@ -101,7 +116,7 @@ def _options() -> dict[str, list[str]]:
         raise Parsed
 
     with mock.patch.object(argparse.ArgumentParser, "parse_known_args", note):
-        for command in COMMANDS:
+        for command in ("serve", *TOOLS):
             with contextlib.suppress(Parsed):
                 cli.main([command])
     return found

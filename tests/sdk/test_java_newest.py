@@ -170,3 +170,22 @@ def test_client_keeps_its_lock_when_its_member_is_killed(tmp_path: Path, connect
         assert shown(site, key)["token"] == before["token"]
         lock.unlock()
         assert shown(site, key) == {}
+
+
+def test_member_keeps_the_lock_of_a_client_whose_renewal_met_no_leader(tmp_path: Path, connect: Connect) -> None:
+    """The client renews after 10 s, gets an error, and never renews again."""
+    with open_site(tmp_path, 3) as site:
+        key, (own, *others) = unique("job"), site.nodes
+        lock = connect(site.properties(0)).object_of("getReentrantLock", key)
+        lock.lock()
+        before = shown(site, key)
+        for node in others:
+            node.kill()
+        wait_until(lambda: "LockOperationRequest took" in own.errors, PATIENCE_S, "the renewal fails")
+        for node in others:
+            node.launch()
+        for node in others:
+            wait_ready(node)
+        wait_until(lambda: shown(site, key).get("expires", 0) > before["expires"] + LONG_MS, PATIENCE_S, "a renewal")
+        assert shown(site, key)["token"] == before["token"]
+        lock.unlock()

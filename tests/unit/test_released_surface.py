@@ -1,4 +1,4 @@
-"""The interface of the released version stays available: `released/surface.json` describes it."""
+"""The interface of each released version stays available: the files `surface.json` in `released` describe it."""
 
 from __future__ import annotations
 
@@ -9,7 +9,12 @@ import pytest
 
 from released import surface
 
-RELEASED = json.loads((Path(surface.__file__).parent / "surface.json").read_text())
+FILES = {"0.1.0": "surface.json", "0.2.0": "0.2.0/surface.json"}
+
+
+@pytest.fixture(scope="module", params=FILES)
+def before(request: pytest.FixtureRequest) -> dict[str, dict[str, object]]:
+    return json.loads((Path(surface.__file__).parent / FILES[request.param]).read_text())
 
 
 @pytest.fixture(scope="module")
@@ -17,32 +22,36 @@ def now() -> dict[str, dict[str, object]]:
     return surface.describe()
 
 
-def test_released_names_accept_released_parameters(now) -> None:
-    gone = {name: "it is gone" for name in RELEASED["names"] if name not in now["names"]}
+def test_released_names_accept_released_parameters(before, now) -> None:
+    gone = {name: "it is gone" for name in before["names"] if name not in now["names"]}
     broken = {
         name: breaks
-        for name, released in RELEASED["names"].items()
+        for name, released in before["names"].items()
         if name in now["names"] and (breaks := surface.breaks(released, now["names"][name]))
     }
     assert gone | broken == {}
 
 
-def test_released_options_are_accepted(now) -> None:
+def test_released_options_are_accepted(before, now) -> None:
     missing = {
         command: options
-        for command, released in RELEASED["options"].items()
+        for command, released in before["options"].items()
         if (options := surface.missing_options(released, now["options"].get(command, [])))
     }
     assert missing == {}
 
 
-def test_released_routes_accept_released_parameters(now) -> None:
+def test_released_routes_accept_released_parameters(before, now) -> None:
     missing = {
         route: names
-        for route, released in RELEASED["routes"].items()
+        for route, released in before["routes"].items()
         if route not in now["routes"] or (names := sorted({*released} - {*now["routes"][route]}))
     }
     assert missing == {}
+
+
+def test_released_metrics_keep_their_names_and_types(before, now) -> None:
+    assert before.get("metrics", {}).items() - now["metrics"].items() == set()
 
 
 @pytest.mark.parametrize(

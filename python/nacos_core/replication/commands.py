@@ -102,15 +102,20 @@ class Command(msgspec.Struct, frozen=True, array_like=True, tag_field="command",
 def find_needed_version(value: object, decode: "Callable[[bytes], Command]") -> int:
     """Return the highest version that a command needs, or any command inside it."""
     own = 0
-    if isinstance(value, Command):
-        own, value = value.needed_version(), (*msgspec.structs.astuple(value), *map(decode, value.encoded_parts()))
-    elif isinstance(value, msgspec.Struct):
-        value = msgspec.structs.astuple(value)
+    parts: Sequence[object] = ()
+    if isinstance(value, msgspec.Struct):
+        parts = msgspec.structs.astuple(value)
+        if isinstance(value, Command):
+            own = value.needed_version()
+            if encoded := value.encoded_parts():
+                parts = [*parts, *map(decode, encoded)]
+    elif isinstance(value, list | tuple):
+        parts = value
     elif isinstance(value, dict):
-        value = tuple(value.values())
-    if not isinstance(value, list | tuple):
-        return 0
-    return max([own, *(find_needed_version(each, decode) for each in value if type(each) not in _PLAIN)])
+        parts = list(value.values())
+    if _PLAIN.issuperset(map(type, parts)):  # nearly every write ends here
+        return own
+    return max(own, *(find_needed_version(each, decode) for each in parts if type(each) not in _PLAIN))
 
 
 def md5(content: bytes) -> str:
