@@ -199,7 +199,8 @@ def _operation(operations: PathOperations, schemas: _Schemas) -> _Json:
 
 
 def _operation_id(method: str, path: str) -> str:
-    words = re.split(r"[/{}-]+", path.removeprefix("/nacos/"))
+    is_file = "." in path  # index.html exists at the root and below /nacos
+    words = re.split(r"[/{}.-]+", path if is_file else path.removeprefix("/nacos/"))
     return method.lower() + "".join(word[:1].upper() + word[1:] for word in words)
 
 
