@@ -170,6 +170,7 @@ verify: test-build .venv/.test-tools
 	$(BIN)/python build_backend/console.py --check
 
 # Optimizing these tests takes longer than running them. The binding has no Rust tests, and `verify` checks the examples.
+rust-tests: export PROPTEST_RNG_ALGORITHM := xs# the default generator is slow without optimization
 rust-tests:
 	cargo test --profile quick --config profile.quick.package.nacos-core.opt-level=0 --locked --quiet \
 		--package nacos-core --package nacos-load --tests -- $(ARGS)
