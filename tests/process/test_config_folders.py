@@ -218,6 +218,7 @@ def test_incomplete_folder_prunes_nothing(
     assert (folder.run("plan", "--prune"), read_all(server.url)) == (1, before)
 
 
+@pytest.mark.external
 def test_sparse_checkout_prunes_nothing(server: nacos_core.testing.Server, folder: Folder) -> None:
     need("git")
     assert folder.run("export") == 0

@@ -1,4 +1,7 @@
-"""Adds the gRPC calls of clients in this process to a `RecordedNacos`. Pushes are neither recorded nor replayed."""
+"""Adds the gRPC calls of clients in this process to a `RecordedNacos`.
+
+These clients get no pushes, also while recording: their timing would decide which requests follow.
+"""
 
 from __future__ import annotations
 
@@ -62,7 +65,7 @@ def add_grpc(recording: RecordedNacos, patch: pytest.MonkeyPatch) -> None:
     def connect(stream: Any, authority: str, on_push: Any) -> Connection:
         if authority != f"127.0.0.1:{port}":
             return Connection(stream, authority, on_push)
-        return (Recording if recording.real else Replaying)(stream, authority, on_push)
+        return (Recording if recording.real else Replaying)(stream, authority, lambda type, body: None)
 
     patch.setattr(session.Session, "_open_stream", open_stream)
     patch.setattr(session, "Connection", connect)

@@ -31,7 +31,7 @@ if TYPE_CHECKING:
     from pathlib import Path
 
 PASSWORD = "recorded"
-"""The password of the user `nacos` in a replay. Recordings contain no passwords."""
+"""The password of the user `nacos` in a replay. Recordings have no passwords, but lists of users have their hashes."""
 _REQUEST_HEADERS = ("betaips", "casmd5")
 _RESPONSE_HEADERS = ("config-type", "content-md5", "content-type", "encrypted-data-key", "last-modified", "location")
 _TOKEN = re.compile(rb'(?<="accessToken":")[^"]+')
