@@ -66,6 +66,7 @@ def test_node_renews_for_a_java_client_whose_renewal_has_failed(seconds: int) ->
         wait_for(lambda: any(each["expires"] - each["since"] >= LOCK_MS_MAX for each in listed(cluster[0])))
         assert listed(cluster[0])[0]["token"] == token
         a.close()
+        cluster.advance(seconds=GRACE_S + 1)  # the member may have asked the client to move
         wait_for(lambda: not listed(cluster[0]))
 
 
