@@ -131,10 +131,9 @@ class AccountCopier:
             name, digest = item.name, digest_of(item.key)
             if (role, user) == (ADMINISTRATOR_ROLE, ADMINISTRATOR) or self._is_placeholder(user):
                 continue
-            is_orphan = found.users and user not in found.users
-            if (role, user) in present.bindings and not is_orphan:
+            if (role, user) in present.bindings and not found.lacks(user):
                 self._ledger.agree(item, digest, digest)
-            elif is_orphan:  # the role must not go to a namesake on the target
+            elif found.lacks(user):  # the role must not go to a namesake on the target
                 self._report.note(f"the role {name} is not copied, because the source has no such user")
             elif role == READER_ROLE and self._target.is_own and self._is_from_nacos:
                 self._report.add("roles", "refused", name, "here this role reads everything: use another name")

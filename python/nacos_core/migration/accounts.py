@@ -21,7 +21,7 @@ def normalize_resource(resource: str) -> str:
 
 async def load_accounts(server: Server) -> Accounts:
     """Return users, roles and permissions. Nacos lists password hashes to its administrator; nacos-core does not."""
-    accounts = Accounts({}, [], [])
+    accounts = Accounts({}, [], [], has_all_users=True)
     end = "/list" if server.version == 3 else ""
     query = {"search": "accurate"}
     async for items in server.pages(f"{_path(server, 'user')}{end}", query, _PAGE_COUNT):

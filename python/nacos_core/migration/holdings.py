@@ -8,7 +8,7 @@ from typing import NamedTuple, TypeAlias
 from nacos_core.client.errors import NotFound, ServerRefused
 from nacos_core.client.resources import RemoteResource
 from nacos_core.migration import accounts, configs, services
-from nacos_core.migration.model import Config, Item, Key, Remark, digest_of
+from nacos_core.migration.model import Accounts, Config, Item, Key, Remark, digest_of
 from nacos_core.migration.resources import KIND as RESOURCES
 from nacos_core.migration.resources import VERSIONS, digest_resource, find_resource
 from nacos_core.migration.server import Server, run_all
@@ -94,6 +94,7 @@ class Inspector:
 
     def __init__(self, target: Server, state: State, digest_config: Callable[[Config], str]) -> None:
         self._target, self._state, self._digest_config = target, state, digest_config
+        self._accounts: Accounts | None = None
 
     async def inspect(self, item: Item) -> Held | None:
         """Return an object; None if the target lacks it.
@@ -189,7 +190,7 @@ class Inspector:
         return None
 
     async def _read_account(self, item: Item) -> Held | None:
-        found = await accounts.load_accounts(self._target)
+        found = self._accounts = self._accounts or await accounts.load_accounts(self._target)
         remove = partial(accounts.remove, self._target, item.kind, item.key)
         if item.kind == "roles":  # Nacos keeps those of a removed user
             return Held(digest_of(item.key), remove) if item.key in found.bindings else None

@@ -12,13 +12,16 @@ from nacos_core.migration.model import Item
 from nacos_core.migration.report import Report
 from nacos_core.migration.server import Server
 from nacos_core.migration.source import RunningServer
-from nacos_core.migration.state import MARKED, Base, State
+from nacos_core.migration.state import MARKED, UNKNOWN, Base, State
 
 Change: TypeAlias = Callable[[], Awaitable[object]]
 
 CHANGED_HERE: Final = "it was changed on the target since the last run (--overwrite replaces it)"
 REMOVED_HERE: Final = "it was removed on the target since the last run (--overwrite creates it again)"
 DIFFERS: Final = "the target has another version, and no earlier run is known (--overwrite replaces it)"
+_MAYBE_REMOVED: Final = "the state file does not say whether the target has removed it (--overwrite creates it)"
+_MADE_ANYWHERE: Final = ("namespaces", "services")
+"""Operators and applications create these on any server, so they say nothing about earlier runs."""
 
 
 class Options(NamedTuple):
@@ -45,6 +48,7 @@ class Ledger:
         self.seen: defaultdict[tuple[str, str], set[tuple[str, ...]]] = defaultdict(set)
         """The objects that the source has shown in this run."""
         self._known_namespaces = {namespace for _, namespace in self.known}
+        self._created_namespaces: set[str] = set()
         self._is_target_new: bool | None = None
         self._lock = anyio.Lock()
 
@@ -63,6 +67,12 @@ class Ledger:
         if base is None or base.target_stamp == MARKED:
             return False
         return base.is_doubted or not await self._find_new_target()
+
+    def _may_be_removed(self, item: Item) -> bool:
+        """Return whether the way back may undo a removal in Nacos, because a run before it left no entries."""
+        if self._target.is_own or item.kind in _MADE_ANYWHERE or item.namespace in self._created_namespaces:
+            return False
+        return self.state.has_unknown_run() and not self.state.is_surveyed(item.kind, item.namespace)
 
     async def _find_new_target(self) -> bool:
         """Return whether an empty server has taken the address of the target, and forget the old one then."""
@@ -110,19 +120,24 @@ class Ledger:
             return "equal"
         if present is None and await self.was_removed(base) and not self.options.overwrites:
             result, reason = "refused", REMOVED_HERE
+        elif present is None and base is None and self._may_be_removed(item) and not self.options.overwrites:
+            result, reason = "refused", _MAYBE_REMOVED
+            self.state.put(item, UNKNOWN)
         elif present is None or is_free or (base and present == base.target_digest):
             result, reason = await self.attempt("new" if present is None else "changed", write)
         else:
             result, reason = "refused", CHANGED_HERE if base else DIFFERS
         if result != "refused":
             self.state.put(item, Base.of_copy(digest, written or digest, None if present is None else base))
+        if (item.kind, result) == ("namespaces", "new"):
+            self._created_namespaces.update(item.key)
         self.report.add(item.kind, result, item.name, reason)
         return result
 
     def agree(self, item: Item, digest: str, present: str) -> None:
         """Report an object as equal, and remember it."""
         base = self.see(item)
-        if base is None and item.kind not in ("namespaces", "services"):  # operators and applications create these
+        if base is None and item.kind not in _MADE_ANYWHERE:
             self.notice_equal(item.kind, item.namespace)
         if (agreed := Base.of_equal(digest, present, base)) != base:
             self.state.put(item, agreed)

@@ -204,13 +204,19 @@ class Accounts(msgspec.Struct):
     """Pairs of role and user."""
     permissions: list[tuple[str, str, str]] = []
     """Role, resource and action."""
+    has_all_users: bool = False
+    """No users means that there are none. A dump may just lack their table."""
+
+    def lacks(self, user: str) -> bool:
+        """Return whether a user does not exist. Nacos keeps the roles of a removed one."""
+        return user not in self.users and (self.has_all_users or bool(self.users))
 
     def keys_of(self, kind: str) -> list[tuple[str, ...]]:
         """Return the users, the permissions, or the roles of existing users."""
         if kind == "users":
             return [(user,) for user in self.users]
         if kind == "roles":
-            return [(role, user) for role, user in self.bindings if user in self.users or not self.users]
+            return [(role, user) for role, user in self.bindings if not self.lacks(user)]
         return list(self.permissions)
 
     def digest_password(self, user: str) -> str:

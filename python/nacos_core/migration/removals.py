@@ -98,6 +98,9 @@ class Remover:
         """Return what only the target has, if a run that the state does not know may have copied it."""
         if self._source.is_partial or self.gap:
             return []
+        has_data = any(keys for (kind, _), keys in self._ledger.seen.items() if kind != "namespaces")
+        if not has_data and not self._ledger.known:
+            self._state.admit_unknown_run()  # an empty source may have taken the place of another one
         is_suspect, found = self._state.has_unknown_run(), list[Item]()
         for kind in kinds:
             for namespace in [""] if kind in (*ACCOUNT_KINDS, "namespaces") else copied:

@@ -58,13 +58,13 @@ class ResourceCopier:
         for each in resources:
             for item in _items_of(namespace, each):
                 self._ledger.see(item)
-        self._configs.skipped |= {
-            (namespace, *key) for each in resources if not each.is_served for key in each.storage()
-        }
         if resources and not await self._has_registry(namespace):
             for each in resources:
                 await self._leave_behind(namespace, each)
             resources = []
+        self._configs.skipped |= {
+            (namespace, *key) for each in resources if not each.is_served for key in each.storage()
+        }
         copies = [_Copy(self._target, namespace, each, self._report) for each in resources]
         await run_all(_Copy.look, copies)
         await self._configs.copy(namespace)

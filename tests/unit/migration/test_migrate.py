@@ -15,7 +15,7 @@ import pytest
 import nacos_core.testing
 from nacos_core.migration import configs
 from nacos_core.tools import migrate
-from support.migration_sides import Side, named, treat_as_nacos
+from support.migration_sides import Side, named, open_http, treat_as_nacos
 from support.node_thread import NodeThread
 from support.patience import PATIENCE_S
 
@@ -70,7 +70,7 @@ def other_server() -> Iterator[nacos_core.testing.Server]:
 
 
 def open_side(server: nacos_core.testing.Server) -> Iterator[Side]:
-    with httpx.Client(base_url=f"{server.url}/nacos", timeout=PATIENCE_S, trust_env=False, verify=False) as http:
+    with open_http(server.url) as http:
         yield Side(server.url, http, "dev")
 
 

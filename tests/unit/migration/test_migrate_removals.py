@@ -13,13 +13,14 @@ from nacos_core.migration.source import RunningServer
 from nacos_core.migration.state import default_path
 from nacos_core.tools import migrate
 from support.migration_sides import Side, named, run, treat_as_nacos
-from unit.migration.test_migrate import Node, _own_state, new, node, old, other_server, server  # noqa: F401 - fixtures
+from unit.migration.test_migrate import _own_state, new, node, old, other_server, server  # noqa: F401 - fixtures
 from unit.migration.test_migrate_sources import CONFIGS, ONE, contents, pack, save
 
 if TYPE_CHECKING:
     from pathlib import Path
 
     import nacos_core.testing
+    from unit.migration.test_migrate import Node
 
 # ruff: noqa: F811 - the fixtures are imported
 
@@ -235,9 +236,29 @@ def test_state_of_a_release_names_removals(old: Side, new: Side, tmp_path: Path,
     assert named(run(old, new, "--missing", "remove", code=1), "removed") == {"configurations": ["dev/G/gone"]}
 
 
+@with_copies
+def test_way_back_without_the_state_refuses_what_may_be_removed(old: Side, new: Side, tmp_path: Path) -> None:
+    state_file(tmp_path).unlink()
+    old.instance("DELETE", 1)
+    old.account("DELETE", "ann")
+    for _ in range(2):
+        assert named(run(new, old, code=1), "refused").keys() == {"instances", "users", "roles", "permissions"}
+    assert (list(old.instances()), old.accounts("ann")) == ([2], set())
+    run(new, old, "--overwrite")
+    assert outline(old) == WHOLE
+
+
 def test_first_run_notes_what_only_the_target_has(old: Side, new: Side) -> None:
+    old.publish("a", namespaceId="public")
     new.account("POST", "bob")
     assert any("bob (users)" in note for note in run(old, new)["notes"])
+
+
+def test_new_and_empty_cluster_as_the_source_is_named(old: Side, new: Side) -> None:
+    """Its id is new, so the state has no entries."""
+    new.namespace = "public"
+    new.publish("a")
+    assert (named(run(old, new, code=1), "refused"), new.text("a")) == ({"configurations": ["public/G/a"]}, "1")
 
 
 def test_service_that_has_moved_stays(old: Side, new: Side) -> None:
