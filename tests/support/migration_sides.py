@@ -8,6 +8,7 @@ import re
 from contextlib import AsyncExitStack, asynccontextmanager, contextmanager, redirect_stderr, redirect_stdout
 from typing import TYPE_CHECKING, Any
 
+import httpx
 import pytest
 from anyio.from_thread import BlockingPortal, start_blocking_portal
 
@@ -25,9 +26,11 @@ if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Callable, Iterator
     from pathlib import Path
 
-    import httpx
-
 NO_CHECK = {"checkPort": "80", "useInstancePort4Check": "true", "healthChecker": '{"type":"NONE"}', "metadata": "{}"}
+
+
+def open_http(url: str) -> httpx.Client:
+    return httpx.Client(base_url=f"{url}/nacos", timeout=PATIENCE_S, trust_env=False, verify=False)
 
 
 class Side:
