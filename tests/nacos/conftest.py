@@ -42,6 +42,7 @@ _MARKERS = (
     "with_login: needs a Nacos with authentication",
     "without_grpc: the gRPC port of Nacos is closed, as behind an HTTP proxy",
     "live: cannot be replayed, so a node takes the place of Nacos in `make test`",
+    "nacos_2: for Nacos 2.x; all other tests are for Nacos 3",
     "real_only: runs only against a running Nacos, and is not recorded",
 )
 _HAS_PASSED = pytest.StashKey[bool]()
@@ -55,16 +56,21 @@ def pytest_configure(config: pytest.Config) -> None:
 def pytest_generate_tests(metafunc: pytest.Metafunc) -> None:
     if "nacos" not in metafunc.fixturenames or SERVER or _is_direct(metafunc.definition):
         return
-    pattern = "*-auth-on" if metafunc.definition.get_closest_marker("with_login") else "*-auth-*"
+    has_marker = metafunc.definition.get_closest_marker
+    pattern = f"{2 if has_marker('nacos_2') else 3}.*-auth-{'on' if has_marker('with_login') else '*'}"
     metafunc.parametrize("nacos", sorted(each.name for each in RECORDINGS.glob(pattern)), indirect=True)
 
 
 def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
-    if SERVER and REAL_PASSWORD:
-        return
-    marker = "with_login" if SERVER else "real_only"
-    config.hook.pytest_deselected(items=[each for each in items if each.get_closest_marker(marker)])
-    items[:] = [each for each in items if not each.get_closest_marker(marker)]
+    config.hook.pytest_deselected(items=[each for each in items if not _can_run(each)])
+    items[:] = filter(_can_run, items)
+
+
+def _can_run(test: pytest.Item) -> bool:
+    if not SERVER:
+        return not test.get_closest_marker("real_only")
+    is_for_release = bool(test.get_closest_marker("nacos_2")) == _find_server()[1].startswith("2.")
+    return is_for_release and bool(REAL_PASSWORD or not test.get_closest_marker("with_login"))
 
 
 @pytest.hookimpl(wrapper=True)
@@ -116,9 +122,14 @@ def _find_server() -> tuple[str, str]:
     os.environ[guard.NETWORKS] = ",".join(filter(None, [os.environ.get(guard.NETWORKS), address]))
     url = str(named.copy_with(host=address, port=named.port or 8848))
     with httpx.Client(base_url=f"{url}/nacos", timeout=PATIENCE_S, trust_env=False, verify=False) as http:
-        state = parse_state(http.get("v3/admin/core/state"))
-    assert state is not None, f"there is no Nacos 3 at {SERVER}"
+        try:
+            state = parse_state(http.get("v3/admin/core/state")) or parse_state(http.get("v1/console/server/state"))
+        except httpx.HTTPError:
+            state = None
+    if state is None:
+        raise pytest.UsageError(f"no Nacos answers at {SERVER}")
     has_login = str(state.get("auth_enabled")).lower() == "true"
-    assert has_login == bool(REAL_PASSWORD), "set NACOS_TEST_PASSWORD if authentication is on, and only then"
+    if has_login != bool(REAL_PASSWORD):
+        raise pytest.UsageError("set NACOS_TEST_PASSWORD if authentication is on, and only then")
     release = ".".join(str(state["version"]).split(".")[:2])
     return url, f"{release}-auth-{'on' if has_login else 'off'}"

@@ -1,0 +1,105 @@
+"""The client and the commands with Nacos 2.x, which has only the older versions of the HTTP API."""
+
+from __future__ import annotations
+
+import zipfile
+from typing import TYPE_CHECKING, Any
+
+import pytest
+
+from nacos_core import ServerRefused
+from nacos_core.client import own_writes
+from nacos_core.tools import config_apply
+from support.patience import PATIENCE_S
+
+if TYPE_CHECKING:
+    from pathlib import Path
+
+    from support.nacos_target import Nacos
+
+pytestmark = pytest.mark.nacos_2
+
+
+@pytest.fixture
+def namespace(nacos: Nacos) -> str:
+    name = nacos.namespace = nacos.unique("test")
+    assert nacos.http.post("v1/console/namespaces", data={"customNamespaceId": name, "namespaceName": name}).json()
+    return name
+
+
+def publish(nacos: Nacos, data_id: str, content: str, **attributes: str) -> None:
+    key = {"tenant": nacos.namespace, "group": "g", "dataId": data_id}
+    assert nacos.http.post("v1/cs/configs", data=key | {"content": content} | attributes).json()
+
+
+def read_all(nacos: Nacos, namespace: str) -> dict[str, str]:
+    query = {"tenant": namespace, "dataId": "", "group": "", "pageNo": "1", "pageSize": "9", "search": "blur"}
+    return {it["dataId"]: it["content"] for it in nacos.http.get("v1/cs/configs", params=query).json()["pageItems"]}
+
+
+def test_commands_for_configurations(nacos: Nacos, namespace: str, tmp_path: Path) -> None:
+    def config(*arguments: object) -> Any:
+        return nacos.run("config", *arguments, "--namespace", namespace, "--group", "g")
+
+    attributes = {"type": "yaml", "desc": "订单", "schema": "{}", "appName": "shop"}
+    publish(nacos, "a", "a: 1", **attributes)
+    assert config("set", "a", "a: 2")[::2] == config("set", "new.json", "{}")[::2] == (0, "")
+    found = nacos.http.get("v1/cs/configs", params={"tenant": namespace, "group": "g", "dataId": "a", "show": "all"})
+    assert found.json().items() >= (attributes | {"content": "a: 2"}).items()
+    assert sorted(each["type"] for each in config("list", "--json").json()) == ["json", "yaml"]
+    assert config("get", "a", "--event", config("history", "a", "--json").json()[0]["id"]).out == "a: 1"
+    assert config("export", tmp_path / "a.zip")[::2] == (0, "")
+    with zipfile.ZipFile(tmp_path / "a.zip") as archive:
+        assert archive.read("g/a") == b"a: 2"
+    assert config("import", tmp_path / "a.zip", "--policy", "overwrite") == (0, "2 published\n", "")
+
+
+@pytest.mark.parametrize("tool", ["namespace", "user", "review", "cluster"])
+def test_command_for_a_later_api_names_the_version(nacos: Nacos, tool: str) -> None:
+    refused = nacos.run(tool, "list")
+    assert (refused.code, "it is Nacos 2." in refused.err) == (1, True), refused
+
+
+def test_client_reads_its_own_writes(nacos: Nacos, namespace: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(own_writes, "CLIENT_OWN_WRITE_SECONDS", PATIENCE_S)
+    with nacos.connect() as client:
+        client.config.publish("a", "1")
+        assert client.config.get("a").content == "1"
+        client.naming.register("web", "127.0.0.1", 1)
+        assert client.naming.select_one("web").port == 1
+        client.naming.deregister("web", "127.0.0.1", 1)
+        assert client.naming.select_one("web") is None
+        with pytest.raises(ServerRefused, match="no locks"), client.locks.hold("report", wait_seconds=0):
+            pass
+
+
+def test_folder_is_applied_one_by_one(
+    nacos: Nacos, namespace: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    folder, new = tmp_path / "folder", nacos.unique("dev")
+    configs = folder / "namespaces" / namespace / "configs"
+    publish(nacos, "a.yml", "v: 1", type="yaml", config_tags="b,a")
+    publish(nacos, "old", "old")
+    assert nacos.run("config", "export", "--folder", folder, "--namespace", namespace)[::2] == (0, "")
+    assert nacos.run("config", "plan", folder, "--prune", "--exit-code").code == 0
+    (configs / "g/old").unlink()
+    (configs / "g/a.yml").write_text("v: 2")
+    (folder / "namespaces" / new / "configs").mkdir(parents=True)
+    (folder / "namespaces" / new / "configs/n.txt").write_text("n")
+    applied = nacos.run("config", "apply", folder, "--prune", "--yes")
+    assert (applied.code, "not all or nothing" in applied.err) == (0, True), applied
+    assert (read_all(nacos, namespace), read_all(nacos, new)) == ({"a.yml": "v: 2"}, {"n.txt": "n"})
+    assert new in nacos.http.get("v1/console/namespaces").text
+    assert nacos.run("config", "plan", folder, "--prune", "--exit-code").code == 0
+    assert "records no applies" in nacos.run("config", "undo", "1").err
+
+    async def publish_before_writing(*_: object) -> bool:
+        publish(nacos, "a.yml", "theirs")
+        return True
+
+    (configs / "g/a.yml").write_text("v: 3")
+    (configs / "0.txt").write_text("first")
+    monkeypatch.setattr(config_apply, "_confirm", publish_before_writing)
+    refused = nacos.run("config", "apply", folder)
+    assert (refused.code, "nothing was applied" in refused.err) == (1, True), refused
+    assert read_all(nacos, namespace) == {"a.yml": "theirs"}
