@@ -176,3 +176,16 @@ async def test_publication_at_a_follower_is_traced_to_its_push(collector: Collec
             await trio.to_thread.run_sync(publish_to_listener, port)
     request = collector.find(f"POST {phrases.V1_CONFIG}")
     assert {collector.find(name).parent_span_id for name in ("log", "replication", "push")} == {request.span_id}
+
+
+def test_bulk_removal_ends_the_gray_releases_as_without_traces(collector: Collector, tmp_path: Path) -> None:
+    path, key = "/nacos/v3/admin/cs/config", {"dataId": "a", "groupName": phrases.GROUP}
+
+    def use(port: int) -> None:
+        for release in ({}, {"tag": "t"}):
+            assert call_http(port, "POST", path, form=key | release | {"content": "x"}).status == 200
+        id = call_http(port, "GET", path, key).json["data"]["id"]
+        assert call_http(port, "DELETE", f"{path}/batch", {"ids": id}, headers=CONTEXT).status == 200
+        assert call_http(port, "GET", f"{path}/gray/list", key).json["data"] == []
+
+    run_traced(collector, tmp_path, use)

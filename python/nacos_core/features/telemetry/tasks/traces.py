@@ -93,7 +93,7 @@ class Traces:
             handlers[kind] = self._traced(handlers[kind], describe)
         context.hub = cast("Hub", _TracedHub(context.hub, self.end_request))
         context.propose = self._traced_propose(context.propose)
-        context.background.proposer = Proposer(self._raft, self._traced_propose(self._raft.propose))
+        context.background.proposer = Proposer(self._raft, self._traced_propose(context.background.proposer.propose))
         context.pushes.observe(self)
 
     def end_request(self, id: Id, *, is_error: bool, status: int | None = None) -> None:
