@@ -6,10 +6,12 @@ import json
 from typing import TYPE_CHECKING, Any
 
 import pytest
+import trio
 
 import nacos_core.testing
 from nacos_core.errors import NotReady
-from nacos_core.features.config.commands import RemoveConfig, RemoveGray
+from nacos_core.features.config.commands import PublishGray, RemoveConfig, RemoveGray
+from nacos_core.features.config.gray import parse_terms
 from nacos_core.replication.proposals import Proposer
 from support.accounts import ADMINISTRATOR_PASSWORD
 from support.reviews import CONFIG, KEY, Team, id_of
@@ -165,6 +167,21 @@ def test_creation_keeps_releases_published_after_the_removal(config: Config) -> 
     config.publish("another", tag="t1")
     config.publish("new")
     assert config.listed() == ["beta", "tag_t1"]
+
+
+def test_removal_keeps_a_release_that_follows_it_in_the_same_batch(config: Config) -> None:
+    server, key = config.node.server, ("public", phrases.GROUP, config.data_id)
+    terms = parse_terms("", "t1", {}.get)
+    assert terms is not None
+
+    async def write_both() -> None:
+        proposer, removed = server._running.node._proposer, trio.Event()
+        proposer.propose(RemoveConfig(*key), lambda _: removed.set())
+        await proposer.apply(PublishGray(*key, terms.name, terms.priority, terms.kind, terms.rule, b"new", "text"))
+        await removed.wait()
+
+    server._background.wait_for(write_both())
+    assert config.listed() == ["tag_t1"]
 
 
 def test_release_that_cannot_be_ended_is_reported(config: Config, monkeypatch: pytest.MonkeyPatch) -> None:

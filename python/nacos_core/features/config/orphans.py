@@ -27,7 +27,9 @@ def build_endings(configs: "Configs", command: "Command", after_id: int) -> list
     """
     if isinstance(command, RemoveConfig) and not configs.md5(*command.key):  # also if it did not exist before
         by = command.source_user, command.source_ip, command.message
-        return [RemoveGray(*command.key, each.name, *by) for each in configs.grays(*command.key)]
+        names = [each.name for each in configs.grays(*command.key)]
+        newer = _find_newer(configs, command.key, after_id) if names else ()
+        return [RemoveGray(*command.key, name, *by) for name in names if name not in newer]
     if isinstance(command, PublishConfig) and not configs.grays(*command.key):  # the frequent case
         return []
     last_id = configs.last_event_id
@@ -37,6 +39,16 @@ def build_endings(configs: "Configs", command: "Command", after_id: int) -> list
         if each.id > after_id and each.gray is None and each.operation != "U"
     }
     return [ending for key in sorted(keys) if configs.grays(*key) for ending in _end_orphans(configs, key)]
+
+
+def _find_newer(configs: "Configs", key: "ConfigKey", after_id: int) -> set[str]:
+    """Return the releases that have changed since a removal after the event ``after_id``, such as in its batch."""
+    names: set[str] = set()
+    for event in configs.history(*key, 0, limits.HISTORY_PAGE_SIZE_MAX)[1]:
+        if event.gray is None:
+            return names if event.id > after_id else set()
+        names.add(event.gray[0])
+    return set()
 
 
 def _end_orphans(configs: "Configs", key: "ConfigKey") -> list[RemoveGray]:
