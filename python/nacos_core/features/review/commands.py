@@ -63,6 +63,9 @@ class Unprotect(_OfReview, frozen=True, tag="namespace.unprotect"):
     def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
         return state[Reviews].unprotect(self.namespace)
 
+    def was_refused(self, outcome: RawOutcome) -> bool:
+        return outcome is False or super().was_refused(outcome)
+
     def describe(self) -> tuple[str, str]:
         return f"namespace {self.namespace}", ""
 

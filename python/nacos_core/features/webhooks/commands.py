@@ -67,6 +67,9 @@ class RemoveTarget(_OfWebhooks, frozen=True, tag="webhook.remove"):
     def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
         return state[Webhooks].remove(self.name)
 
+    def was_refused(self, outcome: RawOutcome) -> bool:
+        return outcome is False or super().was_refused(outcome)
+
     def describe(self) -> tuple[str, str]:
         return f"webhook {self.name}", ""
 

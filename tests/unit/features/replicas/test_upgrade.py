@@ -21,7 +21,8 @@ from nacos_core.features.locks.model import MUTEX, Claimant
 from nacos_core.features.namespaces.commands import CreateNamespace
 from nacos_core.features.replicas.commands import FinishUpgrade
 from nacos_core.features.replicas.tasks.versions import Versions
-from nacos_core.features.review.commands import Override, Permit, Protect, SaveRequest
+from nacos_core.features.review.commands import Override, Permit, Protect, SaveRequest, Unprotect
+from nacos_core.features.webhooks.commands import RemoveTarget
 from nacos_core.node.features import decode_command, make_state_machine
 from nacos_core.replication.commands import Command, encode, find_needed_version
 from nacos_core.replication.versions import VERSION, MembersTooOld, UpgradeUnfinished, VersionState
@@ -106,6 +107,12 @@ async def test_step_lasts_and_passes_protected_namespaces(old_folder: Path) -> N
         await node.finish_upgrade()
     async with open_node(port=None, data=old_folder) as node:
         assert await apply(node, NEWEST) == 0
+
+
+@pytest.mark.parametrize("command", [RemoveTarget("unknown"), Unprotect("dev")], ids=["webhook", "protection"])
+async def test_removal_that_finds_nothing_leaves_the_way_back(old_folder: Path, command: Command) -> None:
+    async with open_node(port=None, data=old_folder) as node:
+        assert (await apply(node, command), versions(node)) == (False, (0, 0))
 
 
 def test_commands_inside_others_need_their_version(monkeypatch: pytest.MonkeyPatch) -> None:
