@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Any
 import pytest
 
 import nacos_core.testing
+from nacos_core.features.config.schema import TYPES
 from nacos_core.tools import config, config_gray
 from wire.client import call_http
 
@@ -91,6 +92,27 @@ def test_formal_change_during_a_release_is_reported_and_protected(commands: Comm
     assert commands.succeed("get", "a.yaml") == "v: 2"
 
 
+def test_import_that_overwrites_names_the_running_releases(commands: Commands, tmp_path: Path) -> None:
+    archive = str(tmp_path / "archive.zip")
+    assert commands.run("export", archive)[0] == 0
+    commands.succeed("gray", "start", "a.yaml", "v: 2", "--percent", "20")
+    for policy, is_named in (("skip", False), ("overwrite", True)):
+        code, _, errors = commands.run("import", archive, "--policy", policy)
+        assert (code, "the gray release percent of public/DEFAULT_GROUP/a.yaml runs" in errors) == (0, is_named)
+
+
+def test_undo_names_the_releases_of_its_configurations(commands: Commands, tmp_path: Path) -> None:
+    (tmp_path / "configs/DEFAULT_GROUP").mkdir(parents=True)
+    (tmp_path / "configs/DEFAULT_GROUP/a.yaml").write_text("v: 3")
+    id = json.loads(commands.run("apply", str(tmp_path), "--json")[1])["id"]
+    commands.succeed("set", "other.yaml", "v: 1")
+    for data_id in ("a.yaml", "other.yaml"):
+        commands.succeed("gray", "start", data_id, "v: 2", "--percent", "20")
+    code, _, errors = commands.run("undo", str(id))
+    assert (code, "the gray release percent of public/DEFAULT_GROUP/a.yaml runs" in errors) == (0, True)
+    assert "other.yaml" not in errors
+
+
 @pytest.mark.parametrize(
     "rule",
     [("--percent", ""), ("--ips", ""), ("--percent", "101"), ("--tag", "t", "--name", "n"), ("--labels", "a in")],
@@ -107,6 +129,12 @@ def test_server_without_our_routes_gets_no_release(commands: Commands, monkeypat
     code, _, errors = commands.run("gray", "start", "a.yaml", "v: 3", "--percent", "20")
     assert (code, "cannot manage gray releases" in errors) == (1, True)
     assert [each["grayName"] for each in commands.json("history", "a.yaml")] == ["", None]
+
+
+def test_plan_says_that_a_long_content_is_not_checked(commands: Commands, tmp_path: Path) -> None:
+    (tmp_path / "configs/DEFAULT_GROUP").mkdir(parents=True)
+    (tmp_path / "configs/DEFAULT_GROUP/a.yaml").write_text("a: b: c" + " " * TYPES["yaml"])
+    assert "public/DEFAULT_GROUP/a.yaml is too long to be checked as yaml" in commands.run("plan", str(tmp_path))[2]
 
 
 def test_schema_file_without_a_schema_is_refused(commands: Commands, tmp_path: Path) -> None:

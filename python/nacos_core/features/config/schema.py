@@ -131,7 +131,7 @@ def find_subject(hub: "Hub", command: Command) -> Subject | None:
     schema = schema if schema and not schema.isspace() else ""
     key = (command.namespace, command.group, command.data_id)
     if not schema and len(content) > TYPES.get(type, len(content)):
-        _logger.info(
+        _logger.warning(
             "content is too long to be validated: type=%s limit_bytes=%d config=%s/%s/%s", type, TYPES[type], *key
         )
         return None

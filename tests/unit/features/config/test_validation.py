@@ -173,7 +173,7 @@ async def test_repeated_key_is_refused_with_both_lines() -> None:
 
 
 async def test_content_too_long_for_a_check_is_published_and_logged(caplog: pytest.LogCaptureFixture) -> None:
-    caplog.set_level(logging.INFO, "nacos_core.features.config.schema")
+    caplog.set_level(logging.WARNING, "nacos_core.features.config.schema")
     async with a_node(Strictness.ERROR) as node:
         await node.config.publish("a", "a: b: c" + " " * TYPES["yaml"], type="yaml")
         assert caplog.messages == [
