@@ -5,7 +5,9 @@ so that a content has the same md5 as its file.
 """
 
 import codecs
+import os
 import re
+import sys
 from typing import Final, NamedTuple
 
 _MARKS: Final = (  # UTF-32 first, because its mark starts with that of UTF-16
@@ -97,3 +99,13 @@ def _looks_like_utf16(data: bytes) -> bool:
     sample = data[:_UTF16_SAMPLE_BYTES]
     zeros_count, others_count = sorted((sample[0::2].count(0), sample[1::2].count(0)), reverse=True)
     return zeros_count * 4 > len(sample) and others_count * 16 <= len(sample)
+
+
+def from_system(text: str) -> str:
+    """Return an argument or a file name as text. Bytes that the locale cannot decode count as UTF-8."""
+    return text.encode(errors="surrogateescape").decode(errors="surrogateescape")
+
+
+def to_system(name: str) -> str:
+    """Return a file name for the disk. In an ASCII locale, which has no other letters, it is written as UTF-8."""
+    return os.fsdecode(name.encode()) if sys.getfilesystemencoding() == "ascii" else name

@@ -17,6 +17,7 @@ from nacos_core.features.ai import archives
 from nacos_core.features.config.difference import unified
 from nacos_core.names import namespace_of
 from nacos_core.printable import to_lines
+from nacos_core.text_files import from_system, to_system
 from nacos_core.tools import remote, review_options
 from nacos_core.tools.ai_files import Selection
 from nacos_core.tools.parser import Parser
@@ -37,6 +38,7 @@ MAIN_FILES: Final = {
 _USUAL_PROMPT_NAMES: Final = frozenset({"system", "user", "prompt", "template", "instructions", "index", "readme"})
 """Collections have a folder for each prompt, and a file with such a name in each."""
 _SKIPPED_LINES_COUNT_MAX: Final = 20
+_TEXT_ARGUMENTS: Final = ("name", "message", "description", "tags", "file", "owner", "user", "review", "override")
 
 
 def build_parser() -> Parser:
@@ -102,6 +104,9 @@ def main(arguments: list[str]) -> int:
     """Run the command. Return one of the exit codes that ``remote`` defines."""
     args = build_parser().parse_args(arguments)
     args.namespace = namespace_of(args.namespace)
+    for name in _TEXT_ARGUMENTS:
+        if text := getattr(args, name, None):
+            setattr(args, name, from_system(text))
     return remote.run(f"ai {args.command}", partial(_run, args))
 
 
@@ -172,9 +177,10 @@ async def _get(args: "argparse.Namespace", resource: RemoteResource) -> int:
     files = {wanted: files[wanted]} if args.file else files
     archives.check_paths(files)  # the server is not trusted with the disk
     for path, content in files.items():
-        (args.output / path).parent.mkdir(parents=True, exist_ok=True)
-        (args.output / path).touch(0o777 if archives.is_executable(resource.modes, path, content) else 0o666)
-        (args.output / path).write_bytes(content)
+        file = args.output / to_system(path)
+        file.parent.mkdir(parents=True, exist_ok=True)
+        file.touch(0o777 if archives.is_executable(resource.modes, path, content) else 0o666)
+        file.write_bytes(content)
     _report(
         args, f"saved {len(files)} files of {args.name} {version} in {args.output}", version=version, files=[*files]
     )
@@ -288,7 +294,7 @@ async def _change(args: "argparse.Namespace", resource: RemoteResource) -> None:
 
 
 def _report(args: "argparse.Namespace", text: str, **fields: object) -> None:
-    print_json({"resourceType": args.kind, "name": args.name, **fields}) if args.json else print_line(text)
+    print_json({"resourceType": args.kind, "name": args.name, **fields}) if args.json else print_line(from_system(text))
 
 
 def _read_version(args: "argparse.Namespace") -> Selection:
@@ -315,7 +321,7 @@ def _read_version(args: "argparse.Namespace") -> Selection:
             args.name = args.name or package.read_name(files)
             args.version = args.version or next(map(normalize_version, package.read_heading(files).versions), None)
         elif not args.name:
-            args.name = path.resolve().stem if args.kind == "prompt" else _read_name(files[main])
+            args.name = from_system(path.resolve().stem) if args.kind == "prompt" else _read_name(files[main])
     except (InvalidParameter, *DECODING_ERRORS) as error:
         raise SettingsError(f"{path}: {error}") from None
     return selection

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Final
 
 from nacos_core.errors import InvalidParameter
 from nacos_core.features.ai import archives, private_files
+from nacos_core.text_files import from_system
 from nacos_core.tools import git_ignore, remote
 
 if TYPE_CHECKING:
@@ -58,9 +59,9 @@ class Selection:
                     " copy the content instead, or add it to .gitignore"
                 )
             found[path] = plain[target]
-        archives.check_sizes([(path, status.st_size) for path, status in found.items()])
-        for path, status in found.items():
-            target = links.get(path, root / path)
+        archives.check_sizes([(from_system(path), status.st_size) for path, status in found.items()])
+        for name, status in found.items():
+            path, target = from_system(name), links.get(name, root / name)
             content = remote.read_bytes(target)
             if private_files.is_secret(target.name, content):
                 self.skipped[path] = _SECRET
@@ -81,9 +82,9 @@ class Selection:
                 and path != self._main
                 and (source := git_ignore.find_source(rules, each, is_folder=is_folder))
             ):
-                reason = f"ignored by {os.path.relpath(source, root)}"
+                reason = f"ignored by {from_system(os.path.relpath(source, root))}"
             if reason:
-                self.skipped[f"{path}/" if is_folder else path] = reason
+                self.skipped[from_system(f"{path}/" if is_folder else path)] = reason
             elif is_folder:
                 self._scan(root, each, rules, found)
             else:

@@ -7,6 +7,8 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Final, NamedTuple
 
+from nacos_core.text_files import from_system
+
 _CLASSES: Final = {
     "alnum": "a-zA-Z0-9",
     "alpha": "a-zA-Z",
@@ -35,7 +37,7 @@ class Rule(NamedTuple):
 
     def matches(self, path: Path, *, is_folder: bool) -> bool:
         """Return whether it names this path itself. Git never looks into an ignored folder."""
-        return (is_folder or not self.is_for_folders) and self.pattern.fullmatch(str(path)) is not None
+        return (is_folder or not self.is_for_folders) and bool(self.pattern.fullmatch(from_system(str(path))))
 
 
 def find_source(rules: list[Rule], path: Path, *, is_folder: bool) -> Path | None:
@@ -89,7 +91,7 @@ def _find_user_file(root: Path | None) -> Path:
 
 def _parse(line: str, folder: Path, source: Path) -> Rule:
     pattern = line.removeprefix("!").removesuffix("/")
-    start = re.escape(str(folder).rstrip("/")) + ("/" if "/" in pattern else "/(?:.*/)?")
+    start = re.escape(from_system(str(folder)).rstrip("/")) + ("/" if "/" in pattern else "/(?:.*/)?")
     expression = start + "".join(_translate(pattern.removeprefix("/")))
     return Rule(source, re.compile(expression, re.DOTALL), line.endswith("/"), not line.startswith("!"))
 

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import json
 import os
+import subprocess
+import sys
 from typing import TYPE_CHECKING, TypeAlias
 
 import pytest
@@ -176,3 +178,24 @@ def test_prompts_with_one_file_name_do_not_merge_unnoticed(run: Run, tmp_path: P
     assert run("publish prompt b/system.md --name system") == "prompt system 0.0.2 is online\n"
     run("publish prompt a/review.md")
     assert "existing prompt review" in run("publish prompt b/review.md --json")
+
+
+def test_names_and_texts_are_utf_8_in_an_ascii_locale(server: nacos_core.testing.Server, tmp_path: Path) -> None:
+    def run(line: str) -> str:
+        command = [sys.executable, "-X", "utf8=0", "-m", "nacos_core", "ai", *line.split(), "--server", server.url]
+        environment = os.environ | {"LC_ALL": "C"}
+        done = subprocess.run([each.encode() for each in command], cwd=tmp_path, env=environment, capture_output=True)
+        assert done.returncode == 0, done.stderr
+        return done.stdout.decode()
+
+    def on_disk(path: str) -> str:
+        return os.fsdecode(path.encode())
+
+    server.reset()
+    files = {"SKILL.md": SKILL, ".gitignore": "/草稿?".encode(), "说明/é.md": b"sent", "草稿一": b"ignored"}
+    write(tmp_path / on_disk("技能"), {on_disk(path): content for path, content in files.items()})
+    published = json.loads(run("publish skill 技能 -m 第一版 --json"))
+    assert (published["files"], list(published["skipped"])) == ([".gitignore", "SKILL.md", "说明/é.md"], ["草稿一"])
+    assert "第一版" in run("show skill pdf")
+    assert "in 副本" in run("get skill pdf --file 说明/é.md --output 副本")
+    assert (tmp_path / on_disk("副本/说明/é.md")).read_bytes() == b"sent"

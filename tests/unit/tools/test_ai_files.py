@@ -23,7 +23,7 @@ def select(folder: Path, files: dict[str, str]) -> Selection:
     folder.mkdir(parents=True, exist_ok=True)
     for path, content in ({"SKILL.md": ""} | files).items():
         (folder / path).parent.mkdir(parents=True, exist_ok=True)
-        (folder / path).write_text(content)
+        (folder / path).write_text(content, encoding="utf-8")
     selection = Selection("SKILL.md")
     selection.read_folder(folder)
     return selection
