@@ -155,7 +155,7 @@ def test_v1_detail_contains_all_attributes(shop: Shop) -> None:
     assert set(shown) == NAMES_V1_WHOLE
     assert (shown["content"], shown["configTags"], shown["desc"]) == ("port: 80", "red,blue", "d")
     answer = call_http(shop.node.port, "GET", V1, query | {"dataId": "none"})
-    assert (answer.status, answer.text) == (404, "caused: Config not exist, please publish Config first.;")
+    assert (answer.status, answer.text) == (200, ""), "as Nacos answers"
 
 
 def test_v1_catalog_omits_the_content(shop: Shop) -> None:
