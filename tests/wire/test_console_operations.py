@@ -6,19 +6,18 @@ import time
 from typing import TYPE_CHECKING, Any
 
 from nacos_core import __version__
-from support.cluster_process import wait_until
-from support.patience import PATIENCE_S
 from wire import phrases
 from wire.client import call_http
 
 if TYPE_CHECKING:
     from support.node_process import NodeProcess
+    from support.timed_node import TimedNode
     from wire.client import GrpcConnection
 
 CLUSTER = "/nacos/v3/console/core/cluster"
 
 
-def get(node: NodeProcess, path: str, **query: object) -> Any:
+def get(node: NodeProcess | TimedNode, path: str, **query: object) -> Any:
     answer = call_http(node.port, "GET", path, query)
     assert answer.json["code"] == 0, answer
     return answer.json["data"]
@@ -33,16 +32,12 @@ def test_members_are_described(node: NodeProcess) -> None:
     assert member["memoryBytes"] > 10_000_000
 
 
-def test_samples_show_the_load_of_the_node(node: NodeProcess) -> None:
-    samples: list[Any] = []
-
-    def has_requests() -> bool:
-        time.sleep(0.2)
-        samples[:] = get(node, f"{CLUSTER}/samples")
-        return bool(samples) and samples[-1]["httpRequests"] > 0
-
-    wait_until(has_requests, PATIENCE_S, lambda: f"no requests in {samples}")
-    last = samples[-1]
+def test_samples_show_the_load_of_the_node(timed_node: TimedNode) -> None:
+    for _ in range(3):
+        get(timed_node, f"{CLUSTER}/samples")
+        timed_node.server.advance(seconds=5)
+    last = get(timed_node, f"{CLUSTER}/samples")[-1]
+    assert last["httpRequests"] > 0
     assert abs(last["time"] / 1000 - time.time()) < 60
     assert last["processors"] > 0
     assert last["memoryBytes"] > 10_000_000

@@ -189,7 +189,7 @@ class Writes:
 
 
 @pytest.fixture
-async def leader(log: Log, autojump_clock: trio.testing.MockClock) -> AsyncIterator[Writes]:
+async def leader(log: Log) -> AsyncIterator[Writes]:
     writes = Writes(log)
     async with trio.open_nursery() as nursery:
 
@@ -206,7 +206,7 @@ async def leader(log: Log, autojump_clock: trio.testing.MockClock) -> AsyncItera
         nursery.cancel_scope.cancel()
 
 
-async def test_leader_proposes_to_delete_expired_locks(leader: Writes) -> None:
+async def test_leader_proposes_to_delete_expired_locks(leader: Writes, autojump_clock: trio.testing.MockClock) -> None:
     log = leader.log
     for number in range(LOCKS_EXPIRED_COUNT + 10):
         log.acquire(f"lock-{number}", 0, 1000)
@@ -222,7 +222,7 @@ async def test_leader_proposes_to_delete_expired_locks(leader: Writes) -> None:
     assert (len(log.machine[Locks]), leader.proposed_count) == (0, 2)
 
 
-async def test_failed_proposal_is_repeated_later(leader: Writes) -> None:
+async def test_failed_proposal_is_repeated_later(leader: Writes, autojump_clock: trio.testing.MockClock) -> None:
     leader.log.acquire("a", 0, 1000)
     leader.now_ms = 2000
     leader.takes_writes = False
