@@ -467,4 +467,5 @@ class GrpcConnection:
         self.pushes.append(push)
         if self.acknowledges and push.kind not in NEVER_ACKNOWLEDGED:
             answer = {"resultCode": 200, "errorCode": 0, "requestId": push.body.get("requestId")}
-            self.send(push.kind.removesuffix("Request") + "Response", answer)
+            with suppress(h2.exceptions.ProtocolError):  # the end of the connection has arrived together with the push
+                self.send(push.kind.removesuffix("Request") + "Response", answer)
