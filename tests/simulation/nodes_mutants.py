@@ -349,7 +349,7 @@ MUTANTS = [
     Mutant(release_nothing, usual, ("Free Locks Are Given", "Only What Is Over Expires", LOCKS)),
     Mutant(expire_locks_too_early, usual, ("Only What Is Over Expires", LOCKS)),
     Mutant(expire_by_the_own_clock, clocks, ("Mutual Exclusion", "Releases Free", LOCKS)),
-    Mutant(hold_by_the_own_clock, clocks, ("Mutual Exclusion", LOCKS)),
+    Mutant(hold_by_the_own_clock, clocks, ("Mutual Exclusion", "Releases Free", LOCKS)),
     Mutant(never_expire, usual, ("Heals",)),
     Mutant(locks_missing_in_snapshots, leader_changes, ("Mutual Exclusion", LOCKS)),
     Mutant(acknowledge_locks_before_they_are_committed, leader_changes, ("Acknowledged Stays",)),
