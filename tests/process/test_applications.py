@@ -266,6 +266,19 @@ def test_greenlets_wait_without_blocking_each_other(is_patched_first: bool, tmp_
 QUIET_PATCH = "import warnings\nwarnings.simplefilter('ignore')\n" + PATCH
 
 
+def test_first_hub_after_connect_imports_nothing(node: NodeThread) -> None:
+    """After a late patch, two threads create their hubs at once. They would deadlock in a common import."""
+    program = """
+        import gevent.monkey, nacos_core, sys
+
+        client = nacos_core.connect()
+        before = set(sys.modules)
+        gevent.get_hub()
+        print([name for name in set(sys.modules) - before if name.startswith(("gevent", "pprint"))])
+    """
+    assert run_program(inspect.cleandoc(program), node) == "[]\n"
+
+
 @pytest.mark.parametrize("start", ["", PATCH], ids=["plain", "gevent"])
 def test_forked_process_does_not_keep_connection_of_killed_parent(start: str, node: NodeThread) -> None:
     program = """

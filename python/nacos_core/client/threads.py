@@ -48,6 +48,15 @@ def _original(module: Any, name: str) -> Any:
     return saved.get(module.__name__, {}).get(name) or getattr(module, name)
 
 
+def _prepare_hubs() -> None:
+    """Import the parts of a gevent hub. A thread without a hub deadlocks if it waits for another thread's import."""
+    config = import_module("gevent").config
+    for setting in ("loop", "format_context"):
+        getattr(config, setting)  # imports the configured class or function
+    for module in ("gevent.event", "gevent.select"):
+        import_module(module)
+
+
 def new_lock() -> threading.RLock:
     """Return a lock between threads of the operating system. Its holder must not wait for anything."""
     return _thread.RLock()
@@ -119,6 +128,7 @@ class Thread:
         if may_be_patched():
             # The login needs it. It imports trio, which starts a process; gevent allows that only in the main thread.
             import_module("httpcore")
+            _prepare_hubs()
             _original(_thread, "start_new_thread")(self._run, (run,))
         else:
             threading.Thread(target=self._run, args=(run,), name=name, daemon=True).start()
