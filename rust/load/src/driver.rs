@@ -271,7 +271,7 @@ impl<'a, C: Connection> Driver<'a, C> {
                 break;
             }
             let Some(index) = pacer.ready.pop_front() else { break };
-            if !self.alive[index] {
+            if !self.alive[index] || self.plan.quota.is_some_and(|quota| self.started[index] >= quota) {
                 continue;
             }
             if self.connections[index].room() == 0 {

@@ -37,31 +37,51 @@ fn connections(address: SocketAddr, count: usize) -> Vec<HttpConnection> {
     (0..count).map(|_| HttpConnection::open(address, false, requests.clone()).expect("a listening server")).collect()
 }
 
-fn plan(measured_ms: u64) -> Plan {
-    Plan { warm_up: Duration::from_millis(20), measured: Duration::from_millis(measured_ms), ..Plan::default() }
+/// Much longer than a busy machine needs.
+const PATIENCE: Duration = Duration::from_secs(120);
+
+/// Plan a number of requests for each connection, so that the result does not depend on the speed of the machine.
+fn counted(quota: u64) -> Plan {
+    Plan { measured: PATIENCE, quota: Some(quota), ..Plan::default() }
 }
 
 #[test]
 fn closed_loop_runs_without_errors() {
     let address = server(|socket| answer_all(socket, GOOD));
-    let plan = Plan { pid: Some(std::process::id()), ..plan(100) };
+    let plan = Plan { pid: Some(std::process::id()), ..counted(25) };
     let started = Instant::now();
     let outcome = run(&mut connections(address, 4), &plan).expect("a load");
-    assert_eq!((outcome.ledger.errors_count, &outcome.ledger.samples), (0, &vec![]));
-    assert!(outcome.ledger.answers_count > 20);
-    assert!((0.05..started.elapsed().as_secs_f64()).contains(&outcome.seconds));
-    assert!(outcome.generator_cpu_seconds > 0.0 && outcome.generator_cpu_seconds <= outcome.seconds);
+    let elapsed = started.elapsed();
+    assert_eq!((outcome.ledger.answers_count, outcome.ledger.errors_count), (100, 0));
+    assert!(outcome.ledger.samples.is_empty());
+    assert!(elapsed < PATIENCE, "the quota must end the load");
+    assert!(outcome.seconds > 0.0 && outcome.seconds <= elapsed.as_secs_f64());
+    assert!(outcome.generator_cpu_seconds > 0.0);
     assert!(outcome.server.is_some_and(|(before, after)| after.cpu_seconds >= before.cpu_seconds));
+}
+
+#[test]
+fn load_lasts_for_its_warm_up_and_measures_only_the_rest() {
+    let address = server(|socket| answer_all(socket, GOOD));
+    let plan = Plan { warm_up: Duration::from_millis(50), measured: Duration::from_millis(100), ..Plan::default() };
+    let started = Instant::now();
+    let outcome = run(&mut connections(address, 4), &plan).expect("a load");
+    let elapsed = started.elapsed();
+    assert!(elapsed >= plan.warm_up + plan.measured);
+    assert!(outcome.seconds <= (elapsed - plan.warm_up).as_secs_f64());
+    assert_eq!(outcome.ledger.errors_count, 0);
 }
 
 #[test]
 fn open_loop_keeps_its_rate() {
     let address = server(|socket| answer_all(socket, GOOD));
-    let plan = Plan { rate_per_second: Some(500.0), ..plan(400) };
-    let outcome = run(&mut connections(address, 4), &plan).expect("a load");
-    let rate = outcome.ledger.answers_count as f64 / outcome.seconds;
-    assert!((400.0..600.0).contains(&rate), "{rate}");
-    assert_eq!(outcome.ledger.errors_count, 0);
+    let plan = Plan { rate_per_second: Some(500.0), ..counted(50) };
+    let mut connections = connections(address, 4);
+    let mut driver = Driver::new(&mut connections, &plan).expect("a poll");
+    driver.drive().expect("a load");
+    assert_eq!((driver.ledger.answers_count, driver.ledger.errors_count), (200, 0));
+    assert!(driver.begin.elapsed() >= 199 * Duration::from_millis(2), "a request started before it was due");
+    assert_eq!(driver.pacer.map(|pacer| (pacer.interval_ns, pacer.started_count)), Some((2e6, 200)));
 }
 
 #[test]
@@ -78,27 +98,17 @@ fn open_loop_latency_includes_delayed_start() {
             }
         }
     });
-    let plan = Plan { warm_up: Duration::ZERO, rate_per_second: Some(200.0), ..plan(300) };
+    let plan = Plan { rate_per_second: Some(200.0), ..counted(60) };
     let outcome = run(&mut connections(address, 1), &plan).expect("a load");
     // About 30 requests were due during the pause, but only one was sent.
     assert!(outcome.ledger.latency_us(0.7) > 20_000.0, "{}", outcome.ledger.latency_us(0.7));
 }
 
 #[test]
-fn quota_ends_the_load() {
-    let address = server(|socket| answer_all(socket, GOOD));
-    let plan = Plan { warm_up: Duration::ZERO, quota: Some(25), ..plan(5_000) };
-    let outcome = run(&mut connections(address, 4), &plan).expect("a load");
-    assert_eq!((outcome.ledger.answers_count, outcome.ledger.errors_count), (100, 0));
-    assert!(outcome.seconds < 4.0);
-}
-
-#[test]
 fn error_responses_are_counted() {
     let address = server(|socket| answer_all(socket, b"HTTP/1.1 500 Oh\r\nContent-Length: 0\r\n\r\n"));
-    let outcome = run(&mut connections(address, 2), &plan(50)).expect("a load");
-    assert_eq!(outcome.ledger.answers_count, 0);
-    assert!(outcome.ledger.errors_count > 0);
+    let outcome = run(&mut connections(address, 2), &counted(5)).expect("a load");
+    assert_eq!((outcome.ledger.answers_count, outcome.ledger.errors_count), (0, 10));
     assert_eq!(outcome.ledger.samples, ["HTTP status 500: 0 bytes ``"]);
 }
 
@@ -108,7 +118,7 @@ fn server_disconnect_ends_load_with_errors() {
         let mut request = [0; REQUEST.len()];
         let _ = socket.read_exact(&mut request);
     });
-    let outcome = run(&mut connections(address, 3), &plan(5_000)).expect("a load");
+    let outcome = run(&mut connections(address, 3), &counted(5)).expect("a load");
     assert_eq!(outcome.ledger.errors_count, 3);
     assert!(outcome.ledger.samples[0].contains("closed"), "{:?}", outcome.ledger.samples);
 }
