@@ -1159,12 +1159,19 @@ class Configs:
         command.
         """
     def publish_run(
-        self, run: EntryRun, first: int, *, group: str | None = None, stop_at: frozenset[str] | None = None
+        self,
+        run: EntryRun,
+        first: int,
+        *,
+        group: str | None = None,
+        stop_at: frozenset[str] | None = None,
+        shift_ms: int = 0,
     ) -> tuple[list[str | list[str]], list[tuple[str, str, str]]]:
         """Store the publications of a run from the position `first` up to the next other command.
 
         Return the outcome of each, as in `publish`, and the keys of those that changed a content; with `group`, only
-        the keys in that group. A publication into a namespace of `stop_at` counts as another command.
+        the keys in that group. A publication into a namespace of `stop_at` counts as another command. `shift_ms` is
+        added to the stamps.
         """
 
 @final

@@ -281,7 +281,8 @@ impl Configs {
 
     /// Apply the publications from a position of a run up to the next other command. Return the outcome of each, and
     /// the keys of those that changed a content. A publication into a namespace of `stop_at` ends the run too.
-    #[pyo3(signature = (run, first, *, group = None, stop_at = None))]
+    /// `shift_ms` is added to the stamps.
+    #[pyo3(signature = (run, first, *, group = None, stop_at = None, shift_ms = 0))]
     fn publish_run<'py>(
         &self,
         py: Python<'py>,
@@ -289,13 +290,15 @@ impl Configs {
         first: usize,
         group: Option<&str>,
         stop_at: Option<&Bound<'py, PyFrozenSet>>,
+        shift_ms: i64,
     ) -> PyResult<(Bound<'py, PyList>, Bound<'py, PyList>)> {
         let stop_at = stop_at.filter(|namespaces| !namespaces.is_empty());
         let run = &run.get().0;
         let (mut published, mut changed) = (Vec::new(), Vec::new());
         let mut hub = self.lock();
         for (at, write) in run.writes().iter().enumerate().skip(first) {
-            let Some(publication) = read_publication(run.command(at).1, write.stamped_ms) else { break };
+            let now_ms = write.stamped_ms.saturating_add_signed(shift_ms);
+            let Some(publication) = read_publication(run.command(at).1, now_ms) else { break };
             let key = publication.key;
             if stop_at.is_some_and(|namespaces| namespaces.contains(key.0).unwrap_or(true)) {
                 break;
