@@ -14,6 +14,7 @@ const CHINESE: Record<string, string> = {
   behind: "变更延迟到达或无法到达，存储的数据已过期：请检查磁盘、网络和日志",
   command_failed: "一项变更在该成员上意外失败，且尚无其他成员确认其数据：请查看其日志",
   copied_folder: "{first} 使用了 {second} 的数据目录的副本：请将其停止，并用空的数据目录启动",
+  copy_paused: "该集群从备份恢复，Webhook、定时变更、逐步发布以及写入其他集群目录的备份均已暂停：若它取代原集群，请运行 `nacos-core cluster resume`",
   data_key: "该成员的密钥文件无法使用，下次启动可能失败：运行 `nacos-core key status` 查看原因",
   disk_full: "磁盘已满，无法更改存储的数据：请释放空间",
   leader_unreachable: "无法连接领导者，客户端将被转到其他成员：请修复网络",

@@ -11,6 +11,7 @@ from nacos_core.features.accounts.state import Accounts
 from nacos_core.features.ai.index import McpIndex
 from nacos_core.features.ai.state import Resources
 from nacos_core.features.backup import file_format
+from nacos_core.features.backup.copies import find_paused
 from nacos_core.features.backup.file_format import BackupRefused
 from nacos_core.features.config.quotas import Quotas
 from nacos_core.features.locks.state import Locks
@@ -86,6 +87,10 @@ class BackupContent:
         if not counts["ai-resources"]:  # most clusters do not use that registry
             del counts["ai-resources"]
         return counts | {"history-events": self._hub.configs.history_size()[0]}
+
+    def paused(self) -> list[str]:
+        """Return the names of everything that a restored copy pauses."""
+        return find_paused(self._state)
 
     def config(self, namespace: str, group: str, data_id: str) -> ConfigView | None:
         """Return a configuration, or None if the backup does not contain it."""

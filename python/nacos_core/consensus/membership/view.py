@@ -1,12 +1,13 @@
 """State of the cluster as a node sees it, and the operations of administrators on its members."""
 
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Final
 
 import msgspec
 import trio
 
-from nacos_core.consensus.raft.configuration import Member, RemoveMember
-from nacos_core.errors import MembershipRefused, NacosCoreError
+from nacos_core.consensus.raft.configuration import Member, RemoveMember, ResumeCopy
+from nacos_core.errors import MembershipRefused, NacosCoreError, OutcomeUnknown
+from nacos_core.replication.versions import FIRST_EXPLICIT_VERSION
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable
@@ -16,6 +17,9 @@ if TYPE_CHECKING:
     from nacos_core.consensus.membership.driver import ClusterDriver
     from nacos_core.consensus.raft.driver import RaftDriver
     from nacos_core.system.supervision import Starter
+
+_RESUME_SECONDS: Final = 5.0
+_RESUME_POLL_SECONDS: Final = 0.2
 
 
 class FollowerState(msgspec.Struct, frozen=True, rename="camel"):
@@ -97,6 +101,21 @@ class ClusterView:
     def founding_version(self) -> int:
         """See ``Configuration``."""
         return self._raft.replica.machine.state.founding_version
+
+    @property
+    def cluster_id(self) -> str:
+        """Id of the cluster; empty until this node is a member."""
+        configuration = self._raft.replica.machine.state.configuration
+        return "" if configuration is None else configuration.cluster_id
+
+    @property
+    def is_paused_copy(self) -> bool:
+        """See ``Configuration``. Only a committed entry ends the pause."""
+        replica = self._raft.replica
+        known = (
+            replica.applied_configuration[1] if replica.applied_configuration else replica.machine.state.configuration
+        )
+        return known is not None and known.is_paused_copy
 
     @property
     def stands_alone(self) -> bool:
@@ -184,6 +203,30 @@ class ClusterView:
     def transfer(self, name: str, done: "Callable[[NacosCoreError | None], None]") -> None:
         """Make the voter with this id or address the leader; by default the one with the most complete log."""
         self._do(done, lambda cluster: cluster.hand_over(self._id_of(name) if name else ""))
+
+    async def resume(self) -> bool:
+        """End the pause of a restored copy. Return False if there is none.
+
+        Raises:
+            MembershipRefused, NotReady, PeerUnreachable, OutcomeUnknown: see ``ClusterDriver.change_members``.
+        """
+        if not self.is_paused_copy:
+            return False
+        if self._cluster is None:
+            await self._raft.change(ResumeCopy())
+        elif self._cluster.version_of(self.leader_id) in range(FIRST_EXPLICIT_VERSION):
+            raise MembershipRefused("the leader is older than 0.3.0: upgrade it, or transfer the leadership")
+        else:
+            await self._cluster.change_members(ResumeCopy())
+        with trio.move_on_after(_RESUME_SECONDS):
+            await self.wait_resumed()
+            return True
+        raise OutcomeUnknown("no majority has confirmed the end of the pause: try again")
+
+    async def wait_resumed(self) -> None:
+        """Wait until this cluster is no paused copy."""
+        while self.is_paused_copy:  # noqa: ASYNC110 - an applied configuration has no event
+            await trio.sleep(_RESUME_POLL_SECONDS)
 
     def snapshot(self, name: str, done: "Callable[[NacosCoreError | None], None]") -> None:
         """Take a snapshot of this node. ``name`` may be empty, or must be its own id or address."""

@@ -62,7 +62,11 @@ class MoveMember(msgspec.Struct, frozen=True, array_like=True, tag="move"):
     that have exchanged their addresses would wait for each other."""
 
 
-Change: TypeAlias = AddMember | EnrolMember | PromoteMember | RemoveMember | MoveMember
+class ResumeCopy(msgspec.Struct, frozen=True, array_like=True, tag="resume"):
+    """End the pause of a restored cluster. Members before 0.3.0 must not get this request."""
+
+
+Change: TypeAlias = AddMember | EnrolMember | PromoteMember | RemoveMember | MoveMember | ResumeCopy
 
 
 class MetadataChangeError(Exception):
@@ -76,6 +80,8 @@ class Configuration(msgspec.Struct, frozen=True, array_like=True):
     members: tuple[Member, ...]
     founding_version: int = 0
     """The cluster version that all founders had; 0 before 0.3.0. Its commands need no step that finishes an upgrade."""
+    is_paused_copy: bool = False
+    """The cluster was restored from a backup, and nobody has allowed it to act in place of the original yet."""
 
     @staticmethod
     def make(cluster_id: str, members: "list[Member]", founding_version: int = 0) -> "Configuration":
@@ -149,6 +155,8 @@ class Configuration(msgspec.Struct, frozen=True, array_like=True):
                 return self._without_voter(node_id)
             case MoveMember():
                 return self._moved(change)
+            case ResumeCopy():
+                return msgspec.structs.replace(self, is_paused_copy=False)
 
     def encode(self) -> bytes:
         """Return the configuration as a log entry."""
@@ -172,17 +180,20 @@ class Configuration(msgspec.Struct, frozen=True, array_like=True):
             raise MetadataChangeError(f"node {member.node_id} is a member already")
         stale = self.at(member.address)
         rest = self if stale is None else self._without_voter(stale.node_id)
-        return Configuration.make(self.cluster_id, [*rest.members, member], self.founding_version)
+        return self._with([*rest.members, member])
 
     def _without_voter(self, node_id: str) -> "Configuration":
         if self.voters == (node_id,):
             raise MetadataChangeError(f"node {node_id} is the only voter")
         kept = [member for member in self.members if member.node_id != node_id]
-        return Configuration.make(self.cluster_id, kept, self.founding_version)
+        return self._with(kept)
 
     def _replaced(self, member: Member) -> "Configuration":
         kept = [other for other in self.members if other.node_id != member.node_id]
-        return Configuration.make(self.cluster_id, [*kept, member], self.founding_version)
+        return self._with([*kept, member])
+
+    def _with(self, members: list[Member]) -> "Configuration":
+        return msgspec.structs.replace(self, members=Configuration.make(self.cluster_id, members).members)
 
     def _existing(self, node_id: str) -> Member:
         member = self.find(node_id)

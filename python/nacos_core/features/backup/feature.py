@@ -1,13 +1,28 @@
 """Backups of the replicated state."""
 
 from collections.abc import Iterator
+from contextlib import suppress
+from functools import partial
 from typing import Final
 
+import trio
+
+from nacos_core.errors import NacosCoreError
 from nacos_core.features.backup import api
+from nacos_core.features.backup.copies import RESUME_COMMAND, find_paused
 from nacos_core.features.backup.tasks import Backups, make_backups
 from nacos_core.server.context import Context
 from nacos_core.server.feature import Feature, Host
 from nacos_core.server.metrics import Family, Sample, single
+from nacos_core.system.troubles import Trouble
+
+_FOLDER_SECONDS: Final = 5.0
+"""A network folder that hangs delays the start of a copy by at most this time."""
+_PAUSED: Final = Trouble(
+    "copy_paused",
+    "this cluster was restored from a backup, so webhooks, scheduled changes, rollouts and backups into the folder of "
+    f"another cluster are paused: if it replaces the original, run `{RESUME_COMMAND}`",
+)
 
 
 def _open(host: Host) -> None:
@@ -16,7 +31,26 @@ def _open(host: Host) -> None:
 
 
 async def _start(host: Host) -> None:
-    host.keep_running("backups", host.context.own(Backups).run)
+    cluster = host.context.cluster
+    if cluster.is_paused_copy:
+        host.context.standing.sources.append(lambda: [_PAUSED] if cluster.is_paused_copy else [])
+        if len(cluster.members()) == 1 and not find_paused(host.context.state):
+            await _resume_unless_shared(host.context)
+    host.keep_running("backups", partial(_run, host.context))
+
+
+async def _resume_unless_shared(context: Context) -> None:
+    """End the pause of a copy that has nothing to pause. If that fails, the trouble names the command."""
+    with trio.move_on_after(_FOLDER_SECONDS), suppress(NacosCoreError):
+        if not await context.own(Backups).shares_folder():
+            await context.cluster.resume()
+
+
+async def _run(context: Context) -> None:
+    backups = context.own(Backups)
+    if context.cluster.is_paused_copy and await backups.shares_folder():
+        await context.cluster.wait_resumed()
+    await backups.run()
 
 
 def _measure(context: Context) -> Iterator[Family]:

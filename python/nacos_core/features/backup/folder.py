@@ -27,13 +27,18 @@ def name_of(cluster_id: str, created: datetime) -> str:
     return f"nacos-core-{cluster_id}-{created.astimezone(UTC).strftime(_TIME)}.backup"
 
 
-def find_newest(folder: Path, cluster_id: str) -> datetime | None:
-    """Return the time of the newest backup of a cluster, or None if there is none.
+def has_others(folder: Path, cluster_id: str) -> bool:
+    """Return whether a folder has backups of another cluster. Raise OSError if it cannot be read."""
+    return any(found["cluster"] != cluster_id for found in _find_all(folder))
+
+
+def find_newest(folder: Path, cluster_id: str, now: datetime | None = None) -> datetime | None:
+    """Return the time of the newest backup of a cluster, or None if there is none. Times after ``now`` do not count.
 
     Raises:
         OSError: the folder cannot be read.
     """
-    names = _names(folder, cluster_id)
+    names = [name for name in _names(folder, cluster_id) if now is None or name <= name_of(cluster_id, now)]
     if not names:
         return None
     found = _NAME.fullmatch(names[-1])
@@ -54,8 +59,8 @@ def save(folder: Path, cluster_id: str, created: datetime, parts: Sequence[bytes
     path = folder / name_of(cluster_id, created)
     with replace_atomically(path) as file:
         file.writelines(parts)
-    # After the clock was set back, older backups have later names. The new one must stay.
-    others = [name for name in _names(folder, cluster_id) if name != path.name]
+    # After the clock was set back, older backups have later names. They go first, or they would displace all others.
+    others = sorted(set(_names(folder, cluster_id)) - {path.name}, key=lambda name: (name < path.name, name))
     for name in others[: max(0, len(others) + 1 - keep_count)]:
         (folder / name).unlink(missing_ok=True)
     return path
@@ -108,11 +113,15 @@ def _unfinished(folder: Path, cluster_id: str) -> list[Path]:
 
 
 def _names(folder: Path, cluster_id: str) -> list[str]:
+    return sorted(found[0] for found in _find_all(folder) if found["cluster"] == cluster_id)
+
+
+def _find_all(folder: Path) -> list[re.Match[str]]:
     try:
         names = os.listdir(folder)
     except FileNotFoundError:
         return []
-    return sorted(name for name in names if (found := _NAME.fullmatch(name)) and found["cluster"] == cluster_id)
+    return [found for name in names if (found := _NAME.fullmatch(name))]
 
 
 def _check_space(folder: Path, needed_bytes: int) -> None:

@@ -58,11 +58,13 @@ def restore(
     random_bytes: "RandomBytes",
     wall_clock: WallClock = system_wall_clock,
     keyring: "Keyring | None" = None,
+    *,
+    is_copy: bool = False,
 ) -> str:
     """Write the state into an empty data folder, and return the id of the new cluster.
 
     Node and cluster get new ids, so members of the old cluster refuse the node, and it refuses them. With a keyring,
-    the folder is encrypted.
+    the folder is encrypted. With ``is_copy``, the old cluster may still run, so the new one is paused (``copies``).
 
     Raises:
         RestorationFailed: the folder is not empty, or it cannot be written.
@@ -70,8 +72,11 @@ def restore(
     check_folder(folder)
     existed = folder.exists()
     node_id, cluster_id = random_bytes(NODE_ID_BYTES).hex(), random_bytes(8).hex()
+    old = snapshot.configuration or Configuration("", ())
+    member = msgspec.structs.replace(_PLACEHOLDER, node_id=node_id)
+    configuration = Configuration(cluster_id, (member,), old.founding_version, is_copy or old.is_paused_copy)
     try:
-        _write(snapshot, _first_index(snapshot, wall_clock()), folder, node_id, cluster_id, keyring)
+        _write(snapshot, _first_index(snapshot, wall_clock()), folder, configuration, keyring)
     except BaseException as error:
         _clear(folder, existed)
         if isinstance(error, OSError | LogError | NacosCoreError):
@@ -95,20 +100,18 @@ def _first_index(snapshot: "Snapshot", now_ms: int) -> int:
 
 
 def _write(
-    snapshot: "Snapshot", index: int, folder: Path, node_id: str, cluster_id: str, keyring: "Keyring | None"
+    snapshot: "Snapshot", index: int, folder: Path, configuration: Configuration, keyring: "Keyring | None"
 ) -> None:
-    members = [msgspec.structs.replace(_PLACEHOLDER, node_id=node_id)]
-    founding_version = 0 if snapshot.configuration is None else snapshot.configuration.founding_version
     restored = msgspec.structs.replace(
         snapshot,
         index=index,
         configuration_index=index,
-        configuration=Configuration.make(cluster_id, members, founding_version),
+        configuration=configuration,
         sessions={},
     )
     storage = Folder(folder, keyring=keyring)
     # If this process is killed, a node refuses the folder: it has the id of a cluster, but no log.
-    identity = Identity(node_id, 0, cluster_id, has_joined=True)
+    identity = Identity(configuration.node_ids[0], 0, configuration.cluster_id, has_joined=True)
     storage.replace(IDENTITY_FILE, msgspec.json.encode(identity))
     log, _ = storage.open_log()
     try:

@@ -118,6 +118,15 @@ class Backups:
             return None
         return max(0.0, (self._now() - self._newest).total_seconds())
 
+    async def shares_folder(self) -> bool:
+        """Return whether the folder of scheduled backups has some of another cluster, or cannot be read."""
+        try:
+            return self.schedule is not None and await self._run_abandonable(
+                folder.has_others, self.schedule.folder, self._cluster_id
+            )
+        except OSError:
+            return True
+
     async def run(self) -> None:
         """Save scheduled backups until cancelled. Only the leader does this; a single node always leads."""
         schedule = self.schedule
@@ -141,7 +150,7 @@ class Backups:
         """Return the time until the first backup of a new leader: the folder may have one of an earlier leader."""
         self._newest = self._now()
         try:
-            newest = await self._run_abandonable(folder.find_newest, schedule.folder, self._cluster_id)
+            newest = await self._run_abandonable(folder.find_newest, schedule.folder, self._cluster_id, self._now())
         except OSError:
             return 0  # the backup will fail, too, and report this
         if newest is None:

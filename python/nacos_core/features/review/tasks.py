@@ -25,6 +25,7 @@ _logger = logging.getLogger(__name__)
 async def run_schedule(context: "Context", writes: "Proposer", is_leader: Callable[[], bool]) -> None:
     """Run until cancelled. Without requests it needs no timer."""
     reviews = context.state[Reviews]
+    await context.cluster.wait_resumed()
     while True:
         changed = trio.Event()
         reviews.on_change = changed.set

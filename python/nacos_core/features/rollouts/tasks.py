@@ -93,6 +93,7 @@ class RolloutDriver:
         return self._aliases
 
     async def _run(self) -> None:
+        await self._context.cluster.wait_resumed()
         while True:
             while not self._rollouts.active:
                 self._changed = trio.Event()

@@ -28,6 +28,7 @@ def _open(host: Host) -> None:
 
 async def _run(host: Host) -> None:
     webhooks = host.context.state[Webhooks]
+    await host.context.cluster.wait_resumed()
     while True:
         while not webhooks.targets:
             changed = trio.Event()

@@ -69,9 +69,10 @@ class Sender:
         """Make one attempt, and raise ``NotDelivered`` if it fails."""
         import httpx
 
+        now_ms, cluster_id = self._context.wall_clock(), self._context.cluster.cluster_id
         try:
             with trio.fail_after(ATTEMPT_SECONDS):
-                answer = await self._post(formats.build(self._target, id, events, self._context.wall_clock()))
+                answer = await self._post(formats.build(self._target, id, events, now_ms, cluster_id))
         except trio.TooSlowError:
             raise NotDelivered(f"it does not answer within {ATTEMPT_SECONDS:g} s") from None
         except (httpx.ConnectError, httpx.ConnectTimeout, ssl.SSLError) as error:
