@@ -1,6 +1,8 @@
 """Clocks. This is the only module that reads wall-clock time; all others receive a ``WallClock``.
 
-A node has two clocks. Timestamps in responses, tokens and the log use the wall clock. Durations and deadlines use
+The log has a time of its own (``replication.log_time``).
+
+A node has two clocks. Timestamps in responses and tokens use the wall clock. Durations and deadlines use
 trio's clock, which is monotonic and can be replaced in tests. The Rust core only receives wall-clock time. When the
 wall clock is set, a ``SteppingClock`` informs the core, which shifts its deadlines, so that no client beat becomes
 overdue by the change.
@@ -10,7 +12,7 @@ import os
 import time
 from collections.abc import Callable
 from pathlib import Path
-from typing import Final, TypeAlias
+from typing import Final, NamedTuple, TypeAlias
 
 CLOCK_STEP_MS_MIN: Final = 100
 """Smaller differences from the expected time are not treated as a step of the wall clock."""
@@ -26,6 +28,24 @@ _IMPORTED: Final = time.perf_counter()
 def system_wall_clock() -> int:
     """Return the time of the system clock in milliseconds since 1970."""
     return time.time_ns() // 1_000_000
+
+
+class Uptime(NamedTuple):
+    """A clock that nobody can set."""
+
+    now_ms: Callable[[], int]
+    boot_id: str = ""
+    """Equal for all processes that share this clock; empty if that is unknown."""
+
+
+def system_uptime() -> Uptime:
+    """Return the time since the boot of the machine, including the time in which it slept."""
+    counter = getattr(time, "CLOCK_BOOTTIME", time.CLOCK_MONOTONIC)
+    try:
+        boot_id = Path("/proc/sys/kernel/random/boot_id").read_text().strip()
+    except OSError:
+        boot_id = ""
+    return Uptime(lambda: time.clock_gettime_ns(counter) // 1_000_000, boot_id)
 
 
 class SteppingClock:

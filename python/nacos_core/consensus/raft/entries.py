@@ -24,7 +24,7 @@ class Entry(Request, frozen=True, array_like=True, gc=False):
     """A log entry: a write with its command, which is msgpack that only the state machine interprets."""
 
     stamped_ms: int
-    """Wall-clock time at the leader."""
+    """The time at the leader, in milliseconds since 1970."""
     command: msgspec.Raw
 
 

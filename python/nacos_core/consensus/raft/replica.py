@@ -159,7 +159,7 @@ class Replica:
         self._state_machine = state_machine
         self._wall_clock = wall_clock
         self._listener = listener or Listener()
-        self._last_stamp_ms = 0
+        self.last_stamp_ms = 0
         self._schedule = snapshots.Schedule(snapshot_log_bytes, trailing_entries_count)
         self.disk_full = ""
         """The error of the log while the disk is full, else ""."""
@@ -487,7 +487,7 @@ class Replica:
     # --- writes ----------------------------------------------------------------------------------------------------
 
     def _append(self, now: float) -> None:
-        stamped_ms = max(self._wall_clock(), self._last_stamp_ms)
+        stamped_ms = max(self._wall_clock(), self.last_stamp_ms)
         oldest_open = self._writes.oldest_open
         own = [
             Entry(self.node_id, self._incarnation, sequence, oldest_open, stamped_ms, command)
@@ -605,14 +605,14 @@ class Replica:
 
     def _apply_writes(self, run: "EntryRun") -> bool:
         """Apply the writes of one origin. Return False and apply nothing if some of them may not be new."""
-        if run.origin is None or run.stamps[0] < self._last_stamp_ms:
+        if run.origin is None or run.stamps[0] < self.last_stamp_ms:
             return False
         node_id, incarnation, oldest_open = run.origin
         sequences = run.sequences
         if node_id not in self._origin_ids or not self.sessions.begin_all(node_id, incarnation, sequences, oldest_open):
             return False
         assert run.last_index == self.last_applied + len(run), "entries must be applied in order"
-        self.last_applied, self._last_stamp_ms = run.last_index, run.stamps[1]
+        self.last_applied, self.last_stamp_ms = run.last_index, run.stamps[1]
         outcomes = self._state_machine.apply(run)
         self.sessions.remember_all(node_id, incarnation, sequences, outcomes)
         if node_id == self.node_id and incarnation == self._incarnation:
@@ -633,8 +633,8 @@ class Replica:
         entry = entries.decode(payload)
         if entry.origin_id not in self._origin_ids or self.sessions.begin(entry) is Verdict.DUPLICATE:
             return
-        self._last_stamp_ms = max(self._last_stamp_ms, entry.stamped_ms)
-        (outcome,) = self._state_machine.apply([(index, self._last_stamp_ms, entry.command)])
+        self.last_stamp_ms = max(self.last_stamp_ms, entry.stamped_ms)
+        (outcome,) = self._state_machine.apply([(index, self.last_stamp_ms, entry.command)])
         self.sessions.remember(entry, outcome)
         if entry.origin_id == self.node_id and entry.incarnation == self._incarnation:
             self._writes.applied(entry.sequence, outcome)
@@ -666,7 +666,7 @@ class Replica:
             index=self.last_applied,
             configuration_index=index,
             configuration=configuration,
-            last_stamp_ms=self._last_stamp_ms,
+            last_stamp_ms=self.last_stamp_ms,
             sessions=self.sessions.to_data(),
             state=memoryview(b""),
         )
@@ -676,7 +676,7 @@ class Replica:
         self._state_machine.restore(snapshot.state)
         self.sessions = Sessions.from_data(snapshot.sessions)
         self.last_applied = self.restored_index = snapshot.index
-        self._last_stamp_ms = snapshot.last_stamp_ms
+        self.last_stamp_ms = snapshot.last_stamp_ms
         self._schedule.restored(len(data))
         if snapshot.configuration is not None:
             self._know_configuration(snapshot.configuration_index, snapshot.configuration)

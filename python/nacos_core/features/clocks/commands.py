@@ -1,0 +1,22 @@
+"""The command that corrects the time of the log."""
+
+from typing import TYPE_CHECKING, ClassVar
+
+from nacos_core.replication.commands import Command, RawOutcome
+
+if TYPE_CHECKING:
+    from nacos_core.replication.state_machine import StateMachine
+
+
+class ShiftTime(Command, frozen=True, tag="time.shift"):
+    """Set the difference between the stamps of entries and the date. Leases and pauses keep their remaining time."""
+
+    min_version: ClassVar[int] = 3
+    shift_ms: int
+
+    def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
+        state.shift_time(self.shift_ms, now_ms)
+        return None
+
+    def config_changes(self, state: "StateMachine") -> tuple[()]:
+        return ()

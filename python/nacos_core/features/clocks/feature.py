@@ -1,0 +1,30 @@
+"""The time of the cluster, and clocks that differ from it."""
+
+from collections.abc import Iterator
+from typing import Final
+
+from nacos_core.features.clocks.commands import ShiftTime
+from nacos_core.features.clocks.tasks import Timekeeper
+from nacos_core.server.context import Context
+from nacos_core.server.feature import Feature, Host
+from nacos_core.server.metrics import Family, single
+
+
+def _open(host: Host) -> None:
+    """Compare at once: a member that is still catching up may already lead."""
+    host.keep_running("clocks", host.keep(Timekeeper(host)).run)
+
+
+async def _start(host: Host) -> None:
+    """Correct the time of a folder that was written with a wrong clock, before clients come."""
+    timekeeper = host.context.own(Timekeeper)
+    await timekeeper.correct()
+    host.context.standing.sources.append(timekeeper.troubles)
+
+
+def _measure(context: Context) -> Iterator[Family]:
+    text = "How far the clock of this machine is ahead of the time of the cluster; negative if it is behind."
+    yield single("clock_offset_seconds", "gauge", text, context.own(Timekeeper).lead_ms / 1000)
+
+
+FEATURE: Final = Feature(commands=[ShiftTime], open=_open, start=_start, metrics=_measure)
