@@ -93,7 +93,7 @@ DISK_FULL_RETRY_SECONDS: Final = 1.0
 DISTRO_HEARTBEAT_SECONDS: Final = 1.0
 DISTRO_DOWN_SECONDS: Final = 10.0
 DISTRO_VERIFY_SECONDS: Final = 5.0
-DISTRO_LOAD_SECONDS: Final = 10.0
+DISTRO_LOAD_SECONDS: Final = 300.0
 """A starting node serves clients after this time, even if no peer could supply the instances."""
 DISTRO_CONNECTION_GRACE_SECONDS: Final = 15.0
 DISTRO_ADDRESS_GRACE_SECONDS: Final = 30.0

@@ -564,6 +564,8 @@ class Node:
                 *node,
                 hub=self._hub,
                 cluster=self._cluster,
+                storage=self._storage,
+                run_in_thread=self._runtime.run_in_thread,
                 wall_clock=self._wall_clock,
                 process_events=self._process_events,
                 supervisor=self._supervisor,

@@ -1,5 +1,6 @@
 """Replication of service registrations on trio: timer, messages, and requests of nodes that load."""
 
+import ipaddress
 import logging
 from collections.abc import Awaitable, Callable
 from typing import TYPE_CHECKING, Any, Final, TypeAlias
@@ -27,6 +28,7 @@ from nacos_core.consensus.distro.events import (
     OwnChanges,
     PageCame,
     PageRefused,
+    PeersStopped,
     Received,
     Receiving,
     Refusing,
@@ -38,8 +40,9 @@ from nacos_core.consensus.distro.forwarding import Forward
 from nacos_core.consensus.distro.machine import Machine
 from nacos_core.consensus.distro.members import Liveness
 from nacos_core.consensus.distro.messages import DistroMessage, Load, Page, Relayed
-from nacos_core.consensus.distro.saved_instances import SavedInstances
+from nacos_core.consensus.distro.saved_instances import SAVED_INSTANCES_GATHER_SECONDS, SavedInstances
 from nacos_core.consensus.distro.timing import Timing
+from nacos_core.consensus.peers.addresses import parse_member
 from nacos_core.errors import FrameError, InvalidParameter, NacosCoreError, NotReady
 
 if TYPE_CHECKING:
@@ -56,8 +59,6 @@ if TYPE_CHECKING:
     from nacos_core.system.storage import Storage
     from nacos_core.system.supervision import Starter, Supervisor
 
-SAVED_INSTANCES_GATHER_SECONDS: Final = 0.1
-"""A single node collects changes for this time before it writes them to its file."""
 SAVED_INSTANCES_BATCH_BYTES: Final = 128 * 1024
 """Size of a batch of changes. Other threads wait while it is encoded, and each copy of a buffer of 1 MiB needs new
 memory pages (system/memory.py)."""
@@ -76,7 +77,8 @@ class DistroDriver:
         send: queues a message for a member, which may be lost, and returns its size in bytes.
         ask: sends a request to a member.
         process_events: called after records of other nodes have changed, to notify subscribers.
-        saved: the file in which a single node stores its registrations; None: other members store copies.
+        saved: the file in which this node stores all registrations.
+        is_refused: returns whether the address of a member has refused the last connection.
     """
 
     def __init__(
@@ -88,8 +90,15 @@ class DistroDriver:
         ask: SendRequest,
         process_events: Callable[[], None],
         supervisor: "Supervisor",
-        saved: SavedInstances | None = None,
+        saved: SavedInstances,
+        wall_clock: "WallClock",
+        is_refused: Callable[[str], bool] = lambda node_id: False,
     ) -> None:
+        self._wall_clock = wall_clock
+        self._is_refused = is_refused
+        self._fixed_ids: tuple[str, ...] = ()
+        """The members whose addresses need no name resolution."""
+        self._is_alone = False
         self._supervisor = supervisor
         self._machine = machine
         self._saved = saved
@@ -173,15 +182,13 @@ class DistroDriver:
     def set_members(self, configuration: "Configuration") -> None:
         """Set the current members."""
         node_ids = tuple(member.node_id for member in configuration.members)
+        self._fixed_ids = tuple(member.node_id for member in configuration.members if _is_fixed(member.address))
         self._step(MembersListed(node_ids, configuration.voters))
 
     def stand_alone(self, now_ms: int) -> None:
         """Start as a single node, with the registrations saved by its last run."""
-        if self._saved is not None and (count := self._saved.load(now_ms)):
-            _logger.info(
-                "restored the registrations of the last run; they expire if their clients do not return: count=%d",
-                count,
-            )
+        self._is_alone = True
+        self._restore(now_ms)
         own_id = self._machine.node_id
         self._step(MembersListed((own_id,), (own_id,)))
 
@@ -234,12 +241,11 @@ class DistroDriver:
     def mute(self) -> None:
         """Stop sending and saving anything."""
         self._is_muted = True
-        if self._saved is not None:
-            self._saved.abandon()
+        self._saved.abandon()
 
     def close(self) -> None:
-        """Save the last changes of a single node. Call this after ``leave``."""
-        if self._saved is not None and not self._is_muted:
+        """Save the last changes. Call this after ``leave``."""
+        if self.is_serving and not self._is_muted:
             self._saved.close()
 
     async def run(self) -> None:
@@ -249,9 +255,12 @@ class DistroDriver:
             pending, self._pending_loads = self._pending_loads, []
             for effect in pending:
                 self._tasks.start_soon(self._load, effect)
-            if self._saved is not None:
-                nursery.start_soon(self._supervisor.keep_running, "saved instances", self._saved.run)
+            nursery.start_soon(self._keep_saving)
             await self._supervisor.keep_running("distro", self._keep_time)
+
+    async def _keep_saving(self) -> None:
+        await self._serving.wait()  # until then, the file may have the only copy of the registrations
+        await self._supervisor.keep_running("saved instances", self._saved.run)
 
     async def _keep_time(self) -> None:
         while True:
@@ -260,7 +269,16 @@ class DistroDriver:
             with trio.move_on_at(self._sleeps_until):
                 await self._timer_changed.wait()
                 continue
+            if not self.is_serving:
+                self._step(PeersStopped(frozenset(filter(self._is_refused, self._fixed_ids))))
             self._step(Tick())
+
+    def _restore(self, now_ms: int) -> None:
+        if count := self._saved.load(now_ms):
+            _logger.info(
+                "restored the registrations of the last run; they expire if their clients do not return: count=%d",
+                count,
+            )
 
     # --- effects -----------------------------------------------------------------------------------------------------
 
@@ -271,8 +289,13 @@ class DistroDriver:
                 case Send(to, message):
                     self._send_message(to, message)
                 case Save(batch):
-                    if self._saved is not None:
+                    if self.is_serving:
                         self._saved.save(batch)
+                case Serve(reason, is_loaded):
+                    if not is_loaded and not self._is_alone:
+                        self._restore(self._wall_clock())
+                    _logger.log(logging.DEBUG if self._is_alone else logging.INFO, "serving instances: %s", reason)
+                    self._serving.set()
                 case ListsChanged():
                     has_changed = True
                 case RequestPage() if self._tasks is not None:
@@ -288,18 +311,13 @@ class DistroDriver:
 
     def _log_effect(self, effect: Effect) -> None:
         match effect:
-            case Serve(reason):
-                level = logging.INFO if self._saved is None else logging.DEBUG
-                _logger.log(level, "serving instances: %s", reason)
-                self._serving.set()
             case MemberChanged(node_id, liveness):
                 level = logging.WARNING if liveness is Liveness.DOWN else logging.DEBUG
                 _logger.log(level, "member state changed: node=%s state=%s", node_id, liveness.value)
             case RouteChanged(node_id, detour):
                 _logger.debug("route changed: node=%s via=%s", node_id, ",".join(detour) or "none")
             case OwnerForgotten():
-                if self._saved is not None:
-                    self._saved.rewrite()
+                self._saved.rewrite()
             case OwnerDeparted(node_id, incarnation, records):
                 _logger.warning(
                     "dropped publications of a departed node, because their clients did not reconnect elsewhere: "
@@ -336,6 +354,8 @@ def make_driver(
     *,
     hub: "Hub",
     cluster: "ClusterDriver",
+    storage: "Storage",
+    run_in_thread: "ThreadRunner",
     wall_clock: "WallClock",
     process_events: Callable[[], None],
     supervisor: "Supervisor",
@@ -348,12 +368,22 @@ def make_driver(
         load_seconds=settings.distro_load_timeout_ms / 1000,
     )
     machine = _make_machine(identity, hub, wall_clock, timing, limits.DISTRO_BATCH_BYTES_MAX)
+    saved = SavedInstances(storage=storage, hub=hub, run_in_thread=run_in_thread, member_clock=wall_clock)
+    machine.loading.saved_ms = saved.find_saved_ms()
 
     async def ask(node_id: str, request: "msgspec.Struct") -> Any:
         return await cluster.ask(node_id, request, limits.PEER_CALL_SECONDS)
 
     driver = DistroDriver(
-        machine=machine, hub=hub, send=cluster.send, ask=ask, process_events=process_events, supervisor=supervisor
+        machine=machine,
+        hub=hub,
+        send=cluster.send,
+        ask=ask,
+        process_events=process_events,
+        supervisor=supervisor,
+        saved=saved,
+        wall_clock=wall_clock,
+        is_refused=cluster.is_refused,
     )
     cluster.set_distro(driver)
     cluster.listen(Relayed, driver.receive)
@@ -394,7 +424,17 @@ def make_lone_driver(
         process_events=process_events,
         supervisor=supervisor,
         saved=saved,
+        wall_clock=wall_clock,
     )
+
+
+def _is_fixed(address: str) -> bool:
+    """Return whether a refusal at this address comes from the member's machine. A name may point to a former one."""
+    try:
+        host = parse_member(address).host
+        return host == "localhost" or bool(ipaddress.ip_address(host))
+    except (ValueError, NacosCoreError):
+        return False
 
 
 def _make_machine(

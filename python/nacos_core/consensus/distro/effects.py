@@ -16,7 +16,7 @@ class Send(msgspec.Struct, frozen=True):
 
 
 class Save(msgspec.Struct, frozen=True):
-    """Write changed records of this node to disk. Requested only if there are no other members that store copies."""
+    """Write changed records to disk, for a start at which no other member can supply them."""
 
     batch: bytes
 
@@ -33,6 +33,8 @@ class Serve(msgspec.Struct, frozen=True):
     """Start to serve clients and notify subscribers: loading has finished."""
 
     reason: str
+    is_loaded: bool = True
+    """False: no member has supplied the records. Restore those that the last run has saved, before anything else."""
 
 
 class ListsChanged(msgspec.Struct, frozen=True):

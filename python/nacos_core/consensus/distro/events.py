@@ -26,6 +26,12 @@ class Unlinked(msgspec.Struct, frozen=True):
     node_id: str
 
 
+class PeersStopped(msgspec.Struct, frozen=True):
+    """The members whose processes have certainly ended. All others may run, even if they are silent."""
+
+    node_ids: frozenset[str]
+
+
 class Received(msgspec.Struct, frozen=True):
     """A message from another node."""
 
@@ -74,6 +80,7 @@ Event: TypeAlias = (
     MembersListed
     | Linked
     | Unlinked
+    | PeersStopped
     | Received
     | Receiving
     | Refusing

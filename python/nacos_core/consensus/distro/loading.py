@@ -2,6 +2,9 @@
 
 It loads all records from one member, then compares its copies with each owner. The second step is needed because the
 first member may have been partitioned from an owner and have dropped its records.
+
+A silent member may be serving clients, so silence is no reason to go on without its records. If no member can supply
+them, the node that has saved the records last restores them, and the others load from it (docs/distro.md).
 """
 
 from math import inf
@@ -25,6 +28,10 @@ class Loading:
     """The initial load: page by page from one serving member, or from another one if that fails."""
 
     def __init__(self, records: Records, members: Members, repairs: Repairs, timing: Timing) -> None:
+        self.saved_ms = 0
+        """When the last run of this node last saved the records; 0: it saved none. Set this before the first event."""
+        self.stopped_ids: frozenset[str] = frozenset()
+        """The members whose processes have certainly ended."""
         self.is_serving = False
         """Whether clients may be served and subscribers notified."""
         self.reason = "it is not known yet who the members are"
@@ -33,13 +40,15 @@ class Loading:
         self._members = members
         self._repairs = repairs
         self._timing = timing
-        self._serve_at = inf
+        self._began_at = inf
         self._retry_at = 0.0
         self._wake_at = inf
         self._page_request: _PageRequest | None = None
         self._last_number = 0
         self._attempts: dict[str, int] = {}
         self._loaded_from = ""
+        self._has_loaded = False
+        """Whether any member has given all its records. It stays set if the load is repeated."""
         self._compared: set[tuple[str, int]] = set()
         """Members, with their incarnations, with which a comparison was started."""
         self._unfinished: set[str] = set()
@@ -48,33 +57,35 @@ class Loading:
     @property
     def deadline(self) -> float:
         """When ``look`` is due if no event happens before; seconds."""
-        return inf if self.is_serving else min(self._serve_at, self._wake_at)
+        return inf if self.is_serving else self._wake_at
 
     def look(self, now: float) -> list[Effect]:
         """Return the next actions."""
         if self.is_serving or not self._members.is_listed:
             return []
-        self._wake_at = inf
         others = self._members.others
         if not others:
             return self._serve("there are no other members")
-        if self._serve_at == inf:
-            self._serve_at = now + self._timing.load_seconds
-        if now >= self._serve_at:
-            return self._serve(f"nobody gave all records within {self._timing.load_seconds:g} s")
+        self._began_at = min(self._began_at, now)
+        patience_seconds, reason = self._find_patience()
+        self._wake_at = self._began_at + patience_seconds
+        if now >= self._wake_at:
+            return self._serve(reason)
         if self._page_request is not None:
             return []
-        if all(member.status == "starting" and member.liveness is not Liveness.DOWN for member in others):
-            return self._serve("all other members are starting, too")
         if self._loaded_from:
             return self._compare([member for member in others if member.is_serving and member.has_route], now)
         able = [member for member in others if member.is_serving and member.is_linked]
-        self.reason = "loading from another member" if able else "no other member was found that has loaded"
+        self.reason = "loading from another member" if able else _explain_wait(patience_seconds)
         if able and now >= self._retry_at:
             return [self._ask(min(able, key=self._rank), b"")]
         if able:
-            self._wake_at = self._retry_at
+            self._wake_at = min(self._wake_at, self._retry_at)
         return []
+
+    def shift(self, seconds: float) -> None:
+        """Ignore the time for which this node got no processor: it could not reach the others then."""
+        self._began_at += seconds
 
     def handle_page(self, number: int, page: Page, now_ms: int) -> list[Effect]:
         """Apply a page of records. Ignore it if it was requested earlier and is no longer expected.
@@ -93,7 +104,7 @@ class Loading:
             self._page_request = _PageRequest(request.node_id, self._last_number)
             effects.append(RequestPage(request.node_id, self._last_number, page.next))
         else:
-            self._loaded_from = request.node_id
+            self._loaded_from, self._has_loaded = request.node_id, True
         return effects
 
     def handle_page_refusal(self, number: int, now: float) -> None:
@@ -108,6 +119,25 @@ class Loading:
         if self._repairs.progressed_at(node_id) is not None:
             self._unfinished.add(node_id)
         self._compared = {key for key in self._compared if key[0] != node_id}
+
+    def _find_patience(self) -> tuple[float, str]:
+        """Return how long after its start this node serves without a complete load, and the reason for serving then."""
+        timing, others = self._timing, self._members.others
+        starting = [member for member in others if member.is_starting]
+        absent = [member for member in others if not member.is_starting]
+        is_supplied = any(member.is_serving and member.liveness is not Liveness.DOWN for member in absent)
+        is_first = not is_supplied and all(member.saved_ms <= self.saved_ms for member in starting)
+        if is_first and not absent:
+            seconds, reason = 0.0, "all other members are starting, too"
+        elif self._has_loaded:
+            seconds, reason = timing.stopped_peers_seconds, "loaded, but not all members have confirmed the records"
+        elif is_first and all(member.node_id in self.stopped_ids for member in absent):
+            seconds, reason = timing.stopped_peers_seconds, "all other members have stopped, or are starting"
+        elif is_first and self._members.is_majority_with(starting):
+            seconds, reason = timing.silent_minority_seconds, "a majority is starting, and the others are silent"
+        else:
+            seconds, reason = timing.load_seconds, f"nobody gave all records within {timing.load_seconds:g} s"
+        return min(seconds, timing.load_seconds), reason
 
     def _compare(self, able: list[Member], now: float) -> list[Effect]:
         effects: list[Effect] = []
@@ -155,4 +185,11 @@ class Loading:
     def _serve(self, reason: str) -> list[Effect]:
         self.is_serving = True
         self.reason = reason
-        return [Serve(reason)]
+        return [Serve(reason, is_loaded=self._has_loaded)]
+
+
+def _explain_wait(seconds: float) -> str:
+    return (
+        f"no member that has them answers. Start the other members or repair the network; otherwise this node serves "
+        f"the instances that it knew last, {seconds:g} s after its start (--distro-load-timeout-ms)"
+    )

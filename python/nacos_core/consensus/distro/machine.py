@@ -14,6 +14,7 @@ from nacos_core.consensus.distro.events import (
     OwnChanges,
     PageCame,
     PageRefused,
+    PeersStopped,
     Received,
     Receiving,
     Refusing,
@@ -181,6 +182,7 @@ class Machine:
                 self.members.shift(gap)
                 self.departures.shift(gap)
                 self.repairs.shift(gap)
+                self.loading.shift(gap)
                 if self.is_serving:
                     self.catch_up.fall_behind()
         self._stepped_at = now
@@ -213,6 +215,8 @@ class Machine:
                 self.loading.handle_disconnect(node_id)
                 self.catch_up.handle_disconnect(node_id)
                 self.repairs.forget(node_id)
+            case PeersStopped(node_ids):
+                self.loading.stopped_ids = node_ids
             case PageCame(number, page):
                 try:
                     self._add(self.loading.handle_page(number, page, self._wall_clock()))
@@ -323,18 +327,17 @@ class Machine:
                 return
 
     def _send_changes(self, batch: bytes) -> None:
-        if self.members.others:
-            self._send_all(Changes(batch))
-        else:
-            self._effects.append(Save(batch))
+        self._send_all(Changes(batch))
+        self._effects.append(Save(batch))
 
     def _beat(self, members: Sequence[Member]) -> None:
         status: Status = "serving" if self.is_serving and not self._is_refusing else "starting"
         revision = self.records.owners()[0].revision
+        saved_ms = 0 if self.is_serving else self.loading.saved_ms
         for member in members:
             reports = self.members.routes.make_reports(member.node_id, self.incarnation)
             heartbeat = Heartbeat(
-                self.incarnation, status, revision, _milliseconds(self._now), self.is_current, reports
+                self.incarnation, status, revision, _milliseconds(self._now), self.is_current, reports, saved_ms
             )
             if member.detour:
                 self._effects.append(Send(member.node_id, heartbeat))  # to find out when the link works again
@@ -430,6 +433,8 @@ class Machine:
             case RecordsSent():
                 may_drop = self._may_drop_surplus(member)
                 self._add(self.repairs.handle_records(sender_id, message, now, self._wall_clock(), may_drop=may_drop))
+                if message.batch:
+                    self._effects.append(Save(message.batch))
             case RecordsWanted():
                 self._postponed[sender_id] = message
             case DigestsWanted() | VersionsWanted():
@@ -469,6 +474,7 @@ class Machine:
         member.status = heartbeat.status
         member.revision = heartbeat.revision
         member.is_current = heartbeat.is_current
+        member.saved_ms = heartbeat.saved_ms
         member.update_clock(heartbeat.clock_ms, now)
         for report in heartbeat.reports:
             if self.members.find(report.node_id) is not None:
@@ -480,7 +486,7 @@ class Machine:
     def _handle_changes(self, sender_id: str, batch: bytes, is_response: bool) -> None:
         applied = self.records.apply(batch, self._wall_clock())
         if applied.applied:
-            self._effects.append(ListsChanged())
+            self._effects += [ListsChanged(), Save(batch)]
         if applied.ours and not is_response:
             self._send(sender_id, Changes(applied.ours, is_response=True))
 

@@ -1,7 +1,7 @@
 """Liveness of the members, as this node sees it. A slow node is not treated as a dead one."""
 
 import math
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from enum import Enum
 from typing import Final
 
@@ -52,6 +52,13 @@ class Member(msgspec.Struct):
     """This node's records up to this revision are known to be at the member."""
     clock_ahead_ms: int = 0
     """Lower bound of the difference between its clock and this node's. The network delay makes it a lower bound."""
+    saved_ms: int = 0
+    """From its last heartbeat: when it last saved the records before its start."""
+
+    @property
+    def is_starting(self) -> bool:
+        """Whether it runs, but has no records to give."""
+        return self.status == "starting" and self.liveness is not Liveness.DOWN
 
     @property
     def is_serving(self) -> bool:
@@ -211,8 +218,12 @@ class Members:
             and not self.routes.is_unreachable(member.node_id)
         )
 
+    def is_majority_with(self, members: Iterable[Member]) -> bool:
+        """Return whether this node and these members are more than half of the voters."""
+        node_ids = {self.node_id, *(member.node_id for member in members)}
+        return len(node_ids.intersection(self._voters)) * 2 > len(self._voters)
+
     def _sees_majority(self, now: float) -> bool:
         # Suspicious members do not count. Members behind a partition fall silent together, but are marked DOWN one
         # after the other. Until the last one is, they would otherwise seem to be a majority.
-        seen = {self.node_id, *(member.node_id for member in self._others.values() if self.is_seen(member, now))}
-        return len(seen.intersection(self._voters)) * 2 > len(self._voters)
+        return self.is_majority_with(member for member in self._others.values() if self.is_seen(member, now))

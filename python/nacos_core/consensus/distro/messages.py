@@ -41,7 +41,8 @@ class Heartbeat(Message, frozen=True, tag="d-beat"):
 
     ``status`` is ``starting`` until the sender has loaded and serves clients. ``revision`` is that of its records.
     ``clock_ms`` is its monotonic clock, which has no meaning on other nodes. ``is_current`` is false while the sender
-    sees no majority or catches up. Version 0.1.0 neither sends nor reads the last two fields.
+    sees no majority or catches up. Version 0.1.0 neither sends nor reads it, nor ``reports``. ``saved_ms`` is the time
+    at which a starting sender last saved the records in an earlier run; 0 if it has none, and before 0.3.0.
     """
 
     incarnation: Number
@@ -50,6 +51,7 @@ class Heartbeat(Message, frozen=True, tag="d-beat"):
     clock_ms: Number
     is_current: bool = True
     reports: tuple[Report, ...] = ()
+    saved_ms: Number = 0
 
 
 class Leaving(Message, frozen=True, tag="d-leave"):

@@ -1,16 +1,18 @@
-"""Stores the ephemeral instances of a single node in a file, so that they are available again after a restart.
+"""Stores the ephemeral instances in a file, for a restart of a single node or of all members of a cluster.
 
 The file contains batches of records, in the same format that members of a cluster exchange. A newer record replaces the
 older one of the same publication. New batches are therefore only appended, and the file is rewritten when it has grown.
 Clients never wait for the disk. After a power failure or with a damaged file, some instances are missing until their
 clients register again. With data keys, each batch is encrypted and wrapped in another one.
+
+A member adds the time of each write, so that the members can tell which of their files is the newest.
 """
 
 import logging
 import struct
 import threading
 import zlib
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from typing import TYPE_CHECKING, Final
 
 import trio
@@ -19,6 +21,7 @@ from nacos_core._core import DataKeys
 
 if TYPE_CHECKING:
     from nacos_core._core import Hub
+    from nacos_core.system.clock import WallClock
     from nacos_core.system.data_keys import StoredKeys
     from nacos_core.system.services import ThreadRunner
     from nacos_core.system.storage import Storage
@@ -27,6 +30,8 @@ SAVED_INSTANCES_PAGE_BYTES: Final = 64 * 1024
 SAVED_INSTANCES_BYTES_MIN: Final = 4 * 1024 * 1024
 """Smaller files are not rewritten, however often their records have changed."""
 SAVED_INSTANCES_RETRY_SECONDS: Final = 10.0
+SAVED_INSTANCES_GATHER_SECONDS: Final = 0.1
+"""Changes within this time are written together."""
 
 
 INSTANCES_FILE: Final = "instances.log"
@@ -37,6 +42,8 @@ _header = struct.Struct("<II")
 """Length and checksum of a batch."""
 _SEALED: Final = b"encrypted instances\n"
 """The start of an encrypted batch."""
+_TIME: Final = b"saved at "
+"""The start of a batch that has a time in milliseconds instead of records."""
 
 
 class SavedInstances:
@@ -44,9 +51,13 @@ class SavedInstances:
 
     Args:
         run_in_thread: runs calls that may wait for the disk.
+        member_clock: the wall clock of a member of a cluster; None for a single node.
     """
 
-    def __init__(self, *, storage: "Storage", hub: "Hub", run_in_thread: "ThreadRunner") -> None:
+    def __init__(
+        self, *, storage: "Storage", hub: "Hub", run_in_thread: "ThreadRunner", member_clock: "WallClock | None" = None
+    ) -> None:
+        self._member_clock = member_clock
         self._storage = storage
         self._hub = hub
         self._run_in_thread = run_in_thread
@@ -77,11 +88,24 @@ class SavedInstances:
 
     def load(self, now_ms: int) -> int:
         """Load the saved records into the hub and return their number. Log and ignore unreadable data."""
+        counts: list[int] = []
+        self._read(lambda batch: counts.append(self._hub.distro.apply(batch, now_ms).applied))
+        return sum(counts)
+
+    def find_saved_ms(self) -> int:
+        """Return the time of the last write by a member; 0 if there was none."""
+        return self._read(lambda batch: None)
+
+    def _read(self, handle_records: Callable[[bytes], None]) -> int:
+        """Pass each batch of records to a function, and return the last time in the file."""
         path = self._storage.place / INSTANCES_FILE
-        count = 0
+        saved_ms = 0
         try:
-            for batch in _batches(self._storage.read(INSTANCES_FILE)):
-                count += self._hub.distro.apply(self._open(batch), now_ms).applied
+            for batch in map(self._open, _batches(self._storage.read(INSTANCES_FILE))):
+                if batch.startswith(_TIME):
+                    saved_ms = int(batch.removeprefix(_TIME))
+                else:
+                    handle_records(batch)
         except FileNotFoundError:
             return 0
         except OSError as error:
@@ -89,9 +113,15 @@ class SavedInstances:
         except ValueError as error:
             _logger.warning("ignoring the rest of the saved instances in %s: %s", path, error)
         else:
-            return count
+            return saved_ms
         self._note_key(INSTANCES_FILE, None)  # the rest may be plain text
-        return count
+        return saved_ms
+
+    def _dated(self, batches: list[bytes]) -> list[bytes]:
+        """Return these batches, followed by the time if this node is a member."""
+        if not batches or self._member_clock is None:
+            return batches
+        return [*batches, _framed(b"%b%d" % (_TIME, self._member_clock()))]
 
     def _open(self, batch: bytes) -> bytes:
         """Return a batch of the file in plain text. Raise ValueError if it cannot be decrypted."""
@@ -143,6 +173,8 @@ class SavedInstances:
                 self._must_rewrite = True  # the last batch may be incomplete, and later ones could not be read
                 await trio.sleep(SAVED_INSTANCES_RETRY_SECONDS)
                 continue
+            if self._member_clock is not None:  # a single node gets its changes at this interval already
+                await trio.sleep(SAVED_INSTANCES_GATHER_SECONDS)
             self._has_work = trio.Event()
             if not self._pending and not self._must_rewrite:
                 await self._has_work.wait()
@@ -152,7 +184,7 @@ class SavedInstances:
         with self._writing:
             self._is_closed = True
             try:
-                batches = (self._seal(INSTANCES_FILE, each) for each in self._in_flight + self._pending)
+                batches = (self._seal(INSTANCES_FILE, each) for each in self._in_flight + self._dated(self._pending))
                 self._storage.append(INSTANCES_FILE, b"".join(batches))
             except OSError as error:
                 _logger.warning("cannot save instances: %s", error.strerror)
@@ -164,7 +196,7 @@ class SavedInstances:
             self._is_closed = True
 
     async def _append(self) -> None:
-        pending, self._pending = self._pending, []
+        pending, self._pending = self._dated(self._pending), []
         if pending:
             self._in_flight = pending
             self._size_bytes += sum(map(len, pending))
@@ -192,9 +224,9 @@ class SavedInstances:
         while not is_done:
             batch, cursor = self._hub.distro.load(cursor, SAVED_INSTANCES_PAGE_BYTES)
             is_done = not cursor
-            framed = _framed(batch)
-            self._size_bytes += len(framed)
-            await self._append_to(REWRITTEN_FILE, [framed])
+            framed = self._dated([_framed(batch)])
+            self._size_bytes += sum(map(len, framed))
+            await self._append_to(REWRITTEN_FILE, framed)
         if self._is_closed:
             return  # ``close`` has written the last changes to the current file
         self._storage.rename(REWRITTEN_FILE, INSTANCES_FILE)

@@ -4,7 +4,6 @@ from collections.abc import Iterator
 from functools import partial
 from typing import Final
 
-from nacos_core.consensus.distro.saved_instances import INSTANCES_FILE, REWRITTEN_FILE
 from nacos_core.server.context import Context
 from nacos_core.server.feature import Feature, Host
 from nacos_core.server.metrics import Family, Sample, single
@@ -18,9 +17,6 @@ def _open(host: Host) -> None:
     from nacos_core.features.encryption.api import TOPIC, answer
     from nacos_core.features.encryption.tasks import Encryption
 
-    if host.cluster is not None:  # left from its time as a single node; a member never reads or rewrites them
-        host.storage.remove(INSTANCES_FILE)
-        host.storage.remove(REWRITTEN_FILE)
     encryption = host.keep(Encryption(host, host.storage.keyring))
     host.context.cluster_query.answer(TOPIC, partial(answer, host.context))
     host.context.standing.sources.append(encryption.troubles)
