@@ -252,7 +252,7 @@ class Settings:
         round(limits.DISTRO_LOAD_SECONDS * 1000),
         number(0, 3_600_000),
         "MS",
-        "start serving after this time even if no peer could supply the instances",
+        "start serving after this time even if the other members are silent and cannot supply the instances",
     )
 
     request_limit_address: int = _REQUESTS.option(
