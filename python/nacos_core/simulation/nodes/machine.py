@@ -250,8 +250,8 @@ class Machine:
         except LogError as error:
             self.fail(error)
             raise
-        if abandon_on_cancel:
-            # Only the last sync of a clean stop may be abandoned; after it the log is closed.
+        if abandon_on_cancel and self._storage.log is not None and call == self._storage.log.sync:
+            # This is the last sync of a clean stop; after it the log is closed.
             self._leave()
         return result
 
