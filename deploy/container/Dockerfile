@@ -26,4 +26,5 @@ VOLUME /home/nacos/data
 EXPOSE 8848 9848 9849
 HEALTHCHECK --interval=10s --timeout=5s --start-period=60s --retries=3 \
     CMD ["python3", "-m", "nacos_core.container.health"]
-ENTRYPOINT ["python3", "-m", "nacos_core.container"]
+# Blocked, a SIGTERM during the start of Python waits for its handler. Otherwise the kernel would drop it.
+ENTRYPOINT ["env", "--block-signal=TERM", "python3", "-m", "nacos_core.container"]

@@ -6,7 +6,7 @@ x-node: &node
   tmpfs: [/tmp]
   cap_drop: [ALL]
   security_opt: ["no-new-privileges:true"]
-  restart: on-failure
+  restart: unless-stopped
   environment: &settings
     NACOS_SERVERS: nacos1:8848 nacos2:8848 nacos3:8848
     NACOS_AUTH_ENABLE: "true"

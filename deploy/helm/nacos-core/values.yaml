@@ -11,7 +11,8 @@ auth:
   # Off: anyone who can reach the service can read and change everything.
   enabled: true
   # Secret with the keys admin-password (of the user nacos) and cluster-secret (16 characters or more). Without it, the
-  # chart creates a secret with random values and keeps it at upgrades. `helm template` and Argo CD need this secret.
+  # chart creates a secret with random values and keeps it as long as the volumes: also after `helm uninstall`.
+  # `helm template` and Argo CD need this secret.
   existingSecret: ""
 
 tls:
@@ -19,7 +20,15 @@ tls:
   # connections of clients are not encrypted.
   secret: ""
 
-# Options of `nacos-core --help`, for example: {log-level: debug, config-quota: "on"}
+encryption:
+  # Secret with the key file data.key, which encrypts the volumes and the backups (docs/kubernetes.md)
+  secret: ""
+
+# True: the pods run no node, so that commands can restore or recover their volumes (docs/kubernetes.md).
+maintenance: false
+
+# Options of `nacos-core --help`, for example: {log-level: debug, config-quota: "on"}. The chart refuses port,
+# peer-port and tls-client-ca. With dns-port, the Service and the NetworkPolicy get that port.
 settings: {}
 extraEnv: []
 # For settings that name files or folders, such as ldap-ca-file and backup-folder
@@ -34,8 +43,9 @@ persistence:
   accessModes: [ReadWriteOnce]
   annotations: {}
 
+# A node sizes its budgets by the memory limit. So without a request for memory, a pod requests its limit.
 resources:
-  requests: {cpu: 250m, memory: 256Mi}
+  requests: {cpu: 250m}
   limits: {memory: 1Gi}
 
 service:
@@ -47,7 +57,7 @@ podDisruptionBudget:
 
 networkPolicy:
   enabled: true  # only members can reach port 9849
-  # Clients that may reach ports 8848 and 9848, as in `from` of a NetworkPolicy; empty: all
+  # Clients that may reach ports 8848 and 9848 and DNS, as in `from` of a NetworkPolicy; empty: all
   clients: []
 
 serviceMonitor:

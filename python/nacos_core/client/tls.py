@@ -4,11 +4,12 @@ import os
 import ssl
 from collections.abc import Iterable
 from dataclasses import dataclass
+from pathlib import Path
 
 from nacos_core.client.servers import ServerAddress
 from nacos_core.errors import SettingsError
 from nacos_core.system.authorities import trusting
-from nacos_core.text_files import NotText
+from nacos_core.text_files import NotText, decode_pem
 
 
 @dataclass(frozen=True, slots=True)
@@ -39,6 +40,7 @@ def tls_for(
     key_file: str | os.PathLike[str] | None = None,
     *,
     option_names: tuple[str, str] = ("--ca-file", "--cert-file"),
+    is_pinned: bool = False,
 ) -> Tls | None:
     """Return the TLS settings; None if no server uses TLS.
 
@@ -47,6 +49,7 @@ def tls_for(
         cert_file, key_file: PEM files with the certificate of this client and its key, for servers that ask for one.
             The key may be in the same file.
         option_names: how the user gives ``ca_file`` and ``cert_file``, for messages.
+        is_pinned: ``ca_file`` begins with the certificate of the server. Only that one is accepted, under any name.
 
     Raises:
         SettingsError: a file cannot be used, or no server uses TLS.
@@ -59,7 +62,7 @@ def tls_for(
     if cert_file is None and key_file is not None:
         raise SettingsError(f"the key {os.fspath(key_file)} needs its certificate")
     try:
-        http, grpc = (trusting(ca_file) for _ in range(2))
+        http, grpc = (_pin(ca_file) if is_pinned and ca_file else trusting(ca_file) for _ in range(2))
     except (ssl.SSLError, NotText) as error:
         raise SettingsError(f"{os.fspath(ca_file or '')} contains no certificates: {error}") from None
     except OSError as error:
@@ -70,6 +73,15 @@ def tls_for(
     grpc.set_alpn_protocols(["h2"])
     ca_name, cert_name = (None if file is None else os.fspath(file) for file in (ca_file, cert_file))
     return Tls(http, grpc, ca_name, cert_name, *option_names)
+
+
+def _pin(certificate_file: str | os.PathLike[str]) -> ssl.SSLContext:
+    text, end, _ = decode_pem(Path(certificate_file).read_bytes()).partition(ssl.PEM_FOOTER)
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+    context.load_verify_locations(cadata=f"{text}{end}\n")
+    context.check_hostname = False
+    context.verify_flags |= ssl.VERIFY_X509_PARTIAL_CHAIN
+    return context
 
 
 def _load_own(context: ssl.SSLContext, cert_file: str, key_file: str | None) -> None:

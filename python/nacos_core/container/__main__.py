@@ -8,7 +8,7 @@ import sys
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from nacos_core.container.variables import find_homes, translate
+from nacos_core.container.volume import check_data_folder, check_replaces_database, find_data_of_nacos
 from nacos_core.errors import NacosCoreError, SettingsError
 from nacos_core.system.logs import JsonLine
 from nacos_core.tools import TOOLS
@@ -19,12 +19,12 @@ if TYPE_CHECKING:
 
 def main(arguments: list[str]) -> int:
     """Run the container until it is stopped. Return the exit code of ``nacos-core``."""
+    is_command = bool(arguments) and arguments[0] in TOOLS
+    _exit_at_sigterm(128 + signal.SIGTERM if is_command else 0)
     from nacos_core import cli
 
-    if arguments and arguments[0] in TOOLS:
+    if is_command:
         return cli.main(arguments)
-    # The kernel ignores SIGTERM for the first process of a container until the program handles it.
-    signal.signal(signal.SIGTERM, lambda *_: sys.exit(0))
     signal.signal(signal.SIGUSR1, signal.SIG_IGN)  # of preStop: a node that is still starting has nothing to hand over
     try:
         companion = _prepare(arguments)
@@ -37,8 +37,21 @@ def main(arguments: list[str]) -> int:
     return cli.main(arguments, companion)
 
 
+def _exit_at_sigterm(code: int) -> None:
+    """Handle SIGTERM until the node or the command does.
+
+    The kernel drops a signal that the first process of a container does not handle, unless it is blocked. So the
+    image blocks it while Python starts. An exception would not do: Python ignores those of callbacks during imports.
+    """
+    signal.signal(signal.SIGTERM, lambda *_: os._exit(code))
+    signal.pthread_sigmask(signal.SIG_UNBLOCK, [signal.SIGTERM])
+
+
 def _prepare(arguments: list[str]) -> "Companion | None":
     """Set the variables of this server. Return the companion that a node in Kubernetes needs."""
+    from nacos_core.container.variables import find_homes, read_own, translate
+    from nacos_core.tools.own_node import OwnNode
+
     data = Path(os.environ.setdefault("NACOS_CORE_DATA", "nacos-data"))
     if found := find_data_of_nacos(data):
         say(
@@ -52,31 +65,16 @@ def _prepare(arguments: list[str]) -> "Companion | None":
     for name in translation.removed:
         del os.environ[name]
     os.environ.update(translation.settings)
+    if not {"-h", "--help", "--help-all", "--version"} & {*arguments}:
+        own = read_own(os.environ, arguments)
+        if translation.database and (warning := check_replaces_database(Path(own["DATA"]), translation.database)):
+            say(warning)
+        OwnNode.from_settings(own).save(data)
     if "STATEFULSET_NAME" in os.environ:
         from nacos_core.container.kubernetes import prepare
 
         return prepare(os.environ, data, say)
     return None
-
-
-def find_data_of_nacos(data: Path) -> list[str]:
-    """Return the folders of the volume in which Nacos has stored configurations or services."""
-    names = ("derby-data", "protocol", "config-data", "tenant-config-data", "naming")
-    return [name for name in names if os.path.isdir(data / name)]
-
-
-def check_data_folder(data: Path) -> None:
-    """Check that the volume is writable: engines create missing folders for root, and the image is not root.
-
-    Raises:
-        SettingsError: it is not; the message says how to correct this.
-    """
-    if data.is_dir() and not os.access(data, os.W_OK | os.X_OK):
-        user, group = os.getuid(), os.getgid()
-        raise SettingsError(
-            f"user {user} of this container cannot write to {data}, which belongs to user {data.stat().st_uid}: run "
-            f"`chown -R {user}:{group}` for the mounted folder on the host, or use a named volume"
-        )
 
 
 def is_own_host(host: str) -> bool:

@@ -8,41 +8,44 @@ import sys
 from contextlib import closing
 from typing import Final
 
-from nacos_core.container.variables import find_port
+from nacos_core.container.variables import find_port, read_own
 from nacos_core.errors import SettingsError
+from nacos_core.tools.own_node import OwnNode, load_saved
 
 _PATH: Final = "/nacos/v3/admin/core/state/readiness"
 _TIMEOUT_SECONDS: Final = 4.0
 
 
 def main() -> int:
-    """Ask the node on loopback. Print the reason if it is not ready."""
+    """Ask the node of this container. Print the reason if it is not ready."""
     try:
-        port = find_port(os.environ)
+        node = load_saved(os.environ) or OwnNode.from_settings(
+            read_own(os.environ, ()) | {"PORT": find_port(os.environ)}
+        )
     except SettingsError as error:
         print(error)
         return 1
     try:
-        if os.environ.get("NACOS_CORE_TLS_CLIENT_CA"):  # this program has no certificate, so only check the port
-            socket.create_connection(("127.0.0.1", int(port)), _TIMEOUT_SECONDS).close()
+        if node.tls_client_ca:  # this program has no certificate, so only check the port
+            socket.create_connection((node.host, node.port), _TIMEOUT_SECONDS).close()
             return 0
-        with closing(_connect(int(port))) as connection:
+        with closing(_connect(node)) as connection:
             connection.request("GET", _PATH)
             response = connection.getresponse()
             text = response.read(1000).decode(errors="replace")
-    except (OSError, ValueError, http.client.HTTPException) as error:
-        print(f"port {port}: {error}")
+    except (OSError, ValueError, OverflowError, http.client.HTTPException) as error:
+        print(f"port {node.port}: {error}")
         return 1
     print(text)
     return 0 if response.status == 200 else 1
 
 
-def _connect(port: int) -> http.client.HTTPConnection:
-    if not os.environ.get("NACOS_CORE_TLS_CERT"):
-        return http.client.HTTPConnection("127.0.0.1", port, timeout=_TIMEOUT_SECONDS)
-    # The certificate may lack 127.0.0.1. Only this container can answer there.
+def _connect(node: OwnNode) -> http.client.HTTPConnection:
+    if not node.tls_cert:
+        return http.client.HTTPConnection(node.host, node.port, timeout=_TIMEOUT_SECONDS)
+    # The certificate may lack this address. Only this container can answer there.
     unverified = ssl._create_unverified_context()
-    return http.client.HTTPSConnection("127.0.0.1", port, timeout=_TIMEOUT_SECONDS, context=unverified)
+    return http.client.HTTPSConnection(node.host, node.port, timeout=_TIMEOUT_SECONDS, context=unverified)
 
 
 if __name__ == "__main__":

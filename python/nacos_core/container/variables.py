@@ -28,6 +28,8 @@ DATABASE: Final = (
     *("SPRING_DATASOURCE_PLATFORM", "MYSQL_SERVICE_HOST", "MYSQL_SERVICE_PORT", "MYSQL_SERVICE_DB_NAME"),
     *("MYSQL_SERVICE_USER", "MYSQL_SERVICE_PASSWORD", "MYSQL_SERVICE_DB_PARAM", "MYSQL_DATABASE_NUM"),
 )
+_PLATFORMS: Final = ("spring.datasource.platform", "spring.sql.init.platform")
+_DATABASE_URLS: Final = ("db.url", "db.url.0", "nacos.plugin.datasource.db.url.0")
 FIXED: Final = {
     "FUNCTION_MODE": (("", "all"), "the server always has all functions"),
     "NACOS_AUTH_TOKEN_EXPIRE_SECONDS": (("", "18000"), "logins are always valid for 18000 s"),
@@ -69,6 +71,8 @@ class Translation:
     notes: list[str] = field(default_factory=list)
     removed: list[str] = field(default_factory=list)
     """Variables of Spring that have the prefix of this server. The node must not see them: it would refuse them."""
+    database: list[str] = field(default_factory=list)
+    """Settings with which Nacos would keep its data in a database, outside the container."""
 
 
 def translate(
@@ -87,10 +91,11 @@ def translate(
     Raises:
         SettingsError: a value is invalid, or a setting about authentication or members is not understood.
     """
-    sources, own = Sources(environment, homes), _read_own(environment, arguments)
+    sources, own = Sources(environment, homes), read_own(environment, arguments)
     notes: list[str] = []
     given = {name: value.strip() for name, value in environment.items() if name in _OF_THE_IMAGE and value.strip()}
     _explain(sources, given, notes)
+    database = _find_database(sources, given)
     sources.find(*NO_EFFECT, *DATABASE, *FIXED)
     _refuse_console(sources)
     chosen = _translate_plain(sources)
@@ -117,7 +122,7 @@ def translate(
         if (variable := ENVIRONMENT_PREFIX + name) not in environment or is_service_link("", environment[variable])
     }
     removed = sorted(name for name in sources.used_variables() if name.startswith(ENVIRONMENT_PREFIX))
-    return Translation(settings, notes, removed)
+    return Translation(settings, notes, removed, database)
 
 
 def find_homes(environment: Mapping[str, str]) -> list[Path]:
@@ -132,11 +137,11 @@ def find_port(environment: Mapping[str, str]) -> str:
     Raises:
         SettingsError: a setting is invalid.
     """
-    own = _read_own(environment, ()).get("PORT")
+    own = read_own(environment, ()).get("PORT")
     return own or _translate_plain(Sources(environment, find_homes(environment))).get("PORT", "8848")
 
 
-def _read_own(environment: Mapping[str, str], arguments: Sequence[str]) -> dict[str, str]:
+def read_own(environment: Mapping[str, str], arguments: Sequence[str]) -> dict[str, str]:
     """Return the given settings of this server, by the names of their variables without the prefix."""
     own = {
         name.removeprefix(ENVIRONMENT_PREFIX): value
@@ -158,15 +163,25 @@ def _explain(sources: Sources, given: Mapping[str, str], notes: list[str]) -> No
     if unused:
         notes.append(f"{', '.join(unused)}: not needed, this server is no Java program")
     database = [name for name in DATABASE if name in given]
-    database += map(str, sources.find("db.url", "db.url.0", "nacos.plugin.datasource.db.url.0"))
+    database += map(str, sources.find(*_DATABASE_URLS))
     if database:
         notes.append(
-            f"{', '.join(database)}: not used, this server stores its data itself and reads no database. "
-            "`nacos-core migrate` copies the data (docs/moving.md)"
+            f"{', '.join(database)}: not used, this server stores its data itself, in its volume, and reads no "
+            "database. `nacos-core migrate` copies the data (docs/moving.md)"
         )
     for name, (same, explanation) in FIXED.items():
         if given.get(name, "") not in same:
             notes.append(f"{name}={given[name]}: not supported, {explanation}")
+
+
+def _find_database(sources: Sources, given: Mapping[str, str]) -> list[str]:
+    """Return the settings that name a database. The file of the Nacos image has placeholders for one in any case."""
+    found = [name for name in DATABASE if name in given and name.startswith("MYSQL")]
+    for each in sources.find(*_PLATFORMS, *_DATABASE_URLS):
+        with suppress(SettingsError):  # a placeholder without a value
+            if not re.match(r"$|derby$|embedded$|jdbc:(derby|\w+://[:/])", sources.value(each).lower()):
+                found.append(str(each))
+    return found
 
 
 def _refuse_console(sources: Sources) -> None:

@@ -63,13 +63,19 @@ def read_secrets(file: Path) -> list[bytes]:
             if not stat.S_ISREG(os.fstat(opened.fileno()).st_mode):
                 raise SettingsError(f"the key file {file} is not a regular file")
             data = opened.read(DATA_KEY_FILE_BYTES_MAX + 1)
-        if len(data) > DATA_KEY_FILE_BYTES_MAX:
-            raise SettingsError(f"the key file {file} is longer than {DATA_KEY_FILE_BYTES_MAX} bytes")
-        lines = [line.partition("#")[0].strip() for line in decode(data).text.splitlines()]
     except OSError as error:
         remedy = ". Restore it. Only for data that is not encrypted yet, `nacos-core key new FILE` creates one"
         text = f"cannot read the key file {file}: {error.strerror}"
         raise SettingsError(text + remedy * isinstance(error, FileNotFoundError)) from None
+    return parse_secrets(data, str(file))
+
+
+def parse_secrets(data: bytes, file: str) -> list[bytes]:
+    """Return the bytes of the keys in the content of a file. Raise SettingsError if it cannot be used."""
+    if len(data) > DATA_KEY_FILE_BYTES_MAX:
+        raise SettingsError(f"the key file {file} is longer than {DATA_KEY_FILE_BYTES_MAX} bytes")
+    try:
+        lines = [line.partition("#")[0].strip() for line in decode(data).text.splitlines()]
     except NotText:  # its message would show a byte of a key
         raise SettingsError(f"the key file {file} is not text: it needs 32 bytes in base64 or hexadecimal") from None
     secrets = list(dict.fromkeys(_parse(line, number, file) for number, line in enumerate(lines, 1) if line))
@@ -78,7 +84,7 @@ def read_secrets(file: Path) -> list[bytes]:
     return secrets
 
 
-def _parse(line: str, number: int, file: Path) -> bytes:
+def _parse(line: str, number: int, file: str) -> bytes:
     if re.fullmatch("[0-9a-fA-F]{64}", line):
         return bytes.fromhex(line)
     if re.fullmatch("[A-Za-z0-9+/]{43}=", line):

@@ -1,6 +1,7 @@
 """The cluster secret, which all nodes of a cluster share."""
 
 import hmac
+import os
 import re
 import stat
 import unicodedata
@@ -54,13 +55,25 @@ def read_secret_file(file: Path, warn: Callable[[str], None]) -> bytes:
     try:
         with file.open("rb") as opened:
             data = opened.read(CLUSTER_SECRET_BYTES_MAX + 1)
-        mode = file.stat().st_mode
     except OSError as error:
         raise SettingsError(f"cannot read the cluster secret from {file}: {error.strerror}") from None
     secret = parse_secret(data, str(file), warn)
-    if mode & _READABLE_BY_OTHERS:
-        warn(f"others can read the cluster secret in {file} (mode {stat.S_IMODE(mode):03o}); chmod 600 keeps it secret")
+    if exposure := describe_exposure(file, _READABLE_BY_OTHERS):
+        warn(f"others can read the cluster secret in {file} {exposure}")
     return secret
+
+
+def describe_exposure(file: Path, forbidden_bits: int) -> str:
+    """Return the mode of a secret file and the remedy if it has one of these bits; otherwise an empty text."""
+    try:
+        mode, is_mounted = stat.S_IMODE(file.stat().st_mode), os.statvfs(file).f_flag & os.ST_RDONLY
+    except OSError:
+        return ""
+    if not is_mounted:
+        return f"(mode {mode:03o}); chmod 600 keeps it secret" if mode & forbidden_bits else ""
+    if mode & stat.S_IROTH:  # a Secret of Kubernetes belongs to root, so the node reads it through its group
+        return f"(mode {mode:03o}); mount it with the mode 0440, in Kubernetes with defaultMode"
+    return ""
 
 
 def parse_secret(data: bytes, source: str, warn: Callable[[str], None] = lambda text: None) -> bytes:

@@ -1,17 +1,21 @@
 """``nacos-core backup``: save a backup of all data of a running server in a file."""
 
 import argparse
+import os
+import sys
+from collections.abc import Iterator
+from contextlib import contextmanager, redirect_stdout
 from pathlib import Path
-from typing import TYPE_CHECKING, Final
+from typing import IO, TYPE_CHECKING, Final
 
 import msgspec
 
-from nacos_core.errors import SettingsError
+from nacos_core.errors import NacosCoreError, SettingsError
 from nacos_core.features.backup import file_format
 from nacos_core.features.backup.file_format import BackupRefused
 from nacos_core.system.atomic_file import replace_atomically
 from nacos_core.system.data_keys import load_keys
-from nacos_core.tools import accounts, remote
+from nacos_core.tools import accounts, remote, streams
 from nacos_core.tools.parser import Parser
 from nacos_core.tools.remote import DONE, ProgressBar, print_json, print_line
 
@@ -33,7 +37,10 @@ def build_parser() -> Parser:
         epilog=accounts.EPILOG,
     )
     parser.add_argument(
-        "file", metavar="FILE", type=Path, help="an existing file is replaced once the backup is complete"
+        "file",
+        metavar="FILE",
+        type=streams.parse_file,
+        help="an existing file is replaced once the backup is complete; - for standard output",
     )
     parser.add_argument(
         "--data-key-file",
@@ -50,11 +57,8 @@ def main(arguments: list[str]) -> int:
 
 
 async def _save(admin: "Admin", args: argparse.Namespace) -> int:
-    remote.check_target(args.file)
-    if args.file.exists() and not args.file.is_file():
-        raise SettingsError(f"{args.file} is not a regular file")
     keys = None if args.data_key_file is None else load_keys(args.data_key_file)
-    with replace_atomically(args.file) as file:
+    with _open_target(args.file) as file:
         bar = ProgressBar("backup")
         bar.wait()
         try:
@@ -72,9 +76,30 @@ async def _save(admin: "Admin", args: argparse.Namespace) -> int:
     if not description.is_current:
         text = "this server knows no leader: the backup may lack the latest changes of other members"
         remote.print_message("backup", text)
-    if args.json:
-        print_json({"file": str(args.file), "bytes": size_bytes, **msgspec.to_builtins(description)})
-    else:
-        text = f"{args.file}: {size_bytes} bytes, cluster {description.cluster_id} up to entry {description.index}"
-        print_line(f"{text}, encrypted with the key {description.key_id}" if description.key_id else text)
+    with redirect_stdout(sys.stderr if args.file is None else sys.stdout):
+        if args.json:
+            print_json({"file": str(args.file or "-"), "bytes": size_bytes, **msgspec.to_builtins(description)})
+        else:
+            text = f"{size_bytes} bytes, cluster {description.cluster_id} up to entry {description.index}"
+            key = f", encrypted with the key {description.key_id}" if description.key_id else ""
+            print_line(f"{args.file or 'backup'}: {text}{key}")
     return DONE
+
+
+@contextmanager
+def _open_target(path: Path | None) -> Iterator[IO[bytes]]:
+    """Open a temporary file. At the end of the block, it replaces ``path`` or is copied to standard output."""
+    if path is None:
+        streams.check_output("the backup")
+        with streams.open_temporary() as file:
+            yield file
+            file.seek(0)
+            streams.write_output(file)
+        return
+    remote.check_target(path)
+    if path.exists() and not path.is_file():
+        raise SettingsError(f"{path} is not a regular file: `backup -` writes to standard output")
+    if not os.access(folder := path.resolve().parent, os.W_OK):
+        raise NacosCoreError(f"cannot write to the folder {folder}: name another one, or use `backup - > FILE`")
+    with replace_atomically(path) as file:
+        yield file

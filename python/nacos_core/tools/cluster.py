@@ -2,6 +2,7 @@
 
 import argparse
 from functools import partial
+from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from nacos_core.client.errors import NotFound, ServerRefused
@@ -29,7 +30,7 @@ def build_parser() -> Parser:
     )
     common = remote.server_options(PATIENCE_SECONDS)
     commands = parser.add_subparsers(
-        dest="command", required=True, metavar="list|add|remove|transfer|finish-upgrade|recover"
+        dest="command", required=True, metavar="list|add|remove|transfer|finish-upgrade|resume|recover|set-aside"
     )
 
     def command(name: str, help: str) -> argparse.ArgumentParser:
@@ -48,10 +49,15 @@ def build_parser() -> Parser:
         "member", metavar="ID|HOST:PORT", nargs="?", default="", help="new leader (default: the most up-to-date voter)"
     )
     command("finish-upgrade", "allow the features of the new version, once all members have it; ends the way back")
+    command("resume", "allow the webhooks, scheduled changes, rollouts and backups of a restored copy")
     help = "make a new cluster from one survivor after a majority was lost for good"
     recover.add_arguments(
         commands.add_parser("recover", help=help, description=recover.DESCRIPTION, epilog=recover.EPILOG)
     )
+    help = "move the files of a stopped member into a subfolder, so that it starts empty and joins again"
+    aside = commands.add_parser("set-aside", help=help, description=help, epilog=recover.EPILOG)
+    aside.add_argument("folder", metavar="FOLDER", type=Path, help="data folder of the stopped member")
+    aside.add_argument("--json", action="store_true", help="print JSON")
     return parser
 
 
@@ -60,6 +66,8 @@ def main(arguments: list[str]) -> int:
     args = build_parser().parse_args(arguments)
     if args.command == "recover":
         return recover.recover(args)
+    if args.command == "set-aside":
+        return recover.set_aside(args)
     return remote.run(f"cluster {args.command}", partial(run_command, args))
 
 
@@ -93,6 +101,8 @@ async def _request(admin: "Admin", args: argparse.Namespace) -> Any:
                 text = "this server has no such step: it is Nacos, or older than 0.3.0 (upgrade all members first)"
                 raise ServerRefused(text, 404)
             return await admin.request("POST", f"{_UPGRADE_PATH}/finish", {})
+        case "resume":
+            return await admin.request("POST", "/nacos/v3/admin/core/cluster/resume", {})
         case "add":
             return await _add(admin, args.member)
         case "remove":

@@ -32,11 +32,10 @@ def main(arguments: list[str]) -> int:
 async def _examine(args: argparse.Namespace) -> int:
     from nacos_core.client.diagnosis import diagnose
     from nacos_core.client.servers import parse_servers
-    from nacos_core.client.tls import tls_for
 
     credentials = None if args.username is None else (args.username, args.password)
     servers = parse_servers(args.server)
-    tls = tls_for(servers, args.ca_file, args.cert_file, args.key_file)
+    tls = remote.choose_tls(args, servers)
     results = []
     for server in servers:
         findings = await diagnose(

@@ -1,4 +1,4 @@
-"""``nacos-core cluster recover``: make a new cluster from one survivor after a majority was lost for good."""
+"""``nacos-core cluster recover`` and ``set-aside``: make a new cluster from the folders of stopped members."""
 
 import argparse
 import http.client
@@ -17,7 +17,7 @@ if TYPE_CHECKING:
 
 DESCRIPTION = (
     "Make a new cluster from the data folder of one member, after a majority of the members was lost for good. Stop "
-    "the member first. Its folder stays as it is. Works without a server, and refuses if the majority still runs."
+    "the member first. Its files are kept. Works without a server, and refuses if the majority still runs."
 )
 EPILOG = "Exit codes: 0 success, 1 a folder cannot be used or the majority runs, 2 invalid arguments, 130 interrupted."
 _PROBE_SECONDS: Final = 1.0
@@ -29,6 +29,8 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     actions = parser.add_mutually_exclusive_group(required=True)
     actions.add_argument("--data", metavar="DIR", type=Path, help="new data folder, for the first member")
     actions.add_argument("--inspect", action="store_true", help="only show how new the data is, to compare survivors")
+    replace = "with --data: move the files in DIR into a subfolder first; DIR may be FOLDER"
+    parser.add_argument("--replace", action="store_true", help=replace)
     parser.add_argument("--force", action="store_true", help="make a second cluster even if the first one still runs")
     key_options.add(parser)
     parser.add_argument("--json", action="store_true", help="print JSON")
@@ -39,16 +41,21 @@ def recover(args: argparse.Namespace) -> int:
     from nacos_core.features.backup.restoration import check_folder, restore
     from nacos_core.node.survivor import read_survivor
     from nacos_core.system.data_keys import open_keyring
+    from nacos_core.tools.in_place import describe_old, write_folder
 
+    cluster_id, old = "", None
     try:
-        if args.data is not None:
+        if args.data is not None and not args.replace:
             check_folder(args.data)
         keyring = open_keyring(args.data_key_file)
         survivor = read_survivor(args.survivor, keyring)
         if args.data is not None and not args.force:
             _check_majority_is_lost(survivor)
         keyring = None if args.decrypt else keyring
-        cluster_id = "" if args.data is None else restore(survivor.snapshot, args.data, os.urandom, keyring=keyring)
+        if args.data is not None:
+            with write_folder(args.data, is_replacing=args.replace) as folders:
+                cluster_id = restore(survivor.snapshot, folders.new, os.urandom, keyring=keyring)
+            old = folders.old
     except NacosCoreError as error:
         print_message("cluster recover", str(error))
         return REFUSED
@@ -56,17 +63,44 @@ def recover(args: argparse.Namespace) -> int:
     if args.json:
         changed = None if survivor.changed is None else survivor.changed.isoformat()
         position = {"term": survivor.term, "index": survivor.index, "changed": changed}
-        print_json({**position, "clusterId": cluster_id or None, "warnings": warnings})
+        print_json(
+            {**position, "clusterId": cluster_id or None, "warnings": warnings} | ({"old": str(old)} if old else {})
+        )
         return DONE
     changed = "never" if survivor.changed is None else f"{survivor.changed:%Y-%m-%d %H:%M:%S} UTC"
     print_line(f"{args.survivor}: term {survivor.term}, entry {survivor.index}, last change {changed}")
     for warning in warnings:
         print_line(f"- {warning}")
-    if cluster_id:
+    if old:
+        print_line(describe_old(args.data, old))
+    if cluster_id and "STATEFULSET_NAME" in os.environ:
+        print_line(
+            f"{args.data}: first member of the new cluster {cluster_id}. Run `cluster set-aside` in all other pods"
+        )
+    elif cluster_id:
         print_line(
             f"{args.data}: first member of the new cluster {cluster_id}. Start it with --advertise HOST:PORT, and"
         )
         print_line("all others with an empty data folder and --join HOST:PORT")
+    return DONE
+
+
+def set_aside(args: argparse.Namespace) -> int:
+    """Run ``cluster set-aside``. Return 0, or 1 with a message if it is refused."""
+    from nacos_core.tools.in_place import describe_old, write_folder
+
+    try:
+        if not args.folder.is_dir():
+            raise NacosCoreError(f"{args.folder} is not a folder: name the data folder of a stopped member")
+        with write_folder(args.folder, is_replacing=True) as folders:
+            pass
+    except NacosCoreError as error:
+        print_message("cluster set-aside", str(error))
+        return REFUSED
+    if args.json:
+        print_json({"old": folders.old and str(folders.old)})
+    else:
+        print_line(describe_old(args.folder, folders.old))
     return DONE
 
 

@@ -27,6 +27,7 @@ from nacos_core.names import DEFAULT_GROUP, DEFAULT_NAMESPACE, namespace_of
 from nacos_core.printable import escape_json, to_line
 from nacos_core.text_files import NotText, decode
 from nacos_core.tools import credentials
+from nacos_core.tools.own_node import find_own_node
 from nacos_core.tools.parser import Parser
 
 if TYPE_CHECKING:
@@ -85,7 +86,8 @@ def server_options(timeout_seconds: float = 5.0) -> Parser:
     common.set_defaults(complete=credentials.complete)
     add = common.add_argument
     servers = "URLs of one or more servers, separated by commas; a path replaces /nacos (%(default)s)"
-    add("--server", metavar="URL", default=os.environ.get("NACOS_CORE_SERVER", "http://127.0.0.1:8848"), help=servers)
+    server = os.environ.get("NACOS_CORE_SERVER", find_own_node(os.environ).url)
+    add("--server", metavar="URL", default=server, help=servers)
     add("--json", action="store_true", help="print JSON; commands that watch print one line per change")
     add("--username", default=os.environ.get("NACOS_CORE_USERNAME"), help="user for the login (nacos)")
     add(
@@ -157,15 +159,24 @@ def administer(args: argparse.Namespace, namespace: str) -> "Admin":
     return Admin(servers, namespace, login, timeout_seconds=args.timeout, tls=tls)
 
 
+def choose_tls(args: argparse.Namespace, servers: "Sequence[ServerAddress]") -> "Tls | None":
+    """Return the TLS settings of the options. The own node needs none: its certificate is known."""
+    from nacos_core.client.tls import tls_for
+
+    own = find_own_node(os.environ)
+    is_pinned = args.ca_file is None and args.server == own.url and os.access(own.tls_cert, os.R_OK)
+    ca_file = own.tls_cert if is_pinned else args.ca_file
+    option_names = (getattr(args, "ca_option", "--ca-file"), "--cert-file")
+    return tls_for(servers, ca_file, args.cert_file, args.key_file, option_names=option_names, is_pinned=is_pinned)
+
+
 def _prepare(args: argparse.Namespace) -> "tuple[Sequence[ServerAddress], Tls | None, Login | None]":
     from nacos_core.client.login import Login
     from nacos_core.client.servers import parse_servers
-    from nacos_core.client.tls import tls_for
     from nacos_core.tools.review_options import ReviewLogin, read_terms
 
     servers = parse_servers(args.server)
-    option_names = (getattr(args, "ca_option", "--ca-file"), "--cert-file")
-    tls = tls_for(servers, args.ca_file, args.cert_file, args.key_file, option_names=option_names)
+    tls = choose_tls(args, servers)
     terms = read_terms(args)
     if args.username is None:
         return servers, tls, None

@@ -2,18 +2,22 @@
 
 import argparse
 import os
+import shutil
 import sys
 from fnmatch import fnmatchcase
 from pathlib import Path
+from typing import IO
 
 import msgspec
 
 from nacos_core.errors import NacosCoreError
+from nacos_core.features.backup.copies import explain_pause
 from nacos_core.features.backup.file_format import BackupRefused
 from nacos_core.features.backup.restoration import check_folder, restore
 from nacos_core.node.backup_content import KINDS, BackupContent
 from nacos_core.system.data_keys import Keyring, open_keyring
-from nacos_core.tools import key_options
+from nacos_core.tools import key_options, streams
+from nacos_core.tools.in_place import describe_old, write_folder
 from nacos_core.tools.parser import Parser
 from nacos_core.tools.remote import DONE, REFUSED, print_json, print_line, print_message, print_table
 
@@ -28,11 +32,12 @@ def build_parser() -> Parser:
         "backup, 2 invalid arguments, 130 interrupted.",
     )
     add = parser.add_argument
-    add("file", metavar="FILE", type=Path, help="file of nacos-core backup")
+    add("file", metavar="FILE", type=streams.parse_file, help="file of nacos-core backup; - for standard input")
     actions = parser.add_mutually_exclusive_group(required=True)
     actions.add_argument("--data", metavar="DIR", type=Path, help="restore into this data folder, which must be empty")
     actions.add_argument("--inspect", action="store_true", help="show the number of items, or names with a filter")
     actions.add_argument("--config", metavar="NAMESPACE/GROUP/NAME", help="print the content of this configuration")
+    add("--replace", action="store_true", help="with --data: move the files of a stopped node into a subfolder first")
     add("--kind", choices=KINDS, metavar="KIND", help=f"with --inspect: list the names of {', '.join(KINDS)}")
     add("--match", metavar="PATTERN", help="with --inspect: list the names that match, such as 'dev/*' or '*/app.yaml'")
     key_options.add(parser)
@@ -46,12 +51,14 @@ def main(arguments: list[str]) -> int:
     args = parser.parse_args(arguments)
     if not args.inspect and (args.kind or args.match):
         parser.error("--kind and --match need --inspect")
+    if args.replace and args.data is None:
+        parser.error("--replace needs --data")
     if args.config is not None and args.config.count("/") != 2:
         parser.error(
             f"--config {args.config}: name the configuration as NAMESPACE/GROUP/NAME, such as public/shop/a.yaml"
         )
     try:
-        if args.data is not None:
+        if args.data is not None and not args.replace:
             check_folder(args.data)
         keyring = open_keyring(args.data_key_file)
         content = _open(args.file, keyring)
@@ -63,24 +70,37 @@ def main(arguments: list[str]) -> int:
         return REFUSED
 
 
-def _open(path: Path, keyring: Keyring | None) -> BackupContent:
+def _open(path: Path | None, keyring: Keyring | None) -> BackupContent:
     try:
-        with path.open("rb") as file:
+        with streams.open_temporary() if path is None else path.open("rb") as file:
+            if path is None:
+                _receive(file)
             return BackupContent(file, None if keyring is None else keyring.keys)
     except OSError as error:
-        raise BackupRefused(f"cannot read {path}: {error.strerror}") from None
+        raise BackupRefused(f"cannot read {path or 'standard input'}: {error.strerror}") from None
     except BackupRefused as error:
-        raise BackupRefused(f"cannot use the backup {path}: {error}") from None
+        raise BackupRefused(f"cannot use the backup {path or 'on standard input'}: {error}") from None
+
+
+def _receive(file: IO[bytes]) -> None:
+    shutil.copyfileobj(streams.open_input("the backup"), file)
+    if not file.tell():
+        raise BackupRefused("it is empty. `kubectl exec` and `docker run` pass it on only with -i")
+    file.seek(0)
 
 
 def _restore(args: argparse.Namespace, content: BackupContent, keyring: Keyring | None) -> int:
-    cluster_id = restore(content.snapshot, args.data, os.urandom, keyring=keyring)
+    with write_folder(args.data, is_replacing=args.replace) as folders:
+        cluster_id = restore(content.snapshot, folders.new, os.urandom, keyring=keyring, is_copy=True)
     if args.json:
-        print_json(
-            {"data": str(args.data), "clusterId": cluster_id, "backup": msgspec.to_builtins(content.description)}
-        )
-    else:
-        print_line(f"{args.data}: restored as the first member of the new cluster {cluster_id}")
+        result = {"data": str(args.data), "clusterId": cluster_id, "backup": msgspec.to_builtins(content.description)}
+        print_json(result | {"paused": content.paused()} | ({"old": str(folders.old)} if folders.old else {}))
+        return DONE
+    if folders.old:
+        print_line(describe_old(args.data, folders.old))
+    print_line(f"{args.data}: restored as the first member of the new cluster {cluster_id}")
+    for line in explain_pause(content.paused()).splitlines():
+        print_line(line)
     return DONE
 
 

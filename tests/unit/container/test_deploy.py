@@ -69,6 +69,7 @@ def render(*options: str, chart: Path = CHART) -> list[dict[str, Any]]:
         ("--set-json", 'extraVolumes=[{"name":"a","emptyDir":{}}],extraVolumeMounts=[{"name":"a","mountPath":"/a"}]'),
         ("--set", "replicaCount=1,persistence.enabled=false,auth.enabled=false,networkPolicy.enabled=false"),
         ("--set", "replicaCount=5,auth.existingSecret=own,tls.secret=own,settings.log-level=debug"),
+        ("--set", "maintenance=true,encryption.secret=own,settings.dns-port=8853"),
         ("--set", "serviceMonitor.enabled=true,serviceMonitor.tokenSecret.name=own,service.type=LoadBalancer"),
     ],
 )
@@ -184,3 +185,66 @@ def test_image_contains_every_extra_of_a_server() -> None:
     extras = tomllib.loads((DEPLOY.parent / "pyproject.toml").read_text())["project"]["optional-dependencies"]
     (installed,) = re.findall(r"'\.\[(.*)]'", (DEPLOY / "container" / "Dockerfile").read_text())
     assert extras.keys() - set(installed.split(",")) == {"yaml", "testing", "migrate", "pydantic", "requests"}
+
+
+def test_compose_cluster_returns_after_a_reboot() -> None:
+    """SIGTERM ends a node with 0, so on-failure would leave it stopped."""
+    services = yaml.safe_load((DEPLOY / "container" / "compose.yaml").read_text())["services"]
+    assert {each["restart"] for each in services.values()} == {"unless-stopped"}
+
+
+def render_pod(values: str) -> dict[str, Any]:
+    return dict(of_kind(render("--set", values), "StatefulSet")[0]["spec"]["template"]["spec"])
+
+
+@pytest.mark.external
+@pytest.mark.parametrize(
+    ("values", "reason"),
+    [
+        ("settings.port=9000", "port must be 8848"),
+        ("extraEnv[0].name=NACOS_CORE_PORT,extraEnv[0].value=9000", "port must be 8848"),
+        ("settings.peer-port=9000", "peer-port must be 9849"),
+        ("settings.tls-client-ca=/ca.pem", "probes have no client certificate"),
+        ("settings.tls-cert=/a.pem", "use tls.secret"),
+        ("settings.dns-port=0", "must be a fixed port"),
+        ("encryption.secret=a,settings.data-key-file=/a", "both name a key file"),
+        ("maintenance=true,persistence.enabled=false", "would lose all data"),
+    ],
+)
+def test_chart_refuses_values_that_cannot_work(values: str, reason: str) -> None:
+    with pytest.raises(AssertionError, match=reason):
+        render("--set", values)
+
+
+@pytest.mark.external
+def test_dns_port_is_open_in_service_and_network_policy() -> None:
+    objects = render("--set", "settings.dns-port=8853,settings.port=8848")
+    ports = of_kind(objects, "Service")[0]["spec"]["ports"]
+    allowed = of_kind(objects, "NetworkPolicy")[0]["spec"]["ingress"][0]["ports"]
+    assert {each.get("protocol", "TCP") for each in ports if each["port"] == 8853} == {"TCP", "UDP"}
+    assert [(each["port"], each.get("protocol")) for each in allowed] == [
+        (each["targetPort"], each.get("protocol")) for each in ports
+    ]
+
+
+@pytest.mark.external
+@pytest.mark.parametrize(
+    ("values", "request_bytes"),
+    [("", "1Gi"), ("resources.limits.memory=256Mi", "256Mi"), ("resources.requests.memory=300Mi", "300Mi")],
+)
+def test_pod_requests_its_memory_limit_by_default(values: str, request_bytes: str) -> None:
+    assert render_pod(values)["containers"][0]["resources"]["requests"] == {"cpu": "250m", "memory": request_bytes}
+
+
+@pytest.mark.external
+@pytest.mark.parametrize(("more", "mode"), [("", 0o440), (",podSecurityContext.fsGroup=null", 0o444)])
+def test_key_file_has_the_strictest_mode_that_the_node_can_read(more: str, mode: int) -> None:
+    assert {"secretName": "own", "defaultMode": mode} in [
+        each.get("secret") for each in render_pod(f"encryption.secret=own{more}")["volumes"]
+    ]
+
+
+@pytest.mark.external
+def test_secret_lasts_as_long_as_the_volumes() -> None:
+    assert of_kind(render(), "Secret")[0]["metadata"]["annotations"] == {"helm.sh/resource-policy": "keep"}
+    assert "annotations" not in of_kind(render("--set", "persistence.enabled=false"), "Secret")[0]["metadata"]

@@ -59,6 +59,62 @@ https
 {{- default (include "nacos-core.name" .) .Values.auth.existingSecret -}}
 {{- end -}}
 
+{{- /* The mode of mounted secrets. They belong to root, so the node needs fsGroup, or else the right of all users. */ -}}
+{{- define "nacos-core.secretMode" -}}
+{{- $own := .Values.podSecurityContext | default dict -}}
+{{- ternary "0444" "0440" (and (hasKey $own "fsGroup") (kindIs "invalid" $own.fsGroup)) -}}
+{{- end -}}
+
+{{- define "nacos-core.resources" -}}
+{{- $resources := deepCopy (.Values.resources | default dict) -}}
+{{- with ($resources.limits).memory -}}
+{{- $_ := set $resources "requests" (merge ($resources.requests | default dict) (dict "memory" .)) -}}
+{{- end -}}
+{{- toYaml $resources -}}
+{{- end -}}
+
+{{- /* The options of the node as YAML: those of settings, and those of extraEnv with a plain value. */ -}}
+{{- define "nacos-core.options" -}}
+{{- $options := deepCopy (.Values.settings | default dict) -}}
+{{- range .Values.extraEnv -}}
+{{- if hasPrefix "NACOS_CORE_" .name -}}
+{{- $_ := set $options (trimPrefix "NACOS_CORE_" .name | lower | replace "_" "-") (.value | default "") -}}
+{{- end -}}
+{{- end -}}
+{{- toYaml $options -}}
+{{- end -}}
+
+{{- define "nacos-core.dnsPort" -}}
+{{- get (include "nacos-core.options" . | fromYaml) "dns-port" -}}
+{{- end -}}
+
+{{- /* Refuse values with which no pod would become ready, or data would be lost. */ -}}
+{{- define "nacos-core.checkValues" -}}
+{{- $options := include "nacos-core.options" . | fromYaml -}}
+{{- range $name, $fixed := dict "port" "8848" "peer-port" "9849" -}}
+{{- if ne (get $options $name | toString | default $fixed) $fixed -}}
+{{- fail (printf "the setting %s must be %s, which the probes, the Services and the NetworkPolicy use: remove it" $name $fixed) -}}
+{{- end -}}
+{{- end -}}
+{{- if get $options "tls-client-ca" -}}
+{{- fail "the setting tls-client-ca is not supported, because probes have no client certificate: restrict the clients with networkPolicy.clients" -}}
+{{- end -}}
+{{- if and (get $options "tls-cert") (not .Values.tls.secret) (ne (get $options "tls" | toString) "optional") -}}
+{{- fail "the setting tls-cert would refuse the probes: use tls.secret instead" -}}
+{{- end -}}
+{{- with include "nacos-core.dnsPort" . -}}
+{{- if or (lt (int .) 1) (gt (int .) 65535) (has . (list "8848" "9848" "9849")) -}}
+{{- fail (printf "the setting dns-port=%s must be a fixed port that the node does not use otherwise, such as 8853" .) -}}
+{{- end -}}
+{{- end -}}
+{{- if and (.Values.encryption).secret (hasKey $options "data-key-file") -}}
+{{- fail "encryption.secret and the setting data-key-file both name a key file: remove one of them" -}}
+{{- end -}}
+{{- if and .Values.maintenance (not .Values.persistence.enabled) -}}
+{{- fail "maintenance=true stops all nodes, so it would lose all data: it needs persistence.enabled=true" -}}
+{{- end -}}
+{{- end -}}
+
 {{- /* Refuse a smaller size at which the remaining pods have no ready majority. Without a cluster, lookup finds nothing. */ -}}
 {{- define "nacos-core.checkScale" -}}
 {{- $name := include "nacos-core.name" . -}}

@@ -9,7 +9,13 @@ spec:
     matchLabels: {{- include "nacos-core.selector" . | nindent 6 }}
   policyTypes: [Ingress]
   ingress:
-    - ports: [{ port: http }, { port: tcp-grpc }]
+    - ports:
+        - { port: http }
+        - { port: tcp-grpc }
+        {{- if include "nacos-core.dnsPort" . }}
+        - { port: udp-dns, protocol: UDP }
+        - { port: tcp-dns }
+        {{- end }}
       {{- with .Values.networkPolicy.clients }}
       from: {{- toYaml . | nindent 8 }}
       {{- end }}

@@ -6,6 +6,10 @@ kind: Secret
 metadata:
   name: {{ $name }}
   labels: {{- include "nacos-core.labels" . | nindent 4 }}
+  {{- if .Values.persistence.enabled }}
+  # The volumes outlast `helm uninstall`, and the next installation must not change their password.
+  annotations: { helm.sh/resource-policy: keep }
+  {{- end }}
 type: Opaque
 data:
   admin-password: {{ get $existing "admin-password" | default (randAlphaNum 24 | b64enc) }}

@@ -11,6 +11,10 @@ spec:
   ports:
     - { name: http, port: 8848, targetPort: http, appProtocol: {{ include "nacos-core.protocol" . }} }
     - { name: tcp-grpc, port: 9848, targetPort: tcp-grpc, appProtocol: tcp }
+    {{- with include "nacos-core.dnsPort" . }}
+    - { name: udp-dns, port: {{ . }}, targetPort: udp-dns, protocol: UDP }
+    - { name: tcp-dns, port: {{ . }}, targetPort: tcp-dns, appProtocol: tcp }
+    {{- end }}
 ---
 apiVersion: v1
 kind: Service

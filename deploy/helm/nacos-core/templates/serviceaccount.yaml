@@ -1,4 +1,5 @@
 # Pods read the size of their own StatefulSet: when it shrinks, surplus members leave the cluster.
+# They list endpoints to find each other while DNS still has their old addresses.
 {{- $name := include "nacos-core.name" . }}
 apiVersion: v1
 kind: ServiceAccount
@@ -19,6 +20,9 @@ rules:
     resources: [statefulsets]
     resourceNames: [{{ $name }}]
     verbs: [get]
+  - apiGroups: [discovery.k8s.io]
+    resources: [endpointslices]
+    verbs: [list]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding

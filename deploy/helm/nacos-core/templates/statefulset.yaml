@@ -1,5 +1,7 @@
 {{- $name := include "nacos-core.name" . }}
 {{- include "nacos-core.checkScale" . }}
+{{- include "nacos-core.checkValues" . }}
+{{- $keys := (.Values.encryption).secret }}
 {{- $scheme := ternary "HTTPS" "HTTP" (ne .Values.tls.secret "") }}
 {{- $defaults := ternary (dict "auth" "on") (dict "auth" "off" "insecure" "on") .Values.auth.enabled }}
 {{- $settings := mergeOverwrite (dict "cluster-tls" "required") $defaults .Values.settings }}
@@ -81,6 +83,9 @@ spec:
             - { name: NACOS_CORE_TLS_CERT, value: /etc/nacos-core/tls/tls.crt }
             - { name: NACOS_CORE_TLS_KEY, value: /etc/nacos-core/tls/tls.key }
             {{- end }}
+            {{- if $keys }}
+            - { name: NACOS_CORE_DATA_KEY_FILE, value: /etc/nacos-core/keys/data.key }
+            {{- end }}
             {{- range $option, $value := $settings }}
             {{- /* Helm reads numbers as floats and would print a million as 1e+06. */}}
             {{- if kindIs "float64" $value }}{{ $value = int64 $value }}{{ end }}
@@ -93,6 +98,13 @@ spec:
             - { name: http, containerPort: 8848 }
             - { name: tcp-grpc, containerPort: 9848 }
             - { name: tcp-members, containerPort: 9849 }
+            {{- with include "nacos-core.dnsPort" . }}
+            - { name: udp-dns, containerPort: {{ . }}, protocol: UDP }
+            - { name: tcp-dns, containerPort: {{ . }} }
+            {{- end }}
+          {{- if .Values.maintenance }}
+          command: [sh, -c, "trap exit TERM; echo 'maintenance: this pod runs no node'; sleep infinity & wait"]
+          {{- else }}
           # Loading a large log takes time, and the process answers nothing meanwhile.
           startupProbe:
             httpGet: { path: /nacos/v3/admin/core/state/liveness, port: http, scheme: {{ $scheme }} }
@@ -111,14 +123,19 @@ spec:
           lifecycle:
             preStop:
               exec:
-                # SIGUSR1: hand over the leadership. The node serves clients until the service no longer names this pod.
+                # SIGUSR1: hand over the leadership and report not ready. At SIGTERM, when the Service no longer names
+                # this pod, the node sends its clients away.
                 command: [sh, -c, "kill -USR1 1; sleep 5"]
-          resources: {{- toYaml .Values.resources | nindent 12 }}
+          {{- end }}
+          resources: {{- include "nacos-core.resources" . | nindent 12 }}
           volumeMounts:
             - { name: data, mountPath: /home/nacos/data }
             - { name: tmp, mountPath: /tmp }
             {{- if .Values.tls.secret }}
             - { name: tls, mountPath: /etc/nacos-core/tls, readOnly: true }
+            {{- end }}
+            {{- if $keys }}
+            - { name: data-keys, mountPath: /etc/nacos-core/keys, readOnly: true }
             {{- end }}
             {{- with .Values.extraVolumeMounts }}
             {{- toYaml . | nindent 12 }}
@@ -132,6 +149,10 @@ spec:
         {{- with .Values.tls.secret }}
         - name: tls
           secret: { secretName: {{ . }} }
+        {{- end }}
+        {{- with $keys }}
+        - name: data-keys
+          secret: { secretName: {{ . }}, defaultMode: {{ include "nacos-core.secretMode" $ }} }
         {{- end }}
         {{- if not .Values.persistence.enabled }}
         - name: data

@@ -2,7 +2,6 @@
 
 import logging
 import stat
-from contextlib import suppress
 from typing import TYPE_CHECKING, Final
 
 import msgspec
@@ -12,6 +11,7 @@ from nacos_core._core import Log, LogError, LogFailed
 from nacos_core.errors import DiskFull, NacosCoreError, NotReady, SettingsError
 from nacos_core.features.encryption.status import EncryptionStatus, summarize
 from nacos_core.system.data_keys import Keyring, StoredKeys, load_keys, make_durable
+from nacos_core.system.secret import describe_exposure
 from nacos_core.system.storage import LOG_FOLDER
 from nacos_core.system.troubles import Trouble
 
@@ -170,10 +170,8 @@ class Encryption:
 
     def _warn_of_exposure(self) -> None:
         file = self._keyring.file
-        with suppress(OSError):
-            mode = stat.S_IMODE(file.stat().st_mode)
-            if mode & stat.S_IROTH:
-                _logger.warning("others can read the key file %s (mode %03o); chmod 600 keeps it secret", file, mode)
+        if exposure := describe_exposure(file, stat.S_IROTH):
+            _logger.warning("others can read the key file %s %s", file, exposure)
         for folder in filter(None, (self._host.storage.place, self._host.settings.backup_folder)):
             if file.resolve().is_relative_to(folder.resolve()):
                 _logger.warning("the key file %s is inside %s, so a copy of that folder can be read", file, folder)
