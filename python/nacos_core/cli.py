@@ -9,7 +9,7 @@ import re
 import sys
 from io import TextIOWrapper
 from itertools import groupby
-from typing import TYPE_CHECKING, Final, Protocol
+from typing import TYPE_CHECKING, Final, Protocol, runtime_checkable
 
 from nacos_core.errors import NacosCoreError, SettingsError
 from nacos_core.system.logs import OneLine as OneLine
@@ -37,6 +37,14 @@ class Companion(Protocol):
 
     async def before_stop(self, node: "Node") -> None:
         """Prepare the end of the node, which still serves clients."""
+
+
+@runtime_checkable
+class Guide(Protocol):
+    """A companion that also knows where the other members run."""
+
+    async def guide(self, node: "Node") -> None:
+        """Run from the moment at which the node has its ports, which is before it is ready, until its end."""
 
 
 def build_parser(*, shows_all: bool = True) -> "argparse.ArgumentParser":
@@ -197,7 +205,12 @@ async def _serve(chosen: "Settings", companion: Companion | None) -> None:
             if serving is None or serving.cancel_called:
                 nursery.cancel_scope.cancel()
             else:
-                serving.cancel()  # the node stops in order: a leader first transfers its leadership
+                serving.cancel()  # the node stops in order: other members take its leadership and its clients
+
+    def announce(node: "Node") -> None:
+        _announce(node)
+        if isinstance(companion, Guide):
+            nursery.start_soon(companion.guide, node)
 
     failure: Exception | None = None
     with trio.open_signal_receiver(signal.SIGTERM, signal.SIGINT) as signals:
@@ -205,7 +218,7 @@ async def _serve(chosen: "Settings", companion: Companion | None) -> None:
         async with trio.open_nursery() as nursery:
             nursery.start_soon(stop_at_a_signal)
             try:
-                async with run_node(chosen, announce=_announce) as node:
+                async with run_node(chosen, announce=announce) as node:
                     if node.generated_password is not None:
                         say(f"password of the administrator nacos (shown only once): {node.generated_password}")
                     _announce_ready(chosen.log_format)

@@ -37,6 +37,9 @@ LEFT_FILE: Final = "left-cluster"
 API_TIMEOUT_SECONDS: Final = 5.0
 LEAVE_SECONDS: Final = 30.0
 RETRY_SECONDS: Final = 0.2
+LOOKUP_SECONDS_MIN: Final = 1.0
+LOOKUP_SECONDS_MAX: Final = 10.0
+"""The interval at which a pod that misses a member asks for the addresses of the pods grows up to this."""
 _REMOVAL_POLL_SECONDS: Final = 0.5
 _RESPONSE_BYTES_MAX: Final = 1_000_000
 
@@ -58,30 +61,68 @@ class StatefulSet:
         return not self.is_deleted and self.count > 0 and number not in self.numbers()
 
 
+class _Endpoint(msgspec.Struct):
+    addresses: list[str] = []
+    hostname: str = ""
+
+
+class _Slice(msgspec.Struct):
+    endpoints: list[_Endpoint] | None = None
+
+
+class _Slices(msgspec.Struct):
+    items: list[_Slice]
+
+
 def load_stateful_set(namespace: str, name: str) -> StatefulSet:
     """Ask the API server of this pod's cluster for the size of a StatefulSet.
 
     Raises:
         OSError: there is no usable response.
     """
+    status, body = _get(f"/apis/apps/v1/namespaces/{namespace}/statefulsets/{name}")
+    if status == 404:
+        return StatefulSet(0, is_deleted=True)
+    if status != 200:
+        raise OSError(f"the API server answers {status}; the pod's service account needs the verb get")
+    try:
+        found = json.loads(body)
+        spec = found["spec"]
+        first = int((spec.get("ordinals") or {}).get("start") or 0)
+        return StatefulSet(int(spec["replicas"]), first, "deletionTimestamp" in found["metadata"])
+    except (KeyError, TypeError, ValueError) as error:
+        raise OSError(f"the API server sent an invalid response: {error!r}") from None
+
+
+def load_pod_addresses(namespace: str, service: str) -> list[tuple[str, str]]:
+    """Ask the API server for the DNS names and IP addresses of the pods of a headless Service.
+
+    Raises:
+        OSError: there is no usable response.
+    """
+    selector = f"labelSelector=kubernetes.io%2Fservice-name%3D{service}"
+    status, body = _get(f"/apis/discovery.k8s.io/v1/namespaces/{namespace}/endpointslices?{selector}")
+    if status != 200:
+        raise OSError(f"the API server answers {status}; the pod's service account needs to list endpointslices")
+    try:
+        slices = msgspec.json.decode(body, type=_Slices).items
+    except DECODING_ERRORS as error:
+        raise OSError(f"the API server sent an invalid response: {error!r}") from None
+    pods = (pod for each in slices for pod in each.endpoints or () if pod.hostname)
+    return [(f"{pod.hostname}.{service}.{namespace}.svc", ip) for pod in pods for ip in pod.addresses]
+
+
+def _get(path: str) -> tuple[int, bytes]:
+    """Return status and body of a response of the API server. Raise OSError if there is none."""
     host, port = os.environ.get("KUBERNETES_SERVICE_HOST", ""), os.environ.get("KUBERNETES_SERVICE_PORT", "443")
     trust = trusting(ACCOUNT / "ca.crt")
     token = (ACCOUNT / "token").read_text().strip()
     connection = http.client.HTTPSConnection(host, int(port), timeout=API_TIMEOUT_SECONDS, context=trust)
     try:
-        path = f"/apis/apps/v1/namespaces/{namespace}/statefulsets/{name}"
         connection.request("GET", path, headers={"Authorization": f"Bearer {token}", "Accept": "application/json"})
         response = connection.getresponse()
-        body = response.read(_RESPONSE_BYTES_MAX)
-        if response.status == 404:
-            return StatefulSet(0, is_deleted=True)
-        if response.status != 200:
-            raise OSError(f"the API server answers {response.status}; the pod's service account needs the verb get")
-        found = json.loads(body)
-        spec = found["spec"]
-        first = int((spec.get("ordinals") or {}).get("start") or 0)
-        return StatefulSet(int(spec["replicas"]), first, "deletionTimestamp" in found["metadata"])
-    except (http.client.HTTPException, KeyError, TypeError, ValueError) as error:
+        return response.status, response.read(_RESPONSE_BYTES_MAX)
+    except (http.client.HTTPException, ValueError) as error:
         raise OSError(f"the API server sent an invalid response: {error!r}") from None
     finally:
         connection.close()
@@ -123,7 +164,7 @@ def prepare(environment: MutableMapping[str, str], data: Path, say: Callable[[st
     else:
         if "NACOS_CORE_JOIN" not in environment:
             environment["NACOS_CORE_CLUSTER"] = ",".join(map(address, sorted({*found.numbers(), number})))
-    return Pod(namespace, name, number, data)
+    return Pod(namespace, name, number, data, service)
 
 
 def _is_member(data: Path) -> bool:
@@ -134,6 +175,14 @@ def _is_member(data: Path) -> bool:
         return False
     except (OSError, *DECODING_ERRORS):
         return True
+
+
+def _reaches_all(node: "Node") -> bool:
+    """Return whether a node is a member with connections to all others."""
+    configuration, cluster = node.raft.machine.state.configuration, node.cluster
+    if configuration is None or cluster is None:
+        return False
+    return all(each == node.identity.node_id or cluster.is_connected(each) for each in configuration.node_ids)
 
 
 def _clear(data: Path) -> None:
@@ -148,9 +197,10 @@ def _clear(data: Path) -> None:
 
 
 class Pod:
-    """Companion of a node in a pod. See ``cli.Companion``."""
+    """Companion of a node in a pod. See ``cli.Companion`` and ``cli.Guide``."""
 
-    def __init__(self, namespace: str, stateful_set: str, number: int, data: Path) -> None:
+    def __init__(self, namespace: str, stateful_set: str, number: int, data: Path, service: str = "") -> None:
+        self._service = service
         self._namespace = namespace
         self._stateful_set = stateful_set
         self._number = number
@@ -158,8 +208,35 @@ class Pod:
         self._refusal = ""
         """Why the last attempt to leave failed."""
 
+    async def guide(self, node: "Node") -> None:
+        """Ask the API server for the addresses of the pods while a member is missing.
+
+        If all pods have new addresses, no member knows any of them, and DNS caches may not either.
+        """
+        pause_seconds, last_error = LOOKUP_SECONDS_MIN, ""
+        while node.cluster is not None:
+            await trio.sleep(pause_seconds)
+            if _reaches_all(node):
+                pause_seconds = LOOKUP_SECONDS_MIN
+                continue
+            pause_seconds = min(1.2 * pause_seconds, LOOKUP_SECONDS_MAX)
+            try:
+                pods = await trio.to_thread.run_sync(
+                    load_pod_addresses, self._namespace, self._service, abandon_on_cancel=True
+                )
+            except OSError as error:
+                if str(error) != last_error:
+                    _logger.warning("cannot read the addresses of the pods, so DNS must find them: %s", error)
+                last_error = str(error)
+            else:
+                for host, ip in pods:
+                    node.cluster.suggest_address(host, ip)
+
     async def accompany(self, node: "Node") -> None:
-        """Prepare the return of a removed pod, and hand over the leadership at SIGUSR1, which preStop sends."""
+        """Prepare the return of a removed pod, and announce the stop at SIGUSR1, which preStop sends.
+
+        The gRPC clients stay until SIGTERM. Before that, the Service could lead them back to this pod.
+        """
         with trio.open_signal_receiver(signal.SIGUSR1) as signals:
             async with trio.open_nursery() as nursery:
                 nursery.start_soon(self._return_if_removed, node)

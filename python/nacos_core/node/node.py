@@ -37,6 +37,7 @@ from nacos_core.features.replicas.commands import FinishUpgrade
 from nacos_core.node.embedded import ConfigService, LockService, Naming
 from nacos_core.node.features import find_routes, make_state_machine
 from nacos_core.node.runtime import Runtime, check_runs_on_trio
+from nacos_core.node.stopping import drain, hand_over_leadership
 from nacos_core.replication.proposals import Proposer
 from nacos_core.replication.state_machine import StateMachine
 from nacos_core.replication.versions import VERSION
@@ -75,8 +76,6 @@ if TYPE_CHECKING:
 
 CLOSE_SECONDS: Final = 0.8
 """Keeps the total time of a clean stop below 1 s."""
-HAND_OVER_SECONDS: Final = 0.5
-"""How long a stopping leader waits for a new leader."""
 
 
 _logger = logging.getLogger("nacos_core")
@@ -354,6 +353,10 @@ class Node:
         """
         await self._proposer.apply(FinishUpgrade(VERSION))
 
+    async def drain(self) -> None:
+        """Prepare the stop: pass the leadership and all clients to other members, if there are any, within 10 s."""
+        await drain(self._host, self._reactor, self._listeners)
+
     async def serve_stream(
         self, stream: trio.abc.Stream, *, grpc: bool = False, remote_ip: str = "127.0.0.1", remote_port: int = 0
     ) -> None:
@@ -395,6 +398,7 @@ class Node:
             if feature.start is not None:
                 await feature.start(self._host)
         self.generated_password = self._context.own(AdministratorPassword).generated
+        await self._standing.settle()
         self._standing.open()
         self._process_events()
 
@@ -406,18 +410,12 @@ class Node:
     async def _hand_over(self) -> None:
         """Hand over the leadership and leave the cluster.
 
-        A leader first lets another member take over, so that clients need not wait for an election timeout. The others
-        keep the registrations of this node until its clients have connected to them, but get no further updates. So
+        The others keep the registrations of this node until its clients have connected to them, but get no updates. So
         clients must not register here any more, and subscribers get no more pushes: their lists would only shrink.
         """
         if os.getpid() != self._process_id:
             return  # in a fork of the process that runs the node
-        replica = self._raft.replica
-        if replica.is_leader and not replica.machine.is_alone:
-            self._raft.transfer("")
-            with trio.move_on_after(HAND_OVER_SECONDS):
-                while replica.is_leader or not replica.leader_id:  # noqa: ASYNC110 - set by a message, without an event
-                    await trio.sleep(0.005)
+        await hand_over_leadership(self._raft)
         self._leave()
         if self._cluster is not None:
             await self._cluster.drain()
@@ -555,6 +553,9 @@ class Node:
             random_bytes=self._random_bytes,
             supervisor=self._supervisor,
             resources=resources,
+            storage=self._storage,
+            wall_clock=self._wall_clock,
+            run_in_thread=self._runtime.run_in_thread,
         )
 
     def _make_distro(self) -> DistroDriver:

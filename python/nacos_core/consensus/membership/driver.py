@@ -10,6 +10,7 @@ import trio
 
 from nacos_core._core import LogError, LogFailed
 from nacos_core.consensus.distro.messages import Load, Message
+from nacos_core.consensus.membership.address_driver import AddressKeeper
 from nacos_core.consensus.membership.enrolment_driver import Enrolment
 from nacos_core.consensus.membership.requests import (
     ChangeMembers,
@@ -20,6 +21,7 @@ from nacos_core.consensus.membership.requests import (
     Members,
     TransferLeadership,
 )
+from nacos_core.consensus.peers.address_book import AddressBook, plain_ip
 from nacos_core.consensus.peers.addresses import Member as ListedMember
 from nacos_core.consensus.peers.addresses import PeerAddress, parse_member
 from nacos_core.consensus.peers.declarations import Notice, NoticeEnvelope, Question, QuestionEnvelope
@@ -57,8 +59,10 @@ if TYPE_CHECKING:
     from nacos_core.consensus.raft.driver import RaftDriver
     from nacos_core.consensus.raft.messages import ReplicaMessage
     from nacos_core.settings import Settings
+    from nacos_core.system.clock import WallClock
     from nacos_core.system.identity import Identity as NodeIdentity
-    from nacos_core.system.services import RandomBytes
+    from nacos_core.system.services import RandomBytes, ThreadRunner
+    from nacos_core.system.storage import Storage
     from nacos_core.system.supervision import Supervisor
 
 _logger = logging.getLogger(__name__)
@@ -105,7 +109,9 @@ class ClusterDriver(Listener):
         joined: Callable[[], None],
         new_cluster_id: Callable[[], str],
         supervisor: "Supervisor",
+        addresses: AddressKeeper | None = None,
     ) -> None:
+        self._addresses = addresses
         self._supervisor = supervisor
         self._node_id = node_id
         self._own = own
@@ -137,6 +143,8 @@ class ClusterDriver(Listener):
             ChangeMembers: self._handle_change_members,
             TransferLeadership: self._handle_transfer,
         }
+        if addresses is not None:
+            addresses.attach(self)
 
     def set_distro(self, distro: DistroPeer) -> None:
         """Set the handler of registration messages. Call this before ``attach``."""
@@ -211,6 +219,10 @@ class ClusterDriver(Listener):
         """Return whether there is a connection to a member."""
         return self._peers.is_connected(node_id)
 
+    def suggest_address(self, host: str, ip: str) -> None:
+        """Try this IP address too if the host name of a member does not lead to it."""
+        self._peers.book.note(host, ip)
+
     def is_refused(self, node_id: str) -> bool:
         """Return whether the machine of a member refused the last connection, so that its process is gone."""
         return self._peers.is_refused(node_id)
@@ -247,6 +259,8 @@ class ClusterDriver(Listener):
         """
         async with trio.open_nursery() as nursery:
             nursery.start_soon(self._peers.run, listener)
+            if self._addresses is not None:
+                nursery.start_soon(self._supervisor.keep_running, "members", self._addresses.run)
             reason = await self._enrolment.run(self._supervisor)
             nursery.cancel_scope.cancel()
         raise StartError(reason)
@@ -432,6 +446,9 @@ def make_driver(
     random_bytes: "RandomBytes",
     supervisor: "Supervisor",
     resources: "ExitStack",
+    storage: "Storage",
+    wall_clock: "WallClock",
+    run_in_thread: "ThreadRunner",
 ) -> "tuple[ClusterDriver, PeerListener]":
     """Open the port for peers, and create the driver of a node that has some or may get some."""
     own = cluster_settings.own
@@ -445,14 +462,18 @@ def make_driver(
         random_bytes=random_bytes,
         rng=random.Random(random_bytes(8)),
         supervisor=supervisor,
+        book=AddressBook(),
     )
+    ip = plain_ip(settings.hosts[0])
+    peers = make_peers(identity=lambda: PeerIdentity(identity.node_id, own.name, driver.cluster_id, VERSION, ip))
     driver: ClusterDriver = ClusterDriver(
         node_id=identity.node_id,
         own=own,
         listed=cluster_settings.listed,
         join=cluster_settings.join,
-        peers=make_peers(identity=lambda: PeerIdentity(identity.node_id, own.name, driver.cluster_id, VERSION)),
-        guest=make_peers(identity=lambda: PeerIdentity(f"guest-{identity.node_id}", "", "", VERSION)),
+        peers=peers,
+        guest=make_peers(identity=lambda: PeerIdentity(f"guest-{identity.node_id}", own.name, "", VERSION, ip)),
+        addresses=AddressKeeper(peers, storage, wall_clock, run_in_thread),
         has_joined=identity.has_joined,
         joined=joined,
         supervisor=supervisor,

@@ -9,6 +9,7 @@ import trio
 from nacos_core import limits
 from nacos_core.consensus.membership import member_list
 from nacos_core.consensus.membership.requests import Introduce, Introduction
+from nacos_core.consensus.peers.address_book import host_of, plain_ip
 from nacos_core.consensus.peers.addresses import Member as ListedMember
 from nacos_core.consensus.peers.addresses import PeerAddress, parse_member
 from nacos_core.errors import HandshakeRefused, NacosCoreError
@@ -137,16 +138,29 @@ class Lookout:
 
     async def _ask(self, name: str, address: PeerAddress, found: dict[str, Introduction]) -> None:
         try:
-            found[name] = await self._guest.call(address, Introduce(), seconds=limits.PEER_DIAL_SECONDS)
+            other: Introduction = await self._guest.call(address, Introduce(), seconds=limits.PEER_DIAL_SECONDS)
         except HandshakeRefused as error:
             self._warn_once(name, str(error))
         except NacosCoreError as error:
             _logger.debug("%s: %s", name, error)
         else:
-            ours, theirs = self._introduce().configuration, found[name].configuration
+            if self._is_stranger(name, other):
+                self._warn_once(name, f"{name} leads to {other.address}, which lists none of these members")
+                return
+            found[name] = other
+            ours, theirs = self._introduce().configuration, other.configuration
             if ours is not None and theirs is not None and ours.cluster_id != theirs.cluster_id:
                 text = f"{name} belongs to cluster {theirs.cluster_id}, and this node to cluster {ours.cluster_id}"
                 self._warn_once(name, text)
+
+    def _is_stranger(self, name: str, other: Introduction) -> bool:
+        """Return whether a stale DNS answer has led to a node of another cluster that has the same secret."""
+        ours, theirs = self._introduce().configuration, other.configuration
+        if name not in self._listed or other.address == name or plain_ip(host_of(name)) or not other.listed:
+            return False
+        if ours is not None and theirs is not None and ours.cluster_id == theirs.cluster_id:
+            return False
+        return not any(each.partition("@")[0] in self._listed for each in other.listed.split(","))
 
     def _warn_once(self, name: str, text: str) -> None:
         if self._last_refusals.get(name) != text:

@@ -1,11 +1,12 @@
 """Outgoing connections to peers: one for a single request, or a permanent one to a member."""
 
 import logging
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Final, NamedTuple
 
 import trio
 
 from nacos_core import limits
+from nacos_core.consensus.peers.address_book import AddressBook, host_of
 from nacos_core.consensus.peers.back_off import BackOff
 from nacos_core.consensus.peers.wire import Wire
 from nacos_core.errors import HandshakeRefused, PeerUnreachable
@@ -23,9 +24,17 @@ if TYPE_CHECKING:
 
 _logger = logging.getLogger(__name__)
 
+NAME_HEAD_START_SECONDS: Final = 0.2
+"""How long only the name of a peer is tried. A former address often does not answer at all."""
+
 
 class DialRefused(PeerUnreachable):
     """The machine of the peer answers, but no process listens on its port."""
+
+
+class _Opened(NamedTuple):
+    wire: Wire
+    connection: "Connection"
 
 
 async def run_handshake(connection: "Connection", handshake: "Handshake") -> None:
@@ -63,19 +72,90 @@ class Dialler:
         new_handshake: "Callable[[bool], Handshake]",
         frame_type: object,
         callbacks: "Callbacks",
+        book: AddressBook,
     ) -> None:
         self._network = network
+        self._book = book
         self._new_handshake = new_handshake
         self._frame_type = frame_type
         self._callbacks = callbacks
 
-    async def open(self, address: "PeerAddress") -> Wire:
+    async def open(self, address: "PeerAddress", node_id: str = "") -> Wire:
         """Connect and authenticate within the time limits. The caller must run the returned wire.
+
+        If the host name does not lead to the wanted node at once, the addresses in the book are tried as well. If none
+        of them does, the result is that of the name, which may be another node.
+
+        Args:
+            node_id: the wanted node; "": the node that advertises this host name.
 
         Raises:
             HandshakeRefused: one side refused.
             PeerUnreachable: the peer does not accept the connection, or does not respond in time.
         """
+
+        def is_wanted(wire: Wire) -> bool:
+            return wire.peer.node_id == node_id if node_id else host_of(wire.peer.address) == address.host
+
+        ips = self._book.find(address.host)
+        wire, connection = await (self._open_any(address, ips, is_wanted) if ips else self._open_at(address))
+        if is_wanted(wire):
+            self._book.note(address.host, host_of(connection.remote))
+        return wire
+
+    async def _open_any(
+        self, address: "PeerAddress", ips: tuple[str, ...], is_wanted: "Callable[[Wire], bool]"
+    ) -> _Opened:
+        opened: list[_Opened] = []
+        result: _Opened | PeerUnreachable | None = None
+        name_failed = trio.Event()
+
+        async def try_name() -> None:
+            nonlocal result
+            try:
+                found = await self._open_at(address)
+            except PeerUnreachable as error:
+                result = result or error
+            else:
+                opened.append(found)
+                result = result or found
+                if is_wanted(found.wire):
+                    nursery.cancel_scope.cancel()
+            name_failed.set()
+
+        async def try_ip(ip: str) -> None:
+            nonlocal result
+            with trio.move_on_after(NAME_HEAD_START_SECONDS):
+                await name_failed.wait()
+            try:
+                found = await self._open_at(address._replace(host=ip))
+            except PeerUnreachable as error:
+                _logger.debug("not at its former address: %s: address=%s", error, address)
+                return
+            opened.append(found)
+            # Any machine may have this address by now. It must not get the chance to pose as an old member.
+            if is_wanted(found.wire) and not found.connection.has_declined_tls:
+                result = found
+                nursery.cancel_scope.cancel()
+
+        try:
+            async with trio.open_nursery() as nursery:
+                nursery.start_soon(try_name)
+                for ip in ips:
+                    nursery.start_soon(try_ip, ip)
+        except BaseException:
+            result = None
+            raise
+        finally:
+            for each in opened:
+                if each is not result:
+                    await trio.aclose_forcefully(each.connection.stream)
+        assert result is not None, "the name gives a result, unless an address has given one"
+        if isinstance(result, PeerUnreachable):
+            raise result
+        return result
+
+    async def _open_at(self, address: "PeerAddress") -> _Opened:
         try:
             with trio.fail_after(limits.PEER_DIAL_SECONDS):
                 connection = await self._network.dial(address)
@@ -89,7 +169,7 @@ class Dialler:
             with trio.fail_after(limits.PEER_HANDSHAKE_SECONDS):
                 await run_handshake(connection, handshake)
             assert handshake.peer is not None, "a successful handshake identifies the peer"
-            return Wire(connection.stream, handshake.peer, self._frame_type, self._callbacks)
+            return _Opened(Wire(connection.stream, handshake.peer, self._frame_type, self._callbacks), connection)
         except BaseException as error:
             await trio.aclose_forcefully(connection.stream)
             match error:
@@ -117,6 +197,8 @@ class Link:
         self.is_refused = False
         """Whether the last attempt to connect found the machine, but no process."""
         self._scope = trio.CancelScope()
+        self._dialling = trio.CancelScope()
+        self._dialling_since = 0.0
         self._dialler = dialler
         self._callbacks = callbacks
         self._back_off = BackOff(rng)
@@ -131,6 +213,11 @@ class Link:
         """Connect now, without waiting for the back-off: the member has shown that it is alive."""
         self._woken.set()
 
+    def redial(self) -> None:
+        """Begin another attempt to connect, unless the current one succeeds at once: the member has a new address."""
+        self._dialling.deadline = self._dialling_since + NAME_HEAD_START_SECONDS
+        self.wake()
+
     def stop(self) -> None:
         """End ``run`` permanently. The connection counts as lost at once."""
         self._scope.cancel()
@@ -141,16 +228,23 @@ class Link:
         with self._scope:
             while True:
                 self._woken = trio.Event()
-                try:
-                    wire = await self._dialler.open(self.address)
-                except PeerUnreachable as error:
-                    self.is_refused = isinstance(error, DialRefused)
-                    self._warn(str(error))
-                else:
-                    self.is_refused = False
+                if (wire := await self._dial()) is not None:
                     await self._use(wire)
                 with trio.move_on_after(self._back_off.next_seconds()):
                     await self._woken.wait()
+
+    async def _dial(self) -> Wire | None:
+        self._dialling_since = trio.current_time()
+        with trio.CancelScope() as self._dialling:
+            try:
+                wire = await self._dialler.open(self.address, self.node_id)
+            except PeerUnreachable as error:
+                self.is_refused = isinstance(error, DialRefused)
+                self._warn(str(error))
+            else:
+                self.is_refused = False
+                return wire
+        return None
 
     async def _use(self, wire: Wire) -> None:
         if wire.peer.node_id != self.node_id:

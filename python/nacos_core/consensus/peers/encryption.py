@@ -55,7 +55,7 @@ class EncryptedNetwork:
             await trio.aclose_forcefully(stream)
             if self._is_required or address in self._encrypted:
                 raise HandshakeRefused(f"{address} does not encrypt its connections") from None
-            return await self._network.dial(address)
+            return (await self._network.dial(address))._replace(has_declined_tls=True)
         except HandshakeRefused as error:
             await trio.aclose_forcefully(stream)
             raise HandshakeRefused(f"{address}: refused: {error}") from None

@@ -11,8 +11,8 @@ dialling                                accepting
 Each mac is an HMAC-SHA256 over the name of the side that created it, both nonces, and the identities sent so far. A
 proof that is reflected, or replayed on another connection, is therefore invalid. The accepting node reveals its
 identity only to an authenticated peer. Either side may send ``Refused`` instead and close the connection. The data
-after the handshake is not protected against an attacker who can modify packets, and neither is the version in an
-identity: members of 0.1.0 drop that field before they compute a mac.
+after the handshake is not protected against an attacker who can modify packets, and neither are the version and the
+IP address in an identity: older members drop these fields before they compute a mac.
 """
 
 import hashlib
@@ -55,6 +55,8 @@ class Identity(msgspec.Struct, frozen=True, array_like=True, gc=False):
     """Empty: it is not in a cluster yet."""
     version: Annotated[int, msgspec.Meta(ge=0)] = 0
     """The cluster version that its program supports. Members of 0.1.0 and older announce none."""
+    listening_ip: _NameOrNothing = ""
+    """The IP address on which it accepts peers, if that is a single one. Its connections may come from another one."""
 
 
 class _Frame(msgspec.Struct, frozen=True, array_like=True, tag_field="handshake", gc=False):

@@ -23,6 +23,8 @@ class Connection(NamedTuple):
     """The remote ``address:port``, for log lines."""
     is_local: bool
     """Whether both ends are loopback addresses."""
+    has_declined_tls: bool = False
+    """The dialled side did not answer in TLS, as members of old versions do."""
 
 
 Handler = Callable[[Connection], Awaitable[None]]

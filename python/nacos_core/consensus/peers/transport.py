@@ -12,6 +12,8 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple
 import trio
 
 from nacos_core import limits
+from nacos_core.consensus.peers.address_book import AddressBook, host_of
+from nacos_core.consensus.peers.addresses import is_loopback_host
 from nacos_core.consensus.peers.dialler import Dialler, Link, run_handshake
 from nacos_core.consensus.peers.handshake import NONCE_BYTES, Handshake, Identity
 from nacos_core.consensus.peers.protocol import PROTOCOL, Protocol
@@ -55,6 +57,7 @@ class Peers:
         rng: source of randomness for back-off delays.
         callbacks: handlers of incoming data; may be changed at any time.
         supervisor: handles unexpected errors of single connections; None: they end ``run``.
+        book: the addresses to dial when a host name fails. All connections add to it.
     """
 
     def __init__(
@@ -68,7 +71,10 @@ class Peers:
         callbacks: Callbacks | None = None,
         protocol: Protocol = PROTOCOL,
         supervisor: Supervisor | None = None,
+        book: AddressBook | None = None,
     ) -> None:
+        self.book = book or AddressBook()
+        self.book.listeners.append(self._redial)
         self._supervisor = supervisor or Supervisor(is_strict=True)
         self.callbacks = callbacks or Callbacks()
         self._identity = identity
@@ -76,7 +82,7 @@ class Peers:
         self._random_bytes = random_bytes
         self._rng = rng
         self._frame_type = protocol.frame_type()
-        self._dialler = Dialler(network, self._dialling_handshake, self._frame_type, self.callbacks)
+        self._dialler = Dialler(network, self._dialling_handshake, self._frame_type, self.callbacks, self.book)
         self._links: dict[str, Link] = {}
         self._nursery: trio.Nursery | None = None
         self._version_min = 0
@@ -211,6 +217,11 @@ class Peers:
         links = sorted(self._links.items())
         return [PeerState(id_, link.address, link.wire is not None, link.dropped_count) for id_, link in links]
 
+    def reached_ips(self) -> dict[str, str]:
+        """Return the IP addresses of the connected members that have host names, by these names."""
+        hosts = (link.address.host for link in self._links.values() if link.wire is not None)
+        return {host: ips[0] for host in hosts if (ips := self.book.find(host))}
+
     def is_connected(self, node_id: str) -> bool:
         """Return whether this node has an outgoing connection to a member."""
         link = self._links.get(node_id)
@@ -246,6 +257,7 @@ class Peers:
             return
         self._accepted[wire] = None
         try:
+            self._note_address(wire.peer, connection)
             self.callbacks.on_accepted(wire.peer)
             if (link := self._links.get(wire.peer.node_id)) is not None:
                 link.wake()
@@ -276,6 +288,15 @@ class Peers:
             if wire is None:
                 await trio.aclose_forcefully(connection.stream)
         return wire
+
+    def _note_address(self, peer: Identity, connection: "Connection") -> None:
+        is_usable = peer.listening_ip and (connection.is_local or not is_loopback_host(peer.listening_ip))
+        self.book.note(host_of(peer.address), peer.listening_ip if is_usable else host_of(connection.remote))
+
+    def _redial(self, host: str) -> None:
+        for link in self._links.values():
+            if link.address.host == host and link.wire is None:
+                link.redial()
 
     def _keep(self, link: Link) -> None:
         if self._nursery is not None:

@@ -14,6 +14,13 @@ from nacos_core.errors import NacosCoreError
 from nacos_core.server import responses
 from nacos_core.server.push.leaving import ask_to_reconnect
 from nacos_core.server.standing.moves import Client, Moves
+from nacos_core.server.standing.restarts import (
+    SETTLE_SECONDS_MAX,
+    Restarts,
+    drop_expected,
+    has_successor,
+    why_unsettled,
+)
 from nacos_core.server.standing.troubles import (
     AskStanding,
     Facts,
@@ -47,6 +54,9 @@ _BEHIND_SECONDS: Final = 5.0
 _MARKS_COUNT_MAX: Final = 64
 _PATIENCE_SECONDS: Final = 3.0
 """A member keeps its clients for this time after it became out of date. An election is shorter."""
+_SETTLE_WAIT_SECONDS: Final = 3.0
+"""How long a starting member waits for its links before it serves. It is not ready until it has them."""
+_SETTLE_STEP_SECONDS: Final = 0.05
 
 _BETTER_MEMBER: Final = "better-member.invalid:8848"
 """The target of requests to move. Clients take the next server of their list if the target is not in it. The Go client
@@ -97,6 +107,14 @@ class Standing:
         """Whether it serves, and learns of all changes in the cluster."""
         self._has_started = False
         self._is_stopping = False
+        self._has_announced_stop = False
+        self._is_draining = False
+        self._unsettled = "" if cluster is None else "this member is starting"
+        """Why the next member must not stop yet. It stays empty once it is."""
+        self._settled_by = inf
+        self._first_indexes: dict[str, int] = {}
+        """By member: the applied index in its first report."""
+        self._restarts = Restarts()
         self._refusal = ""
         """Why the node has stopped serving after its start."""
         self._outdone = ""
@@ -114,15 +132,15 @@ class Standing:
 
     @property
     def is_ready(self) -> bool:
-        """Whether load balancers should send clients here: the node serves, and knows no better member."""
-        return self.is_serving and not self._outdone
+        """Whether load balancers should send clients here, and a rolling restart may stop the next member."""
+        return self.is_serving and not (self._outdone or self._unsettled or self._has_announced_stop)
 
     def why_not_ready(self) -> str:
         """Return why the node is not ready; empty if it is."""
-        if self._is_stopping:
+        if self._is_stopping or self._has_announced_stop:
             return "this node is stopping"
         if self._has_started:
-            return self._refusal or self._outdone
+            return self._refusal or self._outdone or self._unsettled
         return next((each.text for each in self.troubles() if each.stops_serving), "") or self._explain_start()
 
     def refusal(self, method: str, path: str) -> str:
@@ -138,10 +156,50 @@ class Standing:
         facts = self._gather_facts()
         return find_troubles(facts) if self._has_started or facts.is_removed else own_troubles(facts)
 
+    def unexpected_troubles(self) -> list["Trouble"]:
+        """Return the troubles except those that belong to a planned restart, of this member or another one."""
+        restarting = self._restarts.addresses(trio.current_time())
+        if self._unsettled:
+            restarting.append(self._gather_facts().address)
+        return drop_expected(self.troubles(), restarting)
+
+    def has_successor(self) -> bool:
+        """Return whether this member has clients to pass on, and another member can take them."""
+        return self.is_serving and has_successor(self._gather_facts())
+
+    async def settle(self) -> None:
+        """Wait a short time for the links to all running members. Call this just before ``open``."""
+        self._settled_by = trio.current_time() + SETTLE_SECONDS_MAX
+        with trio.move_on_after(_SETTLE_WAIT_SECONDS):
+            while self._unsettled:
+                async with trio.open_nursery() as nursery:
+                    self._ask_for_reports(nursery)
+                self._check_settled(self._gather_facts())
+                if self._unsettled:
+                    await trio.sleep(_SETTLE_STEP_SECONDS)
+        if self._unsettled:
+            _logger.warning("serving, but not ready: %s", self._unsettled)
+
     def open(self) -> None:
         """End the start: serve clients, unless a trouble forbids it."""
         self._has_started = True
         self.refresh()
+
+    def announce_stop(self) -> None:
+        """Let load balancers and HTTP clients turn to other members. All requests are still answered."""
+        self._has_announced_stop = True
+        self._hub.connections.end_keep_alive()
+
+    def refuse_new_clients(self) -> None:
+        """Refuse new gRPC clients for good. Connected ones learn that this member is not current, if they ask."""
+        self._is_draining = True
+        self.is_current = False
+        self._hub.connections.refuse_new_clients()
+
+    def ask_to_leave(self, connection: int, connection_id: str) -> bool:
+        """Ask a client to move to any other member. Return whether clients of its kind follow that request."""
+        self.redirect([(connection, connection_id)], _BETTER_MEMBER)
+        return not self._describe_client(connection_id).is_deaf
 
     def close(self) -> None:
         """Refuse clients for good, because the node stops."""
@@ -169,17 +227,28 @@ class Standing:
             while True:
                 await trio.sleep(_STEP_SECONDS)
                 facts = self._gather_facts()
+                self._restarts.update(facts, trio.current_time())
                 if self._has_started and not self._is_stopping:
+                    self._check_settled(facts)
                     was_serving = self.is_serving
                     if self._send_clients_away(self._judge(facts)) or self.is_serving != was_serving:
                         self._process_events()
+
+    def _check_settled(self, facts: Facts) -> None:
+        if not self._unsettled:
+            return
+        missing_count = max(self._first_indexes.values(), default=0) - self._replica.last_applied
+        self._unsettled = why_unsettled(facts, missing_count)
+        if self._unsettled and trio.current_time() >= self._settled_by:
+            _logger.warning("ready after %d s, although %s", SETTLE_SECONDS_MAX, self._unsettled)
+            self._unsettled = ""
 
     def _judge(self, facts: Facts) -> Prospects:
         """Update the standing. Return the prospects of clients elsewhere, or NONE if they should stay."""
         now, troubles = trio.current_time(), find_troubles(facts)
         self._set_refusal(next((each.text for each in troubles if each.stops_serving), ""))
         cause = next((each.text for each in troubles if makes_out_of_date(each)), "")
-        self.is_current = self.is_serving and (self._cluster is None or not cause)
+        self.is_current = self.is_serving and not self._is_draining and (self._cluster is None or not cause)
         self._out_of_date_since = min(self._out_of_date_since, now) if cause else inf
         prospects = judge_prospects(facts) if now >= self._out_of_date_since + _PATIENCE_SECONDS else Prospects.NONE
         # Heartbeats cannot wait for that patience: the majority may miss two of them at most.
@@ -214,7 +283,7 @@ class Standing:
         staying = self.find_staying() if self.is_serving else ()
         ids = self._connection_ids = {each: name for each, name in connections.clients() if each not in staying}
         if self._moves is None:
-            self._moves = Moves(self._describe_client, now)
+            self._moves = Moves(lambda connection: self._describe_client(self._connection_ids[connection]), now)
             _logger.warning("this member is out of date and asks its clients to try another one: count=%d", len(ids))
         step = self._moves.step(ids, now, is_unlikely=prospects is Prospects.UNLIKELY, is_refusing=not self.is_serving)
         self.redirect([(each, ids[each]) for each in step.asked], _BETTER_MEMBER)
@@ -225,8 +294,8 @@ class Standing:
             connections.reply_http(poll.connection, poll.call, 503, responses.TEXT, text)
         return True
 
-    def _describe_client(self, connection: int) -> Client:
-        summary = self._hub.naming.client_summary(self._connection_ids[connection])
+    def _describe_client(self, connection_id: str) -> Client:
+        summary = self._hub.naming.client_summary(connection_id)
         return Client() if summary is None else msgspec.json.decode(summary, type=Client)
 
     def _explain_start(self) -> str:
@@ -235,6 +304,8 @@ class Standing:
             return "; ".join(each for each in reasons if each)
         if not self._distro.is_serving:
             return f"instances are not loaded yet: {self._distro.reason}"
+        if self._unsettled and self._settled_by < inf:
+            return self._unsettled
         return "quotas and the administrator's password are not set yet"
 
     # --- facts
@@ -274,6 +345,8 @@ class Standing:
             has_left=self._distro.has_left(node_id),
             is_refused=self._cluster is not None and self._cluster.is_refused(node_id),
             report=report if is_reached and now <= reported_at + _REPORT_AGE_SECONDS_MAX else None,
+            is_linked=self._cluster is not None and self._cluster.is_connected(node_id),
+            can_report=self._cluster is None or self._cluster.version_of(node_id) != 0,
         )
 
     def _report(self) -> StandingReport:
@@ -284,14 +357,19 @@ class Standing:
             applied_index=self._replica.last_applied,
             unreached=tuple(each.node_id for each in facts.others if not each.is_reached),
             troubles=tuple(own_troubles(facts)),
+            is_stopping=self._has_announced_stop,
+            is_settled=not self._unsettled,
         )
 
     async def _collect_reports(self) -> None:
         while True:
             async with trio.open_nursery() as nursery:
-                for node_id in self._distro.live_members():
-                    nursery.start_soon(self._collect_report, node_id)
+                self._ask_for_reports(nursery)
                 await trio.sleep(_REPORT_SECONDS)
+
+    def _ask_for_reports(self, nursery: trio.Nursery) -> None:
+        for node_id in self._distro.live_members():
+            nursery.start_soon(self._collect_report, node_id)
 
     async def _collect_report(self, node_id: str) -> None:
         assert self._cluster is not None, "only a cluster has other members"
@@ -301,6 +379,8 @@ class Standing:
             return  # its last report expires
         now = trio.current_time()
         self._reports[node_id] = (now, report)
+        if self._unsettled:
+            self._first_indexes.setdefault(node_id, report.applied_index)
         if report.applied_index > (self._marks[-1][1] if self._marks else self._replica.last_applied):
             if len(self._marks) >= _MARKS_COUNT_MAX:
                 del self._marks[1]

@@ -34,6 +34,11 @@ class Client(msgspec.Struct, frozen=True, rename="camel"):
     app_name: str = ""
     version: str = ""
 
+    @property
+    def is_deaf(self) -> bool:
+        """Whether it ignores requests to move."""
+        return self.version.startswith(_DEAF_CLIENTS)
+
 
 class Step(msgspec.Struct):
     """The things to do now."""
@@ -81,7 +86,7 @@ class Moves:
             return stay.asked_at == inf and now >= stay.since + waits[min(stay.requests_count, len(waits) - 1)]
 
         def must_be_closed(client: Client) -> bool:
-            return is_refusing or (not is_unlikely and client.version.startswith(_DEAF_CLIENTS))
+            return is_refusing or (not is_unlikely and client.is_deaf)
 
         self._stays = {each: self._stays.get(each) or self._arrive(each, now) for each in connections}
         self._step_count = max(self._step_count, -(-len(connections) // _STEPS_COUNT))

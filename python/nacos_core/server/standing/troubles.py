@@ -44,6 +44,9 @@ class StandingReport(msgspec.Struct, frozen=True, array_like=True):
     """Ids of the members to which it has no direct link."""
     troubles: tuple[Trouble, ...] = ()
     """Troubles that only this member can see."""
+    is_stopping: bool = False
+    is_settled: bool = True
+    """Its start is over: it has its links, its vote and its data."""
 
 
 class AskStanding(Question[StandingReport], frozen=True, tag="members.standing"):
@@ -65,6 +68,10 @@ class Peer(msgspec.Struct, frozen=True):
     """Its machine refuses connections: the process is gone, or a firewall rejects them."""
     report: StandingReport | None = None
     """None: it is not reached, has not answered, or has an older version."""
+    is_linked: bool = False
+    """There is a connection to it, even if nothing has arrived from it yet."""
+    can_report: bool = True
+    """False for members of 0.1.0."""
 
 
 class Facts(msgspec.Struct, frozen=True, kw_only=True):

@@ -96,7 +96,10 @@ def _exists(naming: _core.Naming, key: ServiceKey) -> bool:
 
 
 async def watch_cluster(host: "Host", send_directly: Callable[[Event], None]) -> None:
-    """Report troubles, and their end. The leader does this; without a leader, every member does."""
+    """Report troubles, and their end. The leader does this; without a leader, every member does.
+
+    A member that has announced its stop is reported only if it stays away for long.
+    """
     context, replica = host.context, host.raft.replica
     since: dict[str, float] = {}
     reported: set[str] = set()
@@ -106,7 +109,8 @@ async def watch_cluster(host: "Host", send_directly: Callable[[Event], None]) ->
         now, troubles = trio.current_time(), context.standing.troubles()
         since = {each.text: since.get(each.text, now) for each in troubles}
         reported &= since.keys()  # a trouble that returns is reported again
-        lasting = [each for each in troubles if now - since[each.text] >= TROUBLE_SECONDS]
+        unexpected = context.standing.unexpected_troubles()
+        lasting = [each for each in unexpected if now - since[each.text] >= TROUBLE_SECONDS]
         member = next(
             (each.address for each in context.cluster.members() if each.node_id == context.cluster.node_id), ""
         )

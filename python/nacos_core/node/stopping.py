@@ -1,0 +1,92 @@
+"""The planned stop of a member: other members take over its leadership and its clients while it still serves."""
+
+import logging
+from math import inf
+from typing import TYPE_CHECKING, Final
+
+import trio
+
+if TYPE_CHECKING:
+    from nacos_core._core import Reactor
+    from nacos_core.consensus.raft.driver import RaftDriver
+    from nacos_core.server.connections.ports import Listeners
+    from nacos_core.server.feature import Host
+
+_logger = logging.getLogger("nacos_core")
+
+HAND_OVER_SECONDS: Final = 0.5
+"""How long a stopping leader waits for a new leader."""
+FOLLOW_SECONDS: Final = 4.0
+"""Time for a gRPC client to follow the request to move. Its connection is ended afterwards."""
+FINISH_SECONDS: Final = 3.0
+"""How long a member with closed ports waits for its last requests."""
+QUIET_MS: Final = 1000
+"""A connection that was used within this time may have its next request on the way."""
+_STEP_SECONDS: Final = 0.05
+_STEP_COUNT_MIN: Final = 20
+_STEPS_COUNT: Final = 20
+"""Many clients are asked in this number of steps, so that they do not all connect at once."""
+
+
+async def hand_over_leadership(raft: "RaftDriver") -> None:
+    """Let another member lead, so that clients need not wait for an election timeout."""
+    replica = raft.replica
+    if replica.is_leader and not replica.machine.is_alone:
+        raft.transfer("")
+        with trio.move_on_after(HAND_OVER_SECONDS):
+            while replica.is_leader or not replica.leader_id:  # noqa: ASYNC110 - set by a message, without an event
+                await trio.sleep(0.005)
+
+
+async def drain(host: "Host", reactor: "Reactor | None", listeners: "Listeners | None") -> None:
+    """Send all clients to other members, close the ports and answer the last requests. See ``Node.drain``."""
+    standing = host.context.standing
+    if not standing.has_successor():
+        return
+    standing.announce_stop()
+    await hand_over_leadership(host.raft)
+    await _move_clients(host)
+    if reactor is not None and listeners is not None:
+        reactor.stop_listening()
+        listeners.close()
+    await _finish_requests(host)
+
+
+async def _move_clients(host: "Host") -> None:
+    """Return when all gRPC clients have left, or no member can take them."""
+    standing, connections = host.context.standing, host.hub.connections
+    standing.refuse_new_clients()
+    step_count = max(_STEP_COUNT_MIN, -(-len(connections.clients()) // _STEPS_COUNT))
+    due: dict[int, float] = {}
+    """By connection: when it is ended if it is still open."""
+    open_until = -inf
+    with trio.move_on_after(_STEPS_COUNT * _STEP_SECONDS + FOLLOW_SECONDS + QUIET_MS / 1000):
+        while standing.has_successor():
+            now, clients = trio.current_time(), dict(connections.clients())
+            if not clients and now >= open_until:
+                break
+            for connection in [each for each in clients if each not in due][:step_count]:
+                follows = standing.ask_to_leave(connection, clients[connection])
+                due[connection] = now + FOLLOW_SECONDS if follows else now
+            for connection in [each for each in clients if now >= due.get(each, inf)]:
+                due[connection] = inf
+                connections.dismiss(connection)
+                # Some clients connect to the same address once more, and move only after a refusal.
+                open_until = now + QUIET_MS / 1000
+            host.process_events()
+            await trio.sleep(_STEP_SECONDS)
+    if due:
+        _logger.info("sent the clients to other members: count=%d", len(due))
+
+
+async def _finish_requests(host: "Host") -> None:
+    """End the long polls without a change, and wait until no request is open or likely to arrive."""
+    context, connections = host.context, host.hub.connections
+    with trio.move_on_after(FINISH_SECONDS):
+        while context.standing.has_successor():
+            for poll in context.pushes.long_polls.take_expired(inf):
+                connections.reply_long_poll(poll.connection, poll.call, [])
+            host.process_events()
+            if not connections.busy_count(context.wall_clock(), QUIET_MS):
+                break
+            await trio.sleep(_STEP_SECONDS)
