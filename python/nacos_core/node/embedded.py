@@ -346,7 +346,7 @@ class LockService:
         return bool(await self._proposer.apply(rules.release(key, rules.MUTEX, token or 0)))
 
     def holder(self, key: str) -> "Lock | None":
-        """Return the current lock as this node knows it, or None if it is free or expired by the local clock."""
+        """Return the current lock as this node knows it, or None if it is free or has expired."""
         return self._locks.holder(key, self._wall_clock())
 
 

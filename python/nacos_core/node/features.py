@@ -9,6 +9,7 @@ from nacos_core.features.accounts import feature as accounts
 from nacos_core.features.ai import feature as ai
 from nacos_core.features.audit import feature as audit
 from nacos_core.features.backup import feature as backup
+from nacos_core.features.clocks import feature as clocks
 from nacos_core.features.config import feature as config
 from nacos_core.features.console import feature as console
 from nacos_core.features.dns import feature as dns
@@ -31,6 +32,7 @@ FEATURES: Final = (
     console.FEATURE,
     members.FEATURE,
     replicas.FEATURE,
+    clocks.FEATURE,
     namespaces.FEATURE,
     naming.FEATURE,
     config.FEATURE,

@@ -38,6 +38,7 @@ from nacos_core.node.embedded import ConfigService, LockService, Naming
 from nacos_core.node.features import find_routes, make_state_machine
 from nacos_core.node.runtime import Runtime, check_runs_on_trio
 from nacos_core.node.stopping import drain, hand_over_leadership
+from nacos_core.replication.log_time import LogClock, LogTime
 from nacos_core.replication.proposals import Proposer
 from nacos_core.replication.state_machine import StateMachine
 from nacos_core.replication.versions import VERSION
@@ -191,6 +192,7 @@ class Node:
         )
         self._certificates = load_certificates(settings, self._hub, wall_clock)
         self._state_machine = make_state_machine(self._hub, wall_clock, runtime.features)
+        self.log_clock = LogClock(self._state_machine[LogTime], wall_clock, runtime.find_uptime())
         wall_ms = 0 if self._cluster_settings is None else wall_clock()
         self.identity = load_identity(self._storage, random_bytes, is_log_empty=self._is_log_empty(), wall_ms=wall_ms)
         self._cluster, self._peer_listener = self._make_cluster(resources)
@@ -209,6 +211,7 @@ class Node:
             stalls=self._stalls,
             is_connected=self._cluster.is_connected if self._cluster is not None else lambda node_id: False,
         )
+        self.log_clock.last_stamp_ms = lambda: self._raft.replica.last_stamp_ms
         if self._cluster is None:
             check_single_node_log(self._raft.replica.machine.state.configuration, self.data)
         self._pushes = Pushes(
@@ -258,7 +261,7 @@ class Node:
         self.config = ConfigService(
             hub=self._hub, proposer=checked, pushes=self._pushes, commands=context.own(ConfigCommands)
         )
-        self.locks = LockService(locks=self._state_machine[Locks], proposer=self._proposer, wall_clock=wall_clock)
+        self.locks = LockService(locks=self._state_machine[Locks], proposer=self._proposer, wall_clock=self.log_clock)
 
     def __repr__(self) -> str:
         place = "without sockets" if self.http_port is None else self.address
@@ -606,6 +609,7 @@ class Node:
             version=_core.__version__,
             hub=self._hub,
             wall_clock=self._wall_clock,
+            log_clock=self.log_clock,
             state=self._state_machine,
             propose=self._raft.propose,
             confirm=self._raft.read,
@@ -674,7 +678,7 @@ class Node:
                     incarnation=self.identity.incarnation,
                     log=self._log,
                     state_machine=self._runtime.shown(self._state_machine),
-                    wall_clock=self._wall_clock,
+                    wall_clock=self.log_clock.stamp,
                     rng=random.Random(self._random_bytes(8)).random,
                     timing=raft_timing(self.settings),
                     listener=self._cluster,

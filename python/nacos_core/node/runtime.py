@@ -9,7 +9,7 @@ import trio
 
 from nacos_core.node.features import FEATURES
 from nacos_core.server.feature import Feature
-from nacos_core.system.clock import WallClock, process_cpu_seconds, system_wall_clock
+from nacos_core.system.clock import Uptime, WallClock, process_cpu_seconds, system_uptime, system_wall_clock
 from nacos_core.system.services import Dial, OpenProcess, RandomBytes, ThreadRunner
 
 if TYPE_CHECKING:
@@ -55,6 +55,12 @@ class Runtime(msgspec.Struct, frozen=True, kw_only=True):
     """End the node on unexpected errors instead of logging them, so that simulations detect them."""
     shown: "Callable[[StateMachine], StateMachine]" = lambda state_machine: state_machine
     """May wrap the state machine to observe the applied commands."""
+
+    def find_uptime(self) -> Uptime:
+        """Return the clock that shows whether the wall clock was set. That of the system also counts across starts."""
+        if self.wall_clock is system_wall_clock:
+            return system_uptime()
+        return Uptime(lambda: int(self.steady_seconds() * 1000))
 
 
 def check_runs_on_trio(name: str) -> None:

@@ -107,7 +107,8 @@ class LogClock:
             return counted_ms
         guess_ms = self.agreed_ms()
         if self.earlier_offset_ms is not None:
-            guess_ms = min(guess_ms, self.uptime.now_ms() + self.earlier_offset_ms + DRIFT_MS_MAX)
+            continued_ms = self.uptime.now_ms() + self.earlier_offset_ms
+            guess_ms = continued_ms if guess_ms > continued_ms + DRIFT_MS_MAX else guess_ms
         return max(counted_ms, guess_ms - self.time.shift_ms)
 
     def stamp(self) -> int:

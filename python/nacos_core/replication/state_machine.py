@@ -21,6 +21,7 @@ from nacos_core.errors import ApplyFailed, CommandRefused
 from nacos_core.replication import snapshot
 from nacos_core.replication.commands import Command, RawOutcome
 from nacos_core.replication.fatal_entries import FatalEntries, FatalRecord
+from nacos_core.replication.log_time import LogTime
 from nacos_core.replication.versions import VersionState
 
 if TYPE_CHECKING:
@@ -80,7 +81,8 @@ class StateMachine:
         """Their publications always pass through ``intercept``. The core may apply all others."""
         self.fatal_entries = FatalEntries(FatalRecord(), lambda record: None)
         self.restorations_count = 0
-        self._parts: dict[type, object] = {VersionState: VersionState()}
+        self._time = LogTime()
+        self._parts: dict[type, object] = {VersionState: VersionState(), LogTime: self._time}
         for create in parts:
             part = create(self)
             self._parts[type(part)] = part
@@ -102,21 +104,25 @@ class StateMachine:
             outcomes.append(self._apply_entry(*batch[len(outcomes)]))
         return outcomes
 
-    def apply_command(self, command: Command, index: int, stamped_ms: int) -> RawOutcome:
+    def apply_command(self, command: Command, index: int, now_ms: int) -> RawOutcome:
         """Apply one command, or a part of one."""
         try:
-            return command.apply(self, index, stamped_ms)
+            return command.apply(self, index, now_ms)
         except (ValueError, CommandRefused) as error:
             return ["refused", str(error)]
         except Exception as error:
             return self._fail(index, error)
+
+    def shift_time(self, shift_ms: int, now_ms: int) -> None:
+        """See ``LogTime.shift``."""
+        self._time.shift(shift_ms, now_ms, self._parts.values())
 
     def _publish(self, run: EntryRun, first: int) -> Sequence[RawOutcome]:
         """Let the core apply the publications from a position of a run up to the next other command."""
         index = run.last_index - len(run) + 1 + first
         try:
             published, changed = self.hub.configs.publish_run(
-                run, first, group=self._only_group, stop_at=self.intercepted_namespaces
+                run, first, group=self._only_group, stop_at=self.intercepted_namespaces, shift_ms=self._time.shift_ms
             )
         except Exception as error:  # it is unknown how many of them were applied
             raise self._stop(index, run.last_index, error) from error
@@ -135,7 +141,7 @@ class StateMachine:
             return 0  # as older programs answer a record of versions
         try:
             command = self.decode_command(encoded)
-            outcome = (self.intercept or self.apply_command)(command, index, stamped_ms)
+            outcome = (self.intercept or self.apply_command)(command, index, max(0, stamped_ms + self._time.shift_ms))
             if not versions.needed and not command.was_refused(outcome):
                 versions.note_change(command.needed_version())
         except ApplyFailed:

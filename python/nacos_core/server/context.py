@@ -13,6 +13,7 @@ if TYPE_CHECKING:
     from nacos_core.consensus.membership.view import ClusterView
     from nacos_core.errors import NacosCoreError
     from nacos_core.replication.commands import Command
+    from nacos_core.replication.log_time import LogClock
     from nacos_core.replication.proposals import Complete, Confirm, Propose
     from nacos_core.replication.state_machine import StateMachine
     from nacos_core.server.background import Background
@@ -94,6 +95,8 @@ class Context(msgspec.Struct, kw_only=True):
     version: str
     hub: "Hub"
     wall_clock: "WallClock"
+    log_clock: "LogClock"
+    """Times in the replicated state must be compared with this clock."""
     state: "StateMachine"
     propose: "Propose"
     """Validates a command, appends it to the log, and calls back with its outcome or an error."""

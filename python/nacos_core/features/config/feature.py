@@ -25,7 +25,7 @@ from nacos_core.features.config.api import (
     search,
 )
 from nacos_core.features.config.change_sets import Applies, ApplyChanges
-from nacos_core.features.config.history import Retention
+from nacos_core.features.config.history import Retention, Setbacks
 from nacos_core.features.config.quotas import Quotas
 from nacos_core.features.config.service import ConfigCommands
 from nacos_core.features.config.tasks.history import run_retention
@@ -56,7 +56,8 @@ async def _start(host: Host) -> None:
         writes=host.proposer,
         retention=Retention(settings.config_history_days, settings.config_history_count),
         is_leader=lambda: replica.is_leader,
-        wall_clock=host.context.wall_clock,
+        wall_clock=host.context.log_clock.deletion_ms,
+        setbacks=host.context.state[Setbacks],
     )
     host.keep_running("history", trim)
     defaults = QuotaSettings(settings, host.context.state[Quotas], host.proposer, replica)
@@ -64,7 +65,7 @@ async def _start(host: Host) -> None:
 
 
 FEATURE: Final = Feature(
-    state=[lambda state: Quotas(state.hub), lambda state: Applies()],
+    state=[lambda state: Quotas(state.hub), lambda state: Applies(), lambda state: Setbacks(state.hub)],
     commands=(*commands.COMMANDS, ApplyChanges),
     endpoints=[
         console_search,

@@ -5,16 +5,19 @@ The core limits the memory of all events (rust/core/src/configs/history.rs).
 
 from typing import TYPE_CHECKING, Any, Final
 
+import msgspec
+
 from nacos_core import limits
 from nacos_core.features.config.attributes import ATTRIBUTES
 from nacos_core.features.config.commands import PublishConfig, RollbackConfig, TrimHistory
 
 if TYPE_CHECKING:
-    from nacos_core._core import ConfigView, HistoryEvent
+    from nacos_core._core import ConfigView, HistoryEvent, Hub
 
 HISTORY_TRIM_MS: Final = 10 * 60 * 1000
 HISTORY_LOOK_COUNT: Final = 1000
 """Events that one trim command scans."""
+SETBACKS_COUNT_MAX: Final = 16
 
 
 _DAY_MS = 24 * 60 * 60 * 1000
@@ -56,6 +59,35 @@ def build_rollback(
         message=message,
         **attributes,
     )
+
+
+class SavedSetbacks(msgspec.Struct):
+    """The pieces of a snapshot."""
+
+    history_setbacks: list[int] = []
+
+
+class Setbacks:
+    """The last events before the time was set back. Trimming ends at a young event, so it begins again after each."""
+
+    saved_type = SavedSetbacks
+
+    def __init__(self, hub: "Hub") -> None:
+        self._hub = hub
+        self.event_ids: list[int] = []
+
+    def shift_time(self, by_ms: int, now_ms: int) -> None:
+        """See ``log_time.Timed``."""
+        if by_ms < -HISTORY_TRIM_MS:
+            self.event_ids = sorted({*self.event_ids, self._hub.configs.last_event_id})[-SETBACKS_COUNT_MAX:]
+
+    def save(self) -> SavedSetbacks:
+        """See ``snapshot.Stored``."""
+        return SavedSetbacks(self.event_ids)
+
+    def restore(self, saved: SavedSetbacks) -> None:
+        """See ``snapshot.Stored``."""
+        self.event_ids = saved.history_setbacks
 
 
 class Retention:

@@ -34,7 +34,7 @@ async def _start(host: Host) -> None:
         locks=host.context.state[Locks],
         writes=_guard_writes(host),
         is_leader=lambda: host.raft.replica.is_leader,
-        wall_clock=host.context.wall_clock,
+        wall_clock=host.context.log_clock,
         on_tick=outages.tick,
     )
     host.keep_running("lock expiry", expire)

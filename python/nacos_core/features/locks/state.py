@@ -284,6 +284,15 @@ class Locks:
             heapq.heappop(self._by_expiry)
         return self._by_expiry[0][0] if self._by_expiry else None
 
+    def shift_time(self, by_ms: int, now_ms: int) -> None:
+        """See ``log_time.Timed``. Leases and waits keep their remaining time."""
+        for name, lock in self._by_name.items():
+            since_ms = lock.since_ms and lock.since_ms + by_ms
+            self._by_name[name] = replace(lock, since_ms=since_ms, expires_ms=lock.expires_ms + by_ms)
+        for ticket, waiter in self._waiters.items():
+            self._waiters[ticket] = replace(waiter, since_ms=waiter.since_ms + by_ms, until_ms=waiter.until_ms + by_ms)
+        self._by_expiry = [(at_ms + by_ms, claim, name) for at_ms, claim, name in self._by_expiry]
+
     # --- snapshots
 
     def save(self) -> SavedLocks:

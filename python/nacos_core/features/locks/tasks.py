@@ -52,7 +52,7 @@ async def run_lock_expiry(
                 _logger.debug("cannot delete expired locks now: %s", error)
                 break
             if not dropped_count and locks.next_expiry_ms() == next_ms:
-                break  # the leader's clock was set back
+                break  # the time was corrected meanwhile
 
 
 class Outages:
@@ -65,7 +65,7 @@ class Outages:
     def __init__(self, host: "Host") -> None:
         self._raft = host.raft
         self._locks = host.context.state[Locks]
-        self._wall_clock = host.context.wall_clock
+        self._clock = host.context.log_clock
         self._settled_term: int | None = None
         """The term in which no lease needs to be prolonged any more."""
         self._renewals: dict[Name, RenewLock] = {}
@@ -130,7 +130,7 @@ class Outages:
         if term is not None and term == self._settled_term:
             return
         self._settled_term = None
-        if (even_if_unknown and term is None) or any(self._locks.find_ending(self._wall_clock() + LOCK_GRACE_MS)):
+        if (even_if_unknown and term is None) or any(self._locks.find_ending(self._clock() + LOCK_GRACE_MS)):
             self._raft.propose(ProlongLocks(LOCK_GRACE_MS), settle)
         else:
             self._settled_term = term

@@ -112,9 +112,13 @@ class Reviews:
         """Return the request with this id."""
         return self._requests.get(id)
 
-    def next_due(self) -> Request | None:
+    def next_due(self, deletion_delay_ms: int = 0) -> Request | None:
         """Return the request that is applied or deleted first."""
-        return min(self._requests.values(), key=lambda each: (each.due_ms, each.id), default=None)
+        return min(
+            self._requests.values(),
+            key=lambda each: (each.due_ms + (0 if each.stage == "scheduled" else deletion_delay_ms), each.id),
+            default=None,
+        )
 
     def decode(self, request: Request) -> "list[Command]":
         """Return the commands of a request."""
@@ -183,6 +187,14 @@ class Reviews:
         """Delete a request."""
         del self._requests[id]
         self._note_change()
+
+    def shift_time(self, by_ms: int, now_ms: int) -> None:
+        """See ``log_time.Timed``. Schedules are dates and stay, but no request has changed in the future."""
+        for id, each in self._requests.items():
+            self._requests[id] = msgspec.structs.replace(
+                each, created_ms=min(each.created_ms, now_ms), changed_ms=min(each.changed_ms, now_ms)
+            )
+        self.on_change()
 
     def save(self) -> SavedReviews:
         """Return the state for a snapshot."""

@@ -8,7 +8,7 @@ import trio
 
 from nacos_core.errors import NacosCoreError
 from nacos_core.features.accounts.external import LDAP, OIDC
-from nacos_core.features.review.commands import RunDueRequest
+from nacos_core.features.review.commands import REQUEST_LATE_MS_MAX, RunDueRequest
 from nacos_core.features.review.state import Request, Reviews
 
 if TYPE_CHECKING:
@@ -16,7 +16,7 @@ if TYPE_CHECKING:
     from nacos_core.server.context import Context
 
 CLOCK_CHECK_SECONDS: Final = 60.0
-"""Longest sleep while a request exists, because the wall clock may be set."""
+"""Longest sleep while a request exists, because the time may be corrected."""
 DUE_RETRY_SECONDS: Final = 1.0
 
 _logger = logging.getLogger(__name__)
@@ -24,17 +24,19 @@ _logger = logging.getLogger(__name__)
 
 async def run_schedule(context: "Context", writes: "Proposer", is_leader: Callable[[], bool]) -> None:
     """Run until cancelled. Without requests it needs no timer."""
-    reviews = context.state[Reviews]
+    reviews, clock = context.state[Reviews], context.log_clock
     await context.cluster.wait_resumed()
     while True:
         changed = trio.Event()
         reviews.on_change = changed.set
-        request = reviews.next_due()
+        schedule_ms, deletion_ms = clock.schedule_ms(), clock.deletion_ms()
+        request = reviews.next_due(schedule_ms - deletion_ms)
         if request is None:
             await changed.wait()
             continue
-        seconds = (request.due_ms - context.wall_clock()) / 1000
-        if seconds <= 0 and is_leader():
+        seconds = (request.due_ms - (schedule_ms if request.stage == "scheduled" else deletion_ms)) / 1000
+        # A log that is this far ahead would take the request for missed. It waits for the correction.
+        if seconds <= 0 and is_leader() and clock() - clock.agreed_ms() < REQUEST_LATE_MS_MAX // 2:
             try:
                 stage = await writes.apply(RunDueRequest(request.id, _find_lost_reviewer(context, request)))
             except NacosCoreError as error:

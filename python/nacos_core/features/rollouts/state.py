@@ -132,6 +132,12 @@ class Rollouts:
             self.active[rollout.key] = rollout
         self.on_change()
 
+    def shift_time(self, by_ms: int, now_ms: int) -> None:
+        """See ``log_time.Timed``. Pauses keep their remaining time."""
+        for key, each in self.active.items():
+            round_ms = each.round_ms and each.round_ms + by_ms
+            self.active[key] = msgspec.structs.replace(each, started_ms=each.started_ms + by_ms, round_ms=round_ms)
+
     def save(self) -> SavedRollouts:
         """See ``snapshot.Stored``."""
         return SavedRollouts(list(self.active.values()), list(self._ended))

@@ -105,7 +105,10 @@ class RolloutDriver:
                 async with trio.open_nursery() as nursery:
                     for rollout in self._rollouts.active.values():
                         clients_count += rollout.baseline.listeners_count
-                        nursery.start_soon(self._drive, rollout, self._judges[rollout.key], healthy_counts)
+                        # Judges count in stamps, which no correction of the time moves.
+                        round_ms = rollout.round_ms - self._context.log_clock.time.shift_ms
+                        stamped = msgspec.structs.replace(rollout, round_ms=round_ms)
+                        nursery.start_soon(self._drive, stamped, self._judges[rollout.key], healthy_counts)
             else:
                 self._judges = {key: Judge() for key in self._judges}
             await trio.sleep(SURVEY_SECONDS + clients_count * _SECONDS_PER_CLIENT)
@@ -117,7 +120,8 @@ class RolloutDriver:
             decision = NoteRollout(rollout.key, rollout.id, rollout.revision, rollout.selected, rollout.others)
         else:
             survey = await self._survey(rollout, healthy_counts)
-            decision = await context.background.run_in_thread(judge.decide, rollout, survey, context.wall_clock())
+            stamp_ms = context.log_clock.read_stamp()
+            decision = await context.background.run_in_thread(judge.decide, rollout, survey, stamp_ms)
         if decision is None:
             return
         try:

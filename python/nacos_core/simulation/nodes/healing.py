@@ -117,10 +117,10 @@ class NodesHealing:
         return leader is not None and not leader.node.state_machine[Locks].links()
 
     def _is_nothing_overdue(self) -> bool:
-        """Return whether all expired locks were removed. The leader removes them through the log, by its own clock."""
+        """Return whether all expired locks were removed. The leader removes them through the log."""
         leader = self._cluster.leader()
         return leader is not None and all(
-            leader.host.wall_ms() < held.until_ms
+            leader.node.log_clock.read_stamp() < held.until_ms
             for held in self._ledger.state_at(leader.replica.last_applied).locks.values()
         )
 

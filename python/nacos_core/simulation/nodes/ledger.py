@@ -126,7 +126,7 @@ class Ledger:
             _raise_violation(process.node_id, line, applied.outcome)
 
     def _check_holders(self, process: "Process", lock_keys: Sequence[str]) -> None:
-        locks, now_ms = self.state_at(process.recorder.position).locks, process.host.wall_ms()
+        locks, now_ms = self.state_at(process.recorder.position).locks, process.node.log_clock.read_stamp()
         for key in lock_keys:
             held, lock = locks.get(key), process.node.locks.holder(key)
             token = held.token if held is not None and now_ms < held.until_ms else 0

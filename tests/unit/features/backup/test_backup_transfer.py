@@ -194,7 +194,9 @@ def test_new_backup_stays_after_the_clock_was_set_back(tmp_path: Path) -> None:
     saved = [
         folder.save(tmp_path, "00ff", CREATED.replace(year=year), [BACKUP], 2) for year in (2030, 2031, 2026, 2027)
     ]
-    assert sorted(tmp_path.iterdir()) == [saved[3], saved[1]]
+    assert sorted(tmp_path.iterdir()) == [saved[2], saved[3]], "those with a future date do not displace later ones"
+    folder.save(tmp_path, "00ff", CREATED.replace(year=2040), [BACKUP], 3)
+    assert folder.find_newest(tmp_path, "00ff", CREATED.replace(year=2028)) == CREATED.replace(year=2027)
 
 
 async def test_too_many_backups_at_once_are_refused() -> None:

@@ -205,7 +205,7 @@ def test_retention_days_and_count_are_configurable(world: World) -> None:
 async def test_node_trims_history_according_to_its_settings(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("nacos_core.features.config.tasks.history.HISTORY_CHECK_SECONDS", 0.02)
     began_ms, days = system_wall_clock(), 0
-    runtime = Runtime(wall_clock=lambda: began_ms + days * DAY_MS)
+    runtime = Runtime(wall_clock=lambda: began_ms + days * DAY_MS, steady_seconds=lambda: days * DAY_MS / 1000)
     settings = Settings(port=None, data=None, config_history_days=7, config_history_count=2)
     async with run_node(settings, runtime=runtime) as node:
         for number in range(5):

@@ -26,6 +26,19 @@ def story(tell):
     return test
 
 
+@pytest.mark.parametrize("offset_ms", slow_after(1, [7_200_000, -7_200_000]))
+@story
+async def test_pause_counts_elapsed_time_while_all_clocks_jump(fleet: Fleet, offset_ms: int) -> None:
+    await fleet.add(2)
+    await fleet.start("new", steps="50,100", pauseSeconds=50)
+    await fleet.until(1)
+    began = trio.current_time()
+    for machine in fleet.nodes.machines.values():
+        machine.wall_offset_ms = offset_ms
+    assert (await fleet.until(2))["step"] == 2
+    assert 49 < trio.current_time() - began < 55
+
+
 @story
 async def test_good_version_reaches_1_5_and_20_clients(fleet: Fleet) -> None:
     events = []

@@ -1,6 +1,7 @@
 """Webhooks of a cluster whose time the tests skip, with a real receiver."""
 
 import logging
+import re
 from dataclasses import replace
 from importlib import import_module
 
@@ -176,7 +177,7 @@ def test_chat_gets_one_message_for_many_changes_of_its_namespace(start, receiver
         pass_time(cluster, lambda: listed(cluster)["waitingCount"] == 0)
     text = receiver.received[-1].json["text"]["content"]
     assert "other" not in text
-    assert text.endswith("Further changes of configurations: 5")
+    assert re.search(r"Further changes of configurations: 5\nCluster [0-9a-f]{16}$", text)
 
 
 def test_redirect_is_not_followed(start, receiver) -> None:
@@ -223,7 +224,7 @@ def test_chat_gets_one_message_for_many_services(start, receiver) -> None:
             cluster[0].naming.register(f"s{number}", "10.0.0.1", 80, ephemeral=False, enabled=False)
         add(cluster, receiver.url, format="slack")
         pass_time(cluster, lambda: receiver.received)
-    assert receiver.received[0].json["text"].endswith("Further services without a serving instance: 25")
+    assert receiver.received[0].json["text"].splitlines()[-2] == "Further services without a serving instance: 25"
 
 
 def test_returning_trouble_is_reported_beside_a_permanent_one(start, receiver) -> None:

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Final
 import trio
 
 from nacos_core.errors import NacosCoreError
-from nacos_core.features.config.history import Retention
+from nacos_core.features.config.history import Retention, Setbacks
 
 if TYPE_CHECKING:
     from nacos_core._core import Hub
@@ -21,7 +21,13 @@ _logger = logging.getLogger(__name__)
 
 
 async def run_retention(
-    *, hub: "Hub", writes: "Proposer", retention: Retention, is_leader: Callable[[], bool], wall_clock: "WallClock"
+    *,
+    hub: "Hub",
+    writes: "Proposer",
+    retention: Retention,
+    is_leader: Callable[[], bool],
+    wall_clock: "WallClock",
+    setbacks: Setbacks | None = None,
 ) -> None:
     """Run until cancelled."""
     while True:
@@ -32,14 +38,14 @@ async def run_retention(
         if before_ms is None:
             continue
         try:
-            await _trim(hub, writes, retention, before_ms)
+            for after_id in (0, *(setbacks.event_ids if setbacks else ())):
+                await _trim(hub, writes, retention, before_ms, after_id)
         except NacosCoreError as error:
             _logger.debug("cannot trim the history now: %s", error)
 
 
-async def _trim(hub: "Hub", writes: "Proposer", retention: Retention, before_ms: int) -> None:
+async def _trim(hub: "Hub", writes: "Proposer", retention: Retention, before_ms: int, after_id: int) -> None:
     """Trim the history in portions, so that no node is blocked. Portions without old events are skipped."""
-    after_id = 0
     while True:
         command = retention.trim(before_ms, after_id)
         old_count, after_id = hub.configs.count_old_history(before_ms, command.keep_count, after_id, command.scan_count)

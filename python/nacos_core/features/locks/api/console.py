@@ -63,7 +63,7 @@ class FindLocks(Parameters):
 @endpoint(GET(f"{_PATH}/list"), access="reader", response=FoundLocks)
 async def list_locks(call: Call, asked: FindLocks) -> FoundLocks:
     """Return the locks that are held now, up to 1000 of them."""
-    context, now_ms = call.context, call.context.wall_clock()
+    context, now_ms = call.context, call.context.log_clock()
     locks = context.state[Locks]
     found: list[Lock] = []
     shown: list[HeldLock] = []

@@ -11,6 +11,7 @@ from nacos_core._core import HttpRequest
 from nacos_core.errors import Coded, ConfigRefused, Denied, NacosCoreError
 from nacos_core.features.accounts.commands import AddToken
 from nacos_core.features.accounts.state import Accounts
+from nacos_core.features.clocks.rules import TROUBLE_MS_MIN
 from nacos_core.features.config.protections import find_lost_protection
 from nacos_core.features.config.rules import read_message
 from nacos_core.features.namespaces.commands import RemoveNamespace
@@ -158,8 +159,19 @@ def require_user(context: "Context", request: "Request") -> str:
 
 def check_time(context: "Context", at_ms: int | None) -> None:
     """Raise ``ConfigRefused`` unless the time of a request is in the next year, 0 or None."""
-    if at_ms and not 0 < at_ms - context.wall_clock() <= SCHEDULE_MS_MAX:
+    if at_ms and not 0 < at_ms - context.log_clock.agreed_ms() <= SCHEDULE_MS_MAX:
         raise ConfigRefused(f"the time {at_ms} (milliseconds since 1970) must be in the future, within a year")
+
+
+def check_not_early(context: "Context", at_ms: int) -> None:
+    """Raise ``ConfigRefused`` if an approval would apply a request at once, although its time may not have come."""
+    clock = context.log_clock
+    is_doubted = clock() - clock.schedule_ms() > TROUBLE_MS_MIN
+    if is_doubted and clock.schedule_ms() < at_ms <= clock():
+        raise ConfigRefused(
+            "a clock was ahead or has jumped, so this request might be applied before its time: follow the advice of "
+            "`nacos-core doctor`, or approve it again in 10 minutes"
+        )
 
 
 async def validate(context: "Context", commands: Sequence[Command]) -> None:

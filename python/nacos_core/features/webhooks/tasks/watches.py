@@ -52,7 +52,7 @@ async def watch_services(host: "Host") -> None:
         started_at = trio.current_time()
         serving, idle = await _scan(host)
         pause_seconds = max(LOOK_SECONDS, (trio.current_time() - started_at) * _PAUSE_FACTOR)
-        known, old_ms = webhooks.down_services, context.wall_clock() - FORGET_MS
+        known, old_ms = webhooks.down_services, context.log_clock.deletion_ms() - FORGET_MS
         down = sorted(idle & suspects - known.keys())[: DOWN_SERVICES_COUNT_MAX - len(known)]
         recovered = sorted(serving & known.keys())
         forgotten = [key for key, at_ms in known.items() if at_ms < old_ms and key not in serving and key not in idle]

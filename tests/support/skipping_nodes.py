@@ -1,0 +1,88 @@
+"""Single nodes with real folders, whose time a test skips and whose wall clock it sets."""
+
+from __future__ import annotations
+
+import os
+from functools import partial, wraps
+from inspect import signature
+from typing import TYPE_CHECKING, Any
+
+import msgspec
+import trio
+
+from nacos_core.consensus.raft import snapshots
+from nacos_core.features.backup.restoration import restore
+from nacos_core.features.config.commands import PublishConfig
+from nacos_core.features.review.commands import ApproveRequest, SaveRequest
+from nacos_core.node import Node, run_node
+from nacos_core.node.runtime import Runtime
+from nacos_core.replication.commands import encode
+from nacos_core.settings import Settings
+from nacos_core.testing.clock import MovableClock
+from support.patience import PATIENCE_S
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+    from pathlib import Path
+
+HOUR_MS = 3_600_000
+DAY_MS = 24 * HOUR_MS
+
+
+class Machine:
+    """The clocks of a machine. Its wall clock is `offset_ms` ahead."""
+
+    def __init__(self) -> None:
+        self.clock = MovableClock()
+        self.offset_ms = 0
+
+    def run(self, data: Path, **settings: Any):
+        runtime = Runtime(wall_clock=lambda: self.clock.wall_ms() + self.offset_ms)
+        return run_node(Settings(**{"port": None, "data": data} | settings), runtime=runtime)
+
+    async def skip(self, seconds: float, steps: int = 20) -> None:
+        await self.clock.pass_time(seconds, steps)
+
+    async def skip_until(self, is_so: Callable[[], object], step_s: float = 0.5) -> None:
+        end_ms = self.clock.wall_ms() + PATIENCE_S * 1000
+        while not is_so():
+            assert self.clock.wall_ms() < end_ms, "it has not happened"
+            end_ms += step_s * 1000
+            await self.skip(step_s, 1)
+            await trio.sleep(0.01)  # for the disk and for threads
+
+
+def on_machine(tell):
+    """Run an async function with a `Machine` as its first argument as a test."""
+
+    @wraps(tell)
+    def test(**arguments) -> None:
+        machine = Machine()
+        trio.run(partial(tell, machine, **arguments), clock=machine.clock)
+
+    test.__signature__ = signature(tell).replace(parameters=list(signature(tell).parameters.values())[1:])
+    del test.__wrapped__
+    return test
+
+
+async def schedule(node: Node, data_id: str, at_ms: int) -> None:
+    """Let two users schedule the first publication of a configuration."""
+    change = encode(PublishConfig("public", "DEFAULT_GROUP", data_id, b"new", "text"))
+    id = await node._proposer.apply(SaveRequest(0, "ann", "later", at_ms, False, [change]))
+    assert await node._proposer.apply(ApproveRequest(id, "bob", 1, "")) == "scheduled"
+
+
+def copy(
+    node: Node, folder: Path, *, is_copy: bool = True, founding_version: int | None = None, ahead_ms: int = 0
+) -> None:
+    """Restore the present state of a node into a folder."""
+    snapshot = snapshots.decode(node.raft.freeze().encode())
+    snapshot = msgspec.structs.replace(snapshot, last_stamp_ms=snapshot.last_stamp_ms + ahead_ms)
+    if founding_version is not None:
+        configuration = msgspec.structs.replace(snapshot.configuration, founding_version=founding_version)
+        snapshot = msgspec.structs.replace(snapshot, configuration=configuration)
+    restore(snapshot, folder, os.urandom, is_copy=is_copy)
+
+
+def kinds(node: Node) -> list[str]:
+    return [each.kind for each in node.standing.troubles()]
