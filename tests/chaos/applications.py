@@ -19,6 +19,7 @@ from support.patience import PATIENCE_S
 if TYPE_CHECKING:
     from collections.abc import Callable
 
+    from chaos.security import Security
     from support.network_namespaces import NamespaceCluster
     from support.node_process import NodeProcess
 
@@ -59,8 +60,11 @@ LIVE = {STEADY: [each.name for each in APPLICATIONS], CHANGING: WRITERS}
 class Applications:
     """Runs all applications, and queries each member over HTTP, while the block runs."""
 
-    def __init__(self, cluster: NamespaceCluster, commands: dict[str, list[str]], judge: Judge) -> None:
+    def __init__(
+        self, cluster: NamespaceCluster, commands: dict[str, list[str]], judge: Judge, security: Security
+    ) -> None:
         self._cluster = cluster
+        self._security = security
         self._commands = commands
         self._judge = judge
         self._clients: dict[str, Client] = {}
@@ -105,7 +109,8 @@ class Applications:
     def _connect(self) -> None:
         for each in APPLICATIONS:
             folder = self._cluster.folder / each.name
-            self._clients[each.name] = Client(each.kind, self._commands[each.name], self._cluster.members, folder)
+            servers, environment = self._security.servers(each.kind), self._security.client_environment()
+            self._clients[each.name] = Client(each.kind, self._commands[each.name], servers, folder, environment)
         for name, client in self._clients.items():
             assert client.wait_ready().register(STEADY, _instance_of(name))
             if name in WRITERS:

@@ -8,11 +8,10 @@ import signal
 import subprocess
 import time
 from dataclasses import dataclass
-from itertools import cycle
+from itertools import cycle, islice
 from typing import TYPE_CHECKING, Any, TypeVar
 
 from support.cluster_process import ask, is_published, is_ready, is_running, publish
-from support.node_process import clean_environment
 from support.patience import PATIENCE_S
 from wire import phrases
 
@@ -51,11 +50,12 @@ class Operator:
     def __init__(self, cluster: NamespaceCluster) -> None:
         self._cluster = cluster
 
-    def spread_clients(self) -> None:
+    def spread_clients(self, shift: int = 0) -> None:
         """Give each member a share of the connections. They gather at the member that had no fault for longest."""
         nodes = self._cluster.nodes
+        targets = islice(cycle(nodes), shift, None)
         connections = {each: node for node in nodes for each in _get(node, "loader/current") or ()}
-        for connection, target in zip(sorted(connections), cycle(nodes)):
+        for connection, target in zip(sorted(connections), targets, strict=False):
             if connections[connection] is not target:
                 move = {"connectionId": connection, "redirectAddress": self._cluster.advertised(target)}
                 ask(connections[connection], "POST", f"{_ADMIN}/loader/reloadClient", **move)
@@ -108,6 +108,7 @@ class Operator:
 
     def restore_old_folder(self, victim: NodeProcess, _peer: NodeProcess, seconds: int) -> None:
         victim.process.send_signal(signal.SIGSTOP)  # like a snapshot of its disk
+        time.sleep(0.1)  # until it has stopped, it may rename files
         copy = shutil.copytree(victim.data, victim.folder / "copy")
         victim.process.send_signal(signal.SIGCONT)
         time.sleep(seconds)
@@ -118,7 +119,7 @@ class Operator:
 
     def empty_folder(self, victim: NodeProcess, _peer: NodeProcess, seconds: int) -> None:
         victim.kill()
-        shutil.rmtree(victim.data)
+        _move_aside(victim)
         time.sleep(seconds)
         self._start(victim)
 
@@ -148,7 +149,7 @@ class Operator:
             node.launch()
         if is_removed:
             wrong.kill()
-            shutil.rmtree(wrong.data)
+            _move_aside(wrong)
             raise BrokenPromise("the removal of a member destroyed the majority")
 
     def recover(self) -> bool:
@@ -194,10 +195,11 @@ class Operator:
         return next(("DOWN" if each["state"] == "DOWN" else each["extendInfo"]["part"] for each in found), None)
 
     def _command(self, server: NodeProcess, verb: str, member: NodeProcess) -> subprocess.CompletedProcess[str]:
-        arguments = ["cluster", verb, self._cluster.advertised(member), "--server", server.address]
+        address = server.address if server.trust is None else f"https://{server.address}"
+        arguments = ["cluster", verb, self._cluster.advertised(member), "--server", address]
         done = subprocess.run(
             [self._cluster.interpreter, "-m", "nacos_core", *arguments],
-            env=clean_environment(),
+            env=server.environment,  # with the password and the authority, if any
             capture_output=True,
             text=True,
             timeout=PATIENCE_S,
@@ -233,6 +235,13 @@ def random_faults(seed: int, kinds: Sequence[str]) -> Iterator[Fault]:
 def holds(node: NodeProcess, data_id: str, content: str) -> bool:
     answer = ask(node, "GET", phrases.V1_CONFIG, dataId=data_id, group=phrases.GROUP)
     return answer is not None and answer.status == 200 and answer.text == content
+
+
+def _move_aside(node: NodeProcess) -> None:
+    """Move the data folder of a stopped member aside. Only the last such folder is kept."""
+    aside = node.folder / "data.before"
+    shutil.rmtree(aside, ignore_errors=True)
+    node.data.rename(aside)
 
 
 def _get(node: NodeProcess, path: str) -> Any:

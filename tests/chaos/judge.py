@@ -11,10 +11,13 @@ from typing import TYPE_CHECKING
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterator, Mapping
 
+    from chaos.memory import MemoryWatch
+
 LOST_WRITES = "lost writes"
 SHORT_QUERIES = "queries that lacked a live instance"
 SHORT_PUSHES = "pushes that lacked a live instance"
 OTHER = "other broken promises"
+CALM = "the time without faults"
 EXAMPLES_COUNT = 10
 
 
@@ -48,6 +51,8 @@ class Judge:
         self._violations: list[Violation] = []
         self._writes: list[tuple[float, str, str]] = []
         self._lost: set[str] = set()
+        self._peak_mib: dict[str, float] = {}
+        self._watches: dict[str, MemoryWatch] = {}
         self._lists: list[str] = []
         self._changes: defaultdict[str, list[tuple[int, float]]] = defaultdict(list)
         self._received: defaultdict[tuple[str, str], list[tuple[float, int]]] = defaultdict(list)
@@ -55,6 +60,10 @@ class Judge:
     def begin_fault(self, at: float, name: str, extra_s: float = 0.0) -> None:
         """Attribute everything from now on to this fault, including its aftermath. `extra_s` extends the bounds."""
         self._faults.append((at, name, extra_s))
+
+    def end_faults(self, at: float) -> None:
+        """Attribute everything from now on to no fault."""
+        self._faults.append((at, CALM, 0.0))
 
     def record_write(self, at: float, client: str, key: str) -> None:
         """Record that the only write of a key was acknowledged."""
@@ -85,6 +94,15 @@ class Judge:
 
     def record_violation(self, at: float, text: str) -> None:
         self._violations.append(Violation(at, OTHER, text))
+
+    def record_memory(self, member: str, mib: float) -> None:
+        self._peak_mib[member] = max(mib, self._peak_mib.get(member, 0.0))
+
+    def record_watch(self, at: float, member: str, watch: MemoryWatch) -> None:
+        """Record the memory of a member during a time without faults."""
+        self._watches[member] = watch
+        if watch.creeps:
+            self.record_violation(at, f"the memory of {member} creeps")
 
     def stale_times(self, now: float) -> Iterator[Wait]:
         """Yield, for each value that a client held, the time from its replacement until the client dropped it."""
@@ -118,7 +136,7 @@ class Judge:
         violations = self.violations(now)
         counts = Counter(each.kind for each in violations)
         totals = Counter(self._lists) + Counter({LOST_WRITES: len(self._writes)})
-        lines = [f"{len(self._faults)} faults in {now:.0f} s"]
+        lines = [f"{sum(name != CALM for _, name, _ in self._faults)} faults in {now:.0f} s"]
         lines += [f"{kind}: {counts[kind]} of {totals[kind]}" for kind in (LOST_WRITES, SHORT_QUERIES, SHORT_PUSHES)]
         lines.append(f"{OTHER}: {counts[OTHER]}")
         for title, waits in (("stale", list(self.stale_times(now))), ("without a write", list(self.write_pauses(now)))):
@@ -127,6 +145,12 @@ class Judge:
                 if wait := max((each for each in waits if each.client == client), default=None):
                     fault, bound_s = self._circumstances(wait)
                     lines.append(f"  {client:<10}{wait.seconds:5.1f} s of {bound_s:.0f} s allowed, during {fault}")
+        if self._peak_mib:
+            peaks = ", ".join(f"{member} {mib:.1f} MiB" for member, mib in self._peak_mib.items())
+            lines.append(f"most memory after a fault: {peaks}")
+        if self._watches:
+            lines.append("memory in the last three quarters of the time without faults:")
+            lines += [f"  {member:<10}{watch}" for member, watch in self._watches.items()]
         by_fault: defaultdict[str, list[Violation]] = defaultdict(list)
         for each in violations:
             by_fault[self._fault_at(each.at)[0]].append(each)

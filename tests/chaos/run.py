@@ -11,6 +11,8 @@ from typing import TYPE_CHECKING
 from chaos.applications import APPLICATIONS, BOUNDS_S, STEADY, Applications, listed
 from chaos.faults import KINDS, RECOVERY_S, BrokenPromise, Fault, Operator, holds, wait_for
 from chaos.judge import Judge, describe
+from chaos.memory import MemoryWatch, own_mib
+from chaos.security import Security
 from support.cluster_process import is_running
 from support.network_namespaces import NamespaceCluster, require_namespaces
 from support.patience import PATIENCE_S
@@ -22,28 +24,48 @@ if TYPE_CHECKING:
 
 CALM_S = 3.5
 """Time before each fault. A Java client that was moved registers again within 3 s."""
+MOVE_S = 10.0
+"""Interval at which clients change their members while the memory is watched."""
 PAUSE_EXTRA_S = 10.0
 """Added to the bounds during a pause: a Java client needs up to 26 s to leave a member that is silent."""
 
 
 def run(
-    faults: Iterable[Fault], folder: Path, seconds: float = inf, count: int = 3, interpreter: str = sys.executable
+    faults: Iterable[Fault],
+    folder: Path,
+    seconds: float = inf,
+    count: int = 3,
+    interpreter: str = sys.executable,
+    *,
+    has_auth: bool = False,
+    has_tls: bool = False,
+    watch_s: float = 0.0,
 ) -> tuple[bool, str]:
-    """Cause the faults until `seconds` have passed. Return whether all promises held, and the report."""
+    """Cause the faults until `seconds` have passed, then watch the memory for `watch_s` seconds.
+
+    Return whether all promises held, and the report.
+    """
     require_namespaces()
-    need("tc", *sorted({tool for each in APPLICATIONS for tool in each.kind.toolchain}))
+    need("tc", "keytool", *sorted({tool for each in APPLICATIONS for tool in each.kind.toolchain}))
     commands = {each.name: each.kind.build() for each in APPLICATIONS}  # may download, so not in the new network
     judge = Judge(BOUNDS_S)
     with NamespaceCluster(folder, count=count, interpreter=interpreter) as cluster:
         try:
+            security = Security(cluster, has_auth=has_auth, has_tls=has_tls)
+            security.prepare_members()
             cluster.start()
-            with Applications(cluster, commands, judge) as applications:
+            security.create_user()
+            with Applications(cluster, commands, judge, security) as applications:
                 is_recovered = True
                 _calm_down(cluster)
                 for fault in faults:
                     if applications.now() >= seconds or not is_recovered:
                         break
                     is_recovered = _play(fault, cluster, applications, judge)
+                    if is_recovered:
+                        security.log_in()
+                if is_recovered and watch_s:
+                    _watch_memory(cluster, applications, judge, watch_s)
                 end = applications.now()
             if is_recovered and _recover(cluster, judge, lambda: end):
                 _check_writes(cluster, judge, judge.written_keys(), end)
@@ -71,10 +93,37 @@ def _play(fault: Fault, cluster: NamespaceCluster, applications: Applications, j
     if is_recovered := _recover(cluster, judge, applications.now):
         _check_writes(cluster, judge, keys, applications.now())
         _calm_down(cluster)
+        for name, mib in _measure(cluster).items():
+            judge.record_memory(name, mib)
     applications.check()
     for line in describe([each for each in judge.violations(applications.now()) if each.at >= began]):
         print(line, flush=True)
     return is_recovered
+
+
+def _watch_memory(cluster: NamespaceCluster, applications: Applications, judge: Judge, seconds: float) -> None:
+    """Sample the memory while the applications work and change their members. A restart would hide a creep."""
+    judge.end_faults(began := applications.now())
+    print(f"{time.strftime('%X')} {began:6.1f} s  no faults for {seconds:.0f} s", flush=True)
+    rounds: list[dict[str, float]] = []
+    while applications.now() < began + seconds or len(rounds) < 4:
+        Operator(cluster).spread_clients(shift=len(rounds))
+        time.sleep(MOVE_S)
+        rounds.append(_measure(cluster))
+    applications.check()
+    for name in (node.folder.name for node in cluster.nodes):
+        if all(name in each for each in rounds):
+            watch = MemoryWatch([each[name] for each in rounds], applications.now() - began)
+            judge.record_watch(applications.now(), name, watch)
+        else:
+            judge.record_violation(applications.now(), f"{name} has ended")
+
+
+def _measure(cluster: NamespaceCluster) -> dict[str, float]:
+    """Print and return the memory of the running members in MiB."""
+    found = {node.folder.name: own_mib(node) for node in filter(is_running, cluster.nodes)}
+    print(f"{'':19}memory: {', '.join(f'{mib:.1f}' for mib in found.values())} MiB", flush=True)
+    return found
 
 
 def _calm_down(cluster: NamespaceCluster) -> None:

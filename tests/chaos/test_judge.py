@@ -8,6 +8,7 @@ import pytest
 
 from chaos.faults import KINDS, random_faults
 from chaos.judge import SHORT_PUSHES, SHORT_QUERIES, Judge
+from chaos.memory import MemoryWatch
 
 
 @pytest.fixture
@@ -20,6 +21,24 @@ def judge() -> Judge:
 
 def longest_stale_s(judge: Judge, now: float) -> float:
     return max((wait.seconds for wait in judge.stale_times(now)), default=0.0)
+
+
+@pytest.mark.parametrize(
+    ("samples", "creeps"),
+    [
+        ([48 + 4 * step / 60 for step in range(60)], True),
+        ([48 + step / 60 for step in range(60)], False),
+        ([40.0] * 35 + [60.0] * 25, False),
+        ([40.0 + min(step, 15) for step in range(60)], False),
+        ([40.0 + step * (step % 2) for step in range(60)], False),
+    ],
+    ids=["4 MiB in ten minutes", "stored data", "one step", "warming up", "passing buffers"],
+)
+def test_only_steady_growth_of_memory_breaks_a_promise(judge: Judge, samples: list[float], creeps: bool) -> None:
+    judge.end_faults(200.0)
+    judge.record_watch(800.0, "node-0", MemoryWatch(samples, 600.0))
+    assert [each.text for each in judge.violations(800.0)] == ["the memory of node-0 creeps"] * creeps
+    assert judge.report(800.0).startswith("2 faults")
 
 
 def test_good_run_passes_with_its_totals(judge: Judge) -> None:

@@ -9,7 +9,9 @@ from typing import TYPE_CHECKING
 from nacos_core.client.session import Session
 from nacos_core.consensus.distro import machine as distro
 from nacos_core.consensus.distro.catch_up import CatchUp
+from nacos_core.consensus.distro.loading import Loading
 from nacos_core.consensus.distro.routes import Routes
+from nacos_core.consensus.distro.saved_instances import SavedInstances
 from nacos_core.consensus.membership.enrolment_driver import Enrolment
 from nacos_core.consensus.membership.lookout_driver import Lookout
 from nacos_core.consensus.raft import driver, snapshots
@@ -50,6 +52,19 @@ def expire_without_majority(patch: pytest.MonkeyPatch) -> None:
 def overlook_own_pause(patch: pytest.MonkeyPatch) -> None:
     """Take the connections that were closed during a pause for clients that are gone."""
     rewrite(patch, distro.Machine._report_state, "if self.members.others else", "if False else")
+
+
+def take_silence_for_a_stop(patch: pytest.MonkeyPatch) -> None:
+    rewrite(patch, Loading._find_patience, "member.node_id in self.stopped_ids", "True")
+
+
+def start_without_saved_instances(patch: pytest.MonkeyPatch) -> None:
+    patch.setattr(SavedInstances, "load", lambda self, now_ms: 0)
+
+
+def restore_any_saved_instances(patch: pytest.MonkeyPatch) -> None:
+    """Let each member restore its own file, however old it is."""
+    patch.setattr(SavedInstances, "find_saved_ms", lambda self: 0)
 
 
 def expect_no_moves_after_refusals(patch: pytest.MonkeyPatch) -> None:
@@ -194,6 +209,9 @@ MUTANTS = [
     Mutant(expire_without_majority, "isolation", (LISTS,)),
     Mutant(overlook_own_pause, "pause", (LISTS,)),
     Mutant(expect_no_moves_after_refusals, "failed-command", (LISTS,)),
+    Mutant(take_silence_for_a_stop, "silent-peers", (LISTS,)),
+    Mutant(start_without_saved_instances, "full-restart", (LISTS,)),
+    Mutant(restore_any_saved_instances, "full-restart", (LISTS,)),
     # Clients and readiness
     Mutant(keep_clients_for_ever, "isolation", (LISTS, CURRENT)),
     Mutant(keep_clients_for_ever, "broken-link", (CURRENT,)),

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import random
+import re
 from contextlib import suppress
 from functools import wraps
 from typing import TYPE_CHECKING, Any
@@ -408,6 +409,117 @@ async def test_other_cluster_in_the_list_is_reported(site: Site) -> None:
     await site.ready("a")
     await site.until(lambda: site.troubles("a"))
     assert (site.troubles("a"), site.errors) == ([("other_cluster", "x")], {})
+
+
+# --- users' data ------------------------------------------------------------------------------------------------------
+
+
+async def start_unused(site: Site, host: str) -> object:
+    """Return the folder of a single node that no user has written to."""
+    site.start(host)
+    await site.ready(host)
+    await trio.sleep(0.5)
+    return site.stop(host)
+
+
+async def grow_after_an_unused_cluster(site: Site) -> None:
+    """Node c has the data. It gets the list after a and b have formed a cluster from an unused folder."""
+    await site.form("c")
+    site.start("a", "abc", folder=await start_unused(site, "a"))
+    site.start("b", "abc")
+    await site.ready("ab")
+    site.start("c", "abc", folder=site.stop("c"))
+    await site.until(lambda: "c" in site.errors or len(site.errors) == 2, 10)
+    assert "c" not in site.errors, "the node with the data has yielded"
+
+
+@simulated
+async def test_unused_cluster_yields_to_a_node_with_data(site: Site) -> None:
+    await grow_after_an_unused_cluster(site)
+    for host in "ab":
+        assert "This node holds 0 configurations; c:8848 holds 1 configuration (last change 20" in site.errors[host]
+        assert "move the data folder of this node aside" in site.errors[host]
+        site.start(host, "abc")
+    await site.ready("abc")
+    assert [site.read(host) for host in "abc"] == ["first"] * 3
+
+
+def test_mutant_that_ignores_data_is_detected(site: Site, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(rivals, "_compare_data", lambda own, other, found: 0)
+    with pytest.RaisesGroup(pytest.RaisesExc(AssertionError, match="has yielded")):
+        simulated(grow_after_an_unused_cluster)(site)
+
+
+@simulated
+async def test_unused_member_that_has_yielded_does_not_serve_again(site: Site) -> None:
+    """Its supervisor starts it again with the same folder."""
+    await grow_after_an_unused_cluster(site)
+    await site.ready("c")
+    site.errors.clear()
+    for host in "ab":
+        site.machines[host].start()
+    await site.until(lambda: len(site.errors) == 2, 0.4)
+
+
+@pytest.mark.parametrize("order", ["together", "unused first", "cut"])
+@pytest.mark.parametrize("is_copy", [False, True])
+@simulated
+async def test_unused_node_yields_although_it_is_first(site: Site, order: str, is_copy: bool) -> None:
+    site.start("a")
+    await site.ready("a")
+    await trio.sleep(0.5)
+    copy, unused = site.copy("a"), site.stop("a")
+    site.start("b", folder=copy if is_copy else None)
+    await site.ready("b")
+    await site.write("b", "first")
+    await trio.sleep(0.5)
+    used = site.stop("b")
+    site.start("a", "ab", folder=unused)
+    if order == "unused first":
+        await site.ready("a")
+    site.start("b", "ab", folder=used)
+    if order == "cut":
+        site.separate("a", "b")
+        await site.ready("ab")
+        site.separate("a", "b", is_cut=False)
+    await site.until(lambda: site.errors)
+    await site.ready("b")
+    assert ([*site.errors], site.read("b")) == (["a"], "first")
+
+
+@pytest.mark.parametrize("kind", ["persistent instance", "removed configuration", "write before a crash"])
+@simulated
+async def test_any_write_of_a_user_outranks_an_unused_node(site: Site, kind: str) -> None:
+    site.start("a", "ab", folder=await start_unused(site, "a"))
+    site.start("b")
+    await site.ready("ab")
+    if kind == "persistent instance":
+        await site["b"].naming.register("orders", "10.0.0.1", 80, ephemeral=False)
+    else:
+        await site.write("b", "first")
+    if kind == "removed configuration":
+        await site["b"].config.remove("app")
+    if kind != "write before a crash":
+        await trio.sleep(0.5)
+    site.start("b", "ab", folder=site.stop("b"))
+    await site.until(lambda: site.errors)
+    assert [*site.errors] == ["a"]
+
+
+@simulated
+async def test_member_that_founds_its_own_cluster_reports_both_sides(site: Site) -> None:
+    await site.form("abc")
+    site.stop("a")
+    site.start("a", "a")
+    await site.ready("a")
+    for name in ("one", "two"):
+        await site["a"].config.publish(name, "acknowledged")
+    await site.until(lambda: [kind for kind, _ in site.troubles("a")] == ["two_clusters"])
+    await trio.sleep(0.5)
+    site.start("a", "abc", folder=site.stop("a"))
+    await site.until(lambda: site.errors)
+    assert re.search(r"holds 2 configurations \(last change .*holds 1 configuration \(last.* aside", site.errors["a"])
+    assert not re.search("empty|delete", site.errors["a"])
 
 
 # --- removal ---------------------------------------------------------------------------------------------------------

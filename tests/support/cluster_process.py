@@ -111,7 +111,7 @@ def ask(
     """Send a request. Return None if there is no response."""
     try:
         form, query = (named, None) if method == "POST" else (None, named)
-        return call_http(node.port, method, path, query, form, host=node.host, within_s=within_s)
+        return call_http(node.port, method, path, query, form, node.headers, node.host, within_s, node.trust)
     except (OSError, http.client.HTTPException):
         return None
 

@@ -18,6 +18,7 @@ from support.patience import PATIENCE_S
 from support.ports import free_ports
 
 if TYPE_CHECKING:
+    import ssl
     from collections.abc import Mapping, Sequence
 
 
@@ -42,6 +43,9 @@ class NodeProcess:
         self.environment = clean_environment() | dict(environment or {})
         self.port = 0
         self.host = "127.0.0.1"
+        self.trust: ssl.SSLContext | None = None
+        """Set for a node with TLS. Like `headers`, it applies to the requests of `cluster_process.ask`."""
+        self.headers: dict[str, str] = {}
         self.lines: list[str] = []
         self.start_s = 0.0
         """Duration of the last start, until the node reported that it is ready."""

@@ -28,6 +28,7 @@ from support.patience import PATIENCE_S
 from wire.payload import Payload
 
 if TYPE_CHECKING:
+    import ssl
     from collections.abc import Callable, Iterator, Mapping, Sequence
     from typing import BinaryIO
 
@@ -66,9 +67,12 @@ def call_http(
     headers: Mapping[str, str] | None = None,
     host: str = "127.0.0.1",
     within_s: float = PATIENCE_S,
+    trust: ssl.SSLContext | None = None,
 ) -> HttpAnswer:
     """Send one request on a new connection. `path` is sent unchanged, even if its spelling is unusual."""
     connection = http.client.HTTPConnection(host, port, timeout=within_s)
+    if trust is not None:
+        connection = http.client.HTTPSConnection(host, port, timeout=within_s, context=trust)
     try:
         return ask_http(connection, method, path, query, form, headers)
     finally:

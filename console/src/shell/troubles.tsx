@@ -13,7 +13,7 @@ const CHINESE: Record<string, string> = {
   address_taken: "{first} 被两个成员同时使用：请用 --advertise 为每个成员指定各自的地址",
   behind: "变更延迟到达或无法到达，存储的数据已过期：请检查磁盘、网络和日志",
   command_failed: "一项变更在该成员上意外失败，且尚无其他成员确认其数据：请查看其日志",
-  copied_folder: "{first} 使用了 {second} 的数据目录的副本：请将其停止，并用空的数据目录启动",
+  copied_folder: "{first} 使用了 {second} 的数据目录的副本：请将其停止，把该目录移到别处后重新启动",
   copy_paused: "该集群从备份恢复，Webhook、定时变更、逐步发布以及写入其他集群目录的备份均已暂停：若它取代原集群，请运行 `nacos-core cluster resume`",
   data_key: "该成员的密钥文件无法使用，下次启动可能失败：运行 `nacos-core key status` 查看原因",
   disk_full: "磁盘已满，无法更改存储的数据：请释放空间",
@@ -25,13 +25,14 @@ const CHINESE: Record<string, string> = {
   no_leader: "当前没有领导者，无法更改配置：请启动超过半数的成员",
   no_majority: "超过半数的成员无法连接，实例列表可能已过期",
   no_spare: "再发生一次故障就可能无法更改配置：请保持至少三个有投票权的成员运行且互通",
-  not_a_member: "{first} 在成员列表中，但不是成员：请用空的数据目录启动它，或将其从列表中删除",
+  not_a_member: "{first} 在成员列表中，但不是成员：请把它的数据目录（如有）移到别处后启动它，或将其从列表中删除",
   not_listed: "{first} 是成员，但不在成员列表中：请将其加入列表，或运行 `nacos-core cluster remove {first}`",
-  old_folder: "该成员从较旧的数据目录副本启动，正在同步：若持续如此，请转移领导权或用空目录启动它",
-  other_cluster: "{first} 在成员列表中，但属于另一个集群：请用空的数据目录启动它，或将其从列表中删除",
-  removed: "该节点已从集群中移除：请将其停止，或用空的数据目录启动以重新加入",
+  old_folder: "该成员从较旧的数据目录副本启动，正在同步：若持续如此，请转移领导权，或把该目录移到别处后重新启动",
+  other_cluster: "{first} 在成员列表中，但属于另一个集群：请把它的数据目录移到别处后启动它，或将其从列表中删除",
+  removed: "该节点已从集群中移除：请将其停止；若要重新加入，请把其数据目录移到别处后启动",
   state_differs: "该成员的数据与其他成员不一致：获取其他成员的数据后将恢复服务",
   state_disputed: "成员之间的数据不一致，且没有多数可判定哪份正确：请启动所有成员；若仍未解决，请查阅手册",
+  two_clusters: "{first} 属于另一个集群，该集群在本节点的地址上有一个成员：若要加入该集群，请把本节点的数据目录移到别处，并用完整的成员列表启动；否则请停止那个节点，或在该集群中移除此地址。`/health` 列出双方的数据量",
 };
 
 function describe({ kind, text, members, origin }: Trouble): string {

@@ -9,7 +9,6 @@ import json
 import logging
 import os
 import re
-import shutil
 import signal
 from collections.abc import Callable, MutableMapping
 from dataclasses import dataclass
@@ -23,7 +22,7 @@ from nacos_core.consensus.raft.configuration import Configuration, RemoveMember
 from nacos_core.errors import DECODING_ERRORS, NacosCoreError, SettingsError
 from nacos_core.system.authorities import trusting
 from nacos_core.system.identity import IDENTITY_FILE, Identity
-from nacos_core.system.storage import LOG_FOLDER
+from nacos_core.tools.in_place import describe_old, write_folder
 
 if TYPE_CHECKING:
     from nacos_core.node import Node
@@ -153,7 +152,7 @@ def prepare(environment: MutableMapping[str, str], data: Path, say: Callable[[st
         environment["NACOS_CORE_HOST"] = "::"  # includes IPv4; not the default, because some kernels lack IPv6
     if (data / LEFT_FILE).exists():
         say("this member has left its cluster: it joins again as a new member")
-        _clear(data)
+        say(_set_aside(data))
     # A member needs the list only to find copies of its volume in other pods, so it also starts without one.
     try:
         found = load_stateful_set(namespace, name)
@@ -185,15 +184,17 @@ def _reaches_all(node: "Node") -> bool:
     return all(each == node.identity.node_id or cluster.is_connected(each) for each in configuration.node_ids)
 
 
-def _clear(data: Path) -> None:
-    """Remove the log and the identity of a former member, and nothing else: the volume may contain backups.
+def _set_aside(data: Path) -> str:
+    """Move the files of a former member into a subfolder, and return a line that names it. Raise OSError on failure.
 
-    The mark goes last, so that an interruption does not matter.
+    They may be the last copy of the data, if the other volumes were lost meanwhile.
     """
-    if (data / LOG_FOLDER).exists():
-        shutil.rmtree(data / LOG_FOLDER)
-    (data / IDENTITY_FILE).unlink(missing_ok=True)
-    (data / LEFT_FILE).unlink()
+    try:
+        with write_folder(data, is_replacing=True) as folders:
+            pass
+    except NacosCoreError as error:
+        raise OSError(str(error)) from None
+    return describe_old(data, folders.old)
 
 
 class Pod:

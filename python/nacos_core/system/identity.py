@@ -52,7 +52,7 @@ def load_identity(
         if not is_log_empty:  # a node with a new id is in none of the log's configurations and would wait for ever
             raise StartError(
                 f"{storage.place} holds a log, but {IDENTITY_FILE}, which identifies its node, is missing: restore "
-                "that file, or start with an empty folder"
+                "that file, or move the folder aside and start again"
             ) from None
         identity = Identity(random_bytes(NODE_ID_BYTES).hex(), 1)
     except (OSError, *DECODING_ERRORS) as error:
@@ -88,5 +88,5 @@ def check_log_is_there(storage: "Storage", identity: Identity, *, is_log_empty: 
     if identity.cluster_id and is_log_empty:
         raise StartError(
             f"{storage.place} is the folder of node {identity.node_id} of cluster {identity.cluster_id}, but its log "
-            "is gone: start with an empty folder, and the node joins its cluster again with a new id"
+            "is gone: move the folder aside and start again, and the node joins its cluster with a new id"
         )

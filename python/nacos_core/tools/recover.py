@@ -81,7 +81,7 @@ def recover(args: argparse.Namespace) -> int:
         print_line(
             f"{args.data}: first member of the new cluster {cluster_id}. Start it with --advertise HOST:PORT, and"
         )
-        print_line("all others with an empty data folder and --join HOST:PORT")
+        print_line("all others with --join HOST:PORT, after you have moved their data folders aside")
     return DONE
 
 
@@ -111,7 +111,7 @@ def _check_majority_is_lost(survivor: "Survivor") -> None:
     if running and 2 * (len(running) + (survivor.node_id in voters)) > len(voters):
         raise MembershipRefused(
             f"the majority is not lost: the members at {', '.join(running)} still serve clients, and a new cluster "
-            "would compete with them. Start this member again, with an empty data folder if its own is unusable. "
+            "would compete with them. Start this member again; if its data folder is unusable, move it aside first. "
             "--force makes a second cluster anyway"
         )
 

@@ -4,8 +4,11 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+import pytest
+
 from nacos_core import limits
-from nacos_core.consensus.distro.events import MembersListed, Received
+from nacos_core.consensus.distro.effects import Serve
+from nacos_core.consensus.distro.events import MembersListed, PeersStopped, Received
 from nacos_core.consensus.distro.messages import (
     Changes,
     Digests,
@@ -17,7 +20,12 @@ from nacos_core.consensus.distro.messages import (
     Verified,
     Verify,
 )
-from nacos_core.consensus.distro.timing import DISTRO_SUSPICIOUS_SECONDS
+from nacos_core.consensus.distro.timing import (
+    DISTRO_SILENT_MINORITY_SECONDS,
+    DISTRO_STOPPED_PEERS_SECONDS,
+    DISTRO_SUSPICIOUS_SECONDS,
+    Timing,
+)
 from support.distro_cluster import Cluster, Node
 
 if TYPE_CHECKING:
@@ -60,11 +68,64 @@ def test_starting_peer_is_no_reason_to_serve_early() -> None:
     cluster = Cluster(3, start=False)
     cluster.start("a")
     cluster.start("b")
-    cluster.run(LOAD - 0.1)
+    cluster.run(DISTRO_SILENT_MINORITY_SECONDS - 0.1)
     assert not cluster["a"].machine.is_serving
     cluster.run(0.3)
     assert cluster["a"].machine.is_serving
     assert cluster["b"].machine.is_serving
+
+
+@pytest.mark.parametrize(
+    ("count", "started", "stopped", "load_seconds", "wait_seconds"),
+    [
+        (3, "a", "bc", LOAD, DISTRO_STOPPED_PEERS_SECONDS),
+        (3, "ab", "c", LOAD, DISTRO_STOPPED_PEERS_SECONDS),
+        (3, "a", "b", LOAD, LOAD),
+        (5, "ab", "cd", LOAD, LOAD),
+        (5, "abc", "", LOAD, DISTRO_SILENT_MINORITY_SECONDS),
+        (3, "a", "", 20, 20),
+        (3, "a", "bc", 2, 2),
+    ],
+)
+def test_wait_depends_on_what_is_known_of_the_others(
+    count: int, started: str, stopped: str, load_seconds: float, wait_seconds: float
+) -> None:
+    cluster = Cluster(count, Timing(load_seconds=load_seconds), start=False)
+    for name in started:
+        cluster.start(name).take(PeersStopped(frozenset(stopped)))
+    cluster.run(wait_seconds + 1)
+    assert cluster["a"].served_at == pytest.approx(wait_seconds)
+
+
+def test_time_without_a_processor_is_no_waiting_time() -> None:
+    cluster = Cluster(3, start=False)
+    node = cluster.start("a")
+    cluster.pause("a")
+    cluster.run(2 * LOAD)
+    cluster.resume("a")
+    cluster.run(LOAD - 2)
+    assert not node.machine.is_serving
+    assert "--distro-load-timeout-ms" in node.machine.loading.reason
+
+
+def test_member_with_the_newest_file_restores_and_the_others_load() -> None:
+    cluster = Cluster(3, start=False)
+    cluster.drop = lambda sender, to, message: cluster.now < 0.5  # the first heartbeats precede the next line
+    for name, saved_ms in zip("abc", (5, 9, 0), strict=True):
+        cluster.start(name).machine.loading.saved_ms = saved_ms
+    cluster.run(3)
+    served = {name: each.is_loaded for name in "abc" for each in cluster[name].noted if isinstance(each, Serve)}
+    assert served == {"a": True, "b": False, "c": True}
+
+
+def test_majority_that_starts_waits_for_the_pages_of_a_serving_member() -> None:
+    cluster = full_cluster()
+    cluster.ask = lambda asking, effect: None  # type: ignore[method-assign]
+    for name in "ab":
+        cluster.kill(name)
+        cluster.start(name)
+    cluster.run(2 * DISTRO_SILENT_MINORITY_SECONDS)
+    assert [node.machine.is_serving for node in cluster.up()] == [False, False, True]
 
 
 def full_cluster(instances: int = 20) -> Cluster:

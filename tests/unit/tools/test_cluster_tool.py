@@ -131,7 +131,9 @@ async def test_joining_node_becomes_voter_and_can_be_removed(
         await eventually(lambda: fourth.raft.machine.state.is_removed)
         capsys.readouterr()
         assert await run_at(cluster, "add", name) == 1
-        assert f"{name} was taken out: to join again, start it with an empty data folder" in capsys.readouterr().err
+        assert (
+            f"{name} was taken out: to join again, move its data folder aside and start it" in capsys.readouterr().err
+        )
         for node in cluster.nodes:
             configuration = node.raft.machine.state.configuration
             assert configuration is not None

@@ -52,8 +52,8 @@ export const t = textsOf({
   remove: ["Remove", "移除"],
   removed: ["{address} is removed", "{address} 已移除"],
   removeText: [
-    "It leaves the cluster and keeps its data folder, but can only join again with an empty one. Removing members reduces the number of failures that the cluster survives.",
-    "该成员将离开集群并保留其数据目录，但只有清空目录后才能重新加入。移除成员会降低集群的容错能力。",
+    "It leaves the cluster and keeps its data folder, and can join again only after that folder was moved aside. Removing members reduces the number of failures that the cluster survives.",
+    "该成员将离开集群并保留其数据目录，但只有把该目录移到别处后才能重新加入。移除成员会降低集群的容错能力。",
   ],
   removeTitle: ["Remove {address} from the cluster?", "从集群中移除 {address}？"],
   repairing: [

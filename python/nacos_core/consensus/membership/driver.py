@@ -52,6 +52,7 @@ if TYPE_CHECKING:
     import msgspec
 
     from nacos_core.consensus.distro.messages import DirectMessage, DistroMessage, Page
+    from nacos_core.consensus.membership.holdings import Holdings
     from nacos_core.consensus.membership.settings import ClusterSettings
     from nacos_core.consensus.peers.network import Listener as PeerListener
     from nacos_core.consensus.peers.network import Network
@@ -138,7 +139,7 @@ class ClusterDriver(Listener):
         callbacks.on_connected = self._handle_connect
         callbacks.requests = {
             QuestionEnvelope: self._envelopes.handle_question,
-            Introduce: lambda peer, request: self.introduce(),
+            Introduce: lambda peer, request: self._enrolment.answer(request.sender),
             Join: self._handle_join,
             ChangeMembers: self._handle_change_members,
             TransferLeadership: self._handle_transfer,
@@ -152,14 +153,14 @@ class ClusterDriver(Listener):
         self._connect_callbacks.append(self._supervisor.guard("distro", distro.on_peer_connected))
         self.answer(Load, distro.handle_load_request)
 
-    def attach(self, raft: "RaftDriver") -> None:
-        """Set the driver of the replica whose listener this is."""
+    def attach(self, raft: "RaftDriver", count_holdings: "Callable[[], Holdings] | None" = None) -> None:
+        """Set the driver of the replica whose listener this is, and the function that counts its data."""
         self._raft = raft
         callbacks = self._peers.callbacks
         callbacks.process_events = self._supervisor.guard("messages of members", raft.process_messages)
         callbacks.on_lost = self._supervisor.guard("members", self._handle_disconnect)
         callbacks.on_receiving = self._supervisor.guard("messages of members", self._handle_receiving)
-        self._enrolment.attach(raft)
+        self._enrolment.attach(raft, count_holdings)
         if (configuration := self._state.configuration) is not None:
             self._set_configuration(configuration)
 
@@ -341,7 +342,9 @@ class ClusterDriver(Listener):
         if found.configuration is not None:
             theirs = found.configuration.cluster_id
             if theirs == self._cluster_id:
-                raise MembershipRefused(f"{address} was taken out: to join again, start it with an empty data folder")
+                raise MembershipRefused(
+                    f"{address} was taken out: to join again, move its data folder aside and start it"
+                )
             raise MembershipRefused(f"{address} belongs to cluster {theirs} already, and this is {self._cluster_id}")
         member = Member(found.node_id, found.address, found.peer_port, "joining")
         return await self.change_members(AddMember(member))

@@ -5,10 +5,12 @@ from collections.abc import Awaitable, Callable
 from functools import partial
 from typing import TYPE_CHECKING, Final
 
+import msgspec
 import trio
 
 from nacos_core.consensus.membership import member_list, rivals
 from nacos_core.consensus.membership.formation import Adopt, AskToJoin, Decision, Follow, Wait, decide
+from nacos_core.consensus.membership.holdings import Holdings
 from nacos_core.consensus.membership.lookout_driver import Lookout
 from nacos_core.consensus.membership.requests import (
     Introduction,
@@ -46,6 +48,8 @@ _WATCH_SECONDS: Final = 0.5
 """Interval at which a member compares its list with the members."""
 _ASK_SECONDS: Final = 5.0
 """Interval at which it asks the other nodes while something is amiss. Without a leader it asks at each comparison."""
+_CLAIM_SECONDS: Final = 3 * _ASK_SECONDS
+"""How long the question of a member of another cluster counts as a sign that it still runs."""
 _VOTE_POLL_SECONDS: Final = 0.02
 _REPLACE_SECONDS: Final = 10.0
 """How long a new member tries to remove the one that it replaces."""
@@ -103,11 +107,16 @@ class Enrolment:
         self._last_status = ""
         self._change_members = change_members
         self._raft: RaftDriver | None = None
+        self._count_holdings: Callable[[], Holdings] | None = None
+        self._claims: dict[str, tuple[float, Trouble]] = {}
+        """By cluster id: until when it counts as having a member at the address of this node."""
 
-    def attach(self, raft: "RaftDriver") -> None:
-        """Set the driver of this node's replica."""
-        self._raft = raft
+    def attach(self, raft: "RaftDriver", count_holdings: Callable[[], Holdings] | None = None) -> None:
+        """Set the driver of this node's replica, and the function that counts the data in its applied state."""
+        self._raft, self._count_holdings = raft, count_holdings
         self.is_waiting = rivals.may_have_rival(self.introduce(), self._contacts)
+        while self.is_waiting and raft.replica.has_to_apply:  # its data decides, and Raft does not run yet
+            raft.replica.apply_some(trio.current_time())
         if self._state.configuration is None:
             self._has_joined = False  # a power failure occurred before its log was durable
 
@@ -124,6 +133,7 @@ class Enrolment:
     def troubles(self) -> list[Trouble]:
         """Return the current troubles of the member list."""
         found = self._lookout.troubles
+        found += [trouble for until, trouble in self._claims.values() if trio.current_time() < until]
         if self._raft is not None and self._shares_address():
             name = self._own.name
             text = f"{name} is the address of two members: give each its own with --advertise"
@@ -145,7 +155,27 @@ class Enrolment:
             committed_configuration_index=state.configurations[0][0] if state.configurations else 0,
             reached_ids=tuple(filter(self._peers.is_connected, node_ids)),
             version=VERSION,
+            holdings=self._find_holdings(),
         )
+
+    def answer(self, sender: Introduction | None) -> Introduction:
+        """Return the introduction of this node to another one, and note if that one expects another node here."""
+        own, now = self.introduce(), trio.current_time()
+        if sender is not None and sender.configuration and (trouble := member_list.claim(own, sender)) is not None:
+            self._claims = {name: each for name, each in self._claims.items() if now < each[0]}
+            # Keep the first text, because each new one would be reported as a new trouble.
+            _, first = self._claims.get(sender.configuration.cluster_id, (now, trouble))
+            if first is trouble:
+                _logger.warning("%s", trouble.text)
+            self._claims[sender.configuration.cluster_id] = (now + _CLAIM_SECONDS, first)
+        return own
+
+    def _find_holdings(self) -> Holdings | None:
+        if self._count_holdings is None:
+            return None
+        replica = self._driver.replica
+        unapplied_count = max(replica.last_log_index, replica.leader_commit_index) - replica.last_applied
+        return msgspec.structs.replace(self._count_holdings(), unapplied_count=unapplied_count)
 
     def is_reached(self, node_id: str) -> bool:
         """Return whether a member is this node, or connected."""

@@ -107,8 +107,8 @@ def decide(
 
 def _wait_for_copies(one: Introduction, other: Introduction) -> Wait:
     return Wait(
-        f"{one.address} and {other.address} are both node {one.node_id}: list each node once, and start copies of a "
-        "data folder with empty ones"
+        f"{one.address} and {other.address} are both node {one.node_id}: list each node once, and move copies of a "
+        "data folder aside"
     )
 
 

@@ -138,7 +138,8 @@ class Lookout:
 
     async def _ask(self, name: str, address: PeerAddress, found: dict[str, Introduction]) -> None:
         try:
-            other: Introduction = await self._guest.call(address, Introduce(), seconds=limits.PEER_DIAL_SECONDS)
+            request = Introduce(self._introduce())
+            other: Introduction = await self._guest.call(address, request, seconds=limits.PEER_DIAL_SECONDS)
         except HandshakeRefused as error:
             self._warn_once(name, str(error))
         except NacosCoreError as error:

@@ -6,6 +6,7 @@ In all functions, ``found`` has the introductions of the nodes that answered, by
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from typing import TypeAlias
 
+from nacos_core.consensus.membership.holdings import describe
 from nacos_core.consensus.membership.requests import Introduction
 from nacos_core.consensus.raft.configuration import Configuration, Member
 from nacos_core.system.troubles import Trouble
@@ -60,12 +61,12 @@ def differences(
     for name in listed:
         node = found.get(name)
         if node is not None and node.configuration is not None and not _is_of_cluster(node, configuration):
-            kind, problem = "other_cluster", "belongs to another cluster"
+            kind, problem = "other_cluster", f"belongs to another cluster and holds {describe(node.holdings)}"
         elif name in addresses or name in changed or (node is not None and _is_member(node, configuration)):
             continue
         else:
             kind, problem = "not_a_member", "is no member"
-        remedy = "start it with an empty data folder, or take it off the list"
+        remedy = "move any data folder of it aside and start it, or take it off the list"
         yield Trouble(kind, f"{name} is in the member list, but {problem}: {remedy}", (name,))
     for name in (member.address for member in (_unlisted(configuration, listed, found) if listed else ())):
         if name not in changed:
@@ -79,9 +80,24 @@ def copies(configuration: Configuration, found: Found) -> Iterator[Trouble]:
     for node_id, name in sorted(running):
         member = configuration.find(node_id)
         if member is not None and name != member.address and (node_id, member.address) in running:
-            remedy = "stop it, and start it with an empty data folder"
+            remedy = "stop it, move that folder aside, and start it again"
             text = f"{name} runs with a copy of the data folder of {member.address}: {remedy}"
             yield Trouble("copied_folder", text, (name, member.address))
+
+
+def claim(own: Introduction, other: Introduction) -> Trouble | None:
+    """Return the trouble of a node at whose address another cluster expects one of its members."""
+    if own.configuration is None or other.configuration is None or _is_of_cluster(other, own.configuration):
+        return None
+    if other.is_waiting or other.address == own.address or other.configuration.at(own.address) is None:
+        return None
+    text = (
+        f"{other.address} belongs to another cluster, which has a member at the address of this node. This node holds "
+        f"{describe(own.holdings)}; {other.address} holds {describe(other.holdings)}. To join that cluster, move the "
+        "data folder of this node aside and start it with the full member list; otherwise stop that node or remove "
+        "this address there"
+    )
+    return Trouble("two_clusters", text, (other.address,))
 
 
 def _unlisted(configuration: Configuration, listed: Sequence[str], found: Found) -> list[Member]:

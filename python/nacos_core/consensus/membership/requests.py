@@ -4,6 +4,7 @@ from typing import Annotated
 
 import msgspec
 
+from nacos_core.consensus.membership.holdings import Holdings
 from nacos_core.consensus.raft.configuration import Change, Configuration, Member
 
 _Text = Annotated[str, msgspec.Meta(max_length=4096)]
@@ -19,6 +20,8 @@ class _Response(msgspec.Struct, frozen=True, array_like=True, tag_field="answer"
 
 class Introduce(_Request, frozen=True, tag="introduce"):
     """A request for the node's identity and cluster."""
+
+    sender: "Introduction | None" = None
 
 
 class Introduction(_Response, frozen=True, tag="introduction"):
@@ -41,6 +44,8 @@ class Introduction(_Response, frozen=True, tag="introduction"):
     """The members to which it has a connection."""
     version: int = 0
     """Its cluster version; 0 before 0.3.0."""
+    holdings: Holdings | None = None
+    """None before 0.3.0."""
 
 
 class Join(_Request, frozen=True, tag="join"):

@@ -4,6 +4,8 @@ Copies of one folder have one node id. They could cast its vote twice, and copie
 would single nodes with different data that get one member list. Therefore a node that may have a rival asks the other
 nodes before it takes part in Raft, and all members keep asking. Both rivals decide alike which of them stops.
 
+Users' data comes first: nodes without any stop for a node that has some, even if they are a running cluster.
+
 A single node cannot wait for all listed nodes, because they may be started only once it is ready. So the list has an
 order: the address that is stored in the folder, then the others. A node leads only after all nodes before it have
 answered that they are no rivals. Copies that cannot reach each other therefore do not both begin.
@@ -13,6 +15,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 
 from nacos_core.consensus.membership.formation import Wait
+from nacos_core.consensus.membership.holdings import Worth, describe
 from nacos_core.consensus.membership.requests import Introduction
 
 
@@ -30,7 +33,12 @@ def may_have_rival(own: Introduction, contacts: Sequence[str]) -> bool:
         contacts: the nodes of ``--cluster``, or the node of ``--join``.
     """
     home = _home(own)
-    return home is not None and (home != own.address or (_is_single(own) and bool({*contacts} - {own.address})))
+    if home is None or own.configuration is None:
+        return False
+    if _is_single(own):
+        return home != own.address or bool({*contacts} - {own.address})
+    is_unused = own.holdings is not None and own.holdings.worth is not Worth.DATA
+    return home != own.address or (is_unused and not all(map(own.configuration.at, contacts)))
 
 
 def admit(own: Introduction, contacts: Sequence[str], found: Mapping[str, Introduction]) -> Wait | Stop | None:
@@ -39,12 +47,18 @@ def admit(own: Introduction, contacts: Sequence[str], found: Mapping[str, Introd
     Args:
         found: introductions by the name under which the nodes were asked. Unreachable nodes are missing.
     """
+    if (stop := _yield_to_data(own, contacts, found)) is not None:
+        return stop
     rivals = [other for name, other in found.items() if _is_rival(own, other, is_meant=name in contacts)]
     for rival in rivals:
-        if not rival.is_waiting or _goes_before(rival, own):
-            return _stop(own, rival)
+        lead = _compare_data(own, rival, found)
+        if lead < 0 or (lead == 0 and (not rival.is_waiting or _goes_before(rival, own))):
+            return _stop(own, rival, found)
     if rivals:
-        return Wait(f"waiting for {rivals[0].address} to stop: only one of the two data folders can be used")
+        return Wait(
+            f"waiting for {rivals[0].address} to stop, because only one of the two data folders can be used. "
+            f"{_describe_sides(own, rivals[0], found)}"
+        )
     missing = [name for name in _names_before(own, contacts) if name not in found]
     if missing:
         return Wait(
@@ -55,14 +69,63 @@ def admit(own: Introduction, contacts: Sequence[str], found: Mapping[str, Introd
 
 
 def check(own: Introduction, contacts: Sequence[str], found: Mapping[str, Introduction]) -> Stop | None:
-    """Decide on a node that takes part. It has a rival only if they could not reach each other at their starts."""
+    """Decide on a node that takes part. Its rival was out of reach at its start, or has more data."""
     for name, other in found.items():
-        # A node of another cluster that does not list this one is a mistake in the list, and stops nothing.
-        is_meant = name in contacts and own.address in (each.partition("@")[0] for each in other.listed.split(","))
-        is_meant = is_meant and _has_majority(other, found)  # not the remains of a cluster that was recovered
-        if _is_rival(own, other, is_meant=is_meant) and not other.is_waiting and _goes_before(other, own):
-            return _stop(own, other)
+        is_rival = _is_rival(own, other, is_meant=_list_each_other(own, name, contacts, found))
+        if is_rival and not other.is_waiting and not _compare_data(own, other, found) and _goes_before(other, own):
+            return _stop(own, other, found)
+    return _yield_to_data(own, contacts, found)
+
+
+def _yield_to_data(own: Introduction, contacts: Sequence[str], found: Mapping[str, Introduction]) -> Stop | None:
+    """Stop a node for one with more data, whether that one waits or runs, and however many voters either has."""
+    if own.holdings is None or own.holdings.unapplied_count:
+        return None  # its own data is not known yet
+    for name, other in found.items():
+        is_foreign = _cluster_id(other) != _cluster_id(own) and _list_each_other(own, name, contacts, found)
+        if (is_foreign or _is_rival(own, other, is_meant=False)) and _compare_data(own, other, found) < 0:
+            return _stop(own, other, found)
     return None
+
+
+def _list_each_other(own: Introduction, name: str, contacts: Sequence[str], found: Mapping[str, Introduction]) -> bool:
+    """Return whether the settings of both nodes put them into one cluster.
+
+    A node of another cluster that does not list this one is a mistake in the list, and stops nothing. Neither do the
+    remains of a cluster that was recovered.
+    """
+    other = found[name]
+    is_listed = own.address in (each.partition("@")[0] for each in other.listed.split(","))
+    return name in contacts and is_listed and _has_majority(other, found)
+
+
+def _compare_data(own: Introduction, other: Introduction, found: Mapping[str, Introduction]) -> int:
+    """Return a positive number if the data of this node outranks that of the other, a negative one for the reverse."""
+    if own.holdings is None or other.holdings is None:
+        return 0
+    if _cluster_id(own) == _cluster_id(other) and not (_is_single(own) and _is_single(other)):
+        return 0  # they share a log, so the one with less data is behind, or has applied removals
+    return _worth(_best_of_side(own, other, found)) - _worth(_best_of_side(other, own, found))
+
+
+def _best_of_side(node: Introduction, rival: Introduction, found: Mapping[str, Introduction]) -> Introduction:
+    """Return the node that shows the data of this node's side: any member of its cluster may be ahead of it."""
+    if _cluster_id(node) == _cluster_id(rival):
+        return node
+    return max((node, *(each for each in found.values() if _cluster_id(each) == _cluster_id(node))), key=_worth)
+
+
+def _worth(node: Introduction) -> Worth:
+    return Worth.NOTHING if node.holdings is None else node.holdings.worth
+
+
+def _cluster_id(node: Introduction) -> str:
+    return "" if node.configuration is None else node.configuration.cluster_id
+
+
+def _describe_sides(own: Introduction, rival: Introduction, found: Mapping[str, Introduction]) -> str:
+    theirs = _best_of_side(rival, own, found)
+    return f"This node holds {describe(own.holdings)}; {theirs.address} holds {describe(theirs.holdings)}"
 
 
 def _is_rival(own: Introduction, other: Introduction, *, is_meant: bool) -> bool:
@@ -115,7 +178,7 @@ def _is_single(node: Introduction) -> bool:
     return node.configuration is not None and node.configuration.voters == (node.node_id,)
 
 
-def _stop(own: Introduction, rival: Introduction) -> Stop:
+def _stop(own: Introduction, rival: Introduction, found: Mapping[str, Introduction]) -> Stop:
     assert own.configuration is not None, "an empty node has no rival"
     assert rival.configuration is not None, "an empty node is no rival"
     ours, theirs = own.configuration.cluster_id, rival.configuration.cluster_id
@@ -126,6 +189,7 @@ def _stop(own: Introduction, rival: Introduction) -> Stop:
     else:
         problem = f"this node has an old copy of a data folder: {rival.address} knows newer members of cluster {ours}"
     return Stop(
-        f"{problem}. Start this node with an empty data folder: it then joins, and gets the data from {rival.address}. "
-        "To keep the data of this node instead, start all others with empty folders"
+        f"{problem}. {_describe_sides(own, rival, found)}. To go on with the data of {rival.address}, move the data "
+        "folder of this node aside and start it again: it then joins. To go on with the data of this node instead, stop "
+        "the others, move their folders aside, and start this node first"
     )

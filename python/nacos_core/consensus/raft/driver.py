@@ -49,7 +49,7 @@ POLL_SECONDS: Final = 0.01
 OLD_FOLDER: Final = Trouble(
     "old_folder",
     "this member was started from an older copy of its data folder and is catching up: if this lasts, transfer the "
-    "leadership or start it with an empty folder",
+    "leadership, or move that folder aside and start it again",
     stops_serving=True,
 )
 

@@ -234,7 +234,7 @@ class Replica:
         if self.is_caught_up() and not self.is_asking_leader:
             return ""
         if self.machine.state.is_removed:
-            return "this node was removed from its cluster: to join again, start it with an empty data folder"
+            return "this node was removed from its cluster: to join again, move its data folder aside and start it"
         if self.machine.state.configuration is None:
             return "this node does not belong to a cluster yet: start more than half of the members"
         if self.is_asking_leader and self.last_applied >= self.leader_commit_index:

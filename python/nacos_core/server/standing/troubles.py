@@ -12,7 +12,7 @@ from nacos_core.system.troubles import Trouble
 
 _REMOVED: Final = Trouble(
     "removed",
-    "this node was removed from its cluster: stop it, or start it with an empty data folder to join again",
+    "this node was removed from its cluster: stop it; to join again, move its data folder aside and start it",
     stops_serving=True,
 )
 _NO_LEADER: Final = Trouble(

@@ -73,7 +73,8 @@ _read_service = msgspec.json.Decoder(_Service).decode
 class NodeProfile:
     """Configuration of the nodes of a cluster."""
 
-    timing: Timing = field(default_factory=Timing)
+    timing: Timing = field(default_factory=lambda: Timing(load_seconds=10.0))
+    """A short load timeout, so that nodes also start without the records of the others."""
 
 
 def records_of(hub: Hub, node_id: str) -> "Records":

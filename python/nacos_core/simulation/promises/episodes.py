@@ -14,6 +14,7 @@ from nacos_core.client.opening import Client
 from nacos_core.client.session import GrpcResponse
 from nacos_core.errors import NacosCoreError
 from nacos_core.features.config.commands import RemoveConfig
+from nacos_core.limits import DISTRO_LOAD_SECONDS
 from nacos_core.replication.commands import Command, RawOutcome
 from nacos_core.simulation import cuts
 from nacos_core.simulation.disks import SEGMENT_BYTES
@@ -136,15 +137,44 @@ async def return_alone(day: Day) -> None:
     """Kill all members some seconds after the last write. The first one that returns must serve that write."""
     host = day.victim()
     day.users.avoided_ids = set(day.cluster.hosts)
-    day.users.live_ips = set()
     await trio.sleep(5)
     value = day.users.value_at(trio.current_time())
     for each in day.cluster.hosts.values():
         day.kill(each)
     day.cluster.restart(host)
+    await trio.sleep(DISTRO_LOAD_SECONDS - 5)  # members have names here, so a refused connection proves nothing
     await day.expect_ready(host, "Service Without a Majority")
     if (served := await day.read(host)) != value:
         raise Violation("Ready Means Current", f"{host.node_id} serves {served}; it had applied {value}")
+
+
+async def return_behind_cut(day: Day) -> None:
+    """Start a member that reaches no other one. They have got a new instance since it stopped."""
+    host = day.victim()
+    others = day.others(host)
+    day.kill(host)
+    async with day.users.adding_instance(others):
+        day.cut(cuts.both_ways(host.node_id, [other.node_id for other in others]))
+        day.cluster.restart(host)
+        await trio.sleep(LONG_SECONDS)
+
+
+async def restart_all(day: Day) -> None:
+    """Stop all members at once, and start them again. One of them has stopped earlier and has missed an instance."""
+    early = day.victim()
+    others = day.others(early)
+    day.kill(early)
+    async with day.users.adding_instance(others):
+        await trio.sleep(5)
+        is_crash = day.rng.random() < 0.5
+        for host in others:
+            if is_crash:
+                day.kill(host)
+            else:
+                host.stop()
+        for host in (early, *others) if is_crash else (early,):  # a graceful stop is followed by a start
+            day.cluster.restart_later(host, day.rng.random() * 2)
+        await trio.sleep(LONG_SECONDS)
 
 
 # --- members ----------------------------------------------------------------------------------------------------------
@@ -500,6 +530,8 @@ EPISODES: Final = {
     "rolling-restart": Episode(restart_in_turn),
     "return-behind": Episode(return_behind),
     "return-alone": Episode(return_alone),
+    "silent-peers": Episode(return_behind_cut),
+    "full-restart": Episode(restart_all),
     "removal": Episode(remove_running),
     "wrong-removal": Episode(remove_wrong),
     "hasty-removal": Episode(remove_hastily),

@@ -3,6 +3,8 @@
 The checks use only the actions of clients and the answers that they get. They ignore what nodes know of each other.
 """
 
+from collections.abc import AsyncIterator
+from contextlib import asynccontextmanager
 from dataclasses import dataclass
 from typing import Final
 
@@ -13,7 +15,7 @@ from nacos_core.simulation.invariants import Violation
 from nacos_core.simulation.nodes.applications import open_application
 from nacos_core.simulation.nodes.cluster import NodesCluster
 from nacos_core.simulation.nodes.http import OK, send_request
-from nacos_core.simulation.nodes.machine import Process
+from nacos_core.simulation.nodes.machine import Machine, Process
 
 SERVICE: Final = "orders"
 KEY: Final = "counter"
@@ -100,6 +102,17 @@ class Users:
                 if process.node.is_ready:
                     listed = {host.ip for host in service.hosts if host.healthy}
                     self._check_list(f"{process.node_id} pushed a list that", listed)
+
+    @asynccontextmanager
+    async def adding_instance(self, hosts: list[Machine]) -> AsyncIterator[None]:
+        """Run a further application that knows these members. Lists must contain its instance inside the block."""
+        ip = "10.1.1.0"
+        async with open_application(self._cluster.links, ip, [host.host_name for host in hosts]) as client:
+            await client.naming.register(SERVICE, ip, 80)
+            await trio.sleep(1.0)
+            self.live_ips.add(ip)
+            yield
+            self.live_ips.remove(ip)
 
     def value_at(self, time: float) -> int:
         """Return the highest value that was acknowledged until ``time``."""

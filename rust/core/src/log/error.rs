@@ -15,7 +15,7 @@ pub enum LogError {
     /// Synced bytes have changed. The log never repairs this silently, because acknowledged entries may be lost.
     #[error(
         "{path} is damaged at offset {offset}: {what}. These bytes were synced, so acknowledged entries may be lost; \
-         start a member of a cluster with an empty data folder (never with an older copy), and it fetches everything \
+         move the data folder of a member aside and start it (never with an older copy), and it fetches everything \
          from the others; restore a single node from a backup"
     )]
     Damaged { path: String, offset: u64, what: String },

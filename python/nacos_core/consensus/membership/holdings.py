@@ -1,0 +1,56 @@
+"""How much of users' data a node holds. It decides between rivals, and operators see it before they move a folder."""
+
+from datetime import UTC, datetime
+from enum import IntEnum
+from typing import Annotated, Final
+
+import msgspec
+
+LAST_DATE_MS: Final = 253_402_300_799_000
+"""The end of the year 9999."""
+
+
+class Worth(IntEnum):
+    """What is lost with a data folder."""
+
+    NOTHING = 0
+    TRACES = 1
+    """The history of removed configurations, or entries of the log that are not applied yet."""
+    DATA = 2
+
+
+class Holdings(msgspec.Struct, frozen=True, array_like=True, gc=False):
+    """The data that users have stored in a node. What a node creates itself, such as its administrator, is none."""
+
+    configs_count: int = 0
+    others_count: int = 0
+    """Number of other items, such as users, namespaces and persistent instances."""
+    changed_ms: Annotated[int, msgspec.Meta(ge=0, le=LAST_DATE_MS)] = 0
+    """Time of the last change of a configuration; 0: there was none."""
+    unapplied_count: int = 0
+    """Number of entries in its log whose effect is not counted here."""
+
+    @property
+    def worth(self) -> Worth:
+        """What is lost with this data."""
+        if self.configs_count or self.others_count:
+            return Worth.DATA
+        return Worth.TRACES if self.changed_ms or self.unapplied_count else Worth.NOTHING
+
+
+def describe(holdings: Holdings | None) -> str:
+    """Return the object of "this node holds". None: the node has a version that does not report its data."""
+    if holdings is None:
+        return "an unknown amount of data, because its version is older"
+    text = _count(holdings.configs_count, "configuration")
+    if holdings.changed_ms:
+        text += f" (last change {datetime.fromtimestamp(holdings.changed_ms // 1000, UTC):%Y-%m-%d %H:%M:%S} UTC)"
+    if holdings.others_count:
+        text += f" and {_count(holdings.others_count, 'other item')}"
+    if holdings.unapplied_count:
+        text += f" and {_count(holdings.unapplied_count, 'unconfirmed change')}"
+    return text
+
+
+def _count(count: int, noun: str) -> str:
+    return f"{count} {noun}{'' if count == 1 else 's'}"

@@ -1,0 +1,44 @@
+"""The memory of the members during a run, and the rule that tells a creep from a step."""
+
+from __future__ import annotations
+
+import re
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from support.node_process import NodeProcess
+
+CREEP_MIB_PER_MINUTE = 0.25
+"""The allowed growth. The new configurations of the writers and their history need a part of it."""
+NOISE_MIB = 0.25
+"""Allocators take memory in pieces, which matters in a short watch."""
+
+
+def own_mib(node: NodeProcess) -> float:
+    """Return the resident memory of a member without its program files, which the system loads and drops at will."""
+    (kib,) = re.findall(r"RssAnon:\s+(\d+) kB", Path(f"/proc/{node.process.pid}/status").read_text())
+    return int(kib) / 1024
+
+
+class MemoryWatch:
+    """Samples of one process in MiB, at equal intervals over `seconds`."""
+
+    def __init__(self, samples: Sequence[float], seconds: float) -> None:
+        count = len(samples) // 4
+        # The first quarter warms up. The lowest value of a quarter has no buffers of a request or a snapshot.
+        self.levels = [min(samples[quarter * count : (quarter + 1) * count]) for quarter in (1, 2, 3)]
+        self.allowed_mib = CREEP_MIB_PER_MINUTE * seconds / 4 / 60 + NOISE_MIB
+        """From one quarter to the next."""
+
+    @property
+    def creeps(self) -> bool:
+        """Whether it grew too much twice in a row. A table that doubles its capacity grows once."""
+        first, second, third = self.levels
+        return min(second - first, third - second) > self.allowed_mib
+
+    def __str__(self) -> str:
+        levels = ", ".join(f"{each:.2f}" for each in self.levels)
+        return f"{levels} MiB; two rises above {self.allowed_mib:.2f} MiB would be a creep"
