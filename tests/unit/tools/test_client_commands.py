@@ -103,7 +103,7 @@ def test_help_of_each_command_explains_exit_codes(tool: str, capsys: pytest.Capt
         command = words[-1]
         assert run(tool, *words, "--help") == 0
         help_text = capsys.readouterr().out
-        needs_server = command != "recover"
+        needs_server = command not in ("recover", "set-aside")
         codes = [remote.DONE, remote.REFUSED, remote.USAGE, remote.INTERRUPTED]
         for code in [*codes, *((remote.UNREACHABLE, remote.UNKNOWN) if needs_server else ())]:
             assert re.search(rf"\b{code}\b", help_text.partition("Exit codes:")[2]), command
