@@ -36,6 +36,7 @@ from nacos_core.features.locks.state import Locks
 from nacos_core.features.replicas.commands import FinishUpgrade
 from nacos_core.node.embedded import ConfigService, LockService, Naming
 from nacos_core.node.features import find_routes, make_state_machine
+from nacos_core.node.holdings import count_holdings
 from nacos_core.node.runtime import Runtime, check_runs_on_trio
 from nacos_core.node.stopping import drain, hand_over_leadership
 from nacos_core.replication.log_time import LogClock, LogTime
@@ -372,7 +373,7 @@ class Node:
         start = self._host.keep_running
         self._nursery.start_soon(self._run_raft)
         if self._cluster is not None and self._peer_listener is not None:
-            self._cluster.attach(self._raft)
+            self._cluster.attach(self._raft, partial(count_holdings, self._context))
             self._nursery.start_soon(self._cluster.run, self._peer_listener)
         else:
             self._distro.stand_alone(self._wall_clock())
@@ -389,7 +390,10 @@ class Node:
         # A member needs the changed keys: it hides them from listeners until the other members have them.
         with self._state_machine.without_listeners() if self._cluster is None else nullcontext():
             await self._raft.catch_up()
-        await self._distro.wait_serving()
+        if not self._distro.is_serving:
+            await self._distro.wait_serving()
+            if self._cluster is not None and self._distro.sees_majority:
+                await self._raft.catch_up()  # the leader may have been silent the first time
         if self._cluster is not None:
             await self._cluster.wait_for_vote()
         start("budgets", partial(log_excesses, self._hub))
