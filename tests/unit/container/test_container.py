@@ -171,7 +171,9 @@ def test_pod_needs_api_server_only_until_it_is_a_member(tmp_path: Path, monkeypa
     (tmp_path / "backups").mkdir()
     sizes.append(StatefulSet(4))
     assert "NACOS_CORE_CLUSTER" in start()
-    assert [path.name for path in tmp_path.iterdir()] == ["backups"]
+    backups, old = sorted(tmp_path.iterdir())
+    assert backups.name == "backups"
+    assert {path.name for path in old.iterdir()} == {LEFT_FILE, "log", "node.json"}, "no data is deleted"
 
 
 @pytest.mark.external
