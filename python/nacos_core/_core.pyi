@@ -11,12 +11,14 @@ from os import PathLike
 from typing import final, overload
 
 __all__ = [
+    "BULK_VALUES_COUNT_MAX",
     "DELETE_TIMEOUT_MS_DEFAULT",
     "DISTRO_NODES_COUNT",
     "FAILURE_FIELDS",
     "HISTORY_EVENTS_PER_KEY_MAX",
     "HISTORY_KEEP_COUNT",
     "INPUT_BYTES_MAX",
+    "JSON_VALUES_COUNT_MAX",
     "NAMESPACE_CHARACTERS_MAX",
     "RESPONSE_TYPES",
     "THREADS_COUNT_MAX",
@@ -80,6 +82,7 @@ __all__ = [
     "check_gray_rule",
     "duration_bounds",
     "find_key_error",
+    "has_more_values",
     "parse_metadata",
     "read_flag",
     "service_key",
@@ -93,6 +96,8 @@ HISTORY_EVENTS_PER_KEY_MAX: int
 NAMESPACE_CHARACTERS_MAX: int
 DELETE_TIMEOUT_MS_DEFAULT: int
 DISTRO_NODES_COUNT: int
+JSON_VALUES_COUNT_MAX: int
+BULK_VALUES_COUNT_MAX: int
 INPUT_BYTES_MAX: int
 THREADS_COUNT_MAX: int
 RESPONSE_TYPES: Mapping[str, str]
@@ -576,6 +581,9 @@ def service_key(namespace: str, group: str, name: str) -> tuple[str, str, str]:
 def parse_metadata(text: str) -> dict[str, str]:
     """Parse metadata: a JSON object, or `k=v,k2=v2`. Raise InvalidInstance if it is neither."""
 
+def has_more_values(json: bytes, count_max: int) -> bool:
+    """Return whether JSON has more than `count_max` commas and opening brackets outside its strings."""
+
 def read_flag(text: str) -> bool | None:
     """Parse a boolean word such as `true`, `no` or `1`, in any case. Return None for any other text."""
 
@@ -628,6 +636,8 @@ class Connections:
     def reply_http(
         self, connection: int, call: int, status: int, headers: Sequence[tuple[str, str]], body: bytes
     ) -> None: ...
+    def is_awaited(self, connection: int, call: int) -> bool:
+        """Return whether an HTTP request waits for its response, and its client has not closed the connection."""
     def begin_http(self, connection: int, call: int, status: int, headers: Sequence[tuple[str, str]]) -> bool:
         """Begin a response in parts; `continue_http` sends them. Return False if the request is no longer waiting."""
     def continue_http(self, connection: int, call: int, part: bytes | None) -> int | None:

@@ -65,6 +65,14 @@ pub const HEADERS_IDLE_COUNT_MAX: usize = 16;
 pub const CHUNK_LINE_BYTES_MAX: usize = 1024;
 /// Maximum number of query and form parameters in one HTTP/1.1 request.
 pub const PARAMS_COUNT_MAX: usize = 1000;
+/// Maximum number of commas and opening brackets in the JSON of a request.
+pub const JSON_VALUES_COUNT_MAX: usize = 100_000;
+/// The same for requests with long lists, such as a batch of instances or the tools of an MCP server.
+pub const BULK_VALUES_COUNT_MAX: usize = 500_000;
+/// Longest parameter with metadata or a heartbeat. The longest valid metadata fits, even if all of it is escaped.
+pub const METADATA_TEXT_CHARACTERS_MAX: usize = 1024 * 1024;
+/// Maximum number of headers in the payload of a gRPC message.
+pub const PAYLOAD_HEADERS_COUNT_MAX: usize = 1000;
 /// Bytes that a client may send on one gRPC call before it must wait for a window update.
 pub const GRPC_STREAM_WINDOW_BYTES: u32 = 256 * 1024;
 /// Bytes that a client may send on one gRPC connection before it must wait for a window update.

@@ -35,6 +35,10 @@ impl Connections {
         self.0.reply(connection, move |hub| hub.reply_http(connection, call, status, &borrowed(&headers), &body));
     }
 
+    fn is_awaited(&self, connection: u64, call: u32) -> bool {
+        self.0.lock_for(connection).is_awaited(connection, call)
+    }
+
     fn begin_http(&self, connection: u64, call: u32, status: u16, headers: Vec<(String, String)>) -> bool {
         self.0.lock_for(connection).begin_http(connection, call, status, &borrowed(&headers))
     }
@@ -95,6 +99,22 @@ impl Connections {
 
     fn close_inactive(&self, now_ms: u64, quiet_ms: u64) -> usize {
         self.0.each().map(|mut hub| hub.close_quiet_connections(now_ms, quiet_ms)).sum()
+    }
+
+    fn end_keep_alive(&self) {
+        self.lock().end_keep_alive();
+    }
+
+    fn refuse_new_clients(&self) {
+        self.lock().refuse_new_clients();
+    }
+
+    fn dismiss(&self, connection: u64) {
+        self.0.lock_for(connection).dismiss(connection);
+    }
+
+    fn busy_count(&self, now_ms: u64, quiet_ms: u64) -> usize {
+        self.0.each().map(|hub| hub.busy_connection_count(now_ms, quiet_ms)).sum()
     }
 
     fn take_unregistered(&self) -> Option<String> {

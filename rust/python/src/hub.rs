@@ -83,6 +83,12 @@ pub fn parse_metadata<'py>(py: Python<'py>, text: &str) -> PyResult<Bound<'py, P
     Ok(pairs)
 }
 
+/// Return whether JSON has more than `count_max` commas and opening brackets outside its strings.
+#[pyfunction]
+pub fn has_more_values(json: &[u8], count_max: usize) -> bool {
+    serve::has_more_values(json, count_max)
+}
+
 /// Parse a boolean word such as `true`, `no` or `1`. Return None for any other text.
 #[pyfunction]
 pub fn read_flag(text: &str) -> Option<bool> {

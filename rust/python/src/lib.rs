@@ -52,7 +52,8 @@ mod _core {
     use super::grpc_client::{ClientClosed, ClientEnded, ClientGoingAway, ClientMessage, GrpcClient};
     #[pymodule_export]
     use super::hub::{
-        Access, Configs, Connections, Distro, Hub, Naming, find_key_error, parse_metadata, read_flag, service_key,
+        Access, Configs, Connections, Distro, Hub, Naming, find_key_error, has_more_values, parse_metadata, read_flag,
+        service_key,
     };
     #[pymodule_export]
     use super::log::{
@@ -85,6 +86,8 @@ mod _core {
         module.add("RESPONSE_TYPES", nacos_core::serve::RESPONSE_TYPES.into_py_dict(module.py())?)?;
         module.add("FAILURE_FIELDS", nacos_core::serve::FAILURE_FIELDS.into_py_dict(module.py())?)?;
         module.add("INPUT_BYTES_MAX", limits::INPUT_BYTES_MAX)?;
+        module.add("JSON_VALUES_COUNT_MAX", limits::JSON_VALUES_COUNT_MAX)?;
+        module.add("BULK_VALUES_COUNT_MAX", limits::BULK_VALUES_COUNT_MAX)?;
         module.add("DELETE_TIMEOUT_MS_DEFAULT", limits::DELETE_TIMEOUT_MS_DEFAULT)?;
         module.add("DISTRO_NODES_COUNT", limits::DISTRO_NODES_COUNT)?;
         module.add("HISTORY_EVENTS_PER_KEY_MAX", limits::HISTORY_EVENTS_PER_KEY_MAX)?;

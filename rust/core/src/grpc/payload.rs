@@ -6,6 +6,8 @@
 
 use bytes::{BufMut, Bytes, BytesMut};
 
+use crate::limits::PAYLOAD_HEADERS_COUNT_MAX;
+
 /// The reason why bytes are not a valid `Payload`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum PayloadError {
@@ -18,6 +20,9 @@ pub enum PayloadError {
     /// A text field that is not UTF-8.
     #[error("a text field of the payload is not valid UTF-8")]
     Utf8,
+    /// More than `PAYLOAD_HEADERS_COUNT_MAX` headers.
+    #[error("the payload has more than {PAYLOAD_HEADERS_COUNT_MAX} headers")]
+    Headers,
 }
 
 /// A decoded message that borrows from the encoded bytes.
@@ -54,6 +59,7 @@ impl<'a> Payload<'a> {
         while let Some(field) = fields.next()? {
             match field {
                 (3, Value::Bytes(kind)) => self.kind = text(kind)?,
+                (7, _) if self.headers.len() == PAYLOAD_HEADERS_COUNT_MAX => return Err(PayloadError::Headers),
                 (7, Value::Bytes(entry)) => self.headers.push(map_entry(entry)?),
                 (8, Value::Bytes(client_ip)) => self.client_ip = text(client_ip)?,
                 _ => {}

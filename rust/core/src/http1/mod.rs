@@ -262,6 +262,11 @@ impl Http1 {
         self.state == State::Closed
     }
 
+    /// If `is_wanted`, end the connection with the next response, even if the client has asked to keep it.
+    pub fn close_after_response(&mut self, is_wanted: bool) {
+        self.wants_close |= is_wanted;
+    }
+
     /// Return whether a request was refused before it was read completely. Its client may still be sending.
     pub fn was_refused(&self) -> bool {
         self.was_refused

@@ -47,9 +47,11 @@ impl<'a> Params<'a> {
 
     /// Add the parts of a multipart form.
     pub(super) fn with_parts(mut self, body: &'a [u8], boundary: &str) -> Result<Self, ParamsError> {
-        for part in Parts::new(body, boundary)? {
+        for (number, part) in Parts::new(body, boundary)?.enumerate() {
             let (name, value) = part?;
-            if name == UPLOAD {
+            if number > PARAMS_COUNT_MAX {
+                return Err(ParamsError::Count); // files and parts without a name take time, too
+            } else if name == UPLOAD {
                 self.other_body.get_or_insert(value);
             } else if self.pairs.len() == PARAMS_COUNT_MAX {
                 return Err(ParamsError::Count);
@@ -115,13 +117,13 @@ impl<'a> Params<'a> {
 /// Return the encoded pairs of a query or a form, without empty ones.
 fn split_pairs(text: &[u8]) -> impl Iterator<Item = &[u8]> {
     let mut rest = text;
-    let pairs = std::iter::from_fn(move || {
-        let end = memchr(b'&', rest).unwrap_or(rest.len());
-        let pair = (!rest.is_empty()).then_some(&rest[..end]);
-        rest = rest.get(end + 1..).unwrap_or_default();
-        pair
-    });
-    pairs.filter(|pair| !pair.is_empty())
+    std::iter::from_fn(move || {
+        let start = rest.iter().position(|&byte| byte != b'&')?;
+        let end = memchr(b'&', &rest[start..]).map_or(rest.len(), |at| start + at);
+        let pair = &rest[start..end];
+        rest = &rest[end..];
+        Some(pair)
+    })
 }
 
 /// Return the names of the parameters after `name` if the value of `name` was evidently not encoded. These parameters

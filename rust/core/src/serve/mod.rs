@@ -38,6 +38,7 @@ pub use routing::forwarded::ForwardError;
 pub use routing::grpc::{FAILURE_FIELDS, RESPONSE_TYPES};
 pub use routing::input::{IdStyle, InputError, InstanceInput, ServiceName, check_config_key, parse_metadata};
 pub use routing::scalar::read_flag;
+pub use routing::values::has_more_values;
 pub use snapshot::{DecodedSnapshot, Frozen, SnapshotError};
 
 use slab::Slab;

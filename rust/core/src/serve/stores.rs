@@ -27,6 +27,10 @@ pub struct Stores {
     pub(super) tls: ServerTls,
     pub(super) snowflakes: Snowflakes,
     pub(super) ready: bool,
+    /// Whether HTTP connections stay open after a response.
+    pub(super) keeps_alive: bool,
+    /// Whether gRPC clients may set up new connections.
+    pub(super) admits_clients: bool,
     pub(super) light_beat: bool,
     /// Whether instances registered over HTTP are ephemeral if the request does not specify it.
     pub(super) ephemeral_default: bool,
@@ -42,6 +46,8 @@ impl Stores {
             tls: ServerTls::default(),
             snowflakes: Snowflakes::default(),
             ready: false,
+            keeps_alive: true,
+            admits_clients: true,
             light_beat: true,
             ephemeral_default: true,
         }

@@ -1,6 +1,7 @@
 //! The `Payload` message of Nacos.
 
 use crate::grpc::payload::{Payload, PayloadError, encode, encode_parts};
+use crate::limits::PAYLOAD_HEADERS_COUNT_MAX;
 use proptest::prelude::*;
 
 /// Encode a field of wire type 2.
@@ -14,6 +15,13 @@ fn field(number: u8, content: &[u8]) -> Vec<u8> {
     out.push(len as u8);
     out.extend_from_slice(content);
     out
+}
+
+#[test]
+fn payload_with_too_many_headers_is_refused() {
+    let with_headers = |count| field(2, &field(7, b"").repeat(count));
+    assert!(Payload::decode(&with_headers(PAYLOAD_HEADERS_COUNT_MAX)).is_ok());
+    assert_eq!(Payload::decode(&with_headers(PAYLOAD_HEADERS_COUNT_MAX + 1)), Err(PayloadError::Headers));
 }
 
 #[test]

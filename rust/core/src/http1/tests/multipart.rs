@@ -66,6 +66,14 @@ fn invalid_multipart_form_is_refused() {
 }
 
 #[test]
+fn files_and_parts_without_a_name_count_as_parameters() {
+    for name in ["name=file", "other=a"] {
+        let many = format!("{}--mark--", part(name, "1").repeat(PARAMS_COUNT_MAX + 2));
+        assert_eq!(read(TYPE, many.as_bytes()), Err(ParamsError::Count), "{name}");
+    }
+}
+
+#[test]
 fn names_behind_plain_returns_names_after_unencoded_value() {
     let behind = |text: &str| names_after_unencoded_value(text.as_bytes(), "content");
     assert_eq!(behind("dataId=a&content=u: x?a=1&b=2&c%20d&e"), ["b", "c d", "e"]);

@@ -216,6 +216,7 @@ impl Connection {
                 }
                 Step::Ready => {
                     inner.call = inner.call.wrapping_add(1);
+                    inner.engine.close_after_response(!state.stores.keeps_alive);
                     let context = if state.shows_traffic { RoutingContext::Unseen } else { RoutingContext::New };
                     let outcome =
                         http::route(state, self.id, inner.call, &self.remote_ip, &inner.engine.request(), context);
@@ -294,10 +295,31 @@ impl Connection {
         self.is_closing = true;
     }
 
+    /// End the stream of a gRPC client with an error, and the connection after its last open call.
+    pub fn dismiss(&mut self, state: &mut State) {
+        let Engine::Grpc(inner) = &mut self.engine else { return };
+        if let Some(stream) = inner.stream.take() {
+            inner.engine.finish(stream, Status::new(Status::UNAVAILABLE, "the server is stopping"));
+        }
+        inner.engine.go_away();
+        self.drive_grpc(state);
+    }
+
+    /// Return whether a request waits for its response.
+    pub fn has_open_request(&self) -> bool {
+        self.is_waiting()
+            || matches!(&self.engine, Engine::Grpc(inner) if !inner.unanswered.is_empty() || !inner.pending.is_empty())
+    }
+
     pub fn reply_http(&mut self, state: &mut State, call: CallId, status: u16, headers: &[(&str, &str)], body: &[u8]) {
         let Some(inner) = self.take_waiting(state, call, status) else { return };
         inner.engine.respond(&mut inner.output, status, headers, body);
         self.drive_http(state);
+    }
+
+    /// Return whether the request waits for its response, and the peer has not ended its input.
+    pub fn is_awaited(&mut self, call: CallId) -> bool {
+        self.waiting(call).is_some_and(|inner| !inner.has_ended)
     }
 
     /// Begin a response in parts. Return false if the request is no longer waiting.
@@ -341,6 +363,7 @@ impl Connection {
     fn take_waiting(&mut self, state: &mut State, call: CallId, status: u16) -> Option<&mut HttpConnection> {
         let inner = self.waiting(call)?;
         inner.engine.set_date(state.date_header.date(state.now_ms));
+        inner.engine.close_after_response(!state.stores.keeps_alive);
         inner.finish(state, status);
         Some(inner)
     }

@@ -17,7 +17,7 @@ use crate::serve::metrics::{Unanswered, grpc_status};
 use crate::serve::rights::Sender;
 use crate::serve::routing::grpc;
 use crate::serve::routing::grpc::{Acknowledgement, ConnectionSetup, Outcome as GrpcOutcome};
-use crate::serve::{CallId, ConnectionId, State};
+use crate::serve::{CallId, ConnectionId, State, has_more_values};
 use crate::{gzip, limits};
 
 /// The only acknowledgement of a push whose body is passed to Python.
@@ -174,6 +174,9 @@ impl GrpcConnection {
 
     fn take_stream_message(&mut self, state: &mut State, call: CallId, message: &Bytes) {
         let Ok(payload) = Payload::decode(message) else { return };
+        if has_more_values(payload.body, limits::JSON_VALUES_COUNT_MAX) {
+            return; // the stream has no refusals, so this is dropped like any malformed message
+        }
         if payload.kind == "ConnectionSetupRequest" {
             self.set_up(state, call, &payload);
         } else if payload.kind.ends_with("Response") {

@@ -5,6 +5,7 @@ pub(super) mod connection;
 pub(super) mod deliveries;
 pub(super) mod encryption;
 mod grpc_connection;
+mod leaving;
 #[cfg(test)]
 mod limits_tests;
 pub(super) mod load;

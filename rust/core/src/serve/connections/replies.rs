@@ -9,6 +9,11 @@ impl Hub {
         self.with(id, |connection, state| connection.reply_http(state, call, status, headers, body));
     }
 
+    /// Return whether an HTTP request waits for its response, and its client has not closed the connection.
+    pub fn is_awaited(&mut self, id: ConnectionId, call: CallId) -> bool {
+        self.with(id, |connection, _| connection.is_awaited(call)).unwrap_or(false)
+    }
+
     /// Begin a response in parts; `continue_http` sends them. Return false if the request is no longer waiting.
     pub fn begin_http(&mut self, id: ConnectionId, call: CallId, status: u16, headers: &[(&str, &str)]) -> bool {
         self.with(id, |connection, _| connection.begin_http(call, status, headers)).unwrap_or(false)

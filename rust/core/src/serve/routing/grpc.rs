@@ -7,9 +7,11 @@ use serde::Deserialize;
 
 use super::responses::json_string;
 use super::text::Text;
+use super::values::has_more_values;
 use super::{config_grpc, fuzzy_grpc, naming_grpc};
 use crate::configs::ClientContext;
 use crate::grpc::payload::Payload;
+use crate::limits;
 use crate::serve::event::{Event, GrpcRequest, Watchable};
 use crate::serve::rights::access::bearer;
 use crate::serve::rights::{Action, Denied, Resource, Sender};
@@ -101,6 +103,11 @@ pub(crate) fn route(
     };
     state.metrics.begin("", payload.kind);
     let is_new = sender.is_none();
+    let count_max = values_count_max(payload.kind);
+    if has_more_values(payload.body, count_max) {
+        let reason = format!("The request has more than {count_max} JSON values: send it in smaller parts.");
+        return failure(state, response_type(payload.kind), INVALID_PARAMETER, &reason);
+    }
     let sender = sender.unwrap_or_else(|| state.stores.access.grpc_sender(|| token(&payload), state.now_ms));
     let mut call = Call { client, call, payload: &payload, sender };
     if !state.stores.ready {
@@ -109,6 +116,9 @@ pub(crate) fn route(
         return error_response(state, FAIL, code, "Server is starting, try again later.");
     }
     if payload.kind == "ServerCheckRequest" {
+        if !state.stores.admits_clients {
+            return error_response(state, FAIL, INVALID_SERVER_STATUS, "Server is stopping, try another one.");
+        }
         return server_check(state, &call);
     }
     if !client.is_set_up {
@@ -152,6 +162,13 @@ pub(crate) fn route(
     }
     state.events.push(Event::Grpc(describe(&call, message, denied)));
     if matches!(call.sender, Sender::Unknown) { Outcome::SenderRequired } else { Outcome::Delegated }
+}
+
+fn values_count_max(request_type: &str) -> usize {
+    match request_type {
+        "BatchInstanceRequest" | "ReleaseMcpServerRequest" => limits::BULK_VALUES_COUNT_MAX,
+        _ => limits::JSON_VALUES_COUNT_MAX,
+    }
 }
 
 /// Return whether a request renews a lock. The Java client stops renewing after one refusal, and loses its lock.

@@ -202,6 +202,7 @@ pub fn parse_metadata(text: &str) -> Result<Option<MetadataInput<'_>>, InputErro
     if matches!(text, "" | "null") {
         return Ok(None);
     }
+    check_length("metadata", text, limits::METADATA_TEXT_CHARACTERS_MAX)?;
     if text.starts_with('{') {
         let parsed: BTreeMap<String, serde_json::Value> =
             serde_json::from_str(text).map_err(|_| InputError::Metadata(text.to_owned()))?;

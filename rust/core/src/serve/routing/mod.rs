@@ -16,3 +16,4 @@ pub(super) mod route_set;
 pub(super) mod scalar;
 pub(super) mod snowflake;
 pub(super) mod text;
+pub(super) mod values;

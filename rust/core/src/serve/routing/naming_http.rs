@@ -4,7 +4,9 @@ use serde::Deserialize;
 
 use super::forwarded::forward_to_owner;
 use super::http::{Call, Outcome};
-use super::input::{IdStyle, InputError, InstanceInput, MetadataInput, ServiceName, check_clusters, parse_metadata};
+use super::input::{
+    IdStyle, InputError, InstanceInput, MetadataInput, ServiceName, check_clusters, check_length, parse_metadata,
+};
 use super::responses::{self, Head};
 use super::scalar;
 use super::snowflake::assign_id;
@@ -138,6 +140,7 @@ struct BeatInput<'a> {
 pub fn beat(state: &mut State, call: &Call<'_>) -> Outcome {
     let result = (|| {
         let service = service(call, Action::Write)?;
+        check_length("beat", call.get("beat").unwrap_or(""), limits::METADATA_TEXT_CHARACTERS_MAX)?;
         let full = match call.get("beat") {
             None | Some("null") => None,
             Some(text) => Some(

@@ -1,0 +1,29 @@
+//! Lets the clients of a stopping node leave it without a failed request.
+
+use super::connection::Connection;
+use crate::serve::{ConnectionId, Hub};
+
+impl Hub {
+    /// Answer all HTTP requests with `Connection: close` from now on.
+    pub fn end_keep_alive(&mut self) {
+        self.state.stores.write().keeps_alive = false;
+    }
+
+    /// Refuse new gRPC clients from now on. Connected ones are still served.
+    pub fn refuse_new_clients(&mut self) {
+        self.state.stores.write().admits_clients = false;
+    }
+
+    /// Make a gRPC client reconnect although it ignores requests to move. Its open requests are still answered.
+    pub fn dismiss(&mut self, id: ConnectionId) {
+        self.with(id, Connection::dismiss);
+    }
+
+    /// Return the number of connections that wait for a response, or were active within the last `quiet_ms`.
+    pub fn busy_connection_count(&self, now_ms: u64, quiet_ms: u64) -> usize {
+        let is_busy = |connection: &Connection| {
+            connection.has_open_request() || now_ms.saturating_sub(connection.last_active_ms) < quiet_ms
+        };
+        self.connections.iter().filter(|(_, connection)| is_busy(connection)).count()
+    }
+}
