@@ -17,6 +17,10 @@ BACKGROUND_COUNT_MAX: Final = 64
 """Long requests that run in parallel, such as searches, exports and imports."""
 BACKGROUND_TURN_SECONDS: Final = 0.001
 """How long a long request may run before other tasks of the node run."""
+BACKGROUND_THREADS_COUNT: Final = 2
+"""Threads for ``run_in_thread``. They share the interpreter lock with the event loop, so more would only delay it."""
+SMALL_INPUT_BYTES_MAX: Final = 64 * 1024
+"""Computations on smaller inputs have a thread of their own, so that they never wait for a large one."""
 
 
 Arguments = TypeVarTuple("Arguments")
@@ -44,6 +48,8 @@ class Background:
         self.process_events = process_events
         self._count = 0
         self._slice_lock = trio.Lock()
+        self._threads = trio.CapacityLimiter(BACKGROUND_THREADS_COUNT)
+        self._small_turn, self._large_turn = trio.Lock(), trio.Lock()
         self.archive = trio.Lock()
         """Held while an archive is in memory. Its unpacked size may be a thousand times the size of the request."""
 
@@ -88,7 +94,24 @@ class Background:
 
     async def run_in_thread(self, call: Callable[[*Arguments], Returned], *arguments: *Arguments) -> Returned:
         """Run a slow function in a worker thread. It must not access the node."""
-        return await self._run_in_thread(call, *arguments)
+        async with self._threads:
+            return await self._run_in_thread(call, *arguments)
+
+    async def compute(
+        self,
+        input_bytes: int,
+        call: Callable[[*Arguments], Returned],
+        *arguments: *Arguments,
+        check_wanted: Callable[[], None] = lambda: None,
+    ) -> Returned:
+        """Run a pure function whose cost a user chooses, in a worker thread. A stopping node does not wait for it.
+
+        Args:
+            check_wanted: called when it is this function's turn. It raises an error if nobody needs the result.
+        """
+        async with self._small_turn if input_bytes <= SMALL_INPUT_BYTES_MAX else self._large_turn:
+            check_wanted()
+            return await self._run_in_thread(call, *arguments, abandon_on_cancel=True)
 
     async def apply_all(
         self,

@@ -2,9 +2,10 @@
 
 import logging
 from collections.abc import Awaitable, Callable
-from typing import TYPE_CHECKING, Final, TypeVar
+from typing import TYPE_CHECKING, Final, TypeVar, TypeVarTuple
 
 import msgspec
+import trio
 
 from nacos_core.errors import NacosCoreError
 from nacos_core.server import audit
@@ -19,8 +20,11 @@ if TYPE_CHECKING:
     from nacos_core.server.context import Context
 
 T = TypeVar("T")
+Arguments = TypeVarTuple("Arguments")
 
 INTERNAL_ERROR: Final = "Internal error, see the log of the server."
+CLOSED_GRACE_SECONDS: Final = 1.0
+"""Computations for a request begin for this long even if its client has stopped sending: it may still read."""
 
 _logger = logging.getLogger(__name__)
 
@@ -40,6 +44,8 @@ class Call(msgspec.Struct, eq=False):
     version: int
     """1, 2 or 3."""
     writer: Writer
+    started_at: float = 0.0
+    """When its work in the background began."""
 
     def answer(self, outcome: object) -> None:
         """Send the return value of a handler."""
@@ -103,9 +109,19 @@ class Call(msgspec.Struct, eq=False):
                 _logger.exception("%s %s failed", self.request.method, self.request.path)
                 self.fail(RequestError(500, SERVER_ERROR, INTERNAL_ERROR))
 
+        self.started_at = trio.current_time()
         if not self.context.background.start(run):
             self.fail(RequestError(503, SERVER_ERROR, audit.BUSY))
         return DEFERRED
+
+    async def compute(self, input_bytes: int, call: Callable[[*Arguments], T], *arguments: *Arguments) -> T:
+        """Run a pure function like ``Background.compute``, unless the client has left. That ends the request."""
+        return await self.context.background.compute(input_bytes, call, *arguments, check_wanted=self._check_awaited)
+
+    def _check_awaited(self) -> None:
+        is_awaited = self.context.hub.connections.is_awaited(self.request.connection, self.request.call)
+        if not is_awaited and trio.current_time() - self.started_at > CLOSED_GRACE_SECONDS:
+            raise RequestError(503, SERVER_ERROR, "the client has closed its side of the connection")
 
     async def stream(self, headers: Headers, parts: Parts) -> Deferred:
         """Answer with a body that is produced in parts."""

@@ -19,6 +19,7 @@ from typing import TYPE_CHECKING, Any, Final, Literal, TypeAlias, TypeVar, cast
 import msgspec
 
 from nacos_core import _core
+from nacos_core.server import sizes
 from nacos_core.server.writers import InvalidFlag, MissingParameter
 
 if TYPE_CHECKING:
@@ -45,9 +46,12 @@ class Input:
         versions: the API versions that know it.
         header: a header that may carry it instead, and then counts; without a ``name`` it is only a header.
         in_query: it is always in the query, because the body of its requests may be something else than a form.
+        is_document: only the size of the request limits it, so its handler must not decode or split it.
     """
 
-    __slots__ = ("_v1", "_v2", "also", "header", "in_query", "meaning", "name", "required", "type", "versions")
+    __slots__ = (
+        "_v1", "_v2", "also", "header", "in_query", "is_document", "meaning", "name", "required", "type", "versions",
+    )  # fmt: skip
 
     def __init__(
         self,
@@ -62,6 +66,7 @@ class Input:
         versions: tuple[int, ...] = ALWAYS,
         header: str = "",
         in_query: bool = False,
+        is_document: bool = False,
     ) -> None:
         self.name = name
         self.meaning = meaning
@@ -73,6 +78,7 @@ class Input:
         self.versions = versions
         self.header = header
         self.in_query = in_query
+        self.is_document = is_document
 
     def name_in(self, version: int) -> str:
         """Return its name in a version of the API."""
@@ -101,12 +107,14 @@ class Body:
 
     Args:
         schema: type of its JSON; None for an uploaded file.
+        is_bulk: its JSON is a long list, and may have more values than that of other requests.
     """
 
-    __slots__ = ("schema",)
+    __slots__ = ("is_bulk", "schema")
 
-    def __init__(self, schema: Any = None) -> None:
+    def __init__(self, schema: Any = None, *, is_bulk: bool = False) -> None:
         self.schema = schema
+        self.is_bulk = is_bulk
 
 
 class Declaration:
@@ -149,13 +157,15 @@ class Plan:
     It is fast for most requests, which have few of the parameters, under their names in that version.
     """
 
-    __slots__ = ("_fields", "_headers", "_other_names", "_parameters", "_sources")
+    __slots__ = ("_bodies", "_fields", "_headers", "_inputs", "_other_names", "_parameters", "_sources")
 
     def __init__(self, parameters: type[Parameters], version: int) -> None:
         declared = declarations(parameters)
         inputs = [input for each in declared for input in each.inputs if version in input.versions]
         taken = {name for input in inputs for name in input.names_in(version)}
         self._parameters = parameters
+        self._inputs = {input.key_in(version): input for input in inputs}
+        self._bodies = [each.body for each in declared if each.body is not None and each.body.schema is not None]
         self._fields = [(each.bind(version), each.optional_keys(version), each.default) for each in declared]
         self._sources: list[tuple[object, str, tuple[str, ...]]] = []
         """Inputs that may have another name or a header: key, header, names."""
@@ -169,6 +179,7 @@ class Plan:
     def read(self, call: "Call") -> Parameters:
         """Return the struct; raise the error of the first parameter that is wrong."""
         texts = self._texts(call.request)
+        self._check_sizes(texts, call.request)
         given = texts.keys()
         return self._parameters(
             *[
@@ -176,6 +187,17 @@ class Plan:
                 for read, keys, default in self._fields
             ]
         )
+
+    def _check_sizes(self, texts: Texts, request: "HttpRequest") -> None:
+        for each in self._bodies:
+            sizes.check_json("The body", request.body, is_bulk=each.is_bulk)
+        for key, text in texts.items():
+            if len(text) > sizes.SHORT_CHARACTERS_MAX and (input := self._inputs.get(key)) and not input.is_document:
+                subject = f"Parameter '{key if isinstance(key, str) else input.name}'"
+                if input.type == "json":
+                    sizes.check_json(subject, text.encode(), is_bulk=True)
+                else:
+                    sizes.check_text(subject, text)
 
     def _texts(self, request: "HttpRequest") -> Texts:
         parameters, headers = request.parameters, request.headers
@@ -256,6 +278,16 @@ def text(
     """Declare a text; an empty one is like none."""
     input = Input(name, meaning, v1=v1, v2=v2, also=also, required=required, header=header)
     return converted(input, _strip if strip else _keep, default)
+
+
+def document(name: str, meaning: str, *, required: tuple[int, ...] = ()) -> str:
+    """Declare a text that may be as long as the request."""
+    return converted(Input(name, meaning, required=required, is_document=True), _keep, "")
+
+
+def json_text(name: str, meaning: str) -> str:
+    """Declare JSON that the handler decodes."""
+    return converted(Input(name, meaning, "json"), _keep, "")
 
 
 def optional_text(input: Input, *, missing: str = "") -> str | None:

@@ -40,6 +40,10 @@ ARCHIVE_PART_BYTES: Final = 128 * 1024
 ARCHIVE_PART_COUNT: Final = 256
 """Files that are packed before other tasks run."""
 ARCHIVE_METADATA_BYTES_MAX: Final = 16 * 1024 * 1024
+_FILE_BYTES: Final = 512
+"""Memory that a file takes beside its content. A node with little memory accepts fewer files."""
+_FILES_COUNT_MIN: Final = 1000
+_PIECE_BYTES: Final = 256 * 1024
 ARCHIVE_ABSENT_COUNT_MAX: Final = 1000
 """Configurations that the metadata of an archive may list without a matching file."""
 
@@ -197,8 +201,8 @@ def _name_v1(group: str, data_id: str) -> str:
     return f"{group}.{stem}{'~' if dot else ''}{extension}.app"
 
 
-def unpack(data: bytes) -> Archive:
-    """Read an archive of either layout.
+def unpack(data: bytes, bytes_max: int | None = None) -> Archive:
+    """Read an archive of either layout, of up to ``bytes_max`` unpacked bytes (default: ``ARCHIVE_BYTES_MAX``).
 
     Raises:
         ArchiveRefused: the data is not a readable archive, or it is too large.
@@ -206,14 +210,14 @@ def unpack(data: bytes) -> Archive:
     """
     refusal: ArchiveRefused | MetadataIllegal
     try:
-        return _unpack(data)
+        return _unpack(data, bytes_max or limits.ARCHIVE_BYTES_MAX)
     except (ArchiveRefused, MetadataIllegal) as error:
         # The traceback of this error and of its cause would keep all unpacked data in memory: raise a new error.
         refusal = type(error)(str(error))
     try:
         raise refusal
     finally:
-        del refusal, data
+        del refusal, data, bytes_max
 
 
 def read_unpacked(contents: dict[tuple[str, str], str], metadata: dict[str, str]) -> Archive:
@@ -229,13 +233,16 @@ def read_unpacked(contents: dict[tuple[str, str], str], metadata: dict[str, str]
     return _join(_Texts(contents, metadata))
 
 
-def _unpack(data: bytes) -> Archive:
+def _unpack(data: bytes, bytes_max: int) -> Archive:
     files_count = data.count(_FILE_SIGNATURE)
-    if files_count > limits.ARCHIVE_ENTRIES_COUNT_MAX:
-        raise ArchiveRefused(f"it holds {files_count} files, over {limits.ARCHIVE_ENTRIES_COUNT_MAX}")
+    count_max = min(limits.ARCHIVE_ENTRIES_COUNT_MAX, max(bytes_max // _FILE_BYTES, _FILES_COUNT_MIN))
+    if files_count > count_max:
+        raise ArchiveRefused(f"it holds {files_count} files, over {count_max}")
     try:
         with zipfile.ZipFile(io.BytesIO(data)) as archive:
-            texts = _read(archive)
+            if sum(each.compress_size for each in archive.infolist()) > len(data):  # each would read the same bytes
+                raise ArchiveRefused("its files overlap: pack it again")
+            texts = _read(archive, _Budget(bytes_max))
     except ArchiveRefused:
         raise
     except _UNREADABLE as error:
@@ -257,7 +264,24 @@ class _Texts(msgspec.Struct):
     """See ``Archive.converted``."""
 
 
-def _read(archive: zipfile.ZipFile) -> _Texts:
+class _Budget(msgspec.Struct):
+    """The bytes that an archive may unpack to. Files that are refused afterwards count as well."""
+
+    bytes_max: int
+    used_bytes: int = 0
+
+    def read(self, file: "IO[bytes]", count_max: int) -> bytes:
+        """Return up to ``count_max`` bytes of a file. Raise ``ArchiveRefused`` if the budget is used up."""
+        content = bytearray()
+        while piece := file.read(min(_PIECE_BYTES, count_max - len(content))):
+            self.used_bytes += len(piece)
+            if self.used_bytes > self.bytes_max:
+                raise ArchiveRefused(f"it holds more than {self.bytes_max} bytes")
+            content += piece
+        return bytes(content)
+
+
+def _read(archive: zipfile.ZipFile, budget: _Budget) -> _Texts:
     texts = _Texts()
     entries = {}
     for entry in archive.infolist():
@@ -271,7 +295,6 @@ def _read(archive: zipfile.ZipFile) -> _Texts:
             raise ArchiveRefused(f"{name} occurs twice")
         entries[name] = entry
     folder = _common_folder(entries)
-    rest_bytes = limits.ARCHIVE_BYTES_MAX
     for whole_name, entry in entries.items():
         name = whole_name.removeprefix(folder)
         is_metadata, key = name in (METADATA_V1, METADATA_V2), _config_key(name)
@@ -282,14 +305,13 @@ def _read(archive: zipfile.ZipFile) -> _Texts:
             texts.unrecognized.append(f"No configuration can have this name any more: {name}")
             continue
         try:
-            content = _read_entry(archive, entry, rest_bytes, is_metadata=is_metadata)
+            content = _read_entry(archive, entry, budget, is_metadata=is_metadata)
             text, note = decode(content)
         except (_Unreadable, NotText) as error:
             if key is None:
                 raise ArchiveRefused(f"{name}: {error}") from None
             texts.refused[key] = f"it is {error}" if isinstance(error, NotText) else str(error)
             continue
-        rest_bytes -= len(content)
         if key is None:
             texts.metadata[name] = text
             continue
@@ -316,7 +338,7 @@ def _common_folder(names: "Iterable[str]") -> str:
     return nested[METADATA_V2] or nested[METADATA_V1]
 
 
-def _read_entry(archive: zipfile.ZipFile, entry: zipfile.ZipInfo, rest_bytes: int, *, is_metadata: bool) -> bytes:
+def _read_entry(archive: zipfile.ZipFile, entry: zipfile.ZipInfo, budget: _Budget, *, is_metadata: bool) -> bytes:
     """Unpack a file.
 
     Raises:
@@ -330,9 +352,7 @@ def _read_entry(archive: zipfile.ZipFile, entry: zipfile.ZipInfo, rest_bytes: in
     bytes_max = ARCHIVE_METADATA_BYTES_MAX if is_metadata else limits.CONTENT_CHARACTERS_MAX * _UTF8_BYTES_MAX
     # The size that an entry declares may be wrong, so limit the bytes that are read.
     with archive.open(entry) as file:
-        content = file.read(min(bytes_max, rest_bytes) + 1)
-    if len(content) > rest_bytes:
-        raise ArchiveRefused(f"it holds more than {limits.ARCHIVE_BYTES_MAX} bytes")
+        content = budget.read(file, bytes_max + 1)
     if len(content) > bytes_max:
         raise _Unreadable(f"it is larger than {bytes_max} bytes")
     return content
@@ -364,6 +384,8 @@ def _new_archive(texts: _Texts) -> Archive:
 
 def _read_v1(texts: _Texts, metadata: str) -> Archive:
     applications = {}
+    if sum(map(metadata.count, "\n\r")) > 2 * limits.ARCHIVE_ENTRIES_COUNT_MAX:
+        raise MetadataIllegal(f"{METADATA_V1} has more than {limits.ARCHIVE_ENTRIES_COUNT_MAX} lines")
     for number, line in enumerate(metadata.splitlines(), 1):
         name, separator, application = line.partition("=")
         if line.strip() and not separator:

@@ -1,16 +1,15 @@
-"""Differences between two contents in the unified format."""
+"""Differences between two contents in the unified format. The work is bounded, whatever the lines are."""
 
+from collections import defaultdict
 from collections.abc import Iterator
-from difflib import SequenceMatcher
-from typing import Final, TypeAlias
+from difflib import Match, SequenceMatcher
+from typing import Final
 
-DIFF_LINES_MAX: Final = 1000
-"""Maximum number of lines to compare, without the common lines at both ends. The time is quadratic."""
+DIFF_LINES_MAX: Final = 10_000
+"""Maximum number of lines to compare, without the common lines at both ends. Each pair of lines takes one bit."""
 
-
-_Step: TypeAlias = tuple[str, int, int, int, int]
-
-_CONTEXT_LINES = 3
+_CONTEXT_LINES: Final = 3
+_NO_LINE_END: Final = "\n\\ No newline at end of file\n"
 
 
 def content_name(data_id: str, event_id: object, operation: str) -> str:
@@ -27,8 +26,45 @@ def unified(old: str, new: str, old_name: str, new_name: str) -> str:
     Common lines at the beginning and the end are skipped first. If more than ``DIFF_LINES_MAX`` lines remain on
     either side, they are not compared: all old lines are shown as removed and all new ones as added.
     """
-    old_lines, new_lines = _lines(old), _lines(new)
-    return "".join(_write(old_lines, new_lines, old_name, new_name)) if old != new else ""
+    if old == new:
+        return ""
+    start, end = _find_common_ends(old, new)
+    before, after = _last_lines(start), _first_lines(end)
+    removed, added = (each[len(start) : len(each) - len(end)] for each in (old, new))
+    write = _write_replacement if max(_count_lines(removed), _count_lines(added)) > DIFF_LINES_MAX else _write_hunks
+    hunks = write(_count_lines(start) - _count_lines(before), before, removed, added, after)
+    return "".join((f"--- {old_name}\n+++ {new_name}\n", *hunks))
+
+
+def _find_common_ends(old: str, new: str) -> tuple[str, str]:
+    """Return the common lines at the beginning and at the end. They do not overlap."""
+    start = old[: old.rfind("\n", 0, _count_common(old, new)) + 1]
+    old, new = old[len(start) :], new[len(start) :]
+    end = old[len(old) - _count_common(old[::-1], new[::-1]) :]
+    begins_line = all(each == end or each[-len(end) - 1] == "\n" for each in (old, new))
+    return start, end if begins_line else end.partition("\n")[2]
+
+
+def _count_common(old: str, new: str) -> int:
+    """Return the length of the common beginning, by bisection."""
+    low, high = 0, min(len(old), len(new))
+    while low < high:
+        middle = (low + high + 1) // 2
+        low, high = (middle, high) if old[low:middle] == new[low:middle] else (low, middle - 1)
+    return low
+
+
+def _first_lines(text: str) -> str:
+    *lines, rest = text.split("\n", _CONTEXT_LINES)
+    return text.removesuffix(rest) if len(lines) == _CONTEXT_LINES else text
+
+
+def _last_lines(text: str) -> str:
+    return "\n".join(text.rsplit("\n", _CONTEXT_LINES + 1)[-_CONTEXT_LINES - 1 :])
+
+
+def _count_lines(text: str) -> int:
+    return text.count("\n") + (text[-1:] not in ("", "\n"))
 
 
 def _lines(text: str) -> list[str]:
@@ -38,33 +74,29 @@ def _lines(text: str) -> list[str]:
     return [*ended, lines[-1]] if lines[-1] else ended
 
 
-def _write(old: list[str], new: list[str], old_name: str, new_name: str) -> Iterator[str]:
-    yield f"--- {old_name}\n+++ {new_name}\n"
-    for group in _Steps(old, new).get_grouped_opcodes(_CONTEXT_LINES):
+def _write_replacement(first: int, before: str, removed: str, added: str, after: str) -> Iterator[str]:
+    """Yield one hunk. It never splits the texts, because millions of short lines would exhaust the memory."""
+    end = first + _count_lines(before) + _count_lines(after)
+    yield f"@@ -{_range(first, end + _count_lines(removed))} +{_range(first, end + _count_lines(added))} @@\n"
+    yield from map(_mark, " -+ ", (before, removed, added, after))
+
+
+def _write_hunks(first: int, before: str, removed: str, added: str, after: str) -> Iterator[str]:
+    old, new = (_lines(before + each + after) for each in (removed, added))
+    for group in _Steps(old, new, _count_lines(before), _count_lines(after)).get_grouped_opcodes(_CONTEXT_LINES):
         (_, old_first, _, new_first, _), (_, _, old_end, _, new_end) = group[0], group[-1]
-        yield f"@@ -{_range(old_first, old_end)} +{_range(new_first, new_end)} @@\n"
+        yield f"@@ -{_range(first + old_first, first + old_end)} +{_range(first + new_first, first + new_end)} @@\n"
         for kind, old_from, old_to, new_from, new_to in group:
-            if kind == "equal":
-                yield from _marked(" ", old[old_from:old_to])
-                continue
-            yield from _marked("-", old[old_from:old_to])
-            yield from _marked("+", new[new_from:new_to])
+            yield _mark(" " if kind == "equal" else "-", "".join(old[old_from:old_to]))
+            if kind != "equal":
+                yield _mark("+", "".join(new[new_from:new_to]))
 
 
-class _Steps(SequenceMatcher[str]):
-    """Groups precomputed steps with the rules of ``difflib``."""
-
-    def __init__(self, old: list[str], new: list[str]) -> None:
-        super().__init__(None, "", "")
-        self._steps = list(_steps(old, new))
-
-    def get_opcodes(self) -> list[_Step]:  # type: ignore[override]
-        return self._steps
-
-
-def _marked(mark: str, lines: list[str]) -> Iterator[str]:
-    for line in lines:
-        yield f"{mark}{line}" if line.endswith("\n") else f"{mark}{line}\n\\ No newline at end of file\n"
+def _mark(mark: str, text: str) -> str:
+    """Put a mark before each line."""
+    if not text:
+        return ""
+    return mark + text.removesuffix("\n").replace("\n", f"\n{mark}") + ("\n" if text[-1] == "\n" else _NO_LINE_END)
 
 
 def _range(first: int, end: int) -> str:
@@ -72,19 +104,46 @@ def _range(first: int, end: int) -> str:
     return f"{first + 1}" if count == 1 else f"{first + 1 if count else first},{count}"
 
 
-def _steps(old: list[str], new: list[str]) -> Iterator[_Step]:
-    shortest = min(len(old), len(new))
-    same = next((at for at in range(shortest) if old[at] != new[at]), shortest)
-    rest = shortest - same
-    same_end = next((at for at in range(rest) if old[-1 - at] != new[-1 - at]), rest)
-    old_end, new_end = len(old) - same_end, len(new) - same_end
-    if same:
-        yield "equal", 0, same, 0, same
-    if max(old_end, new_end) - same > DIFF_LINES_MAX:
-        yield "replace", same, old_end, same, new_end
-    else:
-        between = SequenceMatcher(None, old[same:old_end], new[same:new_end], autojunk=False)
-        for kind, old_from, old_to, new_from, new_to in between.get_opcodes():
-            yield kind, same + old_from, same + old_to, same + new_from, same + new_to
-    if same_end:
-        yield "equal", old_end, len(old), new_end, len(new)
+class _Steps(SequenceMatcher[str]):
+    """Groups steps with the rules of ``difflib``. Its own search for common lines is cubic for repeated ones."""
+
+    def __init__(self, old: list[str], new: list[str], before_count: int, after_count: int) -> None:
+        super().__init__(None, "", "")
+        old_end, new_end = len(old) - after_count, len(new) - after_count
+        common = _find_common_lines(old[before_count:old_end], new[before_count:new_end])
+        blocks = [Match(0, 0, before_count)]
+        for old_at, new_at in ((before_count + a, before_count + b) for a, b in common):
+            last = blocks[-1]
+            if (old_at, new_at) == (last.a + last.size, last.b + last.size):
+                blocks[-1] = Match(last.a, last.b, last.size + 1)
+            else:
+                blocks.append(Match(old_at, new_at, 1))
+        self._blocks = [*blocks, Match(old_end, new_end, after_count)]
+
+    def get_matching_blocks(self) -> list[Match]:
+        return self._blocks
+
+
+def _find_common_lines(old: list[str], new: list[str]) -> Iterator[tuple[int, int]]:
+    """Yield the positions of a longest common subsequence, with a few operations on integers for each line.
+
+    This is the bit-parallel algorithm of Hyyrö (2004), run from the ends. In ``rows[n]``, bit ``k`` is 0 if the last
+    ``k + 1`` new lines have more in common with the last ``n`` old lines than the last ``k`` new lines have.
+    """
+    places: dict[str, int] = defaultdict(int)
+    for place, line in enumerate(reversed(new)):
+        places[line] |= 1 << place
+    ones = (1 << len(new)) - 1
+    rows = [ones]
+    for line in reversed(old):
+        matches = rows[-1] & places.get(line, 0)
+        rows.append(((rows[-1] + matches) | (rows[-1] - matches)) & ones)
+    old_at = new_at = 0
+    while old_at < len(old) and new_at < len(new):
+        if old[old_at] == new[new_at]:
+            yield old_at, new_at
+            old_at, new_at = old_at + 1, new_at + 1
+        elif rows[len(old) - old_at] >> (len(new) - new_at - 1) & 1:
+            new_at += 1
+        else:
+            old_at += 1

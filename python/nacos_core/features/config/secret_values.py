@@ -40,6 +40,8 @@ _PAIR_DISTANCE_CHARACTERS: Final = 200
 _WINDOW_CHARACTERS: Final = 4096
 """Searched at once for a word. A search holds the interpreter, so a long one would delay the heartbeats of a leader."""
 _WORD_CHARACTERS: Final = 32
+_DEPTH_MAX: Final = 4
+"""A document that is nested in more JSON strings counts as a secret, because each level reads all of it again."""
 
 _word = re.compile(_WORDS, re.I)
 _hint = re.compile(f"{_WORDS}|@|bearer|key", re.I)
@@ -74,6 +76,7 @@ _flow_key = re.compile(r"[{\[,]\s*+[\w .-]*+\Z")
 _flow_value = re.compile(r"[^,}]*+")
 _query_key = re.compile(r"[?&][\w.-]*+\Z")
 _query_value = re.compile(r"(?:[^&\r\n]++|&(?![\w;]++=))*+")
+_indent = re.compile(r"[ \t]*+")
 _blank = re.compile(r"\s*+")
 _pair_name = re.compile(r"(?:name|key)[\"']?\s*+[:=>]\s*+(?:[\"']|<!\[CDATA\[)?([^\s\"'<,}]++)", re.I)
 _pair_value = re.compile(rf"(?<![\w/])value(?:>|[\"']?[ \t]*+{_SEPARATOR})", re.I)
@@ -107,10 +110,16 @@ def _search(pattern: re.Pattern[str], text: str, at: int = 0) -> re.Match[str] |
     return None
 
 
-def find_secrets(content: str, type: str) -> list[Span]:
-    """Return the places of all secrets in order. They do not overlap. Quotes around a secret are outside of it."""
+def find_secrets(content: str, type: str, depth: int = 0) -> list[Span]:
+    """Return the places of all secrets in order. They do not overlap. Quotes around a secret are outside of it.
+
+    Args:
+        depth: number of JSON strings that the content is nested in.
+    """
+    if depth > _DEPTH_MAX:
+        return [(0, len(content))]
     merged: list[Span] = []
-    spans = _scan_json(content) if is_json(content) else _scan_text(content, type)
+    spans = _scan_json(content, depth) if is_json(content) else _scan_text(content, type)
     for start, end in sorted((*spans, *(found.span(1) for found in _private_key.finditer(content)))):
         if merged and start <= merged[-1][1]:
             merged[-1] = merged[-1][0], max(end, merged[-1][1])
@@ -137,7 +146,7 @@ class _Object(msgspec.Struct):
     """The values that were read before this was known."""
 
 
-def _scan_json(text: str) -> Iterator[Span]:
+def _scan_json(text: str, depth: int) -> Iterator[Span]:
     at, name, objects = 0, "", [_Object("")]
     while found := _json_string.search(text, at):
         for brace in _brace.finditer(text, at, found.start()):
@@ -166,7 +175,9 @@ def _scan_json(text: str) -> Iterator[Span]:
                 at = _end_of(_quoted, text, option.end())
             yield _without_quotes(text, option.end(), at) if at > found.end() else (option.end(), found.end(1) - 1)
         elif "\\" in raw:  # a document within a text
-            if (inner := _decode(found[1])) is None or (_search(_hint, inner) and find_secrets(inner, "yaml")):
+            if (inner := _decode(found[1])) is None or (
+                _search(_hint, inner) and find_secrets(inner, "yaml", depth + 1)
+            ):
                 yield found.start() + 1, found.end(1) - 1
         elif _search(_hint, raw):
             yield from ((found.start() + 1 + start, found.start() + 1 + end) for start, end in _scan_text(raw, "yaml"))
@@ -367,7 +378,8 @@ def _end_of_block(text: str, start: int, column: int, is_comment: bool = False, 
     token_end = (has_tokens and _end_of_token(text, first)) or _end_of(_closed, text, start)
     end = _end_of(_rest_of_line, text, max(token_end, _end_of(_here_document, text, start)))
     may_be_list = text[first:end].lstrip().startswith(("#", "&", "!")) or end == first
-    at = end
+    # Comments may interrupt a value. But a value in a comment skips none, or each would read all that follow.
+    at, skips_comments = end, not is_comment and not _may_be_in_comment(text, end)
     while line := _next_line.match(text, at):
         at, indent, rest = line.end(), len(line[1]), line[3]
         if is_comment:
@@ -378,9 +390,15 @@ def _end_of_block(text: str, start: int, column: int, is_comment: bool = False, 
             at = end = _end_of(_rest_of_line, text, line.start(3))
         elif end == start and rest and not line[2] and not re.search(r"^[\[<-]|[:=]", rest):  # a value of its own line
             at = end = _end_of(_rest_of_line, text, _end_of_token(text, line.start(3)) or line.start(3))
-        elif is_comment or not line[2]:
+        elif not (skips_comments and line[2]):
             break
     return end
+
+
+def _may_be_in_comment(text: str, at: int) -> bool:
+    first = max(at - _WINDOW_CHARACTERS, 0)
+    start = max(text.rfind("\n", first, at), text.rfind("\r", first, at)) + 1
+    return start < first or text.startswith("#", _end_of(_indent, text, start))
 
 
 def _end_of_element(text: str, start: int, name: str) -> int:

@@ -18,7 +18,7 @@ from nacos_core.server.authorization import ANY, author_of, check, config_reader
 from nacos_core.server.call import Call, Deferred
 from nacos_core.server.endpoint import GET, POST, Route, endpoint
 from nacos_core.server.numbers import integer
-from nacos_core.server.parameters import ALWAYS, NAMESPACE_ID_INPUT, Input, Parameters, composed, text
+from nacos_core.server.parameters import ALWAYS, NAMESPACE_ID_INPUT, Input, Parameters, composed, document, text
 from nacos_core.server.writers import MissingParameter
 
 
@@ -116,7 +116,7 @@ _AUTHOR: Final[str | None] = composed(
 
 class NewRollout(Parameters):
     key: Key = _KEY
-    content: str = text("content", "New content of the configuration.", required=ALWAYS)
+    content: str = document("content", "New content of the configuration.", required=ALWAYS)
     type: str = text("type", "Type of the content (default: that of the formal version).")
     encrypted_data_key: str = text("encryptedDataKey", "Key with which a client has encrypted the content.")
     cas_md5: str = text("casMd5", "Start only if the formal version has this MD5.", header="casMd5")

@@ -25,10 +25,13 @@ class HashRenewal:
     def __init__(self, proposer: "Proposer", random_bytes: "RandomBytes") -> None:
         self._proposer = proposer
         self._random_bytes = random_bytes
+        self._limiter = trio.CapacityLimiter(1)
+        """After a migration all users may log in at once, and each hash takes 16 MiB."""
 
     async def renew(self, login: "Password", stored: str) -> None:
         """Replace the stored hash of a correct password. If this fails, the old one stays until the next login."""
-        password_hash = await trio.to_thread.run_sync(hash_password, login.password, self._random_bytes(SALT_BYTES))
+        salt = self._random_bytes(SALT_BYTES)
+        password_hash = await trio.to_thread.run_sync(hash_password, login.password, salt, limiter=self._limiter)
         with trio.move_on_after(_WAIT_SECONDS):
             try:
                 await self._proposer.apply(SetPassword(login.user, password_hash, stored))

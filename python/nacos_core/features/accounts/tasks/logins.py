@@ -1,8 +1,7 @@
 """Verifies passwords in worker threads, with a limited number of threads and a short queue."""
 
-import os
 from collections.abc import Awaitable, Callable
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Final
 
 import trio
 
@@ -10,15 +9,20 @@ from nacos_core import limits
 from nacos_core.features.accounts.bcrypt_hashes import is_bcrypt
 from nacos_core.features.accounts.passwords import verify_password
 from nacos_core.features.accounts.tokens import Tokens
+from nacos_core.system.processors import usable_processors
+from nacos_core.system.resources import memory_bytes_max
 
 if TYPE_CHECKING:
     from nacos_core.features.accounts.identity import Password
     from nacos_core.features.accounts.state import Accounts
     from nacos_core.system.supervision import Starter
 
+_MEMORY_BYTES_PER_HASH: Final = 256 * 1024 * 1024
+"""A hash takes 16 MiB, so all of them take at most a sixteenth of the memory."""
+
 
 class Logins:
-    """Password checks of a node. They use at most half of the processors, to leave the others for other work."""
+    """Password checks of a node. They use at most half of its processors, to leave the others for other work."""
 
     def __init__(
         self,
@@ -33,7 +37,8 @@ class Logins:
         self._process_events = process_events
         self._renew = renew
         """Replaces the hash of a correct password that came from Nacos."""
-        self._limiter = trio.CapacityLimiter(max(1, (os.cpu_count() or 1) // 2))
+        threads_count = min(usable_processors() // 2, memory_bytes_max() // _MEMORY_BYTES_PER_HASH)
+        self._limiter = trio.CapacityLimiter(max(1, threads_count))
         self._waiting = 0
         self._tokens: tuple[bytes, Tokens] | None = None
 

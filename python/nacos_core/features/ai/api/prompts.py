@@ -31,12 +31,12 @@ from nacos_core.server import responses
 from nacos_core.server.call import Call, Deferred
 from nacos_core.server.endpoint import DELETE, GET, POST, PUT, endpoint
 from nacos_core.server.grpc_endpoint import GrpcCall, GrpcError, GrpcParameters, grpc_endpoint
-from nacos_core.server.parameters import ALWAYS, Input, Parameters, optional_text, text
+from nacos_core.server.parameters import ALWAYS, Input, Parameters, document, json_text, optional_text, text
 from nacos_core.server.responses import Page, Reply
 
 _NOT_MODIFIED: Final = 304
-_TEMPLATE: Final = text("template", "The text, with `{{name}}` for each variable.")
-_VARIABLES: Final = text("variables", "A JSON array of objects with `name`, `defaultValue` and `description`.")
+_TEMPLATE: Final = document("template", "The text, with `{{name}}` for each variable.")
+_VARIABLES: Final = json_text("variables", "A JSON array of objects with `name`, `defaultValue` and `description`.")
 _Shown = dict[str, object]
 
 
@@ -246,7 +246,7 @@ def create_draft(call: Call, asked: NewDraft) -> Deferred:
 
 
 class ChangedDraft(OnePrompt):
-    template: str = text("template", "The text, with `{{name}}` for each variable.", required=ALWAYS)
+    template: str = document("template", "The text, with `{{name}}` for each variable.", required=ALWAYS)
     variables: str = _VARIABLES
     message: str = MESSAGE
 

@@ -39,6 +39,7 @@ from nacos_core.server.parameters import (
     Parameters,
     composed,
     flag,
+    json_text,
     optional_flag,
     optional_text,
     text,
@@ -286,7 +287,7 @@ def _read_status(status: str, *allowed: Status) -> Status:
 
 class NewVersion(OneResource):
     version: str = text("version", "Its name (default: the one in its files, or the next).", strip=True)
-    files: str = text(
+    files: str = json_text(
         "files", "A JSON array of objects with `path`, `content`, `encoding` (text or base64) and `executable`."
     )
     base: str = text("basedOnVersion", "The version to copy, instead of `files`.", strip=True)

@@ -130,10 +130,10 @@ async def apply_changes(call: Call, asked: Apply) -> ApplySummary:
         wanted = await context.background.run_in_thread(partial(msgspec.json.decode, asked.body, type=ChangeSet))
     except DECODING_ERRORS as error:
         raise RequestError(400, VALIDATION, f"the body is not a set of changes in JSON: {error}") from None
-    counts = {namespace_of(name): count for name, count in wanted.counts.items()}
-    command = ApplyChanges([], asked.message, asked.author, [], counts, wanted.new_namespaces)
-    command.check_counts(len(wanted.publish) + len(wanted.remove), len(wanted.unchanged))
-    for namespace in counts:
+    command = ApplyChanges([], asked.message, asked.author, [], {}, wanted.new_namespaces)
+    command.check_counts(len(wanted.publish) + len(wanted.remove), len(wanted.unchanged) + len(wanted.counts))
+    command.counts.update((namespace_of(name), count) for name, count in wanted.counts.items())
+    for namespace in command.counts:
         check(context, request, "r", "config", (namespace, ANY, ANY))
     for namespace in wanted.new_namespaces:
         check_administrator(context, request, f"creating the namespace {namespace}")

@@ -6,7 +6,7 @@ Handlers import the formats of archives when they run, because most nodes never 
 import re
 from typing import TYPE_CHECKING, Final, NamedTuple
 
-from nacos_core import _core
+from nacos_core import _core, limits
 from nacos_core.errors import ConfigRefused, InvalidParameter, ParameterRefused
 from nacos_core.features.config import copies
 from nacos_core.features.config.api.copies import CopyTarget, NotCopied, check_target, check_write, refuse, write_copies
@@ -31,9 +31,10 @@ from nacos_core.server.responses import Reply, RestResult, rest_result
 from nacos_core.server.streaming import Parts, each_found
 from nacos_core.server.writers import RequestError
 from nacos_core.system import clock
+from nacos_core.system.resources import memory_bytes_max
 
 if TYPE_CHECKING:
-    from nacos_core.features.config.archive import ArchivedConfig
+    from nacos_core.features.config.archive import Archive, ArchivedConfig
     from nacos_core.features.config.commands import PublishConfig
 
 _ZIP_SIGNATURE: Final = b"PK"
@@ -171,6 +172,14 @@ def read_upload(call: Call, asked: Import) -> tuple[bytes, Policy]:
     return asked.body, policy
 
 
+async def unpack_upload(call: Call, packed: bytes) -> "Archive":
+    """Read an archive in a worker thread. It may take an eighth of the memory, because its commands are copies."""
+    from nacos_core.features.config import archive
+
+    bytes_max = min(limits.ARCHIVE_BYTES_MAX, memory_bytes_max() // 8)
+    return await call.context.background.compute(bytes_max, archive.unpack, packed, bytes_max)
+
+
 async def _import(call: Call, asked: Import) -> BulkResult:
     packed, policy = read_upload(call, asked)
     async with call.context.background.archive:
@@ -205,10 +214,8 @@ def describe_refusal(error: InvalidParameter) -> str:
 
 async def _unpack(call: Call, asked: Import, packed: bytes, policy: Policy) -> BulkResult:
     """Publish the configurations in the archive. Only one archive is in memory at a time."""
-    from nacos_core.features.config import archive
-
     background = call.context.background
-    unpacked = await background.run_in_thread(archive.unpack, packed)
+    unpacked = await unpack_upload(call, packed)
     refused = [Name(each.data_id, each.group, each.why) for each in unpacked.refused]
     if not unpacked.configs and not refused:
         others = f", but {unpacked.unrecognized[0]}" if unpacked.unrecognized else ""

@@ -105,7 +105,9 @@ _TAGV2_INPUTS: Final = (
 
 class PublishedConfig(Parameters):
     key: ConfigKey = KEY
-    content: str = composed(_read_content, Input("content", "Content of the configuration.", required=ALWAYS))
+    content: str = composed(
+        _read_content, Input("content", "Content of the configuration.", required=ALWAYS, is_document=True)
+    )
     gray_terms: gray.Terms | None = GRAY_TERMS
     type: str = text("type", "Type: text, json, xml, yaml, html, properties or toml.")
     cas_md5: str = CAS_MD5

@@ -59,7 +59,7 @@ class Clone(CopyTarget):
         TARGET_INPUT,
         NAMESPACE_INPUT,
     )
-    chosen: bytes = composed(lambda call: call.request.body, body=Body(list[ChosenConfig]))
+    chosen: bytes = composed(lambda call: call.request.body, body=Body(list[ChosenConfig], is_bulk=True))
 
 
 @endpoint(

@@ -105,7 +105,7 @@ async def find_contents(call: Call, asked: FindContents) -> FoundContents:
         bytes_count += len(config.content)
         found.configs.append(ConfigContent(key[0], key[1], key[2], describe_version(config)))
     for each in found.configs if asked.secrets else ():
-        places = await call.context.background.run_in_thread(_locate_secrets, each)
+        places = await call.compute(len(each.version.content), _locate_secrets, each)
         if asked.secrets == "hide":
             each.secrets = places
         elif places:

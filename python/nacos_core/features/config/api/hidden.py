@@ -110,7 +110,8 @@ async def show(
     is_viewer = not may_read(call, key)
     if not (secrets or is_viewer):
         return versions
-    hidden = await call.context.background.run_in_thread(_hide, key[2], is_viewer, *versions)
+    size = sum(len(each.content) for each in versions if each)
+    hidden = await call.compute(size, _hide, key[2], is_viewer, *versions)
     if secrets != "reveal":
         return hidden
     if any(each and each.is_hidden for each in hidden):

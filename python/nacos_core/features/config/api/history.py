@@ -203,7 +203,7 @@ async def compare_events(call: Call, asked: Difference) -> str:
         new, new_name = (b"" if config is None else config.content), f"{asked.key[2]} now"
     else:
         new, new_name = _content(require_event(call, asked.key, asked.new_id))
-    return await call.context.background.run_in_thread(unified, old.decode(), new.decode(), old_name, new_name)
+    return await call.compute(len(old) + len(new), unified, old.decode(), new.decode(), old_name, new_name)
 
 
 def require_event(call: Call, key: ConfigKey, id: int) -> "HistoryEvent":

@@ -6,7 +6,7 @@ import msgspec
 
 from nacos_core.errors import InvalidParameter
 from nacos_core.features.config import copies
-from nacos_core.features.config.api.archives import Import, build_import, describe_refusal, read_upload
+from nacos_core.features.config.api.archives import Import, build_import, describe_refusal, read_upload, unpack_upload
 from nacos_core.features.config.api.copies import NotCopied, check_write
 from nacos_core.features.config.protections import find_lost_protection
 from nacos_core.server import responses
@@ -64,10 +64,10 @@ async def preview_import(call: Call, asked: Import) -> ImportPreview:
 
 
 async def _compare(call: Call, asked: Import, packed: bytes) -> ImportPreview:
-    from nacos_core.features.config import archive
+    from nacos_core.features.config import archive, hiding
 
     background, configs = call.context.background, call.context.hub.configs
-    unpacked = await background.run_in_thread(archive.unpack, packed)
+    unpacked = await unpack_upload(call, packed)
     found = [ImportedConfig(each.group, each.data_id, "refused", each.why) for each in unpacked.refused]
     rest_bytes = _CONTENT_BYTES_MAX
     compared: list[tuple[ImportedConfig, str, str, str]] = []
@@ -98,13 +98,8 @@ async def _compare(call: Call, asked: Import, packed: bytes) -> ImportPreview:
             rest_bytes -= len(current.content)
 
     await background.for_each(copies.taken_from(unpacked.configs), add)
-    await background.run_in_thread(_hide, compared)
-    return ImportPreview(found, unpacked.unrecognized)
-
-
-def _hide(compared: list[tuple[ImportedConfig, str, str, str]]) -> None:
-    from nacos_core.features.config import hiding
-
     for each, old, old_type, type in compared:
-        hidden = hiding.hide_pair(old, each.content or "", type, each.data_id, old_type)
-        each.hidden = None if hidden == (old, each.content) else hidden
+        new = each.content or ""
+        hidden = await call.compute(len(old) + len(new), hiding.hide_pair, old, new, type, each.data_id, old_type)
+        each.hidden = None if hidden == (old, new) else hidden
+    return ImportPreview(found, unpacked.unrecognized)

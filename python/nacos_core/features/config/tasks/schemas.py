@@ -21,6 +21,7 @@ from nacos_core.errors import DECODING_ERRORS, ConfigRefused, NacosCoreError, No
 from nacos_core.features.config.protections import find_lost_protection
 from nacos_core.features.config.schema import DOCUMENT_TYPES, Subject, Verdict, build_refusal, find_subject
 from nacos_core.options import Strictness
+from nacos_core.system.resources import memory_bytes_max
 
 if TYPE_CHECKING:
     from nacos_core._core import Hub
@@ -31,7 +32,9 @@ if TYPE_CHECKING:
 SCHEMA_CPU_SECONDS: Final = 1.0
 """Processor time for one check, plus some for long YAML. The validation process is ended after that."""
 SCHEMA_MEMORY_BYTES: Final = 512 * 1024 * 1024
-"""Address space of the validation process."""
+"""Address space of the validation process, or a third of the node's memory if that is less. It is in its container."""
+SCHEMA_MEMORY_BYTES_MIN: Final = 96 * 1024 * 1024
+"""The libraries need about half of this."""
 SCHEMA_ANSWER_SECONDS: Final = 15.0
 """Timeout for a response of the validation process. On a busy machine a check takes longer than its processor time."""
 SCHEMA_LOOKS_COUNT: Final = 256
@@ -104,7 +107,8 @@ class SchemaProcess:
     async def _start(self) -> trio.Process:
         if not sys.executable or getattr(sys, "frozen", False):
             raise _NoAnswer("there is no Python interpreter to start the validation process")
-        cost = (f"{SCHEMA_CPU_SECONDS:g}", f"{SCHEMA_MEMORY_BYTES}")
+        memory_bytes = min(SCHEMA_MEMORY_BYTES, max(memory_bytes_max() // 3, SCHEMA_MEMORY_BYTES_MIN))
+        cost = (f"{SCHEMA_CPU_SECONDS:g}", f"{memory_bytes}")
         command = [sys.executable, "-P", str(_PROGRAM), *cost]
         # With its own session, the process does not get signals such as Ctrl+C from the node's terminal.
         return await self._open_process(command, stdin=PIPE, stdout=PIPE, stderr=DEVNULL, start_new_session=True)

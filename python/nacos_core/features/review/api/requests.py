@@ -141,7 +141,7 @@ async def get_request(call: Call, asked: OneRequest) -> ShownRequest:
         for _, object, detail in request.describe_edits():
             call.note("config.reveal", object, detail)
     summary, why = _summarize(call, request), _find_why_not_reviewer(call, request)
-    changes = await call.context.background.run_in_thread(lambda: [_show(it, asked.reveal) for it in request.edits])
+    changes = [await call.compute(_measure(each), _show, each, asked.reveal) for each in list(request.edits)]
     return ShownRequest(summary, changes, [*request.notes, *_describe_releases(call, request)], why)
 
 
@@ -318,6 +318,10 @@ def _summarize(call: Call, request: Request) -> ReviewRequest:
         request.reviewer,
         request.comment,
     )
+
+
+def _measure(edit: Edit) -> int:
+    return sum(len(each.content) + len(each.fields.get("schema", "")) for each in (edit.before, edit.after) if each)
 
 
 def _show(edit: Edit, reveals: bool) -> ReviewedChange:

@@ -21,6 +21,7 @@ from nacos_core.features.webhooks.answers import NotDelivered
 from nacos_core.features.webhooks.commands import Advance
 from nacos_core.features.webhooks.line import Batch, Line
 from nacos_core.features.webhooks.state import QUEUE_COUNT_MAX, Progress, Target, Webhooks, is_ahead
+from nacos_core.features.webhooks.tasks.differences import Differences
 from nacos_core.features.webhooks.tasks.sender import Sender
 
 if TYPE_CHECKING:
@@ -63,8 +64,9 @@ class _Message:
 class Delivery:
     """The delivery to one target."""
 
-    def __init__(self, host: "Host", target: Target) -> None:
+    def __init__(self, host: "Host", target: Target, differences: Differences) -> None:
         self.target = target
+        self._differences = differences
         self._host = host
         self._webhooks = host.context.state[Webhooks]
         self._progress = self._webhooks.progress[target.name]
@@ -168,7 +170,7 @@ class Delivery:
             if found:
                 events = [changes.describe(each) for each in found]
                 if len(found) == 1:
-                    events[0].details["difference"] = await self._compare(found[0])
+                    events[0].details["difference"] = await self._differences.find(found[0])
                 message = _Message(f"msg_c{last_id}_{events[-1].time_ms}", events)
                 while not await self._try("c", message):  # noqa: ASYNC110 - these are retries
                     await trio.sleep(_find_pause(message))
@@ -194,13 +196,6 @@ class Delivery:
         self._drop(lost_count, "they have left the history of configurations, or the queue was full")
         self._progress = replace(self._progress, change_id=found[0].id - 1 if found else id)
         return found, id
-
-    async def _compare(self, change: "HistoryEvent") -> str:
-        try:
-            return await self._host.run_in_thread(changes.compare, change)
-        except Exception as error:  # a restart would meet this change again; the text may quote its content
-            _logger.error("cannot compare the contents of history event %d: %s", change.id, type(error).__name__)
-            return ""
 
     async def _try(self, source: str, message: _Message) -> bool:
         """Make one attempt with the first message of a source. Return whether it has arrived or is given up."""

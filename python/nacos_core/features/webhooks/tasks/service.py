@@ -6,6 +6,7 @@ import trio
 
 from nacos_core.features.webhooks.state import Webhooks
 from nacos_core.features.webhooks.tasks.delivery import Delivery
+from nacos_core.features.webhooks.tasks.differences import Differences
 from nacos_core.features.webhooks.tasks.watches import watch_cluster, watch_services
 
 if TYPE_CHECKING:
@@ -16,6 +17,7 @@ if TYPE_CHECKING:
 async def run_webhooks(host: "Host") -> None:
     """Return once the last target is removed."""
     webhooks = host.context.state[Webhooks]
+    differences = Differences(host.context.background)
     running: dict[tuple[str, int], tuple[Delivery, trio.CancelScope]] = {}
 
     def send_directly(event: "Event") -> None:
@@ -37,7 +39,7 @@ async def run_webhooks(host: "Host") -> None:
             for key in [key for key, (delivery, _) in running.items() if delivery.target != wanted.get(key)]:
                 running.pop(key)[1].cancel()
             for key in sorted(wanted.keys() - running.keys()):
-                running[key] = Delivery(host, wanted[key]), trio.CancelScope()
+                running[key] = Delivery(host, wanted[key], differences), trio.CancelScope()
                 nursery.start_soon(deliver, *running[key])
             await changed.wait()
         nursery.cancel_scope.cancel()
