@@ -67,7 +67,7 @@ from nacos_core.system.hosts import resolve
 from nacos_core.system.identity import check_log_is_there, load_identity, remember_cluster, remember_joining
 from nacos_core.system.keys import load_digest_key
 from nacos_core.system.stalls import Stalls
-from nacos_core.system.storage import open_folder
+from nacos_core.system.storage import Folder, open_folder
 from nacos_core.system.supervision import Starter, Supervisor, only_error
 
 if TYPE_CHECKING:
@@ -396,6 +396,8 @@ class Node:
                 await self._raft.catch_up()  # the leader may have been silent the first time
         if self._cluster is not None:
             await self._cluster.wait_for_vote()
+        if isinstance(self._storage, Folder):
+            start("reserve", self._storage.renew_reserve)
         start("budgets", partial(log_excesses, self._hub))
         start(
             "detection",

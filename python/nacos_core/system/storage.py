@@ -1,5 +1,6 @@
 """Durable storage of a node: its log and some small files."""
 
+import errno
 import logging
 import os
 from contextlib import ExitStack, suppress
@@ -16,6 +17,8 @@ RESERVE_BYTES: Final = 1024 * 1024
 """Disk space that a data folder reserves, so that the node can start when the disk is full."""
 RESERVE_NEEDED_BYTES: Final = 64 * 1024 * 1024
 """With less free disk space than this, a start uses the reserve."""
+RESERVE_RENEWAL_SECONDS: Final = 1.0
+"""Interval at which a node that has used its reserve tries to get it back."""
 
 
 _logger = logging.getLogger(__name__)
@@ -138,16 +141,35 @@ class Folder:
 
         A node with a full disk must still be able to store its identity and its vote before it can serve clients.
         """
-        reserve = self.place / RESERVE_FILE
+        with suppress(OSError):
+            if self._free_bytes() < RESERVE_NEEDED_BYTES:
+                self.remove(RESERVE_FILE)
+            else:
+                self._grow_reserve()
+
+    async def renew_reserve(self) -> None:
+        """Get back the reserve that the start has used, as space becomes free. Return when it is complete."""
+        while self._is_lasting and self._grow_reserve():  # noqa: ASYNC110 - free space has no event
+            await trio.sleep(RESERVE_RENEWAL_SECONDS)
+
+    def _grow_reserve(self) -> bool:
+        """Reserve up to half of the room that is left. Return whether a later attempt may get more."""
+        if not hasattr(os, "posix_fallocate"):
+            return False
         try:
-            found = os.statvfs(self.place)
-            if found.f_bavail * found.f_frsize < RESERVE_NEEDED_BYTES:
-                reserve.unlink(missing_ok=True)
-            elif not reserve.exists() and hasattr(os, "posix_fallocate"):
-                with open(reserve, "xb", opener=_open_private) as file:
-                    os.posix_fallocate(file.fileno(), 0, RESERVE_BYTES)
+            with open(self.place / RESERVE_FILE, "ab", opener=_open_private) as file:
+                held_bytes = file.tell()
+                wanted_bytes = min(RESERVE_BYTES, (held_bytes + self._free_bytes()) // 2)
+                if wanted_bytes > held_bytes:
+                    os.posix_fallocate(file.fileno(), 0, wanted_bytes)
         except OSError as error:  # not supported by all file systems
             _logger.debug("cannot reserve disk space for the next start: %s", error)
+            return error.errno in (errno.ENOSPC, errno.EDQUOT)
+        return max(held_bytes, wanted_bytes) < RESERVE_BYTES
+
+    def _free_bytes(self) -> int:
+        found = os.statvfs(self.place)
+        return found.f_bavail * found.f_frsize
 
     def _sync_folder(self, folder: Path) -> None:
         descriptor = os.open(folder, os.O_RDONLY)
