@@ -17,6 +17,7 @@ const CHINESE: Record<string, string> = {
   copy_paused: "该集群从备份恢复，Webhook、定时变更、逐步发布以及写入其他集群目录的备份均已暂停：若它取代原集群，请运行 `nacos-core cluster resume`",
   data_key: "该成员的密钥文件无法使用，下次启动可能失败：运行 `nacos-core key status` 查看原因",
   disk_full: "磁盘已满，无法更改存储的数据：请释放空间",
+  encryption_stalled: "该成员无法加密仍为明文或使用旧密钥的数据：运行 `nacos-core key status` 查看原因",
   leader_unreachable: "无法连接领导者，客户端将被转到其他成员：请修复网络",
   link_broken: "成员 {first} 与 {second} 无法互通：请修复两者之间的网络",
   lost_data: "{all} 恢复运行时没有数据，集群已失去多数：请放回数据目录，或用 `nacos-core cluster recover` 从一个成员重建集群",
