@@ -8,7 +8,7 @@ in by the caller.
 from collections.abc import Mapping, Sequence, Set
 from ipaddress import IPv4Address, IPv6Address
 from os import PathLike
-from typing import final, overload
+from typing import Protocol, final, overload, type_check_only
 
 __all__ = [
     "BULK_VALUES_COUNT_MAX",
@@ -497,6 +497,33 @@ class Frozen:
         This can take long and runs without the GIL, so call it from a worker thread. Nodes with the same state return
         the same bytes.
         """
+    def pieces(self) -> tuple[int, Pieces]:
+        """Return the length of `encode`, and its bytes in short pieces, which are made on demand."""
+    def measure(self) -> dict[str, tuple[int, int]]:
+        """Return the encoded bytes and the number of items of each store.
+
+        `lasting_configurations` is `configurations` without the history that its size limit may remove.
+        """
+
+@type_check_only
+class _Readable(Protocol):
+    def __len__(self) -> int: ...
+    def read(self, count: int, /) -> bytes: ...
+
+@final
+class Pieces:
+    def __iter__(self) -> Pieces: ...
+    def __next__(self) -> bytes: ...
+
+@final
+class SnapshotFile:
+    """The data of a snapshot on the disk. It stays readable after a newer snapshot has replaced it."""
+
+    def __len__(self) -> int: ...
+    def __getitem__(self, range: slice, /) -> bytes: ...
+
+def find_whole_values(data: bytes | memoryview, count_max: int) -> tuple[int, int]:
+    """Return the number of complete msgpack values at the start, at most `count_max`, and their length together."""
 
 @final
 class DistroApplied:
@@ -1366,7 +1393,7 @@ class Hub:
         and memory.
         """
     def restore_snapshot(
-        self, data: bytes | memoryview, now_ms: int, *, group: str | None = None
+        self, data: bytes | memoryview | _Readable, now_ms: int, *, group: str | None = None
     ) -> list[tuple[str, str, str]]:
         """Replace the state by the result of `Frozen.encode`. Return the configs whose content changed, or only those
         of `group`.
@@ -1701,12 +1728,14 @@ class Log:
         """Return the durable state, and make the descriptor unreadable again. Raise LogFailed after a failed sync."""
     def sync(self, timeout_ms: int = 60000) -> None:
         """Wait until all earlier operations are durable."""
-    def save_snapshot(self, index: int, term: int, data: bytes) -> None:
+    def save_snapshot(self, index: int, term: int, data: bytes | bytearray | _Readable) -> None:
         """Save a snapshot durably, replacing the previous one. This blocks, so call it from a worker thread.
 
         If the log does not match the snapshot (it ends before `index`, or has another term there), it restarts after
         `index`.
         """
+    def open_snapshot(self) -> tuple[int, int, SnapshotFile] | None:
+        """Open the last snapshot like `load_snapshot`, but leave its data on the disk."""
     def load_snapshot(self) -> tuple[int, int, bytes] | None:
         """Return index, term and data of the last snapshot after checking all bytes, or None if there is none."""
     def compact(self, index: int) -> None:

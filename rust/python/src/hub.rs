@@ -9,9 +9,9 @@ use pyo3::exceptions::PyValueError;
 use pyo3::prelude::*;
 use pyo3::types::{PyDict, PyList, PyString};
 
-use crate::borrow::BytesView;
 use crate::errors;
 use crate::frozen::Frozen;
+use crate::streams::consume;
 
 type ServiceParts<'a> = (&'a str, &'a str, &'a str);
 
@@ -200,15 +200,14 @@ impl Hub {
         now_ms: u64,
         group: Option<&str>,
     ) -> PyResult<Bound<'py, PyList>> {
-        let (py, view) = (data.py(), BytesView::of(data)?);
-        let data = view.as_slice();
-        let restored = py.detach(|| {
-            let decoded = DecodedSnapshot::decode(data)?;
+        let py = data.py();
+        let restored = consume(data, |length, source| {
+            let decoded = DecodedSnapshot::read(length, source)?;
             let replaced = self.lock().restore_snapshot(decoded, now_ms)?;
             // Free the old configs after the hub is unlocked.
             drop(replaced.before);
             Ok(replaced.changed)
-        });
+        })?;
         let mut changed = restored.map_err(|error| errors::snapshot(&error))?;
         changed.retain(|key| group.is_none_or(|group| key.group() == group));
         // Namespaces and groups repeat, so their keys share the strings.

@@ -22,6 +22,7 @@ mod reactor;
 mod runs;
 mod search;
 mod simulated_disk;
+mod streams;
 mod tls;
 
 use nacos_core::limits;
@@ -45,7 +46,7 @@ mod _core {
         UdpSubscribed,
     };
     #[pymodule_export]
-    use super::frozen::Frozen;
+    use super::frozen::{Frozen, Pieces};
     #[pymodule_export]
     use super::grays::{GrayView, check_gray_rule};
     #[pymodule_export]
@@ -57,7 +58,7 @@ mod _core {
     };
     #[pymodule_export]
     use super::log::{
-        Appended, Conflict, DataKeys, Log, LogCorrupt, LogError, LogFailed, LogFull, LogKeyMissing, LogLocked, Synced,
+        Appended, Conflict, DataKeys, Log, LogCorrupt, LogError, LogFailed, LogFull, LogKeyMissing, LogLocked, SnapshotFile, Synced,
         unpack,
     };
 
@@ -73,6 +74,8 @@ mod _core {
     use super::search::{ConfigSearch, ServiceSearch};
     #[pymodule_export]
     use super::simulated_disk::SimulatedDisk;
+    #[pymodule_export]
+    use super::streams::find_whole_values;
     #[pymodule_export]
     use super::tls::{MemberTls, TlsSession};
 

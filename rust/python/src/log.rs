@@ -8,6 +8,7 @@ use std::time::Duration;
 use crate::borrow::{as_tuple, entries_of, filled_bytes, payloads_of};
 use crate::runs::EntryRun;
 use crate::simulated_disk::SimulatedDisk;
+use crate::streams::consume;
 use nacos_core::limits::{LOG_CACHE_BYTES, LOG_SEGMENT_BYTES};
 use nacos_core::log::{
     self, AppendResult, ArchivedConfig, KEY_BYTES, KeyId, Keys, Options, RealDisk, SharedLog, Slice, SnapshotId,
@@ -16,7 +17,7 @@ use nacos_core::replication;
 use pyo3::create_exception;
 use pyo3::exceptions::{PyException, PyValueError};
 use pyo3::prelude::*;
-use pyo3::types::{PyBytes, PyList};
+use pyo3::types::{PyBytes, PyList, PySlice};
 
 create_exception!(nacos_core._core, LogError, PyException, "An operation of the log failed.");
 create_exception!(nacos_core._core, LogCorrupt, LogError, "The log is damaged: synced bytes have changed.");
@@ -204,6 +205,28 @@ impl DataKeys {
 
 fn shared(keys: Option<&Bound<'_, DataKeys>>) -> Option<Arc<Keys>> {
     keys.map(|keys| Arc::clone(&keys.get().0))
+}
+
+/// The data of a snapshot on the disk. It stays readable after a newer snapshot has replaced it.
+#[pyclass(frozen, module = "nacos_core._core")]
+#[derive(Debug)]
+pub struct SnapshotFile(log::SnapshotReader);
+
+#[pymethods]
+impl SnapshotFile {
+    fn __len__(&self) -> usize {
+        self.0.bytes
+    }
+
+    fn __getitem__<'py>(&self, range: &Bound<'py, PySlice>) -> PyResult<Bound<'py, PyBytes>> {
+        let found = range.indices(self.0.bytes as isize)?;
+        if found.step != 1 {
+            return Err(PyValueError::new_err("a part of a snapshot has no step"));
+        }
+        filled_bytes(range.py(), found.slicelength, |data| {
+            self.0.read_at(data, found.start as usize).map_err(to_py_err)
+        })
+    }
 }
 
 /// The replicated log of one node.
@@ -476,17 +499,22 @@ impl Log {
     }
 
     /// Save a snapshot durably, replacing the previous one. This blocks, so call it from a worker thread.
-    fn save_snapshot(&self, py: Python<'_>, index: u64, term: u64, data: &Bound<'_, PyBytes>) -> PyResult<()> {
-        let bytes = data.as_bytes();
-        py.detach(|| self.log.save_snapshot(SnapshotId { index, term }, bytes)).map_err(to_py_err)
+    fn save_snapshot(&self, index: u64, term: u64, data: &Bound<'_, PyAny>) -> PyResult<()> {
+        let id = SnapshotId { index, term };
+        consume(data, |length, source| self.log.save_snapshot(id, length, source))?.map_err(to_py_err)
+    }
+
+    /// Open the last snapshot like `load_snapshot`, but leave its data on the disk.
+    fn open_snapshot(&self, py: Python<'_>) -> PyResult<Option<(u64, u64, SnapshotFile)>> {
+        let Some(reader) = py.detach(|| self.log.open_snapshot()).map_err(to_py_err)? else { return Ok(None) };
+        py.detach(|| reader.verify()).map_err(to_py_err)?;
+        Ok(Some((reader.id.index, reader.id.term, SnapshotFile(reader))))
     }
 
     /// Return index, term and data of the last snapshot after checking all bytes, or None if there is none.
     fn load_snapshot<'py>(&self, py: Python<'py>) -> PyResult<Option<(u64, u64, Bound<'py, PyBytes>)>> {
-        let Some(reader) = py.detach(|| self.log.open_snapshot()).map_err(to_py_err)? else { return Ok(None) };
-        let id = reader.id;
-        let data = filled_bytes(py, reader.bytes, |data| reader.read_into(data).map_err(to_py_err))?;
-        Ok(Some((id.index, id.term, data)))
+        let Some((index, term, file)) = self.open_snapshot(py)? else { return Ok(None) };
+        Ok(Some((index, term, file.__getitem__(&PySlice::full(py))?)))
     }
 
     /// Remove the entries up to `index`, which the last snapshot must cover.

@@ -248,7 +248,7 @@ fn snapshot_restores_gray_releases_and_their_history() {
     configs.remove(KEY, Removal::default());
     configs.remove_gray(KEY, "tag_t1", Removal::default());
     let bytes = encoded(&configs);
-    assert!(bytes.len() <= configs.freeze().estimated_bytes());
+    assert_eq!(bytes.len(), configs.freeze().measure().0.bytes);
     let mut to = self::configs();
     to.put(KEY, config("stale"));
     to.restore(&bytes).unwrap();
@@ -268,7 +268,7 @@ fn restoration_returns_changed_gray_releases() {
     let mut after = filled();
     let restored = |to: &mut Configs, from: &Configs| {
         let bytes = encoded(from);
-        to.replace(DecodedConfigs::decode(&bytes).unwrap()).changed.len()
+        to.replace(DecodedConfigs::decode(bytes.len(), &mut &bytes[..]).unwrap()).changed.len()
     };
     assert_eq!(restored(&mut after, &before), 0);
     after.remove_gray(KEY, "label", Removal::default());

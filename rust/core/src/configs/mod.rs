@@ -28,7 +28,7 @@ pub use quota::{OverQuota, Quota, QuotaDefaults};
 pub use rollback::{RollbackRefused, RolledBack};
 pub use rule::{ClientContext, Labels, Rule, RuleError};
 pub use search::{Filter, Found, Order, Search};
-pub use snapshot::{DecodedConfigs, FrozenConfigs, Replaced};
+pub use snapshot::{DecodedConfigs, FrozenConfigs, Replaced, Size};
 
 use crate::registry::links::Links;
 use crate::registry::{NameHash, ResourceKey, Watches};

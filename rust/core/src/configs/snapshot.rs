@@ -4,22 +4,25 @@ use super::gray::Grays;
 use super::history::{Events, History, may_have_old_events};
 use super::pages::Pages;
 use super::{
-    ATTRIBUTES, Change, Config, ConfigKey, Configs, Entry, Event, Gray, GraySpec, KeyParts, Removal, Rule,
-    SnapshotError, StoredConfig,
+    ATTRIBUTES, Change, Config, ConfigKey, Configs, Entry, Event, Gray, GraySpec, Removal, Rule, SnapshotError,
+    StoredConfig,
 };
+use crate::limits::HISTORY_KEEP_COUNT;
 use crate::registry::Content;
-use crate::registry::binary::{Reader, Write};
+use crate::registry::binary::Write;
+use crate::registry::binary_stream::{Counter, Pieces, StreamReader};
 use crate::replication::DigestWriter;
 use bytes::Bytes;
 use std::collections::VecDeque;
+use std::io::Read;
 use std::sync::Arc;
 
+/// Size of the start of the encoding: header, two ids, a count.
+const HEAD_BYTES: usize = 4 + 8 + 8 + 4;
 /// Minimum size of an encoded key: lengths of three names, a count of events, flags.
 const KEY_BYTES_MIN: usize = 3 * 4 + 4 + 1;
 /// Minimum size of an encoded event: id, kind, and a repeated version.
 const EVENT_BYTES_MIN: usize = 8 + 1 + 1;
-/// Minimum size of an encoded config: seven lengths, seven flags, id, two times.
-const CONFIG_BYTES_MIN: usize = 7 * 4 + 7 + 3 * 8;
 
 /// Largest restored content whose md5 is computed at its first use. That delays a request by some microseconds, whereas
 /// hashing all contents would delay the start.
@@ -46,8 +49,8 @@ const NEW_VERSION: u8 = 2;
 impl Configs {
     /// Return a copy of all configs and their history that can be encoded while the store changes.
     pub fn freeze(&self) -> FrozenConfigs {
-        let History { last_id, scanned_to_id, bytes, .. } = self.history;
-        FrozenConfigs { last_id, scanned_to_id, entries: self.entries.clone(), history_bytes: bytes }
+        let History { last_id, scanned_to_id, .. } = self.history;
+        FrozenConfigs { last_id, scanned_to_id, entries: self.entries.clone() }
     }
 
     /// Append all configs with their history in key order.
@@ -59,8 +62,8 @@ impl Configs {
     ///
     /// # Errors
     /// The bytes are not a valid snapshot. Nothing has changed then.
-    pub fn restore(&mut self, bytes: &[u8]) -> Result<usize, SnapshotError> {
-        self.replace(DecodedConfigs::decode(bytes)?);
+    pub fn restore(&mut self, mut bytes: &[u8]) -> Result<usize, SnapshotError> {
+        self.replace(DecodedConfigs::decode(bytes.len(), &mut bytes)?);
         Ok(self.len())
     }
 
@@ -135,19 +138,19 @@ pub struct Replaced {
 /// Replaced data of one entry: number, config, gray releases and history.
 type ReplacedEntry = (u32, Option<Arc<StoredConfig>>, Option<Grays>, Option<Events>);
 
-/// Decoded data of one key.
-#[derive(Debug)]
-struct KeyData {
-    config: Option<Arc<StoredConfig>>,
-    grays: Option<Grays>,
-    history: Option<Events>,
-    has_old_events: bool,
+/// Size of configs with their history.
+#[derive(Debug, Default, Clone, Copy, PartialEq, Eq)]
+pub struct Size {
+    /// Length of their encoding.
+    pub bytes: usize,
+    /// Number of keys, events and gray releases.
+    pub items_count: usize,
 }
 
-impl KeyData {
-    fn into_entry(self, key: ConfigKey) -> Entry {
-        let Self { config, grays, history, has_old_events } = self;
-        Entry { key, config, grays, history, has_old_events }
+impl std::ops::AddAssign for Size {
+    fn add_assign(&mut self, other: Self) {
+        self.bytes += other.bytes;
+        self.items_count += other.items_count;
     }
 }
 
@@ -163,31 +166,46 @@ pub struct DecodedConfigs {
 }
 
 /// All configs with their history at one moment.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub struct FrozenConfigs {
     last_id: u64,
     scanned_to_id: u64,
     entries: Pages<Entry>,
-    history_bytes: usize,
 }
 
 impl FrozenConfigs {
     /// Append all configs with their history in key order.
     pub fn encode(&self, out: &mut Vec<u8>) {
-        let mut kept: Vec<_> = self.kept().collect();
-        kept.sort_unstable_by_key(|entry| entry.key.parts());
-        out.extend_from_slice(&Content::Configs.header());
-        out.put_u64(self.last_id);
-        out.put_u64(self.scanned_to_id);
-        out.put_count(kept.len());
-        kept.into_iter().for_each(|entry| encode_entry(out, entry));
+        self.clone().into_pieces().for_each(|piece| out.extend_from_slice(&piece));
+    }
+
+    /// Return the bytes of `encode` in pieces, which are made on demand.
+    pub fn into_pieces(self) -> impl Iterator<Item = Bytes> + Send {
+        let mut kept: Vec<_> = self.entries.iter().filter(|(_, entry)| entry.has_data()).collect();
+        kept.sort_unstable_by_key(|(_, entry)| entry.key.parts());
+        let mut ids = kept.iter().map(|(id, _)| *id).collect::<Vec<_>>().into_iter();
+        let mut head = Content::Configs.header().to_vec();
+        head.put_u64(self.last_id);
+        head.put_u64(self.scanned_to_id);
+        head.put_count(ids.len());
+        let next_pieces = move || {
+            let mut pieces = Pieces::default();
+            encode_entry(&mut pieces, &self.entries[ids.next()?], 0);
+            while !pieces.has_enough()
+                && let Some(id) = ids.next()
+            {
+                encode_entry(&mut pieces, &self.entries[id], 0);
+            }
+            Some(pieces.finish())
+        };
+        std::iter::once(head.into()).chain(std::iter::from_fn(next_pieces).flatten())
     }
 
     /// Return a digest of everything that `encode` writes, without sorting or copying it.
     pub fn digest(&self) -> u128 {
         let of_entry = |entry| {
             let mut writer = DigestWriter::default();
-            encode_entry(&mut writer, entry);
+            encode_entry(&mut writer, entry, 0);
             writer.finish()
         };
         let mut writer = DigestWriter::default();
@@ -196,14 +214,28 @@ impl FrozenConfigs {
         self.kept().map(of_entry).fold(writer.finish(), u128::wrapping_add)
     }
 
-    /// Estimate the encoded size.
-    pub fn estimated_bytes(&self) -> usize {
-        const REST: usize = 2 * (KEY_BYTES_MIN + CONFIG_BYTES_MIN);
-        let content = |config: &Option<Arc<StoredConfig>>| config.as_ref().map_or(0, |config| config.content.len());
-        let gray = |gray: &Gray| gray.spec.rule.text().len() + gray.version.content.len() + REST;
-        let grays = |grays: &Option<Grays>| grays.iter().flat_map(|grays| grays.iter()).map(gray).sum::<usize>();
-        let bytes = |entry: &Entry| entry.key.name().len() + content(&entry.config) + grays(&entry.grays) + REST;
-        self.kept().map(bytes).sum::<usize>() + self.history_bytes
+    /// Return the whole size, and the size without the events that the size limit of the history may remove.
+    pub fn measure(&self) -> (Size, Size) {
+        let empty = Size { bytes: HEAD_BYTES, items_count: 0 };
+        let (mut whole, mut lasting) = (empty, empty);
+        for entry in self.kept() {
+            let events_count = entry.history.as_deref().map_or(0, VecDeque::len);
+            let grays_count = entry.grays.as_ref().map_or(0, |grays| grays.len());
+            let measure = |skipped_count| {
+                let mut counter = Counter::default();
+                encode_entry(&mut counter, entry, skipped_count);
+                Size { bytes: counter.0, items_count: 1 + events_count - skipped_count + grays_count }
+            };
+            let size = measure(0);
+            whole += size;
+            match entry.config {
+                Some(_) if events_count <= HISTORY_KEEP_COUNT => lasting += size,
+                Some(_) => lasting += measure(events_count - HISTORY_KEEP_COUNT),
+                None if grays_count > 0 => lasting += measure(events_count),
+                None => {}
+            }
+        }
+        (whole, lasting)
     }
 
     fn kept(&self) -> impl Iterator<Item = &Entry> {
@@ -211,12 +243,13 @@ impl FrozenConfigs {
     }
 }
 
-fn encode_entry(out: &mut impl Write, Entry { key, history, config, grays, .. }: &Entry) {
+/// Write an entry without its first `skipped_count` events.
+fn encode_entry(out: &mut impl Write, Entry { key, history, config, grays, .. }: &Entry, skipped_count: usize) {
     for text in [key.namespace(), key.group(), key.name()] {
         out.put_bytes(text.as_bytes());
     }
     let mut versions = VersionWriter { out, last: None };
-    versions.put_events(history.as_deref());
+    versions.put_events(history.as_deref(), skipped_count);
     let has_config = if config.is_some() { HAS_CONFIG } else { 0 };
     versions.out.put_u8(has_config | if grays.is_some() { HAS_GRAYS } else { 0 });
     config.iter().for_each(|config| versions.put(config));
@@ -230,9 +263,9 @@ struct VersionWriter<'a, W> {
 }
 
 impl<'a, W: Write> VersionWriter<'a, W> {
-    fn put_events(&mut self, events: Option<&'a VecDeque<Event>>) {
-        self.out.put_count(events.map_or(0, VecDeque::len));
-        for Event { id, change, gray, message } in events.into_iter().flatten() {
+    fn put_events(&mut self, events: Option<&'a VecDeque<Event>>, skipped_count: usize) {
+        self.out.put_count(events.map_or(0, VecDeque::len) - skipped_count);
+        for Event { id, change, gray, message } in events.into_iter().flatten().skip(skipped_count) {
             self.out.put_u64(*id);
             let kind = match change {
                 Change::Inserted(_) => INSERTED,
@@ -279,7 +312,7 @@ impl<'a, W: Write> VersionWriter<'a, W> {
         };
         self.out.put_u8(kind);
         if kind == NEW_VERSION {
-            self.out.put_bytes(&config.content);
+            self.out.put_shared(&config.content);
         }
         if kind != SAME_VERSION {
             encode_attributes(self.out, config);
@@ -313,22 +346,25 @@ impl DecodedConfigs {
     /// Decode configs. This is the slow part of a restoration, and it does not need the store.
     ///
     /// It also collects all data that the store needs about events. A second pass would miss the processor cache.
-    pub(crate) fn decode(bytes: &[u8]) -> Result<Self, SnapshotError> {
-        let mut reader = Reader::new(bytes, Content::Configs)?;
+    pub(crate) fn decode(length: usize, source: &mut dyn Read) -> Result<Self, SnapshotError> {
+        let mut reader = StreamReader::new(source, length, Content::Configs)?;
         let (last_id, scanned_to_id) = (reader.u64()?, reader.u64()?);
-        let (mut stored, mut events, mut history_bytes) = (Vec::<(KeyParts<'_>, KeyData)>::new(), Vec::new(), 0);
-        let mut large = Vec::new();
+        let (mut entries, mut events, mut history_bytes) = (Vec::<Entry>::new(), Vec::new(), 0);
+        let (mut large, mut names) = (Vec::new(), [const { String::new() }; 3]);
         for at in 0..reader.count(KEY_BYTES_MIN)? {
-            let key = (reader.text("namespace")?, reader.text("group")?, reader.text("data id")?);
-            if stored.last().is_some_and(|(last, _)| *last >= key) {
+            for (name, value_name) in names.iter_mut().zip(["namespace", "group", "data id"]) {
+                reader.text(value_name)?.clone_into(name);
+            }
+            let key = ConfigKey::new((&names[0], &names[1], &names[2]));
+            if entries.last().is_some_and(|last| last.key.parts() >= key.parts()) {
                 return Err(reader.invalid("order of keys"));
             }
-            let data = VersionReader { reader: &mut reader, last: None, large: &mut large }.key_data(last_id)?;
-            for event in data.history.iter().flat_map(|history| history.iter()) {
+            let entry = VersionReader { reader: &mut reader, last: None, large: &mut large }.entry(key, last_id)?;
+            for event in entry.history.iter().flat_map(|history| history.iter()) {
                 events.push((event.id, at));
                 history_bytes += event.estimated_bytes();
             }
-            stored.push((key, data));
+            entries.push(entry);
         }
         events.sort_unstable_by_key(|(id, _)| *id);
         if events.windows(2).any(|pair| pair[0].0 == pair[1].0) {
@@ -336,22 +372,20 @@ impl DecodedConfigs {
         }
         reader.finish()?;
         StoredConfig::hash_all(large.iter().map(Arc::as_ref));
-        // The keys are allocated together, so that scans of them read adjacent memory.
-        let entries = stored.into_iter().map(|(key, data)| data.into_entry(ConfigKey::new(key))).collect();
         Ok(Self { last_id, scanned_to_id, entries, events, history_bytes })
     }
 }
 
 /// Reads the output of `VersionWriter`.
 struct VersionReader<'r, 'a> {
-    reader: &'r mut Reader<'a>,
+    reader: &'r mut StreamReader<'a>,
     last: Option<Arc<StoredConfig>>,
     /// Collects the versions that must be hashed before they are served.
     large: &'r mut Vec<Arc<StoredConfig>>,
 }
 
 impl VersionReader<'_, '_> {
-    fn key_data(&mut self, last_id: u64) -> Result<KeyData, SnapshotError> {
+    fn entry(&mut self, key: ConfigKey, last_id: u64) -> Result<Entry, SnapshotError> {
         let history = self.events(last_id)?;
         let flags = self.reader.u8()?;
         if flags & !(HAS_CONFIG | HAS_GRAYS) != 0 {
@@ -363,7 +397,7 @@ impl VersionReader<'_, '_> {
             return Err(self.reader.invalid("key"));
         }
         let has_old_events = may_have_old_events(config.is_some(), history.as_ref());
-        Ok(KeyData { config, grays, history, has_old_events })
+        Ok(Entry { key, config, grays, history, has_old_events })
     }
 
     fn events(&mut self, last_id: u64) -> Result<Option<Events>, SnapshotError> {
@@ -406,7 +440,7 @@ impl VersionReader<'_, '_> {
         let content = match (self.reader.u8()?, &self.last) {
             (SAME_VERSION, Some(last)) => return Ok(Arc::clone(last)),
             (SAME_CONTENT, Some(last)) => last.content.clone(),
-            (NEW_VERSION, _) => Bytes::copy_from_slice(self.reader.bytes()?),
+            (NEW_VERSION, _) => self.reader.bytes()?,
             _ => return Err(self.reader.invalid("version")),
         };
         let config = StoredConfig::new(decode_attributes(self.reader, content)?);
@@ -419,19 +453,19 @@ impl VersionReader<'_, '_> {
     }
 }
 
-fn decode_spec(reader: &mut Reader<'_>) -> Result<GraySpec, SnapshotError> {
-    let (name, kind, text) = (reader.text("name")?.into(), reader.text("kind")?, reader.text("rule")?);
-    let rule = Rule::parse(kind, text).map_err(|_| reader.invalid("rule"))?;
+fn decode_spec(reader: &mut StreamReader<'_>) -> Result<GraySpec, SnapshotError> {
+    let (name, kind) = (reader.text("name")?.into(), reader.text("kind")?.to_owned());
+    let rule = Rule::parse(&kind, reader.text("rule")?).map_err(|_| reader.invalid("rule"))?;
     Ok(GraySpec { name, priority: reader.u32()?, rule })
 }
 
-fn decode_removal(reader: &mut Reader<'_>) -> Result<Removal, SnapshotError> {
+fn decode_removal(reader: &mut StreamReader<'_>) -> Result<Removal, SnapshotError> {
     let source_user = reader.optional("user")?.map(Box::from);
     let source_ip = reader.optional("address")?.map(Box::from);
     Ok(Removal { source_user, source_ip, stamped_ms: reader.u64()? })
 }
 
-fn decode_attributes(reader: &mut Reader<'_>, content: Bytes) -> Result<Config, SnapshotError> {
+fn decode_attributes(reader: &mut StreamReader<'_>, content: Bytes) -> Result<Config, SnapshotError> {
     // The fields are evaluated in the order in which they are written here.
     let mut config = Config {
         content,

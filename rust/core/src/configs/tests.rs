@@ -189,7 +189,7 @@ fn frozen_copy_is_not_affected_by_changes() {
     let mut out = Vec::new();
     frozen.encode(&mut out);
     assert_eq!(out, encoded(&filled()));
-    assert!(out.len() <= frozen.estimated_bytes(), "so that the buffer does not grow");
+    assert_eq!(out.len(), frozen.measure().0.bytes);
 }
 
 #[test]

@@ -2,7 +2,7 @@
 //! reports when that is done.
 
 use std::hint::spin_loop;
-use std::io;
+use std::io::{self, Read};
 use std::os::fd::RawFd;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::Path;
@@ -182,11 +182,17 @@ impl SharedLog {
     }
 
     /// Save a snapshot durably. It replaces the previous one. Afterwards the entries that it covers can be compacted.
-    pub fn save_snapshot(&self, snapshot: SnapshotId, data: &[u8]) -> Result<(), LogError> {
+    /// The snapshot is the next `bytes` of `data`.
+    pub fn save_snapshot(&self, snapshot: SnapshotId, bytes: usize, data: &mut dyn Read) -> Result<(), LogError> {
         let _guard = self.snapshots.lock().unwrap_or_else(|poisoned| poisoned.into_inner());
         let work = self.with(|log| log.begin_snapshot(snapshot))??;
-        let result = work.perform(data);
-        let result = self.with(|log| log.complete_snapshot(&work, data, result))?;
+        let mut kept = Vec::new();
+        if work.disk.is_none() {
+            kept.resize(bytes, 0);
+            data.read_exact(&mut kept).map_err(|error| LogError::io("encode", "the snapshot".into(), error))?;
+        }
+        let result = work.perform_from(bytes, data);
+        let result = self.with(|log| log.complete_snapshot(&work, &kept, result))?;
         if result.is_err() {
             self.shared.raise();
         }

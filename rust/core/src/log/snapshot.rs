@@ -4,6 +4,7 @@
 //! An encrypted snapshot has a stamp after its header, and then blocks that each end with a tag. Its working key depends
 //! on the header, which has index, term and length. The nonce of a block is its number.
 
+use std::io::Read;
 use std::sync::Arc;
 
 use super::disk::Disk;
@@ -57,11 +58,16 @@ pub struct SnapshotFailure {
 impl SnapshotWork {
     /// Write the snapshot. On return it is durable under its name, and the previous one is removed. This blocks, so it
     /// runs in a worker thread.
-    pub fn perform(&self, data: &[u8]) -> Result<(), SnapshotFailure> {
+    pub fn perform(&self, mut data: &[u8]) -> Result<(), SnapshotFailure> {
+        self.perform_from(data.len(), &mut data)
+    }
+
+    /// Write the next `bytes` of `data` like `perform`, one block at a time.
+    pub fn perform_from(&self, bytes: usize, data: &mut dyn Read) -> Result<(), SnapshotFailure> {
         let Some(disk) = self.disk.as_deref() else { return Ok(()) };
         let name = snapshot_name(self.id);
         let temporary_name = format!("{name}{TEMPORARY_SUFFIX}");
-        if let Err(error) = write_temporary(disk, &temporary_name, self.id, self.keys.as_deref(), data) {
+        if let Err(error) = write_temporary(disk, &temporary_name, self.id, self.keys.as_deref(), bytes, data) {
             // The incomplete file has no value, so errors of its removal are ignored.
             let _ = disk.remove(&temporary_name);
             return Err(SnapshotFailure { error, is_previous_intact: true });
@@ -90,7 +96,8 @@ fn write_temporary(
     name: &str,
     snapshot: SnapshotId,
     keys: Option<&Keys>,
-    data: &[u8],
+    bytes: usize,
+    data: &mut dyn Read,
 ) -> Result<(), LogError> {
     let path = disk.path(name);
     let failed = |action| {
@@ -100,24 +107,32 @@ fn write_temporary(
     let file = disk.open(name, true).map_err(failed("create"))?;
     file.set_length(0).map_err(failed("shorten"))?;
     let write = |bytes: &[u8], offset: usize| file.write_at(bytes, offset as u64).map_err(failed("write to"));
+    let mut read = |number: usize, block: &mut Vec<u8>| {
+        block.resize(SEALED_BLOCK_BYTES.min(bytes - number * SEALED_BLOCK_BYTES), 0);
+        data.read_exact(block).map_err(failed("encode"))
+    };
+    let mut block = Vec::new();
     if let Some(keys) = keys {
         let stamp = keys.new_stamp()?;
-        let header = encode_sealed_header(snapshot, data.len(), &stamp);
+        let header = encode_sealed_header(snapshot, bytes, &stamp);
         let cipher = keys.cipher(&stamp, Purpose::Snapshot, &header, &path)?;
         write(&header, 0)?;
-        let mut sealed = Vec::new();
-        for number in 0..sealed_blocks_count(data.len()) {
-            sealed.clear();
-            sealed.extend_from_slice(
-                data[number * SEALED_BLOCK_BYTES..].chunks(SEALED_BLOCK_BYTES).next().unwrap_or(&[]),
-            );
-            sealed.extend_from_slice(&[0; TAG_BYTES]);
-            cipher.seal(number as u64, &[], &mut sealed);
-            write(&sealed, sealed_block_offset(number))?;
+        for number in 0..sealed_blocks_count(bytes) {
+            read(number, &mut block)?;
+            block.extend_from_slice(&[0; TAG_BYTES]);
+            cipher.seal(number as u64, &[], &mut block);
+            write(&block, sealed_block_offset(number))?;
         }
     } else {
-        write(&encode_header(snapshot, data.len(), crc32fast::hash(data)), 0)?;
-        write(data, HEADER_BYTES)?;
+        let (mut checksum, last) = (crc32fast::Hasher::new(), sealed_blocks_count(bytes) - 1);
+        for number in 0..=last {
+            read(number, &mut block)?;
+            checksum.update(&block);
+            if number == last {
+                write(&encode_header(snapshot, bytes, checksum.clone().finalize()), 0)?;
+            }
+            write(&block, HEADER_BYTES + number * SEALED_BLOCK_BYTES)?;
+        }
     }
     file.sync().map_err(failed("sync"))
 }

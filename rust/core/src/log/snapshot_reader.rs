@@ -1,7 +1,5 @@
-//! Reads the last snapshot into memory of the caller. A node waits for this when it starts, so the data is copied only
-//! once, and several threads read a large file.
+//! Reads the last snapshot in pieces, so that it never has to fit into memory as a whole.
 
-use std::io;
 use std::sync::Arc;
 
 use crc32fast::Hasher;
@@ -15,7 +13,6 @@ use super::snapshot::{
 };
 use super::state::SnapshotId;
 use crate::limits::LOG_READ_BLOCK_BYTES;
-use crate::parallel::{self, threads_count};
 
 /// The part of the header that the file name determines.
 const NAMED_HEADER_BYTES: usize = 40;
@@ -83,30 +80,80 @@ impl SnapshotSource {
     pub(super) fn load(self) -> Result<Vec<u8>, LogError> {
         let Some(reader) = self.open()? else { return Ok(Vec::new()) };
         let mut data = vec![0; reader.bytes];
-        reader.read_into(&mut data).map(|()| data)
+        reader.verify()?;
+        reader.read_at(&mut data, 0).map(|()| data)
     }
 }
 
 impl SnapshotReader {
-    /// Fill `data`, which has the length `bytes`, and verify the checksum.
-    pub fn read_into(self, data: &mut [u8]) -> Result<(), LogError> {
-        let (file, path) = match self.place {
-            Place::File { file, path } => (file, path),
-            Place::Sealed { file, path, cipher } => return read_sealed(&*file, &path, &cipher, data),
-            Place::Memory(source) => {
-                data.copy_from_slice(&source);
-                return Ok(());
+    /// Fill `data` with the bytes from `offset` on, which must exist. Call `verify` first.
+    pub fn read_at(&self, data: &mut [u8], offset: usize) -> Result<(), LogError> {
+        match &self.place {
+            Place::Memory(source) => data.copy_from_slice(&source[offset..][..data.len()]),
+            Place::File { file, path } => read(&**file, path, data, HEADER_BYTES + offset)?,
+            Place::Sealed { file, path, cipher } => {
+                let (mut block, mut done) = (Vec::new(), 0);
+                while done < data.len() {
+                    let at = offset + done;
+                    self.read_sealed(&**file, path, cipher, at / SEALED_BLOCK_BYTES, &mut block)?;
+                    let rest = &block[at % SEALED_BLOCK_BYTES..];
+                    let length = rest.len().min(data.len() - done);
+                    assert!(length > 0, "the bytes exist");
+                    data[done..][..length].copy_from_slice(&rest[..length]);
+                    done += length;
+                }
             }
-        };
-        let mut header = [0; HEADER_BYTES];
-        let read = file.read_at(&mut header, 0).and_then(|()| read_blocks(&*file, data, threads_count(self.bytes)));
-        let checksum = read.map_err(|error| LogError::io("read", path.clone(), error))?;
+        }
+        Ok(())
+    }
+
+    /// Check every byte.
+    pub fn verify(&self) -> Result<(), LogError> {
+        match &self.place {
+            Place::Memory(_) => Ok(()),
+            Place::File { file, path } => self.verify_plain(&**file, path),
+            Place::Sealed { file, path, cipher } => {
+                let mut block = Vec::new();
+                (0..sealed_blocks_count(self.bytes))
+                    .try_for_each(|number| self.read_sealed(&**file, path, cipher, number, &mut block))
+            }
+        }
+    }
+
+    /// Replace `block` by the data of one block of an encrypted file.
+    fn read_sealed(
+        &self,
+        file: &dyn DiskFile,
+        path: &str,
+        cipher: &Cipher,
+        number: usize,
+        block: &mut Vec<u8>,
+    ) -> Result<(), LogError> {
+        let (offset, mut tag) = (sealed_block_offset(number), [0; TAG_BYTES]);
+        block.resize(SEALED_BLOCK_BYTES.min(self.bytes - number * SEALED_BLOCK_BYTES), 0);
+        read(file, path, block, offset)?;
+        read(file, path, &mut tag, offset + block.len())?;
+        match cipher.open(number as u64, &[], block, tag) {
+            true => Ok(()),
+            false => Err(damaged(path.to_owned(), offset, "a block of the snapshot has been changed or moved")),
+        }
+    }
+
+    fn verify_plain(&self, file: &dyn DiskFile, path: &str) -> Result<(), LogError> {
+        let (mut header, mut block, mut checksum) = ([0; HEADER_BYTES], Vec::new(), Hasher::new());
+        read(file, path, &mut header, 0)?;
+        for offset in (0..self.bytes).step_by(LOG_READ_BLOCK_BYTES) {
+            block.resize(LOG_READ_BLOCK_BYTES.min(self.bytes - offset), 0);
+            read(file, path, &mut block, HEADER_BYTES + offset)?;
+            checksum.update(&block);
+        }
+        let (checksum, path) = (checksum.finalize(), path.to_owned());
         if header[..NAMED_HEADER_BYTES] != encode_header(self.id, 0, 0)[..NAMED_HEADER_BYTES]
-            && let Ok(Some((stamp, _))) = sealed_header(&read_start(&*file, &path, HEADER_BYTES + data.len())?)
+            && let Ok(Some((stamp, _))) = sealed_header(&read_start(file, &path, HEADER_BYTES + self.bytes)?)
         {
             return Err(missing(&stamp, &path));
         }
-        let expected = encode_header(self.id, data.len(), checksum);
+        let expected = encode_header(self.id, self.bytes, checksum);
         match header.iter().zip(&expected).position(|(found, expected)| found != expected) {
             None => Ok(()),
             Some(offset) if offset < NAMED_HEADER_BYTES => {
@@ -122,71 +169,14 @@ impl SnapshotReader {
 /// Return the bytes that are the header if the snapshot is encrypted.
 fn read_start(file: &dyn DiskFile, path: &str, length: usize) -> Result<Vec<u8>, LogError> {
     let mut start = vec![0; length.min(SEALED_HEADER_BYTES)];
-    file.read_at(&mut start, 0).map_err(|error| LogError::io("read", path.to_owned(), error))?;
+    read(file, path, &mut start, 0)?;
     Ok(start)
 }
 
-/// Fill `data` from an encrypted file.
-fn read_sealed(file: &dyn DiskFile, path: &str, cipher: &Cipher, data: &mut [u8]) -> Result<(), LogError> {
-    let read = |number: usize, block: &mut [u8]| {
-        let (offset, mut tag) = (sealed_block_offset(number), [0; TAG_BYTES]);
-        let read =
-            file.read_at(block, offset as u64).and_then(|()| file.read_at(&mut tag, (offset + block.len()) as u64));
-        read.map_err(|error| LogError::io("read", path.to_owned(), error))?;
-        match cipher.open(number as u64, &[], block, tag) {
-            true => Ok(()),
-            false => Err(damaged(path.to_owned(), offset, "a block of the snapshot has been changed or moved")),
-        }
-    };
-    if data.is_empty() {
-        return read(0, data);
-    }
-    let threads_count = threads_count(data.len());
-    let mut results: Vec<Result<(), LogError>> = data.chunks(SEALED_BLOCK_BYTES).map(|_| Ok(())).collect();
-    let blocks = data.chunks_mut(SEALED_BLOCK_BYTES).enumerate().zip(&mut results);
-    parallel::for_each(blocks, threads_count, |((number, block), result)| *result = read(number, block));
-    results.into_iter().collect()
-}
-
-/// Fill `data` from the file and return its checksum. Each block is hashed while it is in the processor cache.
-fn read_blocks(file: &dyn DiskFile, data: &mut [u8], threads_count: usize) -> io::Result<u32> {
-    let mut results: Vec<io::Result<Hasher>> = data.chunks(LOG_READ_BLOCK_BYTES).map(|_| Ok(Hasher::new())).collect();
-    let offsets = (HEADER_BYTES as u64..).step_by(LOG_READ_BLOCK_BYTES);
-    let blocks = data.chunks_mut(LOG_READ_BLOCK_BYTES).zip(offsets).zip(&mut results);
-    parallel::for_each(blocks, threads_count, |((block, offset), result)| {
-        *result = file.read_at(block, offset).map(|()| {
-            let mut hasher = Hasher::new();
-            hasher.update(block);
-            hasher
-        });
-    });
-    let mut whole = Hasher::new();
-    for result in results {
-        whole.combine(&result?);
-    }
-    Ok(whole.finalize())
+fn read(file: &dyn DiskFile, path: &str, data: &mut [u8], offset: usize) -> Result<(), LogError> {
+    file.read_at(data, offset as u64).map_err(|error| LogError::io("read", path.to_owned(), error))
 }
 
 fn damaged(path: String, offset: usize, what: &str) -> LogError {
     LogError::Damaged { path, offset: offset as u64, what: what.to_owned() }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::super::SimulatedDisk;
-    use super::*;
-
-    #[test]
-    fn any_number_of_threads_reads_the_same_data() {
-        let written: Vec<u8> = (0..9 * LOG_READ_BLOCK_BYTES + 7).map(|at| (at % 251) as u8).collect();
-        let file = SimulatedDisk::new(1).attach().open("snapshot", true).expect("a file");
-        file.write_at(&written, HEADER_BYTES as u64).expect("written");
-        for threads_count in [1, 4] {
-            let mut data = vec![0; written.len()];
-            assert_eq!(read_blocks(&*file, &mut data, threads_count).expect("read"), crc32fast::hash(&written));
-            assert!(data == written);
-            data.push(0);
-            assert!(read_blocks(&*file, &mut data, threads_count).is_err(), "the file ends too early");
-        }
-    }
 }

@@ -1,5 +1,7 @@
 //! Length-prefixed little-endian binary format of snapshots and of messages between nodes.
 
+use bytes::Bytes;
+
 /// Appends values to a buffer.
 pub(crate) trait Write {
     fn put_u8(&mut self, value: u8);
@@ -9,39 +11,9 @@ pub(crate) trait Write {
     fn put_count(&mut self, count: usize);
     fn put_bytes(&mut self, bytes: &[u8]);
     fn put_optional(&mut self, text: Option<&str>);
-}
-
-impl Write for Vec<u8> {
-    fn put_u8(&mut self, value: u8) {
-        self.push(value);
-    }
-
-    fn put_u16(&mut self, value: u16) {
-        self.extend_from_slice(&value.to_le_bytes());
-    }
-
-    fn put_u32(&mut self, value: u32) {
-        self.extend_from_slice(&value.to_le_bytes());
-    }
-
-    fn put_u64(&mut self, value: u64) {
-        self.extend_from_slice(&value.to_le_bytes());
-    }
-
-    fn put_count(&mut self, count: usize) {
-        self.put_u32(super::links::id(count));
-    }
-
-    fn put_bytes(&mut self, bytes: &[u8]) {
-        self.put_count(bytes.len());
-        self.extend_from_slice(bytes);
-    }
-
-    fn put_optional(&mut self, text: Option<&str>) {
-        self.put_u8(text.is_some().into());
-        if let Some(text) = text {
-            self.put_bytes(text.as_bytes());
-        }
+    /// Append like `put_bytes`. A writer may keep a reference instead of a copy.
+    fn put_shared(&mut self, bytes: &Bytes) {
+        self.put_bytes(bytes);
     }
 }
 

@@ -6,6 +6,7 @@
 //! does no I/O.
 
 pub(crate) mod binary;
+pub(crate) mod binary_stream;
 mod catalog;
 mod change;
 mod checks;

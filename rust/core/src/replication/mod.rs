@@ -7,7 +7,9 @@ mod digest;
 mod fields;
 mod publication;
 mod run;
+mod values;
 
 pub(crate) use digest::DigestWriter;
 pub use publication::read_publication;
 pub use run::{Run, split};
+pub use values::find_whole_values;

@@ -1,9 +1,14 @@
 //! Snapshots of the state that the log has produced: configs with their history, persistent instances, and naming
 //! metadata.
 
+use std::io::Read;
+
+use bytes::Bytes;
+
 use super::Hub;
-use crate::configs::{DecodedConfigs, FrozenConfigs, Replaced};
+use crate::configs::{DecodedConfigs, FrozenConfigs, Replaced, Size};
 use crate::registry::DecodedMetadata;
+use crate::registry::binary_stream::PIECE_BYTES;
 use crate::replication::DigestWriter;
 
 /// Reason for rejecting a snapshot.
@@ -24,8 +29,8 @@ pub enum SnapshotError {
 #[derive(Debug)]
 pub struct Frozen {
     configs: FrozenConfigs,
-    instances: Vec<u8>,
-    metadata: Vec<u8>,
+    instances: Bytes,
+    metadata: Bytes,
 }
 
 impl Frozen {
@@ -41,36 +46,64 @@ impl Frozen {
     /// Encode the state as three sections: configs, persistent instances, metadata. Each follows its length in 8 bytes
     /// (little-endian). Older snapshots have no third section.
     pub fn encode(&self) -> Vec<u8> {
-        let mut out =
-            Vec::with_capacity(self.configs.estimated_bytes() + self.instances.len() + self.metadata.len() + 24);
-        out.extend_from_slice(&[0; 8]);
-        self.configs.encode(&mut out);
-        let length = (out.len() - 8) as u64;
-        out[..8].copy_from_slice(&length.to_le_bytes());
-        for section in [&self.instances, &self.metadata] {
-            out.extend_from_slice(&(section.len() as u64).to_le_bytes());
-            out.extend_from_slice(section);
-        }
+        let (length, pieces) = self.pieces();
+        let mut out = Vec::with_capacity(length);
+        pieces.for_each(|piece| out.extend_from_slice(&piece));
         out
+    }
+
+    /// Return the length of `encode`, and its bytes in short pieces, which are made on demand.
+    pub fn pieces(&self) -> (usize, impl Iterator<Item = Bytes> + Send + use<>) {
+        let head = |length: usize| Bytes::copy_from_slice(&(length as u64).to_le_bytes());
+        let (configs_bytes, instances, metadata) =
+            (self.configs.measure().0.bytes, self.instances.clone(), self.metadata.clone());
+        let length = configs_bytes + instances.len() + metadata.len() + 3 * size_of::<u64>();
+        let rest = [head(instances.len()), instances, head(metadata.len()), metadata];
+        let pieces = std::iter::once(head(configs_bytes)).chain(self.configs.clone().into_pieces()).chain(rest);
+        let split = |mut long: Bytes| {
+            std::iter::from_fn(move || (!long.is_empty()).then(|| long.split_to(long.len().min(PIECE_BYTES))))
+        };
+        (length, pieces.flat_map(split))
+    }
+
+    /// Return the size of each section by name. `lasting_configurations` lacks the history that may be removed.
+    pub fn measure(&self) -> [(&'static str, Size); 4] {
+        let (whole, lasting) = self.configs.measure();
+        // The number of publications follows the header. In JSON, each object and each pair has a colon.
+        let publications_count = self.instances[4..].first_chunk().map_or(0, |count| u32::from_le_bytes(*count));
+        let pairs_count = memchr::memchr_iter(b':', &self.metadata).count();
+        [
+            ("configurations", whole),
+            ("lasting_configurations", lasting),
+            ("persistent_instances", Size { bytes: self.instances.len(), items_count: publications_count as usize }),
+            ("service_metadata", Size { bytes: self.metadata.len(), items_count: pairs_count }),
+        ]
     }
 }
 
 /// A decoded snapshot that is not in the stores yet.
 #[derive(Debug)]
-pub struct DecodedSnapshot<'a> {
+pub struct DecodedSnapshot {
     configs: DecodedConfigs,
-    instances: &'a [u8],
+    instances: Vec<u8>,
     metadata: DecodedMetadata,
 }
 
-impl<'a> DecodedSnapshot<'a> {
+impl DecodedSnapshot {
     /// Decode a snapshot. This is the slow part of a restoration, and it does not need the hub.
-    pub fn decode(data: &'a [u8]) -> Result<Self, SnapshotError> {
-        let (configs, rest) = section(data, "configs")?;
-        let (instances, rest) = section(rest, "persistent instances")?;
-        let metadata = if rest.is_empty() { rest } else { section(rest, "naming metadata")?.0 };
-        let metadata = DecodedMetadata::decode(metadata).map_err(|error| SnapshotError::Metadata(error.to_string()))?;
-        let configs = DecodedConfigs::decode(configs).map_err(|error| SnapshotError::Configs(error.to_string()))?;
+    pub fn decode(mut data: &[u8]) -> Result<Self, SnapshotError> {
+        Self::read(data.len(), &mut data)
+    }
+
+    /// Decode the next `length` bytes of a source like `decode`, in pieces.
+    pub fn read(length: usize, source: &mut dyn Read) -> Result<Self, SnapshotError> {
+        let mut sections = Sections { source, left: length };
+        let configs = DecodedConfigs::decode(sections.begin("configs")?, sections.source);
+        let configs = configs.map_err(|error| SnapshotError::Configs(error.to_string()))?;
+        let instances = sections.read("persistent instances")?;
+        let metadata = if sections.left == 0 { Vec::new() } else { sections.read("naming metadata")? };
+        let metadata =
+            DecodedMetadata::decode(&metadata).map_err(|error| SnapshotError::Metadata(error.to_string()))?;
         Ok(Self { configs, instances, metadata })
     }
 }
@@ -82,21 +115,39 @@ impl Hub {
         self.state.stores.registry.encode_persistent(&mut instances);
         let mut metadata = Vec::new();
         self.state.stores.registry.encode_metadata(&mut metadata);
-        Frozen { configs: self.state.stores.configs.freeze(), instances, metadata }
+        Frozen { configs: self.state.stores.configs.freeze(), instances: instances.into(), metadata: metadata.into() }
     }
 
     /// Replace configs, persistent instances and metadata by those of the snapshot. On an error nothing has changed.
-    pub fn restore_snapshot(&mut self, snapshot: DecodedSnapshot<'_>, now_ms: u64) -> Result<Replaced, SnapshotError> {
+    pub fn restore_snapshot(&mut self, snapshot: DecodedSnapshot, now_ms: u64) -> Result<Replaced, SnapshotError> {
         self.state.now_ms = now_ms;
-        let restored = self.state.stores.write().registry.restore_persistent(snapshot.instances, now_ms);
+        let restored = self.state.stores.write().registry.restore_persistent(&snapshot.instances, now_ms);
         restored.map_err(|error| SnapshotError::Instances(error.to_string()))?;
         self.state.stores.write().registry.restore_metadata(snapshot.metadata, now_ms);
         Ok(self.state.stores.write().configs.replace(snapshot.configs))
     }
 }
 
-fn section<'a>(data: &'a [u8], name: &'static str) -> Result<(&'a [u8], &'a [u8]), SnapshotError> {
-    let (length, rest) = data.split_first_chunk::<8>().ok_or(SnapshotError::Short(name))?;
-    let length = usize::try_from(u64::from_le_bytes(*length)).map_err(|_| SnapshotError::Short(name))?;
-    rest.split_at_checked(length).ok_or(SnapshotError::Short(name))
+/// The unread sections of a snapshot.
+struct Sections<'a> {
+    source: &'a mut dyn Read,
+    left: usize,
+}
+
+impl Sections<'_> {
+    /// Return the length of the next section, which the caller must read.
+    fn begin(&mut self, name: &'static str) -> Result<usize, SnapshotError> {
+        let mut head = [0; 8];
+        self.left = self.left.checked_sub(head.len()).ok_or(SnapshotError::Short(name))?;
+        self.source.read_exact(&mut head).map_err(|_| SnapshotError::Short(name))?;
+        let length = usize::try_from(u64::from_le_bytes(head)).map_err(|_| SnapshotError::Short(name))?;
+        self.left = self.left.checked_sub(length).ok_or(SnapshotError::Short(name))?;
+        Ok(length)
+    }
+
+    fn read(&mut self, name: &'static str) -> Result<Vec<u8>, SnapshotError> {
+        let mut bytes = vec![0; self.begin(name)?];
+        self.source.read_exact(&mut bytes).map_err(|_| SnapshotError::Short(name))?;
+        Ok(bytes)
+    }
 }
