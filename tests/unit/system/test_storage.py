@@ -3,14 +3,18 @@
 from __future__ import annotations
 
 import os
+from types import SimpleNamespace
 from typing import TYPE_CHECKING
 
 import pytest
+import trio
 
-from nacos_core.system.storage import RESERVE_BYTES, RESERVE_FILE, Folder
+from nacos_core.system.storage import RESERVE_BYTES, RESERVE_FILE, RESERVE_RENEWAL_SECONDS, Folder
 
 if TYPE_CHECKING:
     from pathlib import Path
+
+    from trio.testing import MockClock
 
 
 def test_parents_of_new_folders_are_synced(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -47,3 +51,22 @@ def test_start_on_full_disk_uses_the_reserve(tmp_path: Path, monkeypatch: pytest
     monkeypatch.setattr("nacos_core.system.storage.RESERVE_NEEDED_BYTES", 1 << 62)
     Folder(tmp_path)
     assert not reserve.exists()
+
+
+async def test_used_reserve_is_renewed_as_space_becomes_free(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, autojump_clock: MockClock
+) -> None:
+    reserve, room_bytes = tmp_path / RESERVE_FILE, RESERVE_BYTES
+
+    def describe_disk(_: Path) -> SimpleNamespace:
+        return SimpleNamespace(f_frsize=1, f_bavail=room_bytes - (reserve.stat().st_size if reserve.exists() else 0))
+
+    monkeypatch.setattr(os, "statvfs", describe_disk)
+    folder = Folder(tmp_path)
+    assert not reserve.exists()
+    async with trio.open_nursery() as nursery:
+        nursery.start_soon(folder.renew_reserve)
+        await trio.sleep(10 * RESERVE_RENEWAL_SECONDS)
+        assert reserve.stat().st_size == RESERVE_BYTES // 2, "the running node keeps the other half"
+        room_bytes = 3 * RESERVE_BYTES
+    assert reserve.stat().st_blocks * 512 >= RESERVE_BYTES

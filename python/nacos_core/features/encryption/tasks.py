@@ -32,6 +32,11 @@ _UNUSABLE: Final = Trouble(
     "data_key",
     "the key file of this member cannot be used, so its next start may fail: `nacos-core key status` names the cause",
 )
+_STALLED: Final = Trouble(
+    "encryption_stalled",
+    "this member cannot encrypt its data that is in plain text or has an old key: `nacos-core key status` names the "
+    "cause",
+)
 
 
 class Encryption:
@@ -61,8 +66,9 @@ class Encryption:
         return msgspec.structs.replace(found, problem=self._file_problem or self._rewrite_problem)
 
     def troubles(self) -> list[Trouble]:
-        """Return the trouble of a key file that cannot be used."""
-        return [_UNUSABLE] if self._file_problem else []
+        """Return the troubles of a key file that cannot be used, and of old data that cannot be rewritten."""
+        is_stalled = self._rewrite_problem and self.status.state == "rewriting"
+        return [*([_UNUSABLE] if self._file_problem else []), *([_STALLED] if is_stalled else [])]
 
     async def watch(self) -> None:
         """Follow the key file until cancelled."""
@@ -124,11 +130,11 @@ class Encryption:
         keys = self._keyring.keys
         outdated = {None, *keys.ids[1:]}
         of_log = await self._host.run_in_thread(Log.stored_keys, self._host.storage.place / LOG_FOLDER)
-        await self._rewrite_log([name for name, key_id in of_log if key_id in outdated], len(of_log))
         of_holders = [(holder, await holder.stored_keys()) for holder in self._keyring.holders]
         if keys is not self._keyring.keys:
             return False
         self._record([*of_log, *(each for _, stored in of_holders for each in stored)])
+        await self._rewrite_log([name for name, key_id in of_log if key_id in outdated], len(of_log))
         for holder, stored in of_holders:
             if any(key_id in outdated for _, key_id in stored):
                 await holder.encrypt_again()

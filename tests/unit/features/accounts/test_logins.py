@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING
 
 import pytest
 import trio
+import trio.testing
 
 from nacos_core import _core, limits
 from nacos_core.features.accounts.identity import Password
@@ -49,7 +50,9 @@ class Hashing:
 def hashing(monkeypatch: pytest.MonkeyPatch) -> Iterator[Hashing]:
     made = Hashing()
     monkeypatch.setattr(logins, "verify_password", made.verify)
-    monkeypatch.setattr(os, "cpu_count", lambda: PROCESSORS)
+    monkeypatch.setattr(os, "cpu_count", lambda: 64)
+    monkeypatch.setattr(logins, "usable_processors", lambda: PROCESSORS)
+    monkeypatch.setattr(logins, "memory_bytes_max", lambda: 64 << 30)
     yield made
     made.release.release(1000)
 
@@ -75,6 +78,24 @@ async def test_logins_use_half_of_the_processors_and_a_short_queue(hashing: Hash
                     await trio.sleep(0.001)
     assert hashing.most == PROCESSORS // 2
     assert answers == [True] * limits.LOGINS_WAITING_MAX
+
+
+@pytest.mark.parametrize(("processors", "mebibytes", "count"), [(1, 65536, 1), (64, 256, 1), (64, 1024, 4), (2, 64, 1)])
+async def test_logins_follow_the_processors_and_the_memory_of_the_container(
+    hashing: Hashing, monkeypatch: pytest.MonkeyPatch, processors: int, mebibytes: int, count: int
+) -> None:
+    monkeypatch.setattr(logins, "usable_processors", lambda: processors)
+    monkeypatch.setattr(logins, "memory_bytes_max", lambda: mebibytes << 20)
+    accounts = Accounts(_core.Hub(digest_key=bytes(16), abilities={}, require_tokens=True))
+    accounts.set_administrator(Administrator("nacos", "hash", b"key"))
+    async with trio.open_nursery() as nursery:
+        checks = Logins(nursery=nursery, accounts=accounts, process_events=lambda: None)
+        for number in range(limits.LOGINS_WAITING_MAX):
+            assert checks.check(Password(f"user{number}", "guess"), lambda _: None)
+        await trio.testing.wait_all_tasks_blocked()
+        started_count = trio.testing.active_thread_count()
+        hashing.release.release(limits.LOGINS_WAITING_MAX)
+    assert started_count == count
 
 
 def test_login_beyond_the_queue_gets_429(hashing: Hashing, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:

@@ -284,6 +284,33 @@ def test_binary_files_are_refused_and_others_imported() -> None:
     )
 
 
+def test_refused_files_count_for_the_unpacked_size() -> None:
+    """Otherwise a small archive could unpack gigabytes that are not text."""
+    packed = zipped(*[(f"G/{number}", b"\xff\0\x81" * 200) for number in range(2)])
+    assert len(archive.unpack(packed, 1200).refused) == 2
+    with pytest.raises(ArchiveRefused, match="it holds more than 1199 bytes"):
+        archive.unpack(packed, 1199)
+
+
+def test_files_that_share_their_bytes_are_refused() -> None:
+    buffer = io.BytesIO()
+    with zipfile.ZipFile(buffer, "w") as file:
+        file.writestr("G/a", b"a" * 1000)
+        file.filelist *= 2
+    with pytest.raises(ArchiveRefused, match="its files overlap"):
+        archive.unpack(buffer.getvalue())
+
+
+def test_little_memory_lowers_the_number_of_files() -> None:
+    with pytest.raises(ArchiveRefused, match="it holds 2049 files, over 2048"):
+        archive.unpack(zipped(*[(f"G/{number}", b"") for number in range(2049)]), 1024 * 1024)
+
+
+def test_metadata_with_too_many_lines_is_refused() -> None:
+    with pytest.raises(MetadataIllegal, match="has more than 200000 lines"):
+        archive.unpack(zipped(("G/a", b"a"), (archive.METADATA_V1, b"\n" * 500_000)))
+
+
 def test_too_large_archives_are_refused(monkeypatch: pytest.MonkeyPatch) -> None:
     large = b"\0" * (4 * limits.CONTENT_CHARACTERS_MAX + 1)
     ((group, data_id, why),) = archive.unpack(zipped(("G/a", large))).refused

@@ -18,6 +18,7 @@ from nacos_core.features.config.hiding import (
     hide_pair,
     writes_mask,
 )
+from support.work import within_steps
 
 EXAMPLES = [
     ("properties", "db.password=S3C\nport=1", "db.password=#\nport=1"),
@@ -226,3 +227,17 @@ def test_long_repetition_takes_linear_time(piece):
     """With quadratic time, these would exceed the timeout of the test."""
     content = f"secret: *a\n</a>{piece * (300_000 // len(piece))}"
     assert secret_values.find_secrets(content, "text")[0][0] == len("secret: ")
+
+
+@pytest.mark.parametrize(
+    "piece", ["#name: password value: x\n", "#api:\n#key: \n", "#api: {key: x\r", 'api:\n#key: "x" ']
+)
+def test_secrets_in_a_long_comment_take_linear_work(piece):
+    assert within_steps(500 * 1000, secret_values.find_secrets, "pwd: b\n" + piece * 1000, "yaml")
+
+
+def test_document_in_very_many_json_strings_is_hidden_without_reading_each_level():
+    content = '{"key":1}'
+    for _ in range(100):
+        content = '["' + content.replace("\\", "\\u005c").replace('"', "\\u0022") + '"]'
+    assert within_steps(2000, hide, content, "json", "a") == f'["{MASK}"]'

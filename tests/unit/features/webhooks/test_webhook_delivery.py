@@ -251,6 +251,17 @@ def test_change_that_cannot_be_compared_is_sent_without_its_difference(start, re
         assert receiver.wait(1)[0].json["data"]["difference"] == ""
 
 
+def test_difference_is_computed_once_for_all_targets(start, receiver, monkeypatch) -> None:
+    compared = []
+    monkeypatch.setattr(changes, "hidden_difference", lambda old, new, *_: compared.append(new) or new)
+    with start(1) as cluster:
+        for name in "abcd":
+            add(cluster, receiver.url, name)
+        cluster[0].config.publish("a", "x")
+        assert [each.json["data"]["difference"] for each in receiver.wait(4)] == ["x"] * 4
+    assert compared == ["x"]
+
+
 def switch(cluster, service: str, *, enabled: bool) -> None:
     cluster[0].naming.register(service, "10.0.0.1", 80, ephemeral=False, enabled=enabled)
 
