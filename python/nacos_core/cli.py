@@ -230,6 +230,7 @@ async def _serve(chosen: "Settings", companion: Companion | None) -> None:
                         await trio.sleep_forever()
                     if companion is not None:
                         await companion.before_stop(node)
+                    await node.drain()
             except Exception as error:
                 failure = error  # raised below, because the nursery would wrap it in an exception group
             nursery.cancel_scope.cancel()

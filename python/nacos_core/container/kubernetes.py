@@ -242,6 +242,7 @@ class Pod:
             async with trio.open_nursery() as nursery:
                 nursery.start_soon(self._return_if_removed, node)
                 async for _ in signals:
+                    node.standing.announce_stop()
                     await self._hand_over(node)
 
     async def before_stop(self, node: "Node") -> None:
@@ -253,6 +254,7 @@ class Pod:
             return
         if not found.gives_up(self._number):
             return
+        await node.drain()  # a removed member refuses its clients
         self._refusal = "no leader has answered"
         with trio.move_on_after(LEAVE_SECONDS) as limit:
             await self._hand_over(node)

@@ -52,7 +52,7 @@ class Dispatcher:
             _core.OutdatedPoll: pushes.note_outdated_poll,
             _core.UdpSubscribed: pushes.add_udp_subscription,
             _core.FuzzyWatched: pushes.start_fuzzy_watch,
-            _core.ConnectionReady: _log_connection,
+            _core.ConnectionReady: self._note_connection,
             _core.ConnectionClosed: lambda event: pushes.drop_connection(event.connection),
             _core.InternalError: supervisor.guard("clients", _raise_error),
             _core.PushAcknowledged: self._acknowledge,
@@ -75,6 +75,10 @@ class Dispatcher:
                 self._stalls.record_delay(f"{_describe(event)} kept the node busy", ended - (now - before), ended)
             before = now
 
+    def _note_connection(self, event: "ConnectionReady") -> None:
+        _logger.debug("connection %s of %s", event.connection_id, event.client_version)
+        self._context.standing.note_client(event.client_version)
+
     def _acknowledge(self, event: "PushAcknowledged") -> None:
         if event.body:
             self._context.cluster_query.holdings.acknowledged(event)
@@ -94,7 +98,3 @@ def _describe(event: "Event") -> str:
 
 def _raise_error(event: _core.InternalError) -> None:
     raise RuntimeError(event.reason)
-
-
-def _log_connection(event: "ConnectionReady") -> None:
-    _logger.debug("connection %s of %s", event.connection_id, event.client_version)

@@ -19,6 +19,8 @@ from nacos_core.limits import DISTRO_BEAT_DELETE_SECONDS
 
 SILENT_GRACE_PERIODS_COUNT: Final = 2
 """The Java client needs more than one grace period to give up a member that is paused or has lost its power."""
+AWAITED_GRACE_PERIODS_COUNT: Final = 3
+"""The longest wait for clients that have connected to another member, but are slow to register again."""
 
 
 class Reason(Enum):
@@ -50,6 +52,11 @@ class DepartedOwners:
         self._members = members
         self._timing = timing
         self._absences: dict[tuple[str, int], Absence] = {}
+        self._awaited_until = -inf
+
+    def await_clients(self, until: float) -> None:
+        """Extend the grace periods, because clients that are already connected may register again until this time."""
+        self._awaited_until = max(self._awaited_until, until)
 
     def absence(self, node_id: str, incarnation: int) -> Absence | None:
         """Return the absence of an owner, or None if the owner is present as far as this node knows."""
@@ -65,7 +72,9 @@ class DepartedOwners:
         if majority_since is None:
             return inf
         periods_count = SILENT_GRACE_PERIODS_COUNT if absence.is_silent else 1
-        return max(absence.since, majority_since) + periods_count * self._timing.connection_grace_seconds
+        since, grace_seconds = max(absence.since, majority_since), self._timing.connection_grace_seconds
+        awaited_until = min(self._awaited_until, since + AWAITED_GRACE_PERIODS_COUNT * grace_seconds)
+        return max(since + periods_count * grace_seconds, awaited_until)
 
     def shift(self, seconds: float) -> None:
         """Extend all grace periods by the time for which this node was paused."""

@@ -204,6 +204,10 @@ class DistroDriver:
         """Handle a part of a long message as a sign of life."""
         self._step(Receiving(node_id))
 
+    def await_clients(self, until: float) -> None:
+        """See ``DepartedOwners.await_clients``."""
+        self._machine.departures.await_clients(until)
+
     def set_refusing(self, is_refusing: bool) -> None:
         """Tell the other members whether this node refuses clients. They then take over its addresses."""
         self._step(Refusing(is_refusing), processes_events=False)

@@ -13,7 +13,7 @@ from nacos_core.consensus.distro.members import Liveness
 from nacos_core.errors import NacosCoreError
 from nacos_core.server import responses
 from nacos_core.server.push.leaving import ask_to_reconnect
-from nacos_core.server.standing.moves import Client, Moves
+from nacos_core.server.standing.moves import Client, Moves, late_registration_seconds
 from nacos_core.server.standing.restarts import (
     SETTLE_SECONDS_MAX,
     Restarts,
@@ -115,6 +115,7 @@ class Standing:
         self._first_indexes: dict[str, int] = {}
         """By member: the applied index in its first report."""
         self._restarts = Restarts()
+        self._awaited_until = -inf
         self._refusal = ""
         """Why the node has stopped serving after its start."""
         self._outdone = ""
@@ -206,6 +207,12 @@ class Standing:
         self._is_stopping = True
         self.is_serving = self.is_current = False
         self._hub.set_ready(False)
+
+    def note_client(self, client_version: str) -> None:
+        """Handle a new gRPC connection. Its client may come from a member that has gone, and register later."""
+        if self._cluster is not None and (seconds := late_registration_seconds(client_version)):
+            self._awaited_until = trio.current_time() + seconds
+            self._distro.await_clients(self._awaited_until)
 
     def redirect(self, clients: Iterable[tuple[int, str]], address: str) -> None:
         """Ask clients to move to another server. See ``ask_to_reconnect``."""
@@ -359,6 +366,7 @@ class Standing:
             troubles=tuple(own_troubles(facts)),
             is_stopping=self._has_announced_stop,
             is_settled=not self._unsettled,
+            awaited_seconds=max(0.0, self._awaited_until - trio.current_time()),
         )
 
     async def _collect_reports(self) -> None:
@@ -379,6 +387,8 @@ class Standing:
             return  # its last report expires
         now = trio.current_time()
         self._reports[node_id] = (now, report)
+        if report.awaited_seconds > 0:
+            self._distro.await_clients(now + report.awaited_seconds)
         if self._unsettled:
             self._first_indexes.setdefault(node_id, report.applied_index)
         if report.applied_index > (self._marks[-1][1] if self._marks else self._replica.last_applied):

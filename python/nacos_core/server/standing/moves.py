@@ -25,6 +25,14 @@ _RETURNS_COUNT_MAX: Final = 100_000
 
 _DEAF_CLIENTS: Final = ("Nacos-Python-Client:v", "Nacos-Rust-Client")
 """These official clients ignore requests to move. They take their next server only when the connection ends."""
+_SLOW_CLIENT: Final = "Nacos-Python-Client:v"
+_SLOW_CLIENT_SECONDS: Final = 35.0
+"""This official client registers its instances again only every 30 s."""
+
+
+def late_registration_seconds(client_version: str) -> float:
+    """Return how long after connecting a client may register again, if that can exceed the grace period; else 0."""
+    return _SLOW_CLIENT_SECONDS if client_version.startswith(_SLOW_CLIENT) else 0.0
 
 
 class Client(msgspec.Struct, frozen=True, rename="camel"):

@@ -47,6 +47,8 @@ class StandingReport(msgspec.Struct, frozen=True, array_like=True):
     is_stopping: bool = False
     is_settled: bool = True
     """Its start is over: it has its links, its vote and its data."""
+    awaited_seconds: float = 0.0
+    """How long its newest clients may still take to register their instances again."""
 
 
 class AskStanding(Question[StandingReport], frozen=True, tag="members.standing"):

@@ -147,7 +147,7 @@ class Machine:
         return restore
 
     def stop(self) -> None:
-        """Stop the node gracefully, as SIGTERM does: it transfers its leadership and saves its state."""
+        """Stop the node gracefully, as SIGTERM does: it passes on its leadership and its clients first."""
         if self.process is not None:
             self.timeline.note(self.node_id, "stops gracefully")
             self.process.leaving.set()
@@ -202,6 +202,7 @@ class Machine:
                     self._owner.on_ready(process, nursery)
                     try:
                         await process.leaving.wait()
+                        await process.node.drain()
                     finally:
                         process.nursery = None
                     nursery.cancel_scope.cancel()

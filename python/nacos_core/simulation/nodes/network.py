@@ -2,15 +2,19 @@
 
 from collections import deque
 from collections.abc import Callable
-from typing import Final
+from typing import TYPE_CHECKING, Final
 
 import trio
 
+from nacos_core.consensus.peers.address_book import plain_ip
 from nacos_core.consensus.peers.addresses import PeerAddress
 from nacos_core.consensus.peers.network import Connection, Handler
 from nacos_core.errors import StartError
 from nacos_core.simulation.links import LinkProfile
 from nacos_core.simulation.nodes.scheduling import TrioTimeline
+
+if TYPE_CHECKING:
+    from nacos_core.simulation.nodes.names import CachedNames
 
 WINDOW_BYTES: Final = 256 * 1024
 """Data in transit after which a sender must wait."""
@@ -35,6 +39,8 @@ class Wiring:
         self.sent_count = 0
         self.hosts: dict[str, str] = {}
         """Node ids by host name."""
+        self.names: CachedNames | None = None
+        """How members find each other. None: they have no IP addresses, and host names are always right."""
         self.unpowered: set[str] = set()
         """Machines without power. They do not respond to connection attempts."""
         self.ports: dict[PeerAddress, Port] = {}
@@ -98,6 +104,8 @@ class Wiring:
     def die(self, owner: str, *, is_power_cut: bool) -> None:
         """End all ports and connections of a process. Without a power cut, the operating system closes them."""
         self.ports = {address: port for address, port in self.ports.items() if port.owner != owner}
+        if self.names is not None:
+            self.names.release(owner)
         for end in list(self._open):
             if end.owner == owner:
                 end.die()
@@ -138,7 +146,8 @@ class Wiring:
         here, there = End(self, client_id, server_id, port), End(self, server_id, client_id, port)
         here.other, there.other = there, here
         self._open[here] = self._open[there] = None
-        port.waiting.send_nowait(Connection(there, f"{client_id}:1", False))
+        ip = None if self.names is None else self.names.ip_of(client_id)
+        port.waiting.send_nowait(Connection(there, f"{ip or client_id}:1", False))
         return here
 
     def closed(self, end: "End") -> None:
@@ -332,6 +341,20 @@ class SimulatedNetwork:
 
     async def dial(self, address: PeerAddress) -> Connection:
         """Implement ``Network.dial``. Retry while there is no response."""
+        wiring, names = self._wiring, self._wiring.names
+        if names is None or names.ip_of(self._node_id) is None:  # clients reach the members through a load balancer
+            return await self._dial_host(address)
+        ip = plain_ip(address.host) or names.resolve(address.host, wiring.hosts.get(address.host))
+        if ip is None:
+            await trio.lowlevel.checkpoint()
+            raise OSError(0, "unknown host")
+        while (holder_id := names.holder_of(ip)) is None:  # noqa: ASYNC110 - a free address does not answer
+            await trio.sleep(DIAL_AGAIN_SECONDS)
+        host = next(name for name, node_id in wiring.hosts.items() if node_id == holder_id)
+        connection = await self._dial_host(PeerAddress(host, address.port))
+        return connection._replace(remote=f"{ip}:{address.port}")
+
+    async def _dial_host(self, address: PeerAddress) -> Connection:
         wiring, own_id = self._wiring, self._node_id
         while True:
             other_id = wiring.hosts.get(address.host)
@@ -352,5 +375,7 @@ class SimulatedNetwork:
         """Implement ``Network.listen``."""
         if address in self._wiring.ports:
             raise StartError(f"cannot listen on {address}: the port is in use")
+        if self._wiring.names is not None:
+            self._wiring.names.assign(self._node_id)
         port = self._wiring.ports[address] = Port(self._wiring, self._node_id, address)
         return port

@@ -23,6 +23,7 @@ from nacos_core.simulation.node import NodeProfile
 from nacos_core.simulation.nodes.applications import open_application
 from nacos_core.simulation.nodes.http import ABSENT, OK, send_request
 from nacos_core.simulation.nodes.machine import Machine, Process
+from nacos_core.simulation.promises import restarts
 from nacos_core.simulation.promises.day import RECOVERY_SECONDS, Day
 from nacos_core.simulation.promises.users import CONFIG_PATH, GROUP, INSTANCE_PATH, SERVICE, STALE_SECONDS
 
@@ -551,4 +552,7 @@ EPISODES: Final = {
     "skipped-command": Episode(skip_command),
     "poison-command": Episode(fail_command_everywhere),
     "late-release": Episode(release_late),
+    "cached-names": Episode(restarts.restart_with_cached_names),
+    "late-link": Episode(restarts.restart_with_late_link),
+    "moved-together": Episode(restarts.move_together),
 }
