@@ -758,6 +758,16 @@ class Connections:
 
         Return their number.
         """
+    def end_keep_alive(self) -> None:
+        """Answer all HTTP requests with `Connection: close` from now on."""
+    def refuse_new_clients(self) -> None:
+        """Refuse new gRPC clients from now on. Connected ones are still served."""
+    def dismiss(self, connection: int) -> None:
+        """End the stream of a gRPC client with an error, and its connection after the last open request."""
+    def has_open_request(self, connection: int) -> bool:
+        """Return whether a request of this connection waits for its response."""
+    def busy_count(self, now_ms: int, quiet_ms: int) -> int:
+        """Return the number of connections that wait for a response, or were active within the last `quiet_ms`."""
     def take_unregistered(self) -> str | None:
         """Return the address of the first client that sent a request before its setup. Reported only once."""
     def close(self, connection: int) -> None:

@@ -113,6 +113,10 @@ impl Connections {
         self.0.lock_for(connection).dismiss(connection);
     }
 
+    fn has_open_request(&self, connection: u64) -> bool {
+        self.0.lock_for(connection).has_open_request(connection)
+    }
+
     fn busy_count(&self, now_ms: u64, quiet_ms: u64) -> usize {
         self.0.each().map(|hub| hub.busy_connection_count(now_ms, quiet_ms)).sum()
     }

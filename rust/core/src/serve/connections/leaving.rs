@@ -19,6 +19,11 @@ impl Hub {
         self.with(id, Connection::dismiss);
     }
 
+    /// Return whether a request of this connection waits for its response.
+    pub fn has_open_request(&self, id: ConnectionId) -> bool {
+        self.slot(id).is_some_and(|slot| self.connections[slot].has_open_request())
+    }
+
     /// Return the number of connections that wait for a response, or were active within the last `quiet_ms`.
     pub fn busy_connection_count(&self, now_ms: u64, quiet_ms: u64) -> usize {
         let is_busy = |connection: &Connection| {
