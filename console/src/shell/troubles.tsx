@@ -12,6 +12,8 @@ type Trouble = Data<"/nacos/v3/console/health/troubles">[number];
 const CHINESE: Record<string, string> = {
   address_taken: "{first} 被两个成员同时使用：请用 --advertise 为每个成员指定各自的地址",
   behind: "变更延迟到达或无法到达，存储的数据已过期：请检查磁盘、网络和日志",
+  clock_differs: "该机器的时钟与集群时间不一致：请同步所有成员的时钟；多数成员的时钟保持一致 30 秒后，集群时间会随之校正",
+  clock_needs_upgrade: "该机器的时钟与集群时间不一致：请同步所有成员的时钟；若时钟无误，请运行 `nacos-core cluster finish-upgrade`，以便校正集群时间",
   command_failed: "一项变更在该成员上意外失败，且尚无其他成员确认其数据：请查看其日志",
   copied_folder: "{first} 使用了 {second} 的数据目录的副本：请将其停止，把该目录移到别处后重新启动",
   copy_paused: "该集群从备份恢复，Webhook、定时变更、逐步发布以及写入其他集群目录的备份均已暂停：若它取代原集群，请运行 `nacos-core cluster resume`",

@@ -18,6 +18,7 @@ from nacos_core.features.locks.state import Locks
 from nacos_core.features.namespaces.state import Namespaces
 from nacos_core.limits import FOUND_AT_ONCE_COUNT
 from nacos_core.node.features import make_state_machine
+from nacos_core.replication.log_time import LogTime
 from nacos_core.replication.state_machine import ConfigKey
 
 KINDS: Final = (
@@ -87,6 +88,11 @@ class BackupContent:
         if not counts["ai-resources"]:  # most clusters do not use that registry
             del counts["ai-resources"]
         return counts | {"history-events": self._hub.configs.history_size()[0]}
+
+    @property
+    def shift_ms(self) -> int:
+        """See ``LogTime``."""
+        return self._state[LogTime].shift_ms
 
     def paused(self) -> list[str]:
         """Return the names of everything that a restored copy pauses."""

@@ -12,6 +12,7 @@ from nacos_core.consensus.raft.replica import Replica
 from nacos_core.consensus.raft.snapshots import Snapshot
 from nacos_core.errors import DECODING_ERRORS, NacosCoreError, StartError
 from nacos_core.node.features import make_state_machine
+from nacos_core.replication.log_time import LogTime
 from nacos_core.system.data_keys import Keyring, check_keys
 from nacos_core.system.identity import IDENTITY_FILE, Identity
 from nacos_core.system.storage import LOG_FOLDER
@@ -32,12 +33,14 @@ class Survivor(msgspec.Struct, frozen=True):
     """Index of the last entry; it decides between survivors with the same term."""
     unconfirmed_count: int
     """Number of last entries of which this member does not know whether a majority had them."""
+    shift_ms: int = 0
+    """See ``LogTime``."""
 
     @property
     def changed(self) -> datetime | None:
         """Return the time of the last change, or None if there was none."""
         stamp_ms = self.snapshot.last_stamp_ms
-        return datetime.fromtimestamp(stamp_ms // 1000, UTC) if stamp_ms else None
+        return datetime.fromtimestamp((stamp_ms + self.shift_ms) // 1000, UTC) if stamp_ms else None
 
     @property
     def others(self) -> tuple[str, ...]:
@@ -114,5 +117,10 @@ def _apply_all(log: Log, identity: Identity) -> Survivor:
         replica.apply_some(0)
     frozen = replica.freeze()
     return Survivor(
-        snapshots.decode(frozen.encode()), identity.node_id, frozen.term, frozen.index, frozen.index - known_index
+        snapshots.decode(frozen.encode()),
+        identity.node_id,
+        frozen.term,
+        frozen.index,
+        frozen.index - known_index,
+        state[LogTime].shift_ms,
     )

@@ -54,7 +54,9 @@ def recover(args: argparse.Namespace) -> int:
         keyring = None if args.decrypt else keyring
         if args.data is not None:
             with write_folder(args.data, is_replacing=args.replace) as folders:
-                cluster_id = restore(survivor.snapshot, folders.new, os.urandom, keyring=keyring)
+                cluster_id = restore(
+                    survivor.snapshot, folders.new, os.urandom, keyring=keyring, shift_ms=survivor.shift_ms
+                )
             old = folders.old
     except NacosCoreError as error:
         print_message("cluster recover", str(error))

@@ -91,7 +91,9 @@ def _receive(file: IO[bytes]) -> None:
 
 def _restore(args: argparse.Namespace, content: BackupContent, keyring: Keyring | None) -> int:
     with write_folder(args.data, is_replacing=args.replace) as folders:
-        cluster_id = restore(content.snapshot, folders.new, os.urandom, keyring=keyring, is_copy=True)
+        cluster_id = restore(
+            content.snapshot, folders.new, os.urandom, keyring=keyring, is_copy=True, shift_ms=content.shift_ms
+        )
     if args.json:
         result = {"data": str(args.data), "clusterId": cluster_id, "backup": msgspec.to_builtins(content.description)}
         print_json(result | {"paused": content.paused()} | ({"old": str(folders.old)} if folders.old else {}))

@@ -28,6 +28,8 @@ SEAL_BYTES: Final = 12
 
 
 TOKEN_EXPIRED: Final = "token expired!"
+_LIFE_MS_MAX: Final = (TOKEN_TTL_SECONDS + 86_400) * 1000
+"""A token with a longer life comes from a clock that was ahead. The clocks of members may differ by a day."""
 
 
 class TokenRefused(Exception):
@@ -100,7 +102,7 @@ class Tokens:
             claims = msgspec.json.decode(_decode(payload), type=Claims)
         except ValueError:  # a correct signature, but no token: the key was also used for other data
             raise TokenRefused("token invalid!") from None
-        if claims.exp * 1000 <= now_ms:
+        if not 0 < claims.exp * 1000 - now_ms <= _LIFE_MS_MAX:
             raise TokenRefused(TOKEN_EXPIRED)
         return claims
 

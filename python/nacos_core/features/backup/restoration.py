@@ -60,11 +60,13 @@ def restore(
     keyring: "Keyring | None" = None,
     *,
     is_copy: bool = False,
+    shift_ms: int = 0,
 ) -> str:
     """Write the state into an empty data folder, and return the id of the new cluster.
 
     Node and cluster get new ids, so members of the old cluster refuse the node, and it refuses them. With a keyring,
     the folder is encrypted. With ``is_copy``, the old cluster may still run, so the new one is paused (``copies``).
+    ``shift_ms`` is that of the state's ``LogTime``.
 
     Raises:
         RestorationFailed: the folder is not empty, or it cannot be written.
@@ -76,7 +78,7 @@ def restore(
     member = msgspec.structs.replace(_PLACEHOLDER, node_id=node_id)
     configuration = Configuration(cluster_id, (member,), old.founding_version, is_copy or old.is_paused_copy)
     try:
-        _write(snapshot, _first_index(snapshot, wall_clock()), folder, configuration, keyring)
+        _write(snapshot, _first_index(snapshot, wall_clock(), shift_ms), folder, configuration, keyring)
     except BaseException as error:
         _clear(folder, existed)
         if isinstance(error, OSError | LogError | NacosCoreError):
@@ -85,7 +87,7 @@ def restore(
     return cluster_id
 
 
-def _first_index(snapshot: "Snapshot", now_ms: int) -> int:
+def _first_index(snapshot: "Snapshot", now_ms: int, shift_ms: int) -> int:
     """Return the log index at which the new cluster starts.
 
     Fencing tokens are log indexes. They must exceed those of the old cluster, and those of every cluster that was
@@ -95,7 +97,7 @@ def _first_index(snapshot: "Snapshot", now_ms: int) -> int:
     if by_clock > snapshot.index:
         return by_clock
     # This clock is behind, or that of an earlier restoration was ahead.
-    elapsed = max(0, now_ms - snapshot.last_stamp_ms) * ENTRIES_PER_MS_MAX
+    elapsed = max(0, now_ms - snapshot.last_stamp_ms - shift_ms) * ENTRIES_PER_MS_MAX
     return max(by_clock, snapshot.index + SKIPPED_ENTRIES_COUNT + elapsed)
 
 

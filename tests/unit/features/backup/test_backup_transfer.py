@@ -136,6 +136,20 @@ def test_each_restoration_starts_above_all_earlier_fencing_tokens(tmp_path: Path
             newer = msgspec.structs.replace(SNAPSHOT, index=first + 5, last_stamp_ms=now_ms + 60_000)
 
 
+def test_restorations_of_a_corrected_log_start_at_rising_tokens(tmp_path: Path) -> None:
+    """The cluster was restored with a clock that was a year ahead, and has set its time back since."""
+    now_ms, year_ms = 1_800_000_000_000, 365 * 86_400_000
+    snapshot = msgspec.structs.replace(SNAPSHOT, index=(now_ms + year_ms) * 1000, last_stamp_ms=now_ms + year_ms)
+    indexes = [snapshot.index]
+    for later_ms in (1000, 2000):
+        place = tmp_path / str(later_ms)
+        restore(snapshot, place, os.urandom, lambda: now_ms + later_ms, shift_ms=-year_ms)  # noqa: B023
+        log = Log.open(str(place / LOG_FOLDER))
+        indexes.append(log.snapshot_index)
+        log.close()
+    assert indexes == sorted(set(indexes))
+
+
 def test_restoration_with_a_clock_that_is_behind_still_raises_tokens(tmp_path: Path) -> None:
     snapshot = msgspec.structs.replace(SNAPSHOT, index=2**50)
     restore(snapshot, tmp_path / "data", os.urandom, lambda: 0)

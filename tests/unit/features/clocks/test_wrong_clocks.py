@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 import pytest
 import trio
 
+from nacos_core.features.accounts.tokens import TokenRefused, Tokens
 from nacos_core.features.clocks.rules import find_correction
 from nacos_core.node import open_node
 from nacos_core.system.clock import system_uptime, system_wall_clock
@@ -34,6 +35,13 @@ if TYPE_CHECKING:
 )
 def test_log_follows_only_a_majority_that_agrees(leads_ms: list[int], voters_count: int, correction_ms: int) -> None:
     assert find_correction(leads_ms, voters_count) == correction_ms
+
+
+def test_login_from_the_future_is_refused() -> None:
+    tokens, now_ms = Tokens(bytes(range(32))), 1_800_000_000_000
+    assert tokens.check(tokens.issue("ann", now_ms + 2 * HOUR_MS), now_ms).sub == "ann"
+    with pytest.raises(TokenRefused):
+        tokens.check(tokens.issue("ann", now_ms + 2 * DAY_MS), now_ms)
 
 
 @on_machine

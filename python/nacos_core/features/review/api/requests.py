@@ -11,7 +11,7 @@ from nacos_core.features.config import hiding
 from nacos_core.features.config.difference import unified
 from nacos_core.features.config.discretion import hide_usage
 from nacos_core.features.config.rules import read_message
-from nacos_core.features.review.api.gate import check_time, require_user, validate
+from nacos_core.features.review.api.gate import check_not_early, check_time, require_user, validate
 from nacos_core.features.review.commands import ApproveRequest, RejectRequest, ReviseRequest, WithdrawRequest
 from nacos_core.features.review.edits import DATA_KEY, Action, Edit, Version
 from nacos_core.features.review.state import PENDING, Request, Reviews, Stage
@@ -195,6 +195,7 @@ async def approve_request(call: Call, asked: Approval) -> Deferred:
         raise Denied(f"{REFUSED} User '{user}' cannot approve request {request.id}: {why}.")
     if asked.revision > request.revision:  # the rights were checked for the known one
         raise RequestError(409, CONFLICT, f"request {request.id} has no revision {asked.revision}")
+    check_not_early(call.context, request.at_ms)
 
     def record(stage: "Result") -> None:
         for entry in request.describe_edits() if stage == "applied" else ():
