@@ -179,7 +179,7 @@ class Standing:
                 if self._unsettled:
                     await trio.sleep(_SETTLE_STEP_SECONDS)
         if self._unsettled:
-            _logger.warning("serving, but not ready: %s", self._unsettled)
+            _logger.info("serving, but not ready: %s", self._unsettled)
 
     def open(self) -> None:
         """End the start: serve clients, unless a trouble forbids it."""

@@ -11,6 +11,7 @@ from standardwebhooks import Webhook
 import nacos_core.testing
 from nacos_core.features.webhooks import changes
 from nacos_core.features.webhooks.tasks import delivery
+from nacos_core.server.standing import restarts
 from nacos_core.system.troubles import Trouble
 from support.cluster_process import wait_until
 from support.patience import PATIENCE_S
@@ -162,6 +163,24 @@ def test_cluster_without_a_majority_still_reports_its_trouble(start, receiver) -
         cluster.restart(1)
         cluster.restart(2)
         pass_time(cluster, lambda: receiver.accepted("cluster.recovered"))
+
+
+def test_planned_stop_is_reported_only_if_the_member_stays_away(start, receiver, monkeypatch) -> None:
+    monkeypatch.setattr(restarts, "ABSENCE_SECONDS_MAX", 3600.0)
+    with start(3) as cluster:
+        add(cluster, receiver.url, events="cluster,config")
+        leader = cluster.leader()
+        stopped = (leader + 1) % 3
+        cluster._running.nodes[stopped].standing.announce_stop()
+        cluster.advance(seconds=3)
+        cluster.kill(stopped)
+        cluster.advance(seconds=12)
+        cluster[cluster.leader()].config.publish("marker", "1")
+        pass_time(cluster, lambda: receiver.received)
+        assert not receiver.accepted("cluster.trouble")
+        monkeypatch.setattr(restarts, "ABSENCE_SECONDS_MAX", 10.0)
+        pass_time(cluster, lambda: receiver.accepted("cluster.trouble"))
+    assert "member_missing" in receiver.accepted("cluster.trouble")[0]["kinds"]
 
 
 def test_chat_gets_one_message_for_many_changes_of_its_namespace(start, receiver) -> None:

@@ -1,0 +1,183 @@
+"""Planned restarts in simulated time: when a member is ready, what its clients see, and which troubles are expected."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+import pytest
+import trio
+import trio.testing
+
+from nacos_core.server.standing import driver
+from nacos_core.server.standing.restarts import Restarts, drop_expected, has_successor, why_unsettled
+from nacos_core.server.standing.troubles import Facts, Peer, StandingReport, find_troubles
+from nacos_core.simulation.nodes.applications import open_application
+from nacos_core.simulation.nodes.http import send_request
+from support.distro_nodes import NAMES, Nodes, play
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+
+def up(name: str, *unreached: str, **report: bool) -> Peer:
+    return Peer(name, f"{name}:1", report=StandingReport(unreached=unreached, **report))
+
+
+def gone(name: str, **more: bool) -> Peer:
+    return Peer(name, f"{name}:1", is_reached=False, **more)
+
+
+def at_a(*others: Peer, **own: bool) -> Facts:
+    return Facts(node_id="a", address="a:1", others=others, **own)
+
+
+async def until(is_done: Callable[[], object], seconds: float) -> None:
+    with trio.fail_after(seconds):
+        while not is_done():  # noqa: ASYNC110
+            await trio.sleep(0.05)
+
+
+async def by_role(nodes: Nodes) -> list[str]:
+    """Return the leader, then the followers."""
+    await until(lambda: all(nodes[name].standing.is_current for name in NAMES), 10)
+    return sorted(NAMES, key=lambda name: not nodes[name].raft.is_leader)
+
+
+@pytest.mark.parametrize(
+    ("facts", "missing_count", "reason"),
+    [
+        (at_a(up("b"), up("c")), 0, ""),
+        (at_a(up("b"), gone("c")), 0, "this member does not reach c:1 yet, which other members reach"),
+        (at_a(up("b"), up("c", "a")), 0, "c:1 does not reach this member yet"),
+        (at_a(up("b"), Peer("c", "c:1")), 0, "c:1 has not answered yet"),
+        (at_a(gone("b"), gone("c", is_linked=True, is_steady=False)), 0, "c:1 has not answered yet"),
+        (at_a(up("b"), Peer("c", "c:1", can_report=False)), 0, ""),
+        (at_a(up("b", "c"), gone("c")), 0, ""),
+        (at_a(gone("b"), gone("c"), has_leader=False), 0, ""),
+        (at_a(up("b"), up("c"), has_leader=False), 0, "this member does not know the leader yet"),
+        (at_a(up("b"), up("c"), is_voter=False), 0, "this member has no vote yet"),
+        (at_a(up("b"), up("c")), 1, "this member does not have all changes yet"),
+    ],
+)
+def test_started_member_waits_for_links_vote_and_data(facts: Facts, missing_count: int, reason: str) -> None:
+    assert why_unsettled(facts, missing_count) == reason
+
+
+def test_members_that_stop_too_take_no_clients() -> None:
+    assert has_successor(at_a(up("b"), gone("c")))
+    assert not has_successor(at_a(up("b", is_stopping=True), gone("c")))
+
+
+def test_troubles_of_a_restart_are_expected_for_five_minutes() -> None:
+    restarts = Restarts()
+
+    def unexpected(facts: Facts, now: float) -> list[str]:
+        restarts.update(facts, now)
+        return [each.kind for each in drop_expected(find_troubles(facts), restarts.addresses(now))]
+
+    stopped, crashed = at_a(up("b", "c"), gone("c", has_left=True)), at_a(up("b", "c"), gone("c"))
+    assert unexpected(stopped, 0) == unexpected(crashed, 299) == []
+    assert unexpected(at_a(up("b", "c"), up("c", "b", is_settled=False)), 299) == []
+    assert unexpected(at_a(gone("b"), gone("c", has_left=True)), 299) == ["member_missing"]
+    assert unexpected(stopped, 300) == ["member_missing", "no_spare"]
+    assert unexpected(at_a(up("b"), up("c")), 301) == []
+    assert unexpected(crashed, 302) == ["member_missing", "no_spare"]
+    assert unexpected(stopped, 303) == []
+
+
+@pytest.mark.parametrize("is_mended", [True, False])
+def test_member_without_a_link_serves_but_is_not_ready(is_mended: bool, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(driver, "SETTLE_SECONDS_MAX", 12.0)
+
+    async def story(nodes: Nodes) -> None:
+        _, other, own = await by_role(nodes)
+        nodes.kill(own)
+        nodes.separate(own, other)
+        await nodes.start(own)
+        standing = nodes[own].standing
+        await trio.sleep(4)
+        assert (standing.is_serving, standing.is_ready) == (True, False)
+        assert standing.why_not_ready() == f"this member does not reach {other}:8848 yet, which other members reach"
+        if is_mended:
+            nodes.heal()
+        await until(lambda: standing.is_ready, 4.5 if is_mended else 6)
+        assert is_mended or "link_broken" in [each.kind for each in standing.troubles()]
+
+    play(story)
+
+
+def test_announced_stop_ends_readiness_and_keep_alive() -> None:
+    async def story(nodes: Nodes) -> None:
+        ours, theirs = trio.testing.memory_stream_pair()
+        async with trio.open_nursery() as nursery, ours:
+            nursery.start_soon(nodes["n1"].serve_stream, theirs)
+            request = b"GET /nacos/v1/ns/instance/list?serviceName=orders HTTP/1.1\r\nHost: a\r\n\r\n"
+            await ours.send_all(request)
+            assert b"Connection: close" not in await ours.receive_some()
+            nodes["n1"].standing.announce_stop()
+            await ours.send_all(request)
+            answer = b"".join([part async for part in ours])
+        assert answer.startswith(b"HTTP/1.1 200")
+        assert b"Connection: close" in answer
+        assert (nodes["n1"].standing.is_ready, nodes["n1"].standing.why_not_ready()) == (False, "this node is stopping")
+
+    play(story)
+
+
+def test_stop_answers_long_polls_and_writes_in_flight() -> None:
+    async def story(nodes: Nodes) -> None:
+        leader, _, own = await by_role(nodes)
+        process = nodes.machines[own].process
+        ours, theirs = trio.testing.memory_stream_pair()
+        statuses = []
+
+        async def write() -> None:
+            fields = {"dataId": "late", "group": "G", "content": "1"}
+            response = await send_request(process, "POST", "/nacos/v1/cs/configs", fields)
+            statuses.append(response and response.status)
+
+        async with trio.open_nursery() as nursery, ours:
+            nursery.start_soon(nodes[own].serve_stream, theirs)
+            form = "Listening-Configs=app%02G%02%01"
+            head = "POST /nacos/v1/cs/configs/listener HTTP/1.1\r\nHost: a\r\nLong-Pulling-Timeout: 30000\r\n"
+            head += f"Content-Type: application/x-www-form-urlencoded\r\nContent-Length: {len(form)}\r\n"
+            await ours.send_all(f"{head}\r\n{form}".encode())
+            nodes.machines[leader].process.stalled_until = trio.current_time() + 0.25
+            nursery.start_soon(write)
+            await trio.sleep(0.1)
+            await nodes[own].drain()
+            assert nodes[own].config.get("late", group="G") is not None
+            assert b"".join([part async for part in ours]).startswith(b"HTTP/1.1 200")
+        assert statuses == [200]
+
+    play(story)
+
+
+def test_client_with_one_address_delays_the_stop_only_briefly() -> None:
+    async def story(nodes: Nodes) -> None:
+        leader, *_ = await by_role(nodes)
+        async with open_application(nodes.wiring, "app", [leader]) as client:
+            await client.naming.register("orders", "10.0.0.1", 80)
+            with trio.fail_after(10):
+                await nodes[leader].drain()
+            assert not nodes[leader].raft.is_leader
+            assert nodes[leader].hub.connections.clients() == []
+            assert all(nodes.listed(name) == ["10.0.0.1"] for name in NAMES)
+
+    play(story)
+
+
+def test_instances_wait_for_a_client_that_registers_late() -> None:
+    """The official Python client has connected to one member. The other one must keep its instance as well."""
+
+    async def story(nodes: Nodes) -> None:
+        leader, other, own = await by_role(nodes)
+        await nodes[own].naming.register("orders", "10.0.0.1", 80)
+        await until(lambda: nodes.listed(leader) and nodes.listed(other), 1)
+        nodes.kill(own)
+        nodes[other].standing.note_client("Nacos-Python-Client:v3.2.0")
+        await trio.sleep(34)
+        assert nodes.listed(leader) == nodes.listed(other) == ["10.0.0.1"]
+        await until(lambda: not nodes.listed(leader) and not nodes.listed(other), 4)
+
+    play(story)
