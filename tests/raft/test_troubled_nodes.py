@@ -10,6 +10,7 @@ import trio
 from nacos_core.consensus.raft.configuration import RemoveMember
 from nacos_core.errors import DiskFull, MembershipRefused
 from nacos_core.features.config.commands import SetConfigQuota
+from nacos_core.limits import DISTRO_LOAD_SECONDS
 from nacos_core.replication.proposals import Proposer
 from support.distro_nodes import NAMES, Nodes, play
 
@@ -114,6 +115,7 @@ def test_member_without_a_leader_serves_its_last_write() -> None:
         nodes.machines[name].start()
         await until(lambda: nodes.machines[name].process and nodes[name].raft.is_asking_leader)
         await until(lambda: not nodes[name].raft.catching_up_reason(), 3.1)
+        await trio.sleep(DISTRO_LOAD_SECONDS - 5)  # the others are silent, and may have instances
         await until(lambda: nodes[name].is_ready)
         assert content(nodes, name) == b"last"
 

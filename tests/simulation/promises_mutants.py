@@ -209,7 +209,7 @@ MUTANTS = [
     Mutant(expire_without_majority, "isolation", (LISTS,)),
     Mutant(overlook_own_pause, "pause", (LISTS,)),
     Mutant(expect_no_moves_after_refusals, "failed-command", (LISTS,)),
-    Mutant(take_silence_for_a_stop, "silent-peers", (LISTS,)),
+    Mutant(take_silence_for_a_stop, "silent-peers", (LISTS, READY)),
     Mutant(start_without_saved_instances, "full-restart", (LISTS,)),
     Mutant(restore_any_saved_instances, "full-restart", (LISTS,)),
     # Clients and readiness

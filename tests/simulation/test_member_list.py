@@ -425,10 +425,11 @@ async def start_unused(site: Site, host: str) -> object:
 async def grow_after_an_unused_cluster(site: Site) -> None:
     """Node c has the data. It gets the list after a and b have formed a cluster from an unused folder."""
     await site.form("c")
+    used = site.stop("c")  # a real single node has no port for peers either
     site.start("a", "abc", folder=await start_unused(site, "a"))
     site.start("b", "abc")
     await site.ready("ab")
-    site.start("c", "abc", folder=site.stop("c"))
+    site.start("c", "abc", folder=used)
     await site.until(lambda: "c" in site.errors or len(site.errors) == 2, 10)
     assert "c" not in site.errors, "the node with the data has yielded"
 
@@ -461,8 +462,10 @@ async def test_unused_member_that_has_yielded_does_not_serve_again(site: Site) -
     await site.until(lambda: len(site.errors) == 2, 0.4)
 
 
-@pytest.mark.parametrize("order", ["together", "unused first", "cut"])
-@pytest.mark.parametrize("is_copy", [False, True])
+@pytest.mark.parametrize(
+    ("order", "is_copy"),
+    [("together", False), ("unused first", True), ("cut", False), slow("together", True), slow("cut", True)],
+)
 @simulated
 async def test_unused_node_yields_although_it_is_first(site: Site, order: str, is_copy: bool) -> None:
     site.start("a")
@@ -490,9 +493,9 @@ async def test_unused_node_yields_although_it_is_first(site: Site, order: str, i
 @pytest.mark.parametrize("kind", ["persistent instance", "removed configuration", "write before a crash"])
 @simulated
 async def test_any_write_of_a_user_outranks_an_unused_node(site: Site, kind: str) -> None:
-    site.start("a", "ab", folder=await start_unused(site, "a"))
+    unused = await start_unused(site, "a")
     site.start("b")
-    await site.ready("ab")
+    await site.ready("b")
     if kind == "persistent instance":
         await site["b"].naming.register("orders", "10.0.0.1", 80, ephemeral=False)
     else:
@@ -501,7 +504,10 @@ async def test_any_write_of_a_user_outranks_an_unused_node(site: Site, kind: str
         await site["b"].config.remove("app")
     if kind != "write before a crash":
         await trio.sleep(0.5)
-    site.start("b", "ab", folder=site.stop("b"))
+    used = site.stop("b")
+    site.start("a", "ab", folder=unused)
+    await site.ready("a")
+    site.start("b", "ab", folder=used)
     await site.until(lambda: site.errors)
     assert [*site.errors] == ["a"]
 

@@ -1,10 +1,11 @@
 """How much of users' data a node holds. It decides between rivals, and operators see it before they move a folder."""
 
-from datetime import UTC, datetime
 from enum import IntEnum
 from typing import Annotated, Final
 
 import msgspec
+
+from nacos_core.system.clock import timestamp
 
 LAST_DATE_MS: Final = 253_402_300_799_000
 """The end of the year 9999."""
@@ -44,7 +45,7 @@ def describe(holdings: Holdings | None) -> str:
         return "an unknown amount of data, because its version is older"
     text = _count(holdings.configs_count, "configuration")
     if holdings.changed_ms:
-        text += f" (last change {datetime.fromtimestamp(holdings.changed_ms // 1000, UTC):%Y-%m-%d %H:%M:%S} UTC)"
+        text += f" (last change {timestamp(holdings.changed_ms)})"
     if holdings.others_count:
         text += f" and {_count(holdings.others_count, 'other item')}"
     if holdings.unapplied_count:

@@ -190,6 +190,6 @@ def _stop(own: Introduction, rival: Introduction, found: Mapping[str, Introducti
         problem = f"this node has an old copy of a data folder: {rival.address} knows newer members of cluster {ours}"
     return Stop(
         f"{problem}. {_describe_sides(own, rival, found)}. To go on with the data of {rival.address}, move the data "
-        "folder of this node aside and start it again: it then joins. To go on with the data of this node instead, stop "
-        "the others, move their folders aside, and start this node first"
+        "folder of this node aside and start it again: it then joins. To go on with the data of this node instead, "
+        "stop the others, move their folders aside, and start this node first"
     )
