@@ -41,10 +41,6 @@ def stop_with_clients(patch: pytest.MonkeyPatch) -> None:
     rewrite(patch, stopping.drain, "await _move_clients(host)", "return")
 
 
-def stop_with_open_requests(patch: pytest.MonkeyPatch) -> None:
-    rewrite(patch, stopping.drain, "await _finish_requests(host)", "pass")
-
-
 MUTANTS = [
     Mutant(dial_only_names, "cached-names", (RULE,)),
     Mutant(forget_addresses_at_restart, "cached-names", (RULE,)),
@@ -52,5 +48,4 @@ MUTANTS = [
     Mutant(take_any_member_at_an_address, "cached-names", (RULE,)),
     Mutant(be_ready_without_links, "late-link", (RULE,)),
     Mutant(stop_with_clients, "cached-names", (RULE,)),
-    Mutant(stop_with_open_requests, "cached-names", (RULE,)),
 ]

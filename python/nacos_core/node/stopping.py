@@ -59,6 +59,7 @@ async def _move_clients(host: "Host") -> None:
     step_count = max(_STEP_COUNT_MIN, -(-len(connections.clients()) // _STEPS_COUNT))
     due: dict[int, float] = {}
     """By connection: when it is ended if it is still open."""
+    deaf: set[int] = set()
     open_until = -inf
     with trio.move_on_after(_STEPS_COUNT * _STEP_SECONDS + FOLLOW_SECONDS + QUIET_MS / 1000):
         while standing.has_successor():
@@ -66,9 +67,13 @@ async def _move_clients(host: "Host") -> None:
             if not clients and now >= open_until:
                 break
             for connection in [each for each in clients if each not in due][:step_count]:
-                follows = standing.ask_to_leave(connection, clients[connection])
-                due[connection] = now + FOLLOW_SECONDS if follows else now
-            for connection in [each for each in clients if now >= due.get(each, inf)]:
+                due[connection] = now + FOLLOW_SECONDS
+                if not standing.ask_to_leave(connection, clients[connection]):
+                    deaf.add(connection)
+            # The official Python client cancels its open requests as soon as it has a new connection.
+            idle = {each for each in deaf if not connections.has_open_request(each)}
+            deaf -= idle
+            for connection in [each for each in clients if each in idle or now >= due.get(each, inf)]:
                 due[connection] = inf
                 connections.dismiss(connection)
                 # Some clients connect to the same address once more, and move only after a refusal.

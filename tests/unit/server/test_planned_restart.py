@@ -8,7 +8,7 @@ import pytest
 import trio
 import trio.testing
 
-from nacos_core.server.standing import driver
+from nacos_core.server.standing import driver, moves
 from nacos_core.server.standing.restarts import Restarts, drop_expected, has_successor, why_unsettled
 from nacos_core.server.standing.troubles import Facts, Peer, StandingReport, find_troubles
 from nacos_core.simulation.nodes.applications import open_application
@@ -163,6 +163,25 @@ def test_client_with_one_address_delays_the_stop_only_briefly() -> None:
             assert not nodes[leader].raft.is_leader
             assert nodes[leader].hub.connections.clients() == []
             assert all(nodes.listed(name) == ["10.0.0.1"] for name in NAMES)
+
+    play(story)
+
+
+def test_client_that_ignores_requests_is_dismissed_after_its_write(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(moves, "_DEAF_CLIENTS", ("Nacos-Python-Client",))
+
+    async def story(nodes: Nodes) -> None:
+        leader, _, own = await by_role(nodes)
+        async with open_application(nodes.wiring, "app", [own]) as client, trio.open_nursery() as nursery:
+            await client.config.publish("app", "first")
+            nodes.machines[leader].process.stalled_until = trio.current_time() + 0.25
+            nursery.start_soon(client.config.publish, "app", "second")
+            await trio.sleep(0.05)
+            nursery.start_soon(nodes[own].drain)
+            await trio.sleep(0.15)
+            ((connection, _),) = nodes[own].hub.connections.clients()
+            assert nodes[own].hub.connections.push(connection, "ClientDetectionRequest", "internal", b"{}") is not None
+            await until(lambda: not nodes[own].hub.connections.clients(), 1)
 
     play(story)
 
