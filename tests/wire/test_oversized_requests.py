@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING
 import pytest
 
 from nacos_core._core import BULK_VALUES_COUNT_MAX, JSON_VALUES_COUNT_MAX
+from nacos_core.features.ai import archives
 from nacos_core.server.sizes import TEXT_CHARACTERS_MAX, WILDCARDS_COUNT_MAX
 from wire import phrases
 from wire.client import GrpcConnection, call_http
@@ -91,3 +92,22 @@ def test_values_within_a_content_do_not_count(node: NodeProcess, connection: Grp
     change = {"dataId": phrases.unique("many"), "revision": "", "content": MANY, "type": "text"}
     body = json.dumps({"publish": [change]}).encode()
     assert call_http(node.port, "POST", f"{ADMIN}/cs/apply", form=body).status == 200
+
+
+@pytest.mark.parametrize("method", ["PUT", "DELETE"])
+def test_batch_of_metadata_counts_instances_times_keys(
+    node: NodeProcess, connection: GrpcConnection, method: str
+) -> None:
+    service = {"serviceName": phrases.unique("many")}
+    instances = [{"ip": "10.0.0.1", "port": port} for port in range(1, 1002)]
+    batch = service | {"type": "batchRegisterInstance", "instances": instances}
+    assert connection.call("BatchInstanceRequest", batch).body["success"]
+    metadata = {"metadata": ",".join(f"k{number}=1" for number in range(100))}
+    answer = call_http(node.port, method, f"{ADMIN}/ns/instance/metadata/batch", service, metadata)
+    assert (answer.status, "1001 instances with 100 keys each are over 100000 pairs" in answer.text) == (400, True)
+
+
+def test_manifest_with_too_many_values_is_not_decoded(node: NodeProcess) -> None:
+    packed, headers = archives.pack({"manifest.json": MANY.encode()}), {"Content-Type": "application/zip"}
+    answer = call_http(node.port, "POST", f"{ADMIN}/ai/agentspecs/upload", form=packed, headers=headers)
+    assert (answer.status, f"more than {JSON_VALUES_COUNT_MAX} JSON values" in answer.text) == (400, True)

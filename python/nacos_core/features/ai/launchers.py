@@ -25,19 +25,26 @@ _LAUNCHERS: Final = {
 _SOURCE_OPTIONS: Final = ("--from", "--package", "-p")
 """Options that name the package. The name of its program follows."""
 _SIGNS_OF_VALUE: Final = frozenset({"format", "valueHint", "choices", "placeholder", "isSecret"})
+FILLED_CHARACTERS_MAX: Final = 64 * 1024
+"""Total length of the values in one template. It could repeat a long value thousands of times."""
 
 _find_variables = re.compile(r"\{([^{}]+)\}")
-_find_version = re.compile(r"(?<=.)(\[|@|==|:[^/]*\Z)").search
+_find_separator = re.compile(r"\[|@|==").search
 
 
 def fill_in(template: str, variables: Object) -> tuple[str, list[str]]:
     """Replace ``{name}`` by the value or default of a variable. Return the text, and the names that have neither."""
     missing: list[str] = []
+    filled_count = 0
 
     def replace(found: re.Match[str]) -> str:
+        nonlocal filled_count
         if (variable := variables.get(found[1])) is None:
             return found[0]
         if value := variable.get("value") or variable.get("default"):
+            filled_count += len(str(value))
+            if filled_count > FILLED_CHARACTERS_MAX:
+                raise refuse("variables", f"put more than {FILLED_CHARACTERS_MAX} characters into {template[:40]!r}")
             return str(value)
         missing.append(found[1])
         return _placeholder(found[1])
@@ -75,7 +82,8 @@ def build_command(package: Object, path: str) -> Object:
         identifier = identifier if not place or identifier.startswith(f"{place}/") else f"{place}/{identifier}"
     elif registry:  # the default registry of a client may have another package with this name
         options.append(f"{launcher.registry_option}={registry}{'' if '/' in place else launcher.registry_path}")
-    version = "" if _find_version(identifier.partition("[")[0]) else package.get("version", "")
+    without_extras = identifier.partition("[")[0]
+    version = package.get("version", "") if _without_version(without_extras) == without_extras else ""
     reference = f"{identifier}{':' if kind == 'oci' else '@'}{version}" if version else identifier
     own = [word for each in package.get("packageArguments", ()) for word in _to_words(each, is_for_runtime=False)]
     words = [*options, *_place_package(given, reference, path), *(["--"] if kind == "nuget" and own else []), *own]
@@ -99,8 +107,9 @@ def _place_package(words: list[str], reference: str, path: str) -> list[str]:
 
 
 def _without_version(reference: str) -> str:
-    found = _find_version(reference)
-    return reference[: found.start()] if found else reference
+    found = _find_separator(reference, 1)
+    colon = reference.find(":", max(reference.rfind("/"), 1))  # one before a slash belongs to the port of a registry
+    return reference[: min(found.start() if found else len(reference), colon if colon > 0 else len(reference))]
 
 
 def _build_environment(package: Object) -> dict[str, str]:

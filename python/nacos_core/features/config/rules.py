@@ -129,7 +129,7 @@ def check_attributes(attributes: "Mapping[str, str | None]") -> None:
         ConfigRefused: an attribute or a tag is too long, or there are too many tags.
     """
     if tags := attributes.get("tags"):
-        each_tag = tags.split(",")
+        each_tag = tags.split(",", CONFIG_TAGS_COUNT_MAX)
         if len(each_tag) > CONFIG_TAGS_COUNT_MAX:
             raise ConfigRefused(f"too much config_tags, over {CONFIG_TAGS_COUNT_MAX}")
         for tag in each_tag:

@@ -155,3 +155,17 @@ def test_unusable_file_is_refused_with_the_field(fields: dict[str, Any], field: 
 @pytest.mark.parametrize("own", [{"protocol": "stdio"}, {"remoteServerConfig": {}}, {"localServerConfig": {}}])
 def test_specification_of_nacos_with_packages_is_not_converted(own: dict[str, Any]) -> None:
     assert not server_json.is_standard(json.dumps({"packages": [PACKAGE], **own}).encode())
+
+
+def test_identifier_with_very_many_colons_takes_linear_time() -> None:
+    """With quadratic time, this would exceed the timeout of the test."""
+    identifier = ":" * 1_000_000 + "/a"
+    assert command_of(PYPI | {"identifier": identifier, "version": "1", "transport": {"type": "stdio"}})["args"] == [
+        f"{identifier}@1"
+    ]
+
+
+def test_template_cannot_multiply_a_long_value() -> None:
+    remote = {"type": "sse", "url": "http://a/" + "{v}" * 1000, "variables": {"v": {"value": "x" * 1000}}}
+    with pytest.raises(Refused, match="put more than 65536 characters into"):
+        convert(remotes=[remote])

@@ -24,6 +24,11 @@ from nacos_core.server.parameters import ALWAYS, Input, Parameters, converted, t
 from nacos_core.server.responses import NOT_FOUND, VALIDATION
 from nacos_core.server.writers import RequestError
 
+BATCH_PAIRS_COUNT_MAX: Final = 100_000
+"""Instances of a batch times the keys of its metadata. Every member applies a batch in one step."""
+_EXPLAINED_COUNT_MAX: Final = 200
+"""A removal of more pairs is not checked for having an effect, because each check scans the service."""
+
 
 class _ListedInstance(msgspec.Struct, rename="camel"):
     """An instance in the list of a batch."""
@@ -87,7 +92,8 @@ def strip_metadata(call: Call, asked: Batch) -> Deferred:
     """Remove pairs that were added to the metadata of several instances. Only their names matter."""
     chosen, keys = _choose(call, asked), list(asked.metadata or {})
     shown = [(each, key) for each in chosen for key in keys if key in each.metadata]
-    if shown and may_read_services(call, *asked.service) and all(_is_registered(call, asked, *it) for it in shown):
+    is_explained = 0 < len(shown) <= _EXPLAINED_COUNT_MAX and may_read_services(call, *asked.service)
+    if is_explained and all(_is_registered(call, asked, *each) for each in shown):
         text = f"nothing was removed: '{shown[0][1]}' comes from the registration, so register the instance without it"
         raise RequestError(400, INSTANCE_METADATA, text)
     return _change(call, asked, chosen, StripMetadata(_names(chosen), keys))
@@ -107,6 +113,9 @@ def _choose(call: Call, asked: Batch) -> list[Instance]:
     if not chosen:
         text = f"service {grouped(asked.service)} has {'none of these instances' if places else 'no instances'}"
         raise RequestError(404, NOT_FOUND, f"nothing was changed: {text}")
+    if len(chosen) * (keys_count := len(asked.metadata or {})) > BATCH_PAIRS_COUNT_MAX:
+        text = f"{len(chosen)} instances with {keys_count} keys each are over {BATCH_PAIRS_COUNT_MAX} pairs"
+        raise RequestError(400, VALIDATION, f"{text}: change fewer instances or keys at once")
     return chosen
 
 
