@@ -763,7 +763,7 @@ class Connections:
     def refuse_new_clients(self) -> None:
         """Refuse new gRPC clients from now on. Connected ones are still served."""
     def dismiss(self, connection: int) -> None:
-        """End the stream of a gRPC client with an error, and its connection after the last open request."""
+        """End the stream of a gRPC client with an error. If it has none, end its connection after the open requests."""
     def has_open_request(self, connection: int) -> bool:
         """Return whether a request of this connection waits for its response."""
     def busy_count(self, now_ms: int, quiet_ms: int) -> int:

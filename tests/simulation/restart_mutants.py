@@ -26,7 +26,7 @@ def forget_addresses_at_restart(patch: pytest.MonkeyPatch) -> None:
 
 
 def pass_on_no_addresses(patch: pytest.MonkeyPatch) -> None:
-    patch.setattr(AddressKeeper, "_take", lambda self, sender_id, notice: None)
+    patch.setattr(AddressKeeper, "take", lambda self, sender_id, notice: None)
 
 
 def take_any_member_at_an_address(patch: pytest.MonkeyPatch) -> None:

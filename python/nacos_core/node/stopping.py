@@ -58,7 +58,7 @@ async def _move_clients(host: "Host") -> None:
     standing.refuse_new_clients()
     step_count = max(_STEP_COUNT_MIN, -(-len(connections.clients()) // _STEPS_COUNT))
     due: dict[int, float] = {}
-    """By connection: when it is ended if it is still open."""
+    """By connection: when it is dismissed if it is still open. The first time ends only its stream."""
     deaf: set[int] = set()
     open_until = -inf
     with trio.move_on_after(_STEPS_COUNT * _STEP_SECONDS + FOLLOW_SECONDS + QUIET_MS / 1000):
@@ -74,10 +74,10 @@ async def _move_clients(host: "Host") -> None:
             idle = {each for each in deaf if not connections.has_open_request(each)}
             deaf -= idle
             for connection in [each for each in clients if each in idle or now >= due.get(each, inf)]:
-                due[connection] = inf
+                due[connection] = now + QUIET_MS / 1000
                 connections.dismiss(connection)
                 # Some clients connect to the same address once more, and move only after a refusal.
-                open_until = now + QUIET_MS / 1000
+                open_until = due[connection]
             host.process_events()
             await trio.sleep(_STEP_SECONDS)
     if due:

@@ -10,7 +10,8 @@ from nacos_core.consensus.peers.declarations import Notice
 from nacos_core.errors import DECODING_ERRORS
 
 if TYPE_CHECKING:
-    from nacos_core.consensus.membership.driver import ClusterDriver
+    from collections.abc import Callable
+
     from nacos_core.consensus.peers.transport import Peers
     from nacos_core.system.clock import WallClock
     from nacos_core.system.services import ThreadRunner
@@ -49,16 +50,11 @@ class AddressKeeper:
         self._changed = trio.Event()
         self.book.listeners.append(lambda host: self._changed.set())  # the event is replaced
 
-    def attach(self, cluster: "ClusterDriver") -> None:
-        """Send the addresses of all connected members to all members after each new connection."""
-
-        def share(node_id: str) -> None:
-            if ips := self._peers.reached_ips():
-                for state in self._peers.states():
-                    cluster.send(state.node_id, ReachedAddresses(ips))
-
-        cluster.when_connected(share)
-        cluster.listen(ReachedAddresses, self._take)
+    def share(self, send: "Callable[[str, Notice], object]") -> None:
+        """Send the addresses of all connected members to all members. Call this after each new connection."""
+        if ips := self._peers.reached_ips():
+            for state in self._peers.states():
+                send(state.node_id, ReachedAddresses(ips))
 
     async def run(self) -> None:
         """Save the book after each new address, until cancelled."""
@@ -71,7 +67,8 @@ class AddressKeeper:
             except OSError as error:
                 _logger.warning("cannot save the addresses of the members, so the next start needs DNS: %s", error)
 
-    def _take(self, sender_id: str, notice: ReachedAddresses) -> None:
+    def take(self, sender_id: str, notice: ReachedAddresses) -> None:
+        """Note the addresses of the members to which this node has no connection."""
         reached = self._peers.reached_ips()
         for host, ip in notice.ips.items():
             if host not in reached:

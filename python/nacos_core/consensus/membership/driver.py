@@ -10,7 +10,7 @@ import trio
 
 from nacos_core._core import LogError, LogFailed
 from nacos_core.consensus.distro.messages import Load, Message
-from nacos_core.consensus.membership.address_driver import AddressKeeper
+from nacos_core.consensus.membership.address_driver import AddressKeeper, ReachedAddresses
 from nacos_core.consensus.membership.enrolment_driver import Enrolment
 from nacos_core.consensus.membership.requests import (
     ChangeMembers,
@@ -145,7 +145,8 @@ class ClusterDriver(Listener):
             TransferLeadership: self._handle_transfer,
         }
         if addresses is not None:
-            addresses.attach(self)
+            self.when_connected(lambda node_id: addresses.share(self.send))
+            self.listen(ReachedAddresses, addresses.take)
 
     def set_distro(self, distro: DistroPeer) -> None:
         """Set the handler of registration messages. Call this before ``attach``."""

@@ -295,13 +295,13 @@ impl Connection {
         self.is_closing = true;
     }
 
-    /// End the stream of a gRPC client with an error, and the connection after its last open call.
+    /// End the stream of a gRPC client with an error. If it has no stream, end the connection after its last open call.
     pub fn dismiss(&mut self, state: &mut State) {
         let Engine::Grpc(inner) = &mut self.engine else { return };
-        if let Some(stream) = inner.stream.take() {
-            inner.engine.finish(stream, Status::new(Status::UNAVAILABLE, "the server is stopping"));
+        match inner.stream.take() {
+            Some(stream) => inner.engine.finish(stream, Status::new(Status::UNAVAILABLE, "the server is stopping")),
+            None => inner.engine.go_away(),
         }
-        inner.engine.go_away();
         self.drive_grpc(state);
     }
 

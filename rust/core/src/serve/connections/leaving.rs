@@ -14,7 +14,8 @@ impl Hub {
         self.state.stores.write().admits_clients = false;
     }
 
-    /// Make a gRPC client reconnect although it ignores requests to move. Its open requests are still answered.
+    /// Make a gRPC client reconnect although it ignores requests to move. The first call ends its stream, while
+    /// its requests are still answered. The second one ends the connection after its last open request.
     pub fn dismiss(&mut self, id: ConnectionId) {
         self.with(id, Connection::dismiss);
     }
