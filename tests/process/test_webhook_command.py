@@ -91,7 +91,7 @@ def test_review_and_rollout_reach_a_receiver_with_a_private_certificate(start_no
     assert not [each for each in ("hunter", "t0ken", secret, "Traceback") if each in f"{events} {node.errors}"]
 
 
-def test_waiting_events_survive_a_restore(start_node, tmp_path) -> None:
+def test_waiting_events_survive_a_restore(start_node, tmp_path, capsys) -> None:
     options = ("--webhook-networks", "127.0.0.1/32")
     node = start_node(*options)
     with Receiver() as receiver:
@@ -103,7 +103,11 @@ def test_waiting_events_survive_a_restore(start_node, tmp_path) -> None:
         node.kill()
         receiver.status = 200
         assert cli.main(["restore", str(tmp_path / "backup"), "--data", str(tmp_path / "copy" / "data")]) == 0
-        wait_published(start_node(*options, name="copy"), "after", "x")
+        assert "webhook ci" in capsys.readouterr().out
+        copy = start_node(*options, name="copy")
+        wait_published(copy, "after", "x")
+        assert "copy_paused" in str(call_http(copy.port, "GET", "/nacos/v3/console/health/troubles").json)
+        assert cli.main(["cluster", "resume", "--server", copy.address]) == 0
         wait_until(lambda: len(receiver.accepted("config.changed")) == 2, PATIENCE_S, lambda: str(receiver.received))
     assert [each["dataId"] for each in receiver.accepted("config.changed")] == ["before", "after"]
     assert receiver.received[-2].headers["webhook-id"] == refused.headers["webhook-id"]

@@ -51,7 +51,7 @@ MUTANTS = {
         Timekeeper._ask, "age_ms_max > COMPARE_SECONDS * 1000", "True", "restarted leader", 45_000, LEASE
     ),
     "a correction leaves the leases": Mutant(
-        Locks.shift_time, "lock.expires_ms + by_ms", "lock.expires_ms", "long jump", -HOUR_MS, LEASE
+        Locks.shift_time, "lock.expires_ms + by_ms", "lock.expires_ms", "long jump", HOUR_MS, LEASE
     ),
     "a minority sets the time": Mutant(
         rules.find_correction, "2 * len(agreeing) > voters_count", "agreeing", "new leader", -45_000, RECOVERY

@@ -5,7 +5,6 @@ stamp plus a replicated shift, which corrects the date. A change of the shift mo
 """
 
 from collections.abc import Callable, Iterable
-from statistics import median_low
 from typing import Final, Protocol, runtime_checkable
 
 import msgspec
@@ -133,7 +132,7 @@ class LogClock:
         """Return the median of the members' wall clocks. The log decides between two middle ones."""
         uptime_ms = self.uptime.now_ms()
         times = [self._wall_clock(), *(uptime_ms + each for each in self.other_offsets_ms)]
-        return median_low(times if len(times) % 2 else [*times, self._count() + self.time.shift_ms])
+        return find_median(times, self._count() + self.time.shift_ms)
 
     def schedule_ms(self) -> int:
         """Return the time up to which scheduled changes are certainly due."""
@@ -164,6 +163,11 @@ class LogClock:
         self.is_running = True
         if self.last_stamp_ms() and gap_ms > SCHEDULE_DOUBT_MS:
             self.leaps = add_leap(self.leaps, Leap(stamp_ms, gap_ms, is_downtime=True))
+
+
+def find_median(values: list[int], preferred: int) -> int:
+    """Return the middle value. Between two middle values, return the number that is closest to ``preferred``."""
+    return sorted(values if len(values) % 2 else [*values, preferred])[len(values) // 2]
 
 
 def add_leap(leaps: list[Leap], leap: Leap) -> list[Leap]:

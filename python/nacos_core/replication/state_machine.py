@@ -104,10 +104,10 @@ class StateMachine:
             outcomes.append(self._apply_entry(*batch[len(outcomes)]))
         return outcomes
 
-    def apply_command(self, command: Command, index: int, now_ms: int) -> RawOutcome:
+    def apply_command(self, command: Command, index: int, stamped_ms: int) -> RawOutcome:
         """Apply one command, or a part of one."""
         try:
-            return command.apply(self, index, now_ms)
+            return command.apply(self, index, stamped_ms)
         except (ValueError, CommandRefused) as error:
             return ["refused", str(error)]
         except Exception as error:

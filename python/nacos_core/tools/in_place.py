@@ -15,7 +15,7 @@ from nacos_core.system.identity import IDENTITY_FILE
 from nacos_core.system.storage import LOG_FOLDER
 
 FILES_OF_NODE: Final = (
-    *(LOG_FOLDER, "instances.log*", "fatal-entries.json", "digest.key", "audit*.jsonl", "reserve"),
+    *(LOG_FOLDER, "instances.log*", "fatal-entries.json", "digest.key", "clock.json", "audit*.jsonl", "reserve"),
     *("addresses.json", IDENTITY_FILE, "left-cluster"),
 )
 """Other files, such as backups, stay in place. The identity moves late, because a node refuses it without its log.

@@ -1,10 +1,9 @@
 """Decides which time the log follows, and which differences are troubles."""
 
 from collections.abc import Sequence
-from statistics import median_low
 from typing import Final
 
-from nacos_core.replication.log_time import DRIFT_MS_MAX
+from nacos_core.replication.log_time import DRIFT_MS_MAX, find_median
 from nacos_core.replication.versions import FINISH_COMMAND
 from nacos_core.system.troubles import Trouble
 
@@ -36,7 +35,7 @@ def find_correction(leads_ms: Sequence[int], voters_count: int) -> int:
     for lowest_ms in sorted(leads_ms):
         agreeing = [each for each in leads_ms if 0 <= each - lowest_ms <= TROUBLE_MS_MIN]
         if 2 * len(agreeing) > voters_count:
-            lead_ms = median_low(agreeing if len(agreeing) % 2 else [*agreeing, 0])
+            lead_ms = find_median(agreeing, 0)
             return lead_ms if abs(lead_ms) > DRIFT_MS_MAX else 0
     return 0
 
