@@ -33,6 +33,7 @@ NEWER_COMMANDS = {
     "any change in the [AI registry](ai.md), except MCP servers while a member has 0.1.0": "ai.change",
     "adding a [webhook](webhooks.md), and its deliveries": "webhook.*",
     "keeping [locks](locks.md#outages) whose lease ends during an outage": "lock.prolong",
+    "deleting closed requests for review when the [memory](limits.md#stored-data) is short": "requests.forget",
     "correcting the [time of the cluster](clocks.md)": "time.shift",
 }
 """The changes as users know them, with the tags of their commands. Each ``min_version`` above 0 is here."""

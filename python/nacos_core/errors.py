@@ -89,6 +89,10 @@ class ApplyFailed(NacosCoreError):
     """An entry of the log could not be applied. The state no longer matches the log, so the node must stop."""
 
 
+class DataTooLarge(ApplyFailed):
+    """The stored data does not fit into the memory of this process. The message names the memory that it needs."""
+
+
 class StoreDamaged(NacosCoreError):
     """A panic of the core interrupted a change. The stores may be half changed, so the node must stop."""
 
@@ -109,6 +113,10 @@ class MembershipRefused(NacosCoreError):
 
 class CommandRefused(NacosCoreError):
     """A committed command was refused when it was applied. It changed nothing."""
+
+
+class MemoryFull(CommandRefused):
+    """A write would exceed the share of the memory for stored data. Nothing was written. Removals make room."""
 
 
 class CasMismatch(CommandRefused):

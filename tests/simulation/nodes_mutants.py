@@ -305,7 +305,12 @@ def compare_local_state(patch: pytest.MonkeyPatch) -> None:
     def freeze(self: StateMachine) -> Any:
         seen.append(self)
         frozen, digests = original(self), {"local": bytes([self is seen[0]])}
-        return SimpleNamespace(encode=frozen.encode, digests=lambda: frozen.digests() | digests)
+        return SimpleNamespace(
+            encode=frozen.encode,
+            stream=frozen.stream,
+            measure=frozen.measure,
+            digests=lambda: frozen.digests() | digests,
+        )
 
     patch.setattr(StateMachine, "freeze", freeze)
 

@@ -15,6 +15,7 @@ from nacos_core.consensus.raft.machine import BOOTSTRAP_TERM, bootstrap
 from nacos_core.consensus.raft.replica import Listener, Replica
 from nacos_core.consensus.raft.state import Timing
 from nacos_core.errors import NotReady
+from nacos_core.replication.stream import Stream
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
@@ -46,8 +47,8 @@ class Words:
     def freeze(self) -> FrozenWords:
         return FrozenWords(tuple(self.words))
 
-    def restore(self, data: bytes) -> None:
-        self.words = msgspec.msgpack.decode(data, type=list[str]) if data else []
+    def restore(self, data: Stream) -> None:
+        self.words = msgspec.msgpack.decode(bytes(data), type=list[str]) if data else []
 
 
 class FrozenWords:
@@ -56,8 +57,8 @@ class FrozenWords:
     def __init__(self, words: tuple[str, ...]) -> None:
         self._words = words
 
-    def encode(self) -> bytes:
-        return msgspec.msgpack.encode(self._words)
+    def stream(self) -> Stream:
+        return Stream.of(msgspec.msgpack.encode(self._words))
 
 
 class Flight(msgspec.Struct, frozen=True):

@@ -76,7 +76,7 @@ def copy(
     node: Node, folder: Path, *, is_copy: bool = True, founding_version: int | None = None, ahead_ms: int = 0
 ) -> None:
     """Restore the present state of a node into a folder."""
-    snapshot = snapshots.decode(node.raft.freeze().encode())
+    snapshot = snapshots.decode(bytes(node.raft.freeze().encode()))
     snapshot = msgspec.structs.replace(snapshot, last_stamp_ms=snapshot.last_stamp_ms + ahead_ms)
     if founding_version is not None:
         configuration = msgspec.structs.replace(snapshot.configuration, founding_version=founding_version)

@@ -25,6 +25,7 @@ const CHINESE: Record<string, string> = {
   lost_data: "{all} 恢复运行时没有数据，集群已失去多数：请放回数据目录，或用 `nacos-core cluster recover` 从一个成员重建集群",
   member_missing: "成员 {first} 没有响应：请启动它、修复到它的网络，或将其移除",
   member_without_vote: "成员 {first} 没有投票权：同步完成后即可获得；若持续如此，请查看其日志",
+  memory_short: "存储的数据已超过其内存份额的 80%，达到 100% 后将拒绝增加数据的写入：请删除数据，或提高内存最小的成员的内存上限",
   no_leader: "当前没有领导者，无法更改配置：请启动超过半数的成员",
   no_majority: "超过半数的成员无法连接，实例列表可能已过期",
   no_spare: "再发生一次故障就可能无法更改配置：请保持至少三个有投票权的成员运行且互通",

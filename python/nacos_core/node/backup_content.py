@@ -20,6 +20,8 @@ from nacos_core.limits import FOUND_AT_ONCE_COUNT
 from nacos_core.node.features import make_state_machine
 from nacos_core.replication.log_time import LogTime
 from nacos_core.replication.state_machine import ConfigKey
+from nacos_core.replication.stream import Stream
+from nacos_core.system.memory import LoadWatch
 
 KINDS: Final = (
     *("configurations", "gray-releases", "namespaces", "quotas"),
@@ -35,16 +37,19 @@ class BackupContent:
 
     Raises:
         BackupRefused: the file is damaged, its key is missing, or this version cannot read it.
+        DataTooLarge: the state does not fit into the memory.
     """
 
     def __init__(self, file: IO[bytes], keys: DataKeys | None = None) -> None:
+        LoadWatch().require(2 * file_format.verify(file).state_bytes)  # its bytes, and the stores
+        file.seek(0)
         self.description, state = file_format.read(file, keys)
         self._created_ms = int(self.description.created.timestamp() * 1000)
         self._hub = Hub(digest_key=bytes(16), abilities={}, require_tokens=False)
         self._state = make_state_machine(self._hub, lambda: self._created_ms)
         try:
             self.snapshot = snapshots.decode(state)
-            self._state.restore(self.snapshot.state)
+            self._state.restore(Stream.of(self.snapshot.state, LoadWatch().check))
         except DECODING_ERRORS as error:
             text = f"version {self.description.version} has written it, and this version cannot read it"
             raise BackupRefused(f"{text}: {error}") from None

@@ -16,6 +16,7 @@ from nacos_core.features.dns import feature as dns
 from nacos_core.features.encryption import feature as encryption
 from nacos_core.features.locks import feature as locks
 from nacos_core.features.members import feature as members
+from nacos_core.features.memory import feature as memory
 from nacos_core.features.namespaces import feature as namespaces
 from nacos_core.features.naming import feature as naming
 from nacos_core.features.replicas import feature as replicas
@@ -32,6 +33,7 @@ FEATURES: Final = (
     console.FEATURE,
     members.FEATURE,
     replicas.FEATURE,
+    memory.FEATURE,
     clocks.FEATURE,
     namespaces.FEATURE,
     naming.FEATURE,

@@ -66,6 +66,7 @@ from nacos_core.system.data_keys import open_keyring
 from nacos_core.system.hosts import resolve
 from nacos_core.system.identity import check_log_is_there, load_identity, remember_cluster, remember_joining
 from nacos_core.system.keys import load_digest_key
+from nacos_core.system.memory import LoadWatch
 from nacos_core.system.stalls import Stalls
 from nacos_core.system.storage import Folder, open_folder
 from nacos_core.system.supervision import Starter, Supervisor, only_error
@@ -690,6 +691,7 @@ class Node:
                     listener=self._cluster,
                     snapshot_log_bytes=self.settings.snapshot_log_bytes,
                     trailing_entries_count=self.settings.trailing_entries_count,
+                    watch_loading=lambda: LoadWatch().check,
                 )
         except ValueError as error:
             raise StartError(f"the snapshot in {self.data} cannot be read: {error}") from None

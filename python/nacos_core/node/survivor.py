@@ -15,6 +15,7 @@ from nacos_core.node.features import make_state_machine
 from nacos_core.replication.log_time import LogTime
 from nacos_core.system.data_keys import Keyring, check_keys
 from nacos_core.system.identity import IDENTITY_FILE, Identity
+from nacos_core.system.memory import LoadWatch
 from nacos_core.system.storage import LOG_FOLDER
 
 
@@ -110,14 +111,17 @@ def _apply_all(log: Log, identity: Identity) -> Survivor:
         state_machine=state,
         wall_clock=lambda: 0,
         rng=lambda: 0.5,
+        watch_loading=lambda: LoadWatch().check,
     )
     known_index = replica.commit_index
     replica.machine.state.commit_index = log.last_index  # only in memory
     while replica.has_to_apply:
         replica.apply_some(0)
     frozen = replica.freeze()
+    data = frozen.encode()
+    LoadWatch().require(len(data))
     return Survivor(
-        snapshots.decode(frozen.encode()),
+        snapshots.decode(bytes(data)),
         identity.node_id,
         frozen.term,
         frozen.index,

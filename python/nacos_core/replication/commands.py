@@ -5,7 +5,7 @@ the end and have a default, so that all existing logs remain readable.
 """
 
 import hashlib
-from typing import TYPE_CHECKING, Any, ClassVar, Final, TypeAlias
+from typing import TYPE_CHECKING, Any, ClassVar, Final, Literal, NamedTuple, TypeAlias
 
 import msgspec
 
@@ -19,9 +19,10 @@ from nacos_core.errors import (
     QuotaLevel,
     TooManyGrays,
 )
+from nacos_core.replication import footprint
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Sequence
+    from collections.abc import Callable, Iterable, Sequence
 
 Outcome: TypeAlias = str | int | bool | CommandRefused | OutcomeUnknown | None
 """The outcome of a command: the md5 of a publication, the token of a lock, whether something changed, or a refusal."""
@@ -34,6 +35,17 @@ encode = msgspec.msgpack.Encoder().encode
 _PLAIN: Final = frozenset({str, bytes, int, bool, type(None)})
 
 
+ITEM_BYTES: Final = 1024
+"""Memory that a new item may need beyond its own values."""
+
+
+class Growth(NamedTuple):
+    """An estimate of the memory that a command adds to the state. A command that adds none is never refused."""
+
+    bytes_count: int = 0
+    may_use_reserve: bool = False
+
+
 class Command(msgspec.Struct, frozen=True, array_like=True, tag_field="command", gc=False):
     """A change of the replicated state. Its tag is also its action in the audit log.
 
@@ -43,6 +55,16 @@ class Command(msgspec.Struct, frozen=True, array_like=True, tag_field="command",
     min_version: ClassVar[int] = 0
     """The first version that knows this command. A new command sets it to the present number of ``versions.VERSION``,
     and gets a row in docs/tables.py."""
+
+    need: ClassVar[Literal["room", "reserve", "nothing"]] = "room"
+    """What it needs of the memory for stored data (docs/limits.md). Commands that keep applications and accounts
+    working may use the reserve. Removals and upkeep of a bounded size need nothing."""
+
+    def growth(self, state: Any) -> Growth:
+        """Return what it adds to the state. Override this if that does not follow from ``need`` and its own size."""
+        if self.need == "nothing":
+            return Growth()
+        return Growth(footprint.of_value(self) + ITEM_BYTES, self.need == "reserve")
 
     def needed_version(self) -> int:
         """Return the version that all members must have. Override this if a later version has added a field."""
@@ -97,6 +119,12 @@ class Command(msgspec.Struct, frozen=True, array_like=True, tag_field="command",
     def digest_after(self, state: Any, now_ms: int) -> str | None:
         """Return the same once the command is applied."""
         return self.digest(state, now_ms)
+
+
+def sum_growth(parts: "Iterable[Command]", state: Any) -> Growth:
+    """Return what several commands add together."""
+    adding = [growth for each in parts if (growth := each.growth(state)).bytes_count]
+    return Growth(sum(each.bytes_count for each in adding), all(each.may_use_reserve for each in adding))
 
 
 def find_needed_version(value: object, decode: "Callable[[bytes], Command]") -> int:

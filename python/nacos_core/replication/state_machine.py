@@ -22,6 +22,7 @@ from nacos_core.replication import snapshot
 from nacos_core.replication.commands import Command, RawOutcome
 from nacos_core.replication.fatal_entries import FatalEntries, FatalRecord
 from nacos_core.replication.log_time import LogTime
+from nacos_core.replication.stream import Stream
 from nacos_core.replication.versions import VersionState
 
 if TYPE_CHECKING:
@@ -219,14 +220,18 @@ class StateMachine:
         """Return the current state for ``restore``."""
         return snapshot.Frozen(self.hub.freeze(), [each.save() for each in self._stored])
 
-    def restore(self, data: bytes | memoryview) -> None:
+    def restore(self, data: bytes | memoryview | Stream) -> None:
         """Replace the state.
 
         Raises:
-            ValueError: the snapshot is invalid or its version is not supported.
+            ValueError: the snapshot is invalid or its version is not supported. A part may have been replaced then.
         """
-        stores, saved = snapshot.decode(data, [each.saved_type for each in self._stored])
-        self._note_configs(self.hub.restore_snapshot(stores, self._wall_clock(), group=self._only_group))
+
+        def restore_stores(stores: Stream) -> None:
+            self._note_configs(self.hub.restore_snapshot(stores, self._wall_clock(), group=self._only_group))
+
+        stream = data if isinstance(data, Stream) else Stream.of(data)
+        saved = snapshot.read(stream, [each.saved_type for each in self._stored], restore_stores)
         for part, pieces in zip(self._stored, saved, strict=True):
             part.restore(pieces)
         self.restorations_count += 1

@@ -69,6 +69,11 @@ def encode_mark(needed: int) -> bytes:
     return _USE_PREFIX + _encode(needed) + _NOTHING
 
 
+def unwrap_entry(entry: msgspec.Raw) -> msgspec.Raw:
+    """Return the command in a log entry of ``admit``. This raises the ``DECODING_ERRORS``."""
+    return _decode_use(entry)[2] if memoryview(entry)[: len(_USE_PREFIX)] == _USE_PREFIX else entry
+
+
 def find_older(members: Mapping[str, int | None], needed: int) -> list[str]:
     """Return the addresses of the members that are not known to have a version."""
     return sorted(address for address, version in members.items() if (version or 0) < needed)

@@ -44,6 +44,10 @@ class Feature(msgspec.Struct, frozen=True, kw_only=True, eq=False):
     start: Callable[["Host"], Awaitable[None]] | None = None
     """Starts its tasks once the log is applied. The node is ready when all features have returned."""
     metrics: Callable[["Context"], Iterable["Family"]] | None = None
+    free_surplus: Callable[["Context", int], Iterable["Command"]] | None = None
+    """Yields commands that free about this many bytes of old records, which the leader deletes when memory is short."""
+    count_surplus: Callable[["Context"], int] | None = None
+    """Returns the bytes of those records, unless the core counts them."""
 
 
 class Host(msgspec.Struct, kw_only=True):

@@ -282,7 +282,7 @@ class Process:
                     log.compact(compact_index)
                     replica.snapshot_saved(len(data))
                 case LoadSnapshot():
-                    replica.snapshot_loaded(log.load_snapshot())
+                    replica.snapshot_loaded(log.open_snapshot())
                 case RestoreSnapshot(index, term, data):
                     log.save_snapshot(index, term, data)
                     replica.snapshot_installed(job, self._timeline.now)

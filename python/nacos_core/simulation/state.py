@@ -6,6 +6,8 @@ from typing import Literal, NamedTuple
 
 import msgspec
 
+from nacos_core.replication.stream import Stream
+
 
 class Operation(msgspec.Struct, frozen=True, array_like=True):
     """A write of ``value``. A "swap" writes only if the current value is ``expected``. ``number`` is unique."""
@@ -31,9 +33,9 @@ class Frozen(NamedTuple):
     position: int
     digest: int
 
-    def encode(self) -> bytes:
+    def stream(self) -> Stream:
         """Serialize the copy for ``Registers.restore``."""
-        return msgspec.msgpack.encode(self)
+        return Stream.of(msgspec.msgpack.encode(self))
 
 
 Watch = Callable[[int, int, int], None]
@@ -71,7 +73,7 @@ class Registers:
         """Implement ``StateMachine.freeze``."""
         return Frozen(dict(self.values), self.position, self.digest)
 
-    def restore(self, data: bytes | memoryview) -> None:
+    def restore(self, data: Stream) -> None:
         """Implement ``StateMachine.restore``."""
-        self.values, self.position, self.digest = _decode_frozen(data)
+        self.values, self.position, self.digest = _decode_frozen(bytes(data))
         self._watch(self.position, self.digest, 0)

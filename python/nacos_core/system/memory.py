@@ -1,4 +1,4 @@
-"""Settings of the process for memory management."""
+"""The memory of the process: the share of stored data, loads that would exhaust it, and settings of its management."""
 
 import ctypes
 import gc
@@ -6,8 +6,72 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import Final
 
+from nacos_core.errors import DataTooLarge
+
+MIB: Final = 1024 * 1024
+STORED_SHARE: Final = 5
+"""Stored data may take this part of the memory. A repair needs it twice; docs/limits.md has the measurements."""
+_MARGIN_BYTES: Final = 32 * MIB
+"""Memory that must stay free during a load, for the next large entry and for the first requests."""
+_UNWATCHED_BYTES: Final = MIB
+
 _M_MMAP_THRESHOLD: Final = -3
 LARGE_BUFFER_BYTES: Final = 1024 * 1024
+
+
+class LoadWatch:
+    """Ends a load of stored data with a message before the system ends the process without one."""
+
+    def __init__(self) -> None:
+        self._first_used_bytes = _find_use()[0]
+        self._checked_bytes = 0
+
+    def require(self, bytes_count: int) -> None:
+        """Raise DataTooLarge unless ``bytes_count`` more bytes fit."""
+        used, limit = _find_use()
+        if bytes_count > _UNWATCHED_BYTES and used + bytes_count + _find_margin(limit) > limit:
+            raise _refuse(used, bytes_count, limit)
+
+    def check(self, done_bytes: int, whole_bytes: int) -> None:
+        """Raise DataTooLarge if the memory runs short after ``done_bytes`` of a snapshot."""
+        if self.is_short(done_bytes, is_indexed_later=True):
+            raise self.explain(done_bytes, whole_bytes)
+
+    def is_short(self, done_bytes: int, *, is_indexed_later: bool = False) -> bool:
+        """Return whether the load must end after ``done_bytes``. The system is asked only now and then."""
+        if done_bytes < self._checked_bytes + _UNWATCHED_BYTES:
+            return False
+        self._checked_bytes = done_bytes
+        used, limit = _find_use()
+        # Memory beyond the bytes that were read belongs to many small items, and so will the indexes.
+        index_bytes = max(0, used - self._first_used_bytes - done_bytes) // 2 if is_indexed_later else 0
+        return used + index_bytes + _find_margin(limit) > limit
+
+    def explain(self, done_bytes: int, whole_bytes: int) -> DataTooLarge:
+        """Return the error. It assumes that the rest needs as much memory per byte as the first ``done_bytes``."""
+        used, limit = _find_use()
+        data_bytes = max(whole_bytes, (used - self._first_used_bytes) * whole_bytes // done_bytes)
+        return _refuse(self._first_used_bytes, data_bytes, limit)
+
+
+def _find_use() -> tuple[int, int]:
+    from nacos_core.system.resources import memory_use  # it loads the core, which the command line does only later
+
+    return memory_use()
+
+
+def _find_margin(limit_bytes: int) -> int:
+    return min(_MARGIN_BYTES, limit_bytes // 8)
+
+
+def _refuse(used_bytes: int, data_bytes: int, limit_bytes: int) -> DataTooLarge:
+    start_bytes = max(used_bytes + 2 * data_bytes + _MARGIN_BYTES, limit_bytes + _MARGIN_BYTES)
+    full_bytes = max(start_bytes, data_bytes * STORED_SHARE * 5 // 4)
+    return DataTooLarge(
+        f"the stored data needs about {data_bytes // MIB} MiB and does not fit into the memory limit of "
+        f"{limit_bytes // MIB} MiB. No data was lost. Raise the limit to {start_bytes // MIB} MiB to read and remove "
+        f"data, or to {full_bytes // MIB} MiB to add more"
+    )
 
 
 def return_large_buffers() -> bool:

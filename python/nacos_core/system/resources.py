@@ -75,6 +75,20 @@ def memory_bytes_max() -> int:
     return min(_memory_limits())
 
 
+def memory_use() -> tuple[int, int]:
+    """Return use and limit in bytes, of the limit that leaves the least room. Each counts the use in its own way."""
+    try:
+        # proc(5): pages of the address space, in memory, of those in files, two others, of data and stacks.
+        pages = [int(each) * os.sysconf("SC_PAGE_SIZE") for each in Path("/proc/self/statm").read_text().split()]
+    except OSError:
+        return resident_bytes(), memory_bytes_max()
+    found = [(pages[1] - pages[2], memory_bytes_max())]
+    for kind, used in ((resource.RLIMIT_AS, pages[0]), (resource.RLIMIT_DATA, pages[5])):
+        if (soft := resource.getrlimit(kind)[0]) != resource.RLIM_INFINITY:
+            found.append((used, soft))
+    return min(found, key=lambda each: each[1] - each[0])
+
+
 def system_load() -> dict[str, float]:
     """Return the share of the processors in use, the load average, and the used share of this process's memory limit.
 

@@ -16,7 +16,7 @@ from nacos_core.system.storage import LOG_FOLDER
 
 FILES_OF_NODE: Final = (
     *(LOG_FOLDER, "instances.log*", "fatal-entries.json", "digest.key", "clock.json", "audit*.jsonl", "reserve"),
-    *("addresses.json", IDENTITY_FILE, "left-cluster"),
+    *("addresses.json", "memory-limits.json", IDENTITY_FILE, "left-cluster"),
 )
 """Other files, such as backups, stay in place. The identity moves late, because a node refuses it without its log.
 The mark of a pod that has left moves last, so that its next start finishes an interrupted move."""

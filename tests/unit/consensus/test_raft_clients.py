@@ -363,7 +363,7 @@ def test_leader_snapshot_waits_for_the_own_snapshot() -> None:
     cluster = a_cluster()
     replica = cluster.nodes["b"].replica
     replica._schedule.begin()
-    replica._to_restore = job = RestoreSnapshot(9, 2, b"")
+    replica._to_restore = job = RestoreSnapshot(9, 2, bytearray())
     replica._restore_unless_saving()
     assert replica.take_jobs() == []
     replica.snapshot_saved(1)

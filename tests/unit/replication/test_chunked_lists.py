@@ -4,6 +4,7 @@ import msgspec
 import pytest
 
 from nacos_core.replication import chunked_msgpack
+from nacos_core.replication.stream import Stream
 
 
 @pytest.mark.parametrize("count", [0, 15, 16, 2**16 - 1, 2**16])
@@ -16,5 +17,5 @@ def test_pieces_have_the_usual_bytes_but_are_never_encoded_at_once(count: int, m
         return encoded
 
     monkeypatch.setattr(chunked_msgpack, "_encode", encode)
-    assert chunked_msgpack.encode_array([b"", pieces], 0).endswith(msgspec.msgpack.encode(pieces))
+    assert bytes(chunked_msgpack.encode_array([], Stream.of(b""), [pieces])).endswith(msgspec.msgpack.encode(pieces))
     assert max(lengths) < 10

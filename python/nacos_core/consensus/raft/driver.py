@@ -1,9 +1,12 @@
 """Raft on trio: runs a replica with its log, timer, peers and slow jobs."""
 
 import logging
+from bisect import bisect_left
 from collections import deque
 from collections.abc import Callable
-from typing import TYPE_CHECKING, Final
+from contextlib import suppress
+from functools import partial
+from typing import TYPE_CHECKING, Final, Protocol
 
 import trio
 
@@ -12,16 +15,28 @@ from nacos_core._core import LogError, LogFailed, LogFull
 from nacos_core.consensus.raft import snapshots
 from nacos_core.consensus.raft.election_timeouts import TIMEOUT_SECONDS_MAX
 from nacos_core.consensus.raft.jobs import Job, LoadSnapshot, RestoreSnapshot, SaveSnapshot
-from nacos_core.consensus.raft.messages import Heartbeat, HeartbeatResponse
+from nacos_core.consensus.raft.messages import Forward, ForwardRefused, Heartbeat, HeartbeatResponse, InstallSnapshot
 from nacos_core.consensus.raft.replica import Replica
 from nacos_core.consensus.raft.visibility import Visibility
-from nacos_core.errors import ApplyFailed, CommandRefused, DiskFull, MembershipRefused, NacosCoreError, NotReady
+from nacos_core.errors import (
+    ApplyFailed,
+    CommandRefused,
+    DiskFull,
+    MembershipRefused,
+    MemoryFull,
+    NacosCoreError,
+    NotReady,
+)
 from nacos_core.replication import commands
 from nacos_core.replication.commands import Outcome, read_outcome
+from nacos_core.replication.stream import Stream
+from nacos_core.system.memory import LoadWatch
 from nacos_core.system.stalls import NO_LEADER
 from nacos_core.system.troubles import Trouble
 
 if TYPE_CHECKING:
+    import msgspec
+
     from nacos_core._core import Log
     from nacos_core.consensus.raft.configuration import Change, Configuration
     from nacos_core.consensus.raft.messages import ReplicaMessage
@@ -52,6 +67,16 @@ OLD_FOLDER: Final = Trouble(
     "leadership, or move that folder aside and start it again",
     stops_serving=True,
 )
+
+
+class Admission(Protocol):
+    """Decides which writes may enter the log."""
+
+    def admit(self, command: "Command | msgspec.Raw", decided: Callable[[NacosCoreError | None], None]) -> None:
+        """Call ``decided`` with the refusal or None, now or later, in the order of the writes."""
+
+    def stop(self) -> None:
+        """Pass on all waiting writes, because the node stops."""
 
 
 class RaftDriver:
@@ -109,6 +134,11 @@ class RaftDriver:
         self._has_leader = True
         self.encode_command: Callable[[Command], bytes] = commands.encode
         """Encodes a proposed command. It may refuse the command by raising a ``NacosCoreError``."""
+        self.admission: Admission | None = None
+        """Gets the proposed writes, and at the leader the forwarded ones."""
+        self._replay: LoadWatch | None = LoadWatch()
+        """Watches the memory until this node has caught up."""
+        self._restored_bytes = replica.applied_bytes
         self._has_lost_entries = False
         self._stores_commit_at = float("inf")
         self.completed_write_applied_at = 0.0
@@ -118,10 +148,15 @@ class RaftDriver:
 
     def propose(self, command: "Command", complete: "Complete") -> None:
         """Queue a command until ``flush``. ``complete`` receives its outcome or an error."""
-        if self._is_stopped:
-            complete(NotReady("the node is stopping"))
-            return
+        if self.admission is None or self._is_stopped:
+            self._propose(command, complete, None)
+        else:
+            self.admission.admit(command, partial(self._propose, command, complete))
 
+    def _propose(self, command: "Command", complete: "Complete", refusal: NacosCoreError | None) -> None:
+        if self._is_stopped or refusal is not None:
+            _call(complete, refusal or NotReady("the node is stopping"))
+            return
         try:
             encoded = self.encode_command(command)
             if len(encoded) > COMMAND_BYTES_MAX:
@@ -229,12 +264,27 @@ class RaftDriver:
         Raises:
             ValueError, LogError: the message is invalid.
         """
+        if isinstance(message, Forward) and self.admission is not None and self.replica.is_leader:
+            self.admission.admit(message.command, partial(self._take_forwarded, sender_id, message))
+            return
+        if isinstance(message, InstallSnapshot) and not message.offset and not message.is_last:
+            with suppress(ValueError):  # the whole snapshot is checked later
+                LoadWatch().require(snapshots.read_head(Stream.of(message.data))[1])
         self.replica.receive(sender_id, message, trio.current_time())
         if isinstance(message, Heartbeat | HeartbeatResponse) and message.term == self.replica.machine.current_term:
             self._update_leader()
             self._visibility.received(sender_id, message)
             if self._has_lost_entries != self.replica.has_lost_entries:
                 self._report_old_folder()
+
+    def _take_forwarded(self, sender_id: str, message: Forward, refusal: NacosCoreError | None) -> None:
+        if self._is_stopped:
+            return
+        if refusal is None:
+            self.replica.receive(sender_id, message, trio.current_time())
+        else:
+            shortage = str(refusal) if isinstance(refusal, MemoryFull) else ""
+            self._send(sender_id, ForwardRefused(message.incarnation, message.sequence, True, shortage=shortage))
 
     def receiving(self, sender_id: str) -> None:
         """Handle a part of a long message of a peer. Call ``process_messages`` afterwards."""
@@ -333,6 +383,10 @@ class RaftDriver:
         Without a leader the wait is short, so that a minority serves what it has. A node that knows that it is behind
         waits as long as it hears the leader.
         """
+        await self._catch_up()
+        self._replay = None
+
+    async def _catch_up(self) -> None:
         replica, machine = self.replica, self.replica.machine
         await self.wait_applied(lambda: self._nursery is not None and replica.is_caught_up())
         if machine.is_alone:
@@ -368,6 +422,8 @@ class RaftDriver:
     def stop(self) -> None:
         """Stop applying entries, and complete all pending writes with their outcome or an error."""
         self._is_stopped = True
+        if self.admission is not None:
+            self.admission.stop()
         self._complete_writes(self.replica.last_applied)
         self.replica.stop("the node stopped before the write was confirmed")
 
@@ -423,6 +479,8 @@ class RaftDriver:
             raise
         except Exception as error:
             raise ApplyFailed(f"cannot apply the log entries after index {before}: {error!r}") from error
+        if self._replay is not None:
+            self._watch_replay(self._replay)
         for job in replica.take_jobs():
             assert self._nursery is not None, "entries are applied only while run is active"
             self._nursery.start_soon(self._supervisor.run, "snapshots", self._run_job, job)
@@ -437,6 +495,15 @@ class RaftDriver:
         self._is_applying = False
         if replica.has_work:
             self._work.set()
+
+    def _watch_replay(self, watch: LoadWatch) -> None:
+        """Raise DataTooLarge if the entries that remain would exhaust the memory."""
+        replica, log = self.replica, self._log
+        done_bytes = replica.applied_bytes - self._restored_bytes
+        if replica.has_to_apply and watch.is_short(done_bytes):
+            last, applied = log.last_index, replica.last_applied
+            left_bytes = bisect_left(range(2**48), True, key=lambda size: log.index_leaving(last, size) <= applied)
+            raise watch.explain(done_bytes, done_bytes + left_bytes)
 
     def _wake_waiters(self) -> None:
         self._applied.set()
@@ -454,7 +521,7 @@ class RaftDriver:
 
     async def _load(self) -> None:
         try:
-            self.replica.snapshot_loaded(await self._run_in_thread(self._log.load_snapshot))
+            self.replica.snapshot_loaded(await self._run_in_thread(self._log.open_snapshot))
         except LogFailed:
             raise
         except LogError as error:
@@ -486,7 +553,7 @@ class RaftDriver:
     async def _restore(self, job: RestoreSnapshot) -> None:
         try:
             # Check the snapshot before it replaces a readable log: the leader may run a newer version.
-            await self._run_in_thread(snapshots.decode, job.data)
+            await self._run_in_thread(snapshots.read, Stream.of(job.data))
         except ValueError as error:
             _logger.error(
                 "cannot read the snapshot of the leader: %s. This node still serves its existing data, but no longer "
@@ -496,7 +563,7 @@ class RaftDriver:
             return
         while True:
             try:
-                await self._run_in_thread(self._log.save_snapshot, job.index, job.term, job.data)
+                await self._run_in_thread(self._log.save_snapshot, job.index, job.term, Stream.of(job.data))
                 break
             except LogFull as error:
                 was_full = self.replica.disk_full
@@ -504,11 +571,12 @@ class RaftDriver:
                 if not was_full:
                     self._report_disk()
                 await trio.sleep(limits.DISK_FULL_RETRY_SECONDS)
+        size_bytes = len(job.data)
         try:
             self.replica.snapshot_installed(job, trio.current_time())
         except ValueError as error:
             raise ApplyFailed(f"cannot apply the snapshot of the leader: {error}") from error
-        _logger.info("installed a snapshot of the leader: bytes=%d index=%d", len(job.data), job.index)
+        _logger.info("installed a snapshot of the leader: bytes=%d index=%d", size_bytes, job.index)
         self._update_leader()
         self._visibility.applied(self.replica.last_applied, trio.current_time())
         self._wake_waiters()

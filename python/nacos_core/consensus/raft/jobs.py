@@ -5,9 +5,11 @@ from typing import TypeAlias
 
 import msgspec
 
+from nacos_core.replication.stream import Stream
+
 
 class LoadSnapshot(msgspec.Struct, frozen=True):
-    """Load the log's snapshot, then call ``Replica.snapshot_loaded`` or ``Replica.snapshot_unreadable``."""
+    """Open the log's snapshot, then call ``Replica.snapshot_loaded`` or ``Replica.snapshot_unreadable``."""
 
 
 class SaveSnapshot(msgspec.Struct, frozen=True):
@@ -16,7 +18,7 @@ class SaveSnapshot(msgspec.Struct, frozen=True):
     index: int
     term: int
     compact_index: int
-    encode: Callable[[], bytes]
+    encode: Callable[[], Stream]
     """Slow; may run in another thread."""
     damage: str = ""
     """The damage in the log that this snapshot replaces, if any."""
@@ -27,7 +29,8 @@ class RestoreSnapshot(msgspec.Struct, frozen=True):
 
     index: int
     term: int
-    data: bytes
+    data: bytearray
+    """``snapshot_installed`` frees it, and reads the saved file."""
 
 
 Job: TypeAlias = LoadSnapshot | SaveSnapshot | RestoreSnapshot

@@ -174,6 +174,8 @@ class ForwardRefused(_Message, frozen=True, tag="unforwarded"):
     is_overloaded: bool
     is_full: bool = False
     """The receiver's disk is full. ``is_overloaded`` is then set as well, for members that do not know this field."""
+    shortage: str = ""
+    """Why the memory has no room for the write. ``is_overloaded`` is then set as well."""
 
 
 Message: TypeAlias = (

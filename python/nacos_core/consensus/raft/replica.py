@@ -55,6 +55,7 @@ from nacos_core.consensus.raft.sessions import Outcome, Sessions, Verdict
 from nacos_core.consensus.raft.state import RandomFloat, Timing
 from nacos_core.consensus.raft.writes import Complete, Writes
 from nacos_core.errors import DiskFull, MembershipRefused, NacosCoreError, NotReady
+from nacos_core.replication.stream import Sliceable, Stream
 
 if TYPE_CHECKING:
     from nacos_core._core import EntryRun, Log
@@ -74,22 +75,6 @@ UNCOMMITTED_ENTRIES_MAX: Final = 100_000
 ChangeComplete = Callable[[Configuration | NacosCoreError], None]
 
 
-class Frozen(Protocol):
-    """The state at the moment of ``StateMachine.freeze``; ``encode`` may run in another thread."""
-
-    def encode(self) -> bytes:
-        """Return the state for ``StateMachine.restore``."""
-
-
-class FrozenReplica(msgspec.Struct, frozen=True):
-    """The complete state after one log entry."""
-
-    index: int
-    term: int
-    encode: Callable[[], bytes]
-    """Returns a snapshot (``snapshots.decode``). Slow; may run in another thread."""
-
-
 class StateMachine(Protocol):
     """The replicated state machine.
 
@@ -102,11 +87,11 @@ class StateMachine(Protocol):
         Each command comes with its log index and its timestamp in wall-clock milliseconds, which never decreases.
         """
 
-    def freeze(self) -> Frozen:
+    def freeze(self) -> snapshots.Frozen:
         """Return the current state, unaffected by later changes."""
 
-    def restore(self, data: bytes | memoryview) -> None:
-        """Replace the state by the result of ``Frozen.encode``. Raise ValueError if it is invalid."""
+    def restore(self, data: Stream) -> None:
+        """Replace the state by the result of ``Frozen.stream``. Raise ValueError if it is invalid."""
 
 
 class Listener:
@@ -125,7 +110,8 @@ class Listener:
 class Replica:
     """One Raft server. ``incarnation`` must increase with each start. Times are in seconds of one monotonic clock.
 
-    ``snapshots.Schedule`` explains ``snapshot_log_bytes`` and ``trailing_entries_count``.
+    ``snapshots.Schedule`` explains ``snapshot_log_bytes`` and ``trailing_entries_count``. ``watch_loading`` returns the
+    function that gets the progress of reading a snapshot (``Stream.of``).
 
     Raises:
         LogError: the log or its snapshot is damaged.
@@ -145,10 +131,14 @@ class Replica:
         listener: Listener | None = None,
         snapshot_log_bytes: int | None = None,
         trailing_entries_count: int | None = None,
+        watch_loading: Callable[[], Callable[[int, int], None]] = lambda: lambda done, length: None,
     ) -> None:
         self.node_id = node_id
         self.sessions = Sessions()
         self.last_applied = 0
+        self.applied_bytes = 0
+        """Size of the entries and snapshots that were applied since the start."""
+        self._watch_loading = watch_loading
         self.restored_index = 0
         """The index of the snapshot from which the state was last restored; 0 if none."""
         self._call: tuple[int, Callable[[], None]] | None = None
@@ -167,9 +157,7 @@ class Replica:
         self._no_room_for_snapshot = ""
         self.is_asking_leader = False
         """Set by the driver while this node starts and waits for a leader's commit index."""
-        saved = log.load_snapshot()
-        if saved is not None:
-            self._restore(saved[2])
+        self._restore()
         self.machine = Machine(node_id=node_id, log=log, rng=rng, timing=timing, snapshot=self.applied_configuration)
         self._committed_before = log.committed_index
         self._writes = Writes()
@@ -362,8 +350,10 @@ class Replica:
         match message:
             case Forward():
                 self._take_forwarded(sender_id, message)
-            case ForwardRefused(incarnation, sequence, is_overloaded, is_full):
-                if incarnation == self._incarnation:
+            case ForwardRefused(incarnation, sequence, is_overloaded, is_full, shortage):
+                if incarnation == self._incarnation and shortage:
+                    self._writes.handle_shortage(sequence, shortage)
+                elif incarnation == self._incarnation:
                     self._writes.handle_refusal(sequence, is_overloaded=is_overloaded, is_full=is_full)
             case _:
                 self._step(Received(sender_id, message), now)
@@ -419,12 +409,13 @@ class Replica:
         self._take_snapshot(dropped_index=dropped_index or 0)
         return True
 
-    def freeze(self) -> FrozenReplica:
+    def freeze(self) -> snapshots.FrozenReplica:
         """Return the applied state, unaffected by later changes."""
         index = self.last_applied
         term = self._log.term_at(index)
         assert term is not None, "the last applied entry must be in the log"
-        return FrozenReplica(index, term, partial(_encode, self._describe(), self._state_machine.freeze()))
+        encode = partial(snapshots.encode, self._describe(), self._state_machine.freeze())
+        return snapshots.FrozenReplica(index, term, encode)
 
     def take_outbox(self) -> list[tuple[str, ReplicaMessage]]:
         """Return and clear the messages to send, with their receivers."""
@@ -446,7 +437,7 @@ class Replica:
 
     # --- finished jobs ---------------------------------------------------------------------------------------------
 
-    def snapshot_loaded(self, snapshot: tuple[int, int, bytes] | None) -> None:
+    def snapshot_loaded(self, snapshot: tuple[int, int, Sliceable] | None) -> None:
         """Finish ``LoadSnapshot`` with index, term and data of the snapshot."""
         self._outgoing.loaded(snapshot)
         self._outbox += self._outgoing.take_pieces()
@@ -472,7 +463,8 @@ class Replica:
 
     def snapshot_installed(self, job: RestoreSnapshot, now: float) -> None:
         """Finish ``RestoreSnapshot``. Raise ValueError if the snapshot cannot be read and the node must stop."""
-        self._restore(job.data)
+        job.data.clear()
+        self._restore()
         self._no_room_for_snapshot, self.disk_full = "", self._log.full or ""
         assert self.last_applied == job.index, "the snapshot must end with the entry that the job names"
         assert self.applied_configuration is not None, "a snapshot from a leader must contain a configuration"
@@ -597,6 +589,7 @@ class Replica:
     def _apply(self, run: "EntryRun", now: float) -> None:
         """Apply writes that are certainly new at once, and all other entries one by one."""
         self._schedule.log_bytes += run.payload_bytes
+        self.applied_bytes += run.payload_bytes
         if not self._apply_writes(run):
             for index, _, payload in run.entries():
                 assert index == self.last_applied + 1, "entries must be applied in order"
@@ -671,9 +664,14 @@ class Replica:
             state=memoryview(b""),
         )
 
-    def _restore(self, data: bytes) -> None:
-        snapshot = snapshots.decode(data)
-        self._state_machine.restore(snapshot.state)
+    def _restore(self) -> None:
+        """Replace the state by the snapshot of the log, if it has one."""
+        if (saved := self._log.open_snapshot()) is None:
+            return
+        data = Stream.of(saved[2], self._watch_loading())
+        snapshot, state = snapshots.read(data)
+        self._state_machine.restore(state)
+        self.applied_bytes += len(data)
         self.sessions = Sessions.from_data(snapshot.sessions)
         self.last_applied = self.restored_index = snapshot.index
         self.last_stamp_ms = snapshot.last_stamp_ms
@@ -694,7 +692,3 @@ class Replica:
             progress.pace is not ProgressState.SNAPSHOT for progress in leading.progress.values()
         ):
             self._outgoing.drop()
-
-
-def _encode(description: snapshots.Snapshot, state: Frozen) -> bytes:
-    return snapshots.encode(msgspec.structs.replace(description, state=memoryview(state.encode())))

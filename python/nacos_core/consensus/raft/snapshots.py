@@ -1,15 +1,18 @@
 """Snapshots: their format, when they are taken, and their transfer in pieces."""
 
-from typing import TYPE_CHECKING, Final
+from collections.abc import Callable
+from typing import TYPE_CHECKING, Final, Protocol
 
 import msgspec
 
+from nacos_core._core import LogError
 from nacos_core.consensus.raft.configuration import Configuration
 from nacos_core.consensus.raft.effects import SendSnapshot
 from nacos_core.consensus.raft.messages import InstallSnapshot
 from nacos_core.consensus.raft.sessions import Outcome
 from nacos_core.errors import DECODING_ERRORS
 from nacos_core.replication import chunked_msgpack
+from nacos_core.replication.stream import Sliceable, Stream
 
 SNAPSHOT_LOG_BYTES: Final = 64 * 1024 * 1024
 """Applied bytes after which a new snapshot is taken, or twice the size of the last snapshot if that is more."""
@@ -39,12 +42,46 @@ class Snapshot(msgspec.Struct, frozen=True, array_like=True):
     """A part of the decoded bytes: a copy of hundreds of megabytes would delay the start."""
 
 
+class Frozen(Protocol):
+    """The state at the moment of ``StateMachine.freeze``; ``stream`` may run in another thread."""
+
+    def stream(self) -> Stream:
+        """Return the state for ``StateMachine.restore``."""
+
+
+class FrozenReplica(msgspec.Struct, frozen=True):
+    """The complete state after one log entry."""
+
+    index: int
+    term: int
+    encode: Callable[[], Stream]
+    """Returns a snapshot (``read``). The call and the reads from its result are slow, and may run in another thread."""
+
+
 _DECODER = msgspec.msgpack.Decoder(Snapshot)
+_HEAD_COUNT: Final = Snapshot.__struct_fields__.index("state")
 
 
-def encode(snapshot: Snapshot) -> bytes:
-    """Encode a snapshot for the log's snapshot file."""
-    return chunked_msgpack.encode(snapshot, "state")
+def encode(snapshot: Snapshot, state: Frozen | None = None) -> Stream:
+    """Encode a snapshot for the log's snapshot file; with ``state`` instead of its own, if that is given."""
+    long = Stream.of(snapshot.state) if state is None else state.stream()
+    return chunked_msgpack.encode_array(msgspec.structs.astuple(snapshot)[:_HEAD_COUNT], long)
+
+
+def read(data: Stream) -> tuple[Snapshot, Stream]:
+    """Return a snapshot without its state, and the state. Raise ValueError like ``decode``."""
+    head, state_bytes = read_head(data)
+    return head, data.take(state_bytes)
+
+
+def read_head(data: Stream) -> tuple[Snapshot, int]:
+    """Return a snapshot without its state, and the length of the state. Raise ValueError like ``decode``."""
+    try:
+        count = min(chunked_msgpack.read_length(data, "array"), _HEAD_COUNT)
+        fields = [chunked_msgpack.read_value(data) for _ in range(count)]
+    except DECODING_ERRORS as error:
+        raise ValueError(f"invalid snapshot: {error}") from None
+    return decode(msgspec.msgpack.encode([*fields, b""])), chunked_msgpack.read_length(data, "bytes")
 
 
 def decode(data: bytes) -> Snapshot:
@@ -118,25 +155,25 @@ class Incoming:
     """The received pieces of a leader's snapshot."""
 
     def __init__(self) -> None:
-        self._pieces: list[bytes] = []
+        self._data = bytearray()
 
     def keep(self, offset: int, data: bytes) -> None:
         """Add a piece. Offset 0 discards the earlier pieces."""
         if offset == 0:
-            self._pieces = []
-        self._pieces.append(data)
+            self._data = bytearray()
+        self._data += data
 
-    def take(self) -> bytes:
+    def take(self) -> bytearray:
         """Return and clear the complete snapshot."""
-        pieces, self._pieces = self._pieces, []
-        return b"".join(pieces)
+        data, self._data = self._data, bytearray()
+        return data
 
 
 class Outgoing:
-    """The snapshot being sent to followers. It is loaded for the first piece and freed when no follower needs it."""
+    """The snapshot being sent to followers. It is opened for the first piece and closed when no follower needs it."""
 
     def __init__(self) -> None:
-        self._loaded: tuple[int, int, bytes] | None = None
+        self._loaded: tuple[int, int, Sliceable] | None = None
         self._is_loading = False
         self._waiting: dict[str, SendSnapshot] = {}
         """The latest request of each follower. A retry while the snapshot is loading does not send a piece twice."""
@@ -155,7 +192,7 @@ class Outgoing:
         self._is_loading = True
         return True
 
-    def loaded(self, snapshot: tuple[int, int, bytes] | None) -> None:
+    def loaded(self, snapshot: tuple[int, int, Sliceable] | None) -> None:
         """Set the loaded snapshot: index, term and data."""
         self._loaded = snapshot
         self._is_loading = False
@@ -171,12 +208,16 @@ class Outgoing:
         pieces: list[tuple[str, InstallSnapshot]] = []
         for effect in waiting.values():
             end = min(effect.offset + SNAPSHOT_PIECE_BYTES, len(data))
-            piece = data[effect.offset : end]
+            try:
+                piece = bytes(data[effect.offset : end])
+            except LogError:  # the leader asks again, and the next ``LoadSnapshot`` checks the file
+                self.drop()
+                break
             message = InstallSnapshot(effect.term, index, term, effect.offset, end == len(data), piece)
             pieces.append((effect.to, message))
         return pieces
 
     def drop(self) -> None:
-        """Free the snapshot."""
+        """Close the snapshot."""
         self._loaded = None
         self._waiting = {}

@@ -9,7 +9,7 @@ from typing import Final, TypeAlias
 import msgspec
 
 from nacos_core.consensus.raft.sessions import Outcome
-from nacos_core.errors import DiskFull, NacosCoreError, NotReady, OutcomeUnknown, Overloaded
+from nacos_core.errors import DiskFull, MemoryFull, NacosCoreError, NotReady, OutcomeUnknown, Overloaded
 
 PROPOSALS_BYTES_MAX: Final = 256 * 1024 * 1024
 """Total size of commands that are proposed but not applied. Above it writes are refused, to limit the memory."""
@@ -105,6 +105,13 @@ class Writes:
             self.applied(sequence, Overloaded("too much is waiting to be written, try again later"))
         elif not is_overloaded:
             write.sent_count -= 1
+
+    def handle_shortage(self, sequence: int, reason: str) -> None:
+        """Handle a refusal for lack of memory. The write fails once all its copies were refused."""
+        if (write := self._open.get(sequence)) is not None:
+            write.sent_count -= 1
+            if not write.sent_count:
+                self.applied(sequence, MemoryFull(reason))
 
     def applied(self, sequence: int, outcome: Outcome | NacosCoreError) -> None:
         """Complete a write; do nothing if it is no longer pending."""

@@ -61,6 +61,8 @@ class SetAdministrator(_OfUser, frozen=True, tag="administrator.set"):
     ``token_key`` signs tokens. All nodes of the cluster share it, and a new password invalidates all tokens.
     """
 
+    need = "nothing"
+
     password_hash: str
     token_key: bytes
     only_if_none: bool = False
@@ -75,6 +77,8 @@ class SetAdministrator(_OfUser, frozen=True, tag="administrator.set"):
 class CreateUser(_OfUser, frozen=True, tag="user.create"):
     """Create a user without permissions. Refused if the name exists."""
 
+    need = "reserve"
+
     password_hash: str
 
     def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
@@ -88,6 +92,8 @@ class SetPassword(_OfUser, frozen=True, tag="user.password"):
     Refused if the user does not exist.
     """
 
+    need = "nothing"
+
     password_hash: str
     old_password_hash: str = ""
     """Refuse the command if the user has another password by now; empty: do not check."""
@@ -100,6 +106,8 @@ class SetPassword(_OfUser, frozen=True, tag="user.password"):
 class RemoveUser(_OfUser, frozen=True, tag="user.remove"):
     """Remove a user and its role bindings. Removing a missing one has no effect."""
 
+    need = "nothing"
+
     def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
         state[Accounts].remove_user(self.user)
         return None
@@ -107,6 +115,8 @@ class RemoveUser(_OfUser, frozen=True, tag="user.remove"):
 
 class BindRole(_OfBinding, frozen=True, tag="role.bind"):
     """Assign a role to a user and create the role if necessary. Refused if the user does not exist or has the role."""
+
+    need = "reserve"
 
     is_built_in: bool = False
     """The role is the built-in ROLE_READ_ALL. In logs of the first release, that name belongs to an ordinary role."""
@@ -122,6 +132,8 @@ class BindRole(_OfBinding, frozen=True, tag="role.bind"):
 class UnbindRole(_OfBinding, frozen=True, tag="role.unbind"):
     """Remove a role from a user. If ``user`` is empty, remove the role from all users and delete its permissions."""
 
+    need = "nothing"
+
     def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
         state[Accounts].unbind(self.role, self.user)
         return None
@@ -129,6 +141,8 @@ class UnbindRole(_OfBinding, frozen=True, tag="role.unbind"):
 
 class PermitRole(_OfPermission, frozen=True, tag="permission.add"):
     """Add a permission to a role. Refused if the role does not exist, unless ``creates_role`` is set."""
+
+    need = "reserve"
 
     creates_role: bool = False
 
@@ -143,6 +157,8 @@ class PermitRole(_OfPermission, frozen=True, tag="permission.add"):
 class ForbidRole(_OfPermission, frozen=True, tag="permission.remove"):
     """Remove exactly this permission from a role. A missing one has no effect."""
 
+    need = "nothing"
+
     def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
         state[Accounts].forbid(Permission(self.role, self.resource, self.action))
         return None
@@ -151,6 +167,7 @@ class ForbidRole(_OfPermission, frozen=True, tag="permission.remove"):
 class AddToken(Command, frozen=True, tag="token.add"):
     """Add an access token, and its role if necessary. Refused if there is a valid token of this name."""
 
+    need = "reserve"
     min_version = 1
 
     name: str
@@ -176,6 +193,8 @@ class RemoveToken(Command, frozen=True, tag="token.remove"):
 
     It needs no version: a member that does not know it has no tokens, and a revocation must never wait for an upgrade.
     """
+
+    need = "nothing"
 
     name: str
 

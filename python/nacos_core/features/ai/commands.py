@@ -6,7 +6,7 @@ import msgspec
 
 from nacos_core.features.ai.state import Resource, Resources
 from nacos_core.features.config.commands import Transaction
-from nacos_core.replication.commands import Command, RawOutcome, digest_of
+from nacos_core.replication.commands import Command, Growth, RawOutcome, digest_of
 
 if TYPE_CHECKING:
     from nacos_core.replication.state_machine import StateMachine
@@ -27,6 +27,16 @@ class ChangeResource(Command, frozen=True, tag="ai.change"):
     """For the audit log."""
     transaction: Transaction | None = None
     """Changes of the configurations that gateways read. Either both parts are applied, or none."""
+
+    def growth(self, state: "StateMachine") -> Growth:
+        stored, resource = state[Resources].get((self.namespace, self.kind, self.name)), self.resource
+        if resource is None:
+            return Growth()
+        if stored is None or any(each.files or not stored.find(each.name) for each in resource.versions):
+            return super().growth(state)
+        if len(resource.versions) < len(stored.versions):
+            return Growth()
+        return Growth(super().growth(state).bytes_count, may_use_reserve=True)  # it may withdraw a version or a grant
 
     def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
         resources, key = state[Resources], (self.namespace, self.kind, self.name)

@@ -1,12 +1,9 @@
 """Endpoints that return a backup of all replicated data, and that end the pause of a restored copy."""
 
-from collections.abc import Sequence
-
 from nacos_core.features.backup.tasks import Backups
 from nacos_core.server import responses
 from nacos_core.server.call import Call, Deferred
 from nacos_core.server.endpoint import GET, POST, endpoint
-from nacos_core.server.streaming import Parts
 
 
 @endpoint(
@@ -23,7 +20,7 @@ async def get_backup(call: Call) -> Deferred:
     )
     async with call.context.own(Backups).open() as parts:
         call.note("backup.read", "cluster")  # it contains password hashes and keys
-        return await call.stream(headers, _each(parts))
+        return await call.stream(headers, parts)
 
 
 @endpoint(POST("/nacos/v3/admin/core/cluster/resume"), access="administrator", response=str)
@@ -32,8 +29,3 @@ async def resume_copy(call: Call) -> str:
     if await call.context.cluster.resume():
         call.note("cluster.resume", "cluster")
     return "ok"
-
-
-async def _each(parts: Sequence[bytes]) -> Parts:
-    for part in parts:
-        yield part

@@ -20,6 +20,7 @@ import msgspec
 
 from nacos_core._core import DataKeys
 from nacos_core.errors import DECODING_ERRORS, NacosCoreError
+from nacos_core.replication.stream import Stream
 
 BACKUP_PIECE_BYTES: Final = 1024 * 1024
 """Bytes that are compressed or checked at once."""
@@ -64,13 +65,14 @@ class _Format(msgspec.Struct):
     version: str
 
 
-def pack(description: Description, state: bytes, keys: DataKeys | None = None) -> Iterator[bytes]:
+def pack(description: Description, state: bytes | Stream, keys: DataKeys | None = None) -> Iterator[bytes]:
     """Yield the parts of a backup. Each takes a few milliseconds and runs mostly without the GIL."""
-    compressor, view = zlib.compressobj(_COMPRESSION_LEVEL), memoryview(state)
+    compressor = zlib.compressobj(_COMPRESSION_LEVEL)
+    data = state if isinstance(state, Stream) else Stream.of(state)
 
     def pieces() -> Iterator[bytes]:
-        for first in range(0, len(state), BACKUP_PIECE_BYTES):
-            yield compressor.compress(view[first : first + BACKUP_PIECE_BYTES])
+        while data.left:
+            yield compressor.compress(data.read_exactly(min(data.left, BACKUP_PIECE_BYTES)))
         yield compressor.flush()
 
     return _frame(description, filter(None, pieces()), keys)
@@ -164,9 +166,10 @@ def read(file: IO[bytes], keys: DataKeys | None = None) -> tuple[Description, by
     unpacker, state = zlib.decompressobj(), io.BytesIO()
     try:
         for piece in _read_pieces(file, description, keys):
-            if state.tell() > description.state_bytes:
-                break
-            state.write(unpacker.decompress(piece, description.state_bytes + 1 - state.tell()))
+            rest = piece
+            while state.tell() <= description.state_bytes and (part := unpacker.decompress(rest, BACKUP_PIECE_BYTES)):
+                state.write(part)
+                rest = unpacker.unconsumed_tail
     except zlib.error as error:
         raise BackupRefused(f"its content cannot be decompressed: {error}") from None
     if state.tell() != description.state_bytes or not unpacker.eof or unpacker.unused_data:

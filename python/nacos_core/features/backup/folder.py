@@ -2,7 +2,7 @@
 
 import os
 import re
-from collections.abc import Sequence
+from collections.abc import Iterable
 from contextlib import suppress
 from datetime import UTC, datetime
 from pathlib import Path
@@ -46,7 +46,7 @@ def find_newest(folder: Path, cluster_id: str, now: datetime | None = None) -> d
     return datetime.strptime(found["time"], _TIME).replace(tzinfo=UTC)
 
 
-def save(folder: Path, cluster_id: str, created: datetime, parts: Sequence[bytes], keep_count: int) -> Path:
+def save(folder: Path, cluster_id: str, created: datetime, parts: Iterable[bytes], keep_count: int) -> Path:
     """Write a backup durably, then remove the oldest ones of the same cluster until ``keep_count`` are left.
 
     Raises:
@@ -55,10 +55,11 @@ def save(folder: Path, cluster_id: str, created: datetime, parts: Sequence[bytes
     folder.mkdir(mode=0o700, parents=True, exist_ok=True)
     for unfinished in _unfinished(folder, cluster_id):
         unfinished.unlink(missing_ok=True)  # of a process that was killed
-    _check_space(folder, sum(map(len, parts)))
     path = folder / name_of(cluster_id, created)
     with replace_atomically(path) as file:
-        file.writelines(parts)
+        for part in parts:
+            _check_space(folder, file.tell() + len(part), file.tell())
+            file.write(part)
     # After the clock was set back, older backups have later names. They go first, or they would displace all others.
     others = sorted(set(_names(folder, cluster_id)) - {path.name}, key=lambda name: (name < path.name, name))
     for name in others[: max(0, len(others) + 1 - keep_count)]:
@@ -124,10 +125,12 @@ def _find_all(folder: Path) -> list[re.Match[str]]:
     return [found for name in names if (found := _NAME.fullmatch(name))]
 
 
-def _check_space(folder: Path, needed_bytes: int) -> None:
+def _check_space(folder: Path, needed_bytes: int, written_bytes: int = 0) -> None:
     """Leave free space, because the log of the node may be on the same disk."""
     found = os.statvfs(folder)
-    free_bytes = found.f_bavail * found.f_frsize
+    free_bytes = found.f_bavail * found.f_frsize + written_bytes
     if free_bytes < needed_bytes + BACKUP_FREE_BYTES_MIN:
         needed, free, left = (size / 1e6 for size in (needed_bytes, free_bytes, BACKUP_FREE_BYTES_MIN))
-        raise OSError(f"the backup has {needed:.1f} MB, {free:.1f} MB are free, and {left:.0f} MB must stay free")
+        raise OSError(
+            f"the backup needs {needed:.1f} MB or more, {free:.1f} MB are free, and {left:.0f} MB must stay free"
+        )

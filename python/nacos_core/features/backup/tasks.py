@@ -1,7 +1,7 @@
 """Backups of the replicated state: on request, and on schedule into a folder (docs/backup.md)."""
 
 import logging
-from collections.abc import AsyncIterator, Awaitable, Callable
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterator
 from contextlib import asynccontextmanager
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
@@ -18,6 +18,7 @@ from nacos_core.features.backup.file_format import Description, pack
 if TYPE_CHECKING:
     from nacos_core.consensus.raft.replica import Replica
     from nacos_core.replication.proposals import Proposer
+    from nacos_core.server.streaming import Parts
     from nacos_core.settings import Settings
     from nacos_core.system.clock import WallClock
     from nacos_core.system.data_keys import Keyring, StoredKeys
@@ -93,8 +94,8 @@ class Backups:
             )
 
     @asynccontextmanager
-    async def open(self) -> AsyncIterator[list[bytes]]:
-        """Create a backup and keep its parts in memory until the end of the block.
+    async def open(self) -> AsyncIterator["Parts"]:
+        """Begin a backup of the present state. Its parts are made when they are read.
 
         Raises:
             NotReady: too many backups are open, or this member is receiving a snapshot.
@@ -104,7 +105,7 @@ class Backups:
         self._open_count += 1
         try:
             _, parts = await self._create()
-            yield parts
+            yield self._make_in_thread(parts)
         finally:
             self._open_count -= 1
 
@@ -166,13 +167,14 @@ class Backups:
                 description, parts = await self._create()
                 arguments = schedule.folder, description.cluster_id, description.created, parts, schedule.keep_count
                 path = await self._run_abandonable(folder.save, *arguments)
+                size_bytes = (await self._run_abandonable(path.stat)).st_size
         except (OSError, MemoryError, NacosCoreError) as error:
             self.failed_count += 1
             _logger.error("cannot save a backup in %s: %s", schedule.folder, error or type(error).__name__)
             return False
         self.saved_count += 1
         self._newest = description.created
-        size_bytes, seconds = sum(map(len, parts)), trio.current_time() - began
+        seconds = trio.current_time() - began
         _logger.info("backup saved: file=%s bytes=%d seconds=%.1f", path, size_bytes, seconds)
         return True
 
@@ -180,7 +182,11 @@ class Backups:
         """Run a slow function in a thread. A stopping node does not wait for it, even if a network folder hangs."""
         return await self._run_in_thread(call, *arguments, abandon_on_cancel=True)
 
-    async def _create(self) -> tuple[Description, list[bytes]]:
+    async def _make_in_thread(self, parts: Iterator[bytes]) -> "Parts":
+        while (part := await self._run_abandonable(next, parts, None)) is not None:
+            yield part
+
+    async def _create(self) -> tuple[Description, Iterator[bytes]]:
         async with self._turn:
             try:
                 await self._confirm()
@@ -200,11 +206,7 @@ class Backups:
                 is_current=is_current,
                 state_bytes=len(state),
             )
-            parts, packing = [], pack(description, state, None if self._keyring is None else self._keyring.keys)
-            del state  # freed with ``packing``, before the parts are sent
-            while (part := await self._run_abandonable(next, packing, None)) is not None:
-                parts.append(part)
-            return description, parts
+            return description, pack(description, state, None if self._keyring is None else self._keyring.keys)
 
     @property
     def _cluster_id(self) -> str:

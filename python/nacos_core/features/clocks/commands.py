@@ -11,6 +11,7 @@ if TYPE_CHECKING:
 class ShiftTime(Command, frozen=True, tag="time.shift"):
     """Set the difference between the stamps of entries and the date. Leases and pauses keep their remaining time."""
 
+    need = "nothing"
     min_version: ClassVar[int] = 3
     shift_ms: int
 

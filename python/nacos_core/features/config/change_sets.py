@@ -11,7 +11,7 @@ from nacos_core.errors import CommandRefused, ConfigRefused
 from nacos_core.features.config.attributes import ATTRIBUTES
 from nacos_core.features.config.commands import PublishConfig, RemoveConfig
 from nacos_core.features.namespaces.commands import CreateNamespace
-from nacos_core.replication.commands import Command, RawOutcome, encode, md5
+from nacos_core.replication.commands import ITEM_BYTES, Command, Growth, RawOutcome, encode, md5, sum_growth
 
 if TYPE_CHECKING:
     from nacos_core._core import ConfigView, Hub
@@ -129,6 +129,10 @@ class ApplyChanges(Command, frozen=True, tag="config.apply"):
     undoes: int = 0
     compared_event_id: int | None = None
     """The last event of the history at a time after which the proposer has found all revisions to be right."""
+
+    def growth(self, state: "StateMachine") -> Growth:
+        """Return what the publications and the namespaces add. The records have a limit of their own."""
+        return Growth(sum_growth(self.parts(), state).bytes_count + ITEM_BYTES * len(self.new_namespaces))
 
     def parts(self) -> list[PublishConfig | RemoveConfig]:
         """Return the publications and removals. The node that proposes the set checks their contents first."""

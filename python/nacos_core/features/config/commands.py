@@ -7,7 +7,7 @@ import msgspec
 
 from nacos_core.features.config.quotas import QuotaDefaults, Quotas
 from nacos_core.features.naming.commands import ChangeMetadata, DeregisterPersistent, RegisterPersistent
-from nacos_core.replication.commands import Command, RawOutcome, digest_of, encode, md5
+from nacos_core.replication.commands import ITEM_BYTES, Command, Growth, RawOutcome, digest_of, encode, md5, sum_growth
 
 if TYPE_CHECKING:
     from nacos_core.replication.state_machine import StateMachine
@@ -113,6 +113,9 @@ class PublishConfig(_Edit, frozen=True, tag="config.publish"):
     """
     message: str = ""
 
+    def growth(self, state: "StateMachine") -> Growth:
+        return Growth(len(self.content) + len(self.schema or "") + len(self.encrypted_data_key) + 2 * ITEM_BYTES)
+
     def encode_for_older_members(self) -> bytes:
         """Leave out an empty message, because the core of 0.1.0 passes a publication with a new field to Python."""
         encoded = encode(self)
@@ -131,6 +134,8 @@ class PublishConfig(_Edit, frozen=True, tag="config.publish"):
 
 class RemoveConfig(_Edit, frozen=True, tag="config.remove"):
     """Remove a configuration. Removing a missing one has no effect."""
+
+    need = "nothing"
 
     source_user: str | None = None
     source_ip: str | None = None
@@ -197,6 +202,8 @@ class WithGray(Command, frozen=True):
 class RemoveGray(_OfGray, frozen=True, tag="gray.remove"):
     """Remove a gray release. Removing a missing one has no effect."""
 
+    need = "nothing"
+
     source_user: str | None = None
     source_ip: str | None = None
     message: str = ""
@@ -212,6 +219,8 @@ class RemoveGray(_OfGray, frozen=True, tag="gray.remove"):
 
 class PromoteGray(_OfGray, frozen=True, tag="gray.promote"):
     """Publish a gray release to all clients and remove it. Refused if it is missing or does not match ``cas_md5``."""
+
+    need = "reserve"
 
     cas_md5: str = ""
     source_user: str | None = None
@@ -242,6 +251,8 @@ class TrimHistory(Command, frozen=True, tag="history.trim"):
     next command continues, or empty at the end of the history.
     """
 
+    need = "nothing"
+
     before_ms: int
     keep_count: int
     after_id: int
@@ -260,6 +271,10 @@ class RollbackConfig(_Edit, frozen=True, tag="config.rollback"):
     source_user: str | None = None
     source_ip: str | None = None
     message: str = ""
+
+    def growth(self, state: "StateMachine") -> Growth:
+        event = state.hub.configs.history_event(self.event_id)
+        return Growth(ITEM_BYTES + (0 if event is None else len(event.config.content)))
 
     def _edit(self, state: "StateMachine", now_ms: int) -> RawOutcome:
         outcome, is_changed = state.hub.configs.roll_back(
@@ -296,6 +311,8 @@ class DescribeConfig(_Edit, frozen=True, tag="config.describe"):
 class SetConfigQuota(Command, frozen=True, tag="quota.set"):
     """Set the quota of a namespace or group. None keeps a value, 0 restores the default."""
 
+    need = "reserve"
+
     namespace: str
     group: str
     """Empty: the quota applies to the namespace itself."""
@@ -316,6 +333,8 @@ class SetConfigQuota(Command, frozen=True, tag="quota.set"):
 
 class SetQuotaDefaults(Command, frozen=True, tag="quota.defaults"):
     """Set the default quotas, and whether quotas are enforced."""
+
+    need = "nothing"
 
     is_enforced: bool
     cluster_count_max: int
@@ -339,6 +358,9 @@ class Transaction(_OfConfig, frozen=True, tag="transaction"):
     """Publications without conditions of their own."""
     others: list[RemoveConfig | ChangeMetadata | RegisterPersistent | DeregisterPersistent]
     """Further changes, applied in this order after the publications. An invalid one does not prevent the others."""
+
+    def growth(self, state: "StateMachine") -> Growth:
+        return sum_growth((*self.publications, *self.others), state)
 
     def needed_version(self) -> int:
         return max((each.needed_version() for each in (*self.publications, *self.others)), default=0)

@@ -25,7 +25,7 @@ from nacos_core.features.config.api import (
     search,
 )
 from nacos_core.features.config.change_sets import Applies, ApplyChanges
-from nacos_core.features.config.history import Retention, Setbacks
+from nacos_core.features.config.history import Retention, Setbacks, free_history
 from nacos_core.features.config.quotas import Quotas
 from nacos_core.features.config.service import ConfigCommands
 from nacos_core.features.config.tasks.history import run_retention
@@ -93,4 +93,5 @@ FEATURE: Final = Feature(
     ],
     open=_open,
     start=_start,
+    free_surplus=lambda context, missing_bytes: free_history(context.hub.configs, missing_bytes),
 )

@@ -3,6 +3,7 @@
 The core limits the memory of all events (rust/core/src/configs/history.rs).
 """
 
+from collections.abc import Iterator
 from typing import TYPE_CHECKING, Any, Final
 
 import msgspec
@@ -12,7 +13,7 @@ from nacos_core.features.config.attributes import ATTRIBUTES
 from nacos_core.features.config.commands import PublishConfig, RollbackConfig, TrimHistory
 
 if TYPE_CHECKING:
-    from nacos_core._core import ConfigView, HistoryEvent, Hub
+    from nacos_core._core import Configs, ConfigView, HistoryEvent, Hub
 
 HISTORY_TRIM_MS: Final = 10 * 60 * 1000
 HISTORY_LOOK_COUNT: Final = 1000
@@ -21,6 +22,7 @@ SETBACKS_COUNT_MAX: Final = 16
 
 
 _DAY_MS = 24 * 60 * 60 * 1000
+_END_OF_TIME_MS: Final = 2**62
 
 
 def build_rollback(
@@ -88,6 +90,27 @@ class Setbacks:
     def restore(self, saved: SavedSetbacks) -> None:
         """See ``snapshot.Stored``."""
         self.event_ids = saved.history_setbacks
+
+
+def free_history(configs: "Configs", missing_bytes: int) -> Iterator[TrimHistory]:
+    """Yield commands that delete the oldest events, until ``missing_bytes`` are free. Apply each before the next.
+
+    They delete only events that the size limit of the history may delete too.
+    """
+    wanted_bytes, after_id = configs.history_size()[1] - missing_bytes, 0
+    while (size := configs.history_size())[1] > wanted_bytes and size[0]:
+        old_count, next_id = configs.count_old_history(
+            _END_OF_TIME_MS, limits.HISTORY_KEEP_COUNT, after_id, HISTORY_LOOK_COUNT
+        )
+        if old_count:
+            average_count = (size[1] - wanted_bytes) * size[0] // size[1]
+            scan_count = min(max(1, average_count), HISTORY_LOOK_COUNT)
+            command = TrimHistory(_END_OF_TIME_MS, limits.HISTORY_KEEP_COUNT, after_id, scan_count)
+            old_count, next_id = configs.count_old_history(command.before_ms, command.keep_count, after_id, scan_count)
+            if old_count:
+                yield command
+        if not (after_id := next_id):
+            return
 
 
 class Retention:

@@ -13,6 +13,8 @@ if TYPE_CHECKING:
 class AcquireLock(Command, frozen=True, tag="lock.acquire"):
     """Acquire a lock for ``held_ms`` if it is free. The outcome is its fencing token, or 0."""
 
+    need = "reserve"
+
     key: str
     held_ms: int
     owner: str = ""
@@ -24,6 +26,8 @@ class AcquireLock(Command, frozen=True, tag="lock.acquire"):
 
 class ReleaseLock(Command, frozen=True, tag="lock.release"):
     """Release a lock. The outcome tells whether it was held."""
+
+    need = "nothing"
 
     key: str
     token: int = 0
@@ -47,6 +51,8 @@ class ReleaseLock(Command, frozen=True, tag="lock.release"):
 class ExpireLocks(Command, frozen=True, tag="lock.expire"):
     """Delete up to ``count_max`` expired locks and waiters."""
 
+    need = "nothing"
+
     count_max: int
 
     def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
@@ -68,6 +74,8 @@ class ClaimantCommand(Command, frozen=True):
 
 class ClaimLock(ClaimantCommand, frozen=True, tag="lock.claim"):
     """Acquire a lock, enter it again, or wait for it."""
+
+    need = "reserve"
 
     held_ms: int
     wait_ms: int = 0
@@ -91,6 +99,8 @@ class ClaimLock(ClaimantCommand, frozen=True, tag="lock.claim"):
 class RenewLock(ClaimantCommand, frozen=True, tag="lock.renew"):
     """Let a lock expire ``held_ms`` from now."""
 
+    need = "nothing"
+
     held_ms: int
     token: int = 0
 
@@ -100,6 +110,8 @@ class RenewLock(ClaimantCommand, frozen=True, tag="lock.renew"):
 
 class UnclaimLock(ClaimantCommand, frozen=True, tag="lock.unclaim"):
     """Undo one acquisition."""
+
+    need = "nothing"
 
     token: int = 0
     request_id: str = ""
@@ -111,6 +123,8 @@ class UnclaimLock(ClaimantCommand, frozen=True, tag="lock.unclaim"):
 class CancelWait(ClaimantCommand, frozen=True, tag="lock.cancel"):
     """Leave the queue of a lock."""
 
+    need = "nothing"
+
     def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
         return state[Locks].cancel(self.name, self.claimant, now_ms).encode()
 
@@ -118,6 +132,7 @@ class CancelWait(ClaimantCommand, frozen=True, tag="lock.cancel"):
 class DisconnectLocks(Command, frozen=True, tag="lock.disconnect"):
     """End up to ``count_max`` locks and waits of connections that have ended. The outcome is their number."""
 
+    need = "nothing"
     min_version: ClassVar[int] = 2
     links: tuple[Link, ...]
     grace_ms: int
@@ -130,6 +145,7 @@ class DisconnectLocks(Command, frozen=True, tag="lock.disconnect"):
 class ProlongLocks(Command, frozen=True, tag="lock.prolong"):
     """Give claimants ``grace_ms`` to renew their locks, after a time in which they could not."""
 
+    need = "nothing"
     min_version: ClassVar[int] = 3
     grace_ms: int
 

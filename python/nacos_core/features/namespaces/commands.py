@@ -47,6 +47,8 @@ class UpdateNamespace(_OfNamespace, frozen=True, tag="namespace.update"):
 class RemoveNamespace(_OfNamespace, frozen=True, tag="namespace.remove"):
     """Remove a namespace, but not its contents. Removing a missing one has no effect."""
 
+    need = "nothing"
+
     def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
         return state[Namespaces].remove(self.namespace)
 

@@ -135,3 +135,13 @@ Change: TypeAlias = (
 )
 
 write_change = msgspec.json.Encoder().encode
+
+
+class _Tagged(msgspec.Struct):
+    change: str
+
+
+def may_add_data(change: bytes) -> bool:
+    """Return whether an encoded change may make the metadata larger."""
+    tag = msgspec.json.decode(change, type=_Tagged).change
+    return all(tag != each.__struct_config__.tag for each in (DeleteService, StripMetadata, SetHealth, Expire))

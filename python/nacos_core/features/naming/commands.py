@@ -3,9 +3,10 @@
 import re
 from typing import TYPE_CHECKING, Final
 
+from nacos_core.features.naming.changes import may_add_data
 from nacos_core.features.naming.descriptions import describe_change, describe_instance
 from nacos_core.features.naming.switches import ClusterSwitches
-from nacos_core.replication.commands import Command, RawOutcome, digest_of, md5
+from nacos_core.replication.commands import Command, Growth, RawOutcome, digest_of, md5
 
 if TYPE_CHECKING:
     from nacos_core.replication.state_machine import StateMachine
@@ -39,6 +40,8 @@ class _OfInstance(_OfService, frozen=True):
 class RegisterPersistent(_OfInstance, frozen=True, tag="instance.register"):
     """Register a persistent instance. ``instance`` is JSON that the core has validated."""
 
+    need = "reserve"
+
     def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
         state.hub.naming.apply_persistent(True, self.namespace, self.group, self.service, self.instance, now_ms)
         return None
@@ -46,6 +49,8 @@ class RegisterPersistent(_OfInstance, frozen=True, tag="instance.register"):
 
 class DeregisterPersistent(_OfInstance, frozen=True, tag="instance.deregister"):
     """Deregister a persistent instance. A missing one has no effect."""
+
+    need = "nothing"
 
     def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
         state.hub.naming.apply_persistent(False, self.namespace, self.group, self.service, self.instance, now_ms)
@@ -55,7 +60,12 @@ class DeregisterPersistent(_OfInstance, frozen=True, tag="instance.deregister"):
 class ChangeMetadata(_OfService, frozen=True, tag="metadata.change"):
     """Change metadata of a service, a cluster or instances. ``change`` is JSON (``naming.changes``)."""
 
+    need = "reserve"
+
     change: bytes
+
+    def growth(self, state: "StateMachine") -> Growth:
+        return super().growth(state) if may_add_data(self.change) else Growth()
 
     def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
         state.hub.naming.change_metadata(self.namespace, self.group, self.service, self.change, now_ms)
@@ -72,6 +82,8 @@ class ChangeMetadata(_OfService, frozen=True, tag="metadata.change"):
 
 class SetSwitch(Command, frozen=True, tag="switch.set"):
     """Set one of the cluster-wide switches (``naming.switches``)."""
+
+    need = "nothing"
 
     entry: str
     value: str

@@ -12,6 +12,7 @@ if TYPE_CHECKING:
 class FinishUpgrade(Command, frozen=True, tag="upgrade.finish"):
     """Allow the commands of a version. It has no effect itself: its log entry raises the used version."""
 
+    need = "nothing"
     min_version: ClassVar[int] = FIRST_EXPLICIT_VERSION
     version: int
 

@@ -11,7 +11,7 @@ from nacos_core.features.config import commands as config
 from nacos_core.features.config.rules import MESSAGE_CHARACTERS_MAX
 from nacos_core.features.review.edits import Edit, Plain, find_edits, find_release
 from nacos_core.features.review.state import PENDING, Protection, Request, Reviews, Stage
-from nacos_core.replication.commands import Command, RawOutcome, digest_of, encode
+from nacos_core.replication.commands import Command, Growth, RawOutcome, digest_of, encode, sum_growth
 from nacos_core.replication.events import Event, EventType
 
 if TYPE_CHECKING:
@@ -32,6 +32,8 @@ class _OfReview(Command, frozen=True):
 
 class Protect(_OfReview, frozen=True, tag="namespace.protect"):
     """Protect a namespace, or change its exemptions. None keeps a list."""
+
+    need = "reserve"
 
     namespace: str
     roles: list[str] | None = None
@@ -58,6 +60,8 @@ class Protect(_OfReview, frozen=True, tag="namespace.protect"):
 class Unprotect(_OfReview, frozen=True, tag="namespace.unprotect"):
     """End the protection of a namespace."""
 
+    need = "nothing"
+
     namespace: str
 
     def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
@@ -76,6 +80,10 @@ class Permit(_OfReview, frozen=True, tag="review.permit"):
     user: str
     change: Any
     """A command; after decoding, the list of its fields."""
+
+    def growth(self, state: "StateMachine") -> Growth:
+        command = self.change if isinstance(self.change, Command) else state.decode_command(encode(self.change))
+        return command.growth(state)
 
     def unwrap(self) -> Command:
         return self.change  # type: ignore[no-any-return]
@@ -128,6 +136,12 @@ class SaveRequest(_OfReview, frozen=True, tag="review.save"):
     is_draft: bool
     changes: list[bytes]
 
+    def growth(self, state: "StateMachine") -> Growth:
+        new = [state.decode_command(each) for each in self.changes]
+        edits_bytes = sum(each.bytes_count for each in find_edits(state, new))
+        only_removes = not sum_growth(new, state).bytes_count
+        return Growth(super().growth(state).bytes_count + edits_bytes, only_removes)
+
     def encoded_parts(self) -> list[bytes]:
         return self.changes
 
@@ -154,6 +168,11 @@ class ReviseRequest(_OfReview, frozen=True, tag="review.revise"):
     at_ms: int | None
     is_draft: bool
     renews: bool
+
+    def growth(self, state: "StateMachine") -> Growth:
+        request = state[Reviews].get(self.id)
+        renewed_bytes = request.bytes_count if self.renews and request is not None else 0
+        return Growth(super().growth(state).bytes_count + renewed_bytes)
 
     def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
         old = _find_own(state, self.id, self.user)
@@ -190,6 +209,9 @@ class _Decision(_OfReview, frozen=True):
 class ApproveRequest(_Decision, frozen=True, tag="review.approve"):
     """Apply a revision of an open request, or schedule it if its time is in the future. The outcome is its stage."""
 
+    def growth(self, state: "StateMachine") -> Growth:
+        return _find_growth(state, self.id)
+
     def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
         request = self._decide(state, "scheduled", now_ms, ("open",))
         if state[Reviews].is_stale(request):
@@ -203,6 +225,8 @@ class ApproveRequest(_Decision, frozen=True, tag="review.approve"):
 class RejectRequest(_Decision, frozen=True, tag="review.reject"):
     """Close an open or scheduled request without applying it."""
 
+    need = "nothing"
+
     def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
         request = self._decide(state, "rejected", now_ms, ("open", "scheduled"))
         _publish(state, request, "review.decided", f"was rejected by {self.user}", now_ms)
@@ -211,6 +235,8 @@ class RejectRequest(_Decision, frozen=True, tag="review.reject"):
 
 class WithdrawRequest(_Decision, frozen=True, tag="review.withdraw"):
     """Close a pending request without a review. Others do not learn of a draft, so that is deleted."""
+
+    need = "nothing"
 
     def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
         request = self._decide(state, "withdrawn", now_ms, PENDING)
@@ -227,6 +253,9 @@ class RunDueRequest(_OfReview, frozen=True, tag="review.due"):
     id: int
     lost_reviewer: str = ""
     """The reviewer, if the leader has found that this user no longer has the rights."""
+
+    def growth(self, state: "StateMachine") -> Growth:
+        return _find_growth(state, self.id)
 
     def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
         reviews = state[Reviews]
@@ -251,6 +280,27 @@ class RunDueRequest(_OfReview, frozen=True, tag="review.due"):
         request = replace(request, stage="open", reviewer="", comment=f"not applied: {why}", changed_ms=now_ms)
         _publish(state, request, "review.requested", f"needs a new approval, because it was {request.comment}", now_ms)
         return "open"
+
+
+class ForgetRequests(Command, frozen=True, tag="requests.forget"):
+    """Delete closed requests, because their memory is needed."""
+
+    min_version = 3
+    need = "nothing"
+
+    ids: list[int]
+
+    def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
+        reviews = state[Reviews]
+        for id in self.ids:
+            if (request := reviews.get(id)) is not None and request.stage not in PENDING:
+                reviews.delete(id)
+        return None
+
+
+def _find_growth(state: "StateMachine", id: int) -> Growth:
+    request = state[Reviews].get(id)
+    return sum_growth([] if request is None else state[Reviews].decode(request), state)
 
 
 def find_person(state: "StateMachine", user: str) -> str:
@@ -405,4 +455,5 @@ COMMANDS: Final = (
     RejectRequest,
     WithdrawRequest,
     RunDueRequest,
+    ForgetRequests,
 )

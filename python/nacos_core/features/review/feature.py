@@ -1,5 +1,6 @@
 """Review of changes in protected namespaces."""
 
+from collections.abc import Iterator
 from functools import partial
 from typing import Final
 
@@ -7,6 +8,7 @@ from nacos_core.features.review import commands
 from nacos_core.features.review.api.gate import ReviewGate
 from nacos_core.features.review.state import Reviews
 from nacos_core.features.review.tasks import run_schedule
+from nacos_core.server.context import Context
 from nacos_core.server.feature import Feature, Host
 from nacos_core.server.routes import OnDemand
 
@@ -26,4 +28,26 @@ async def _start(host: Host) -> None:
     )
 
 
-FEATURE: Final = Feature(state=[Reviews], commands=commands.COMMANDS, endpoints=[_ENDPOINTS], open=_open, start=_start)
+def _count_surplus(context: Context) -> int:
+    return sum(each.bytes_count for each in context.state[Reviews].closed())
+
+
+def _free_surplus(context: Context, missing_bytes: int) -> Iterator[commands.ForgetRequests]:
+    ids = []
+    for each in context.state[Reviews].closed():
+        if missing_bytes > 0:
+            ids.append(each.id)
+            missing_bytes -= each.bytes_count
+    if ids:
+        yield commands.ForgetRequests(ids)
+
+
+FEATURE: Final = Feature(
+    state=[Reviews],
+    commands=commands.COMMANDS,
+    endpoints=[_ENDPOINTS],
+    open=_open,
+    start=_start,
+    count_surplus=_count_surplus,
+    free_surplus=_free_surplus,
+)

@@ -112,6 +112,10 @@ class Reviews:
         """Return the request with this id."""
         return self._requests.get(id)
 
+    def closed(self) -> list[Request]:
+        """Return the closed requests in the order in which they were closed."""
+        return sorted((each for each in self if each.stage not in PENDING), key=lambda it: (it.changed_ms, it.id))
+
     def next_due(self, deletion_delay_ms: int = 0) -> Request | None:
         """Return the request that is applied or deleted first."""
         return min(

@@ -129,12 +129,16 @@ class _ByPerson(_OfRollout, frozen=True):
 class PauseRollout(_ByPerson, frozen=True, tag="rollout.pause"):
     """Take no further step. The rollout is still taken back if its clients fail."""
 
+    need = "nothing"
+
     def _change(self, state: "StateMachine", index: int, now_ms: int, rollout: Rollout) -> Rollout:
         return replace(rollout, phase="paused", reason=f"{self.user or 'a person'} paused it", is_cleared=False)
 
 
 class ContinueRollout(_ByPerson, frozen=True, tag="rollout.continue"):
     """End a pause, or allow the next step of a rollout that waits for a person."""
+
+    need = "nothing"
 
     def _change(self, state: "StateMachine", index: int, now_ms: int, rollout: Rollout) -> Rollout:
         if rollout.phase == "running":
@@ -144,6 +148,8 @@ class ContinueRollout(_ByPerson, frozen=True, tag="rollout.continue"):
 
 class AbortRollout(_ByPerson, frozen=True, tag="rollout.abort"):
     """End a rollout. Its clients return to the formal version."""
+
+    need = "nothing"
 
     def _change(self, state: "StateMachine", index: int, now_ms: int, rollout: Rollout) -> Rollout:
         return _end(state, index, now_ms, rollout, "aborted", f"{self.user or 'a person'} aborted it")
@@ -168,6 +174,8 @@ class Decision(_OfRollout, frozen=True):
 class NoteRollout(Decision, frozen=True, tag="rollout.note"):
     """Record findings that a later survey could not repeat. With a reason, wait for a person."""
 
+    need = "nothing"
+
     reason: str = ""
     sick: tuple[str, ...] = ()
     unsteady: tuple[str, ...] = ()
@@ -179,6 +187,8 @@ class NoteRollout(Decision, frozen=True, tag="rollout.note"):
 
 class BeginRound(Decision, frozen=True, tag="rollout.round"):
     """Record the clients, and give the new version to those of a step: the next one, or the same one again."""
+
+    need = "reserve"
 
     step: int
     threshold: int
@@ -218,6 +228,8 @@ class BeginRound(Decision, frozen=True, tag="rollout.round"):
 
 class EndRollout(Decision, frozen=True, tag="rollout.end"):
     """Publish the new version as the formal one, or take it back."""
+
+    need = "nothing"
 
     ending: Ending
     reason: str

@@ -44,6 +44,8 @@ class AddTarget(_OfWebhooks, frozen=True, tag="webhook.add"):
 class ChangeTarget(_OfWebhooks, frozen=True, tag="webhook.change"):
     """Change a target, but not its secret. Its waiting events stay."""
 
+    need = "reserve"
+
     target: Target
 
     def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
@@ -62,6 +64,8 @@ class ChangeTarget(_OfWebhooks, frozen=True, tag="webhook.change"):
 class RemoveTarget(_OfWebhooks, frozen=True, tag="webhook.remove"):
     """Remove a target. The outcome tells whether it existed."""
 
+    need = "nothing"
+
     name: str
 
     def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
@@ -77,6 +81,8 @@ class RemoveTarget(_OfWebhooks, frozen=True, tag="webhook.remove"):
 class Advance(_OfWebhooks, frozen=True, tag="webhook.advance"):
     """Record how far the leader has got with a target. The next leader continues there."""
 
+    need = "nothing"
+
     name: str
     progress: Progress
 
@@ -88,6 +94,8 @@ class Advance(_OfWebhooks, frozen=True, tag="webhook.advance"):
 class Announce(_OfWebhooks, frozen=True, tag="webhook.announce"):
     """Queue an event that the leader has noticed."""
 
+    need = "nothing"
+
     event: Event
 
     def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
@@ -97,6 +105,8 @@ class Announce(_OfWebhooks, frozen=True, tag="webhook.announce"):
 
 class ReportServices(_OfWebhooks, frozen=True, tag="webhook.services"):
     """Queue an event for each service that has gone down or recovered, unless an earlier leader has done that."""
+
+    need = "nothing"
 
     down: list[ServiceKey]
     recovered: list[ServiceKey]

@@ -11,6 +11,7 @@ if TYPE_CHECKING:
     import msgspec
 
     from nacos_core.consensus.raft.replica import Frozen, StateMachine
+    from nacos_core.replication.stream import Stream
 
 RESTORED: Final = None
 
@@ -46,7 +47,7 @@ class StateMachineRecorder:
         """Implement ``StateMachine.freeze``."""
         return self._state_machine.freeze()
 
-    def restore(self, data: bytes | memoryview) -> None:
+    def restore(self, data: "Stream") -> None:
         """Implement ``StateMachine.restore``."""
         self._state_machine.restore(data)
         self.notes.append(RESTORED)

@@ -214,11 +214,13 @@ def test_new_backup_stays_after_the_clock_was_set_back(tmp_path: Path) -> None:
 
 
 async def test_too_many_backups_at_once_are_refused() -> None:
-    """Each is in memory until its client has received it."""
+    """Each keeps its state until its client has received it."""
     async with nacos_core.open_node(port=None) as node, AsyncExitStack() as opened:
         backups = node._context.own(Backups)
         for _ in range(BACKUPS_OPEN_COUNT_MAX):
-            assert (await opened.enter_async_context(backups.open()))[0].startswith(file_format.MAGIC)
+            assert b"".join([each async for each in await opened.enter_async_context(backups.open())]).startswith(
+                file_format.MAGIC
+            )
         with pytest.raises(NotReady, match="try again later"):
             await opened.enter_async_context(backups.open())
         await opened.aclose()
@@ -229,10 +231,10 @@ async def test_too_many_backups_at_once_are_refused() -> None:
 async def test_node_accepts_writes_while_it_encodes_a_backup(monkeypatch: pytest.MonkeyPatch) -> None:
     began, published, encode = Event(), Event(), snapshots.encode
 
-    def encode_after_a_publication(snapshot: Snapshot) -> bytes:
+    def encode_after_a_publication(snapshot: Snapshot, state: snapshots.Frozen) -> object:
         began.set()
         assert published.wait(PATIENCE_S)
-        return encode(snapshot)
+        return encode(snapshot, state)
 
     async def publish() -> None:
         await trio.to_thread.run_sync(began.wait, PATIENCE_S)

@@ -1,0 +1,1 @@
+"""The share of the memory that stored data may take."""

@@ -1,0 +1,31 @@
+"""The limit of stored data, which follows from the memory (docs/limits.md)."""
+
+from collections.abc import Iterator
+from typing import Final
+
+from nacos_core.features.memory.tasks.admission import MemoryAdmission
+from nacos_core.features.memory.tasks.limits import MemberLimits
+from nacos_core.server.context import Context
+from nacos_core.server.feature import Feature, Host
+from nacos_core.server.metrics import Family, single
+from nacos_core.system.resources import memory_bytes_max
+
+
+def _open(host: Host) -> None:
+    """Start at once: a member that is still catching up may already lead."""
+    admission = host.raft.admission = host.keep(MemoryAdmission(host, MemberLimits(host, memory_bytes_max())))
+    host.context.standing.sources.append(admission.troubles)
+    host.keep_running("memory", admission.run)
+
+
+def _metrics(context: Context) -> Iterator[Family]:
+    admission = context.own(MemoryAdmission)
+    text = "Estimated memory of the stored data, without old records that give way to new data."
+    yield single("stored_bytes", "gauge", text, admission.stored_bytes)
+    text = "Size of the stored data above which writes are refused. It follows from the smallest member."
+    yield single("stored_bytes_limit", "gauge", text, admission.limits.room.limit_bytes)
+    text = "Writes that this node has refused, because the memory for stored data was full."
+    yield single("memory_refusals_total", "counter", text, admission.refusals_count)
+
+
+FEATURE: Final = Feature(open=_open, metrics=_metrics)

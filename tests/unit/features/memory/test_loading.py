@@ -1,0 +1,88 @@
+"""Snapshots pass in pieces, and data that does not fit ends a start with the memory that it needs."""
+
+from __future__ import annotations
+
+import os
+import tracemalloc
+from typing import TYPE_CHECKING
+
+import pytest
+
+from nacos_core import open_node
+from nacos_core._core import DataKeys, Log
+from nacos_core.errors import DataTooLarge
+from nacos_core.features.ai.commands import ChangeResource
+from nacos_core.features.ai.state import Resource, Version
+from nacos_core.features.backup.tasks import Backups
+from nacos_core.replication.stream import PIECE_BYTES, Stream
+from nacos_core.system import resources
+from nacos_core.system.memory import MIB
+
+if TYPE_CHECKING:
+    from pathlib import Path
+
+    from nacos_core.node import Node
+
+COUNT = 24
+SIZE = MIB // 2
+
+
+async def publish_all(node: Node) -> None:
+    for number in range(COUNT):
+        await node.config.publish(f"c{number}", os.urandom(SIZE // 2).hex())
+
+
+@pytest.mark.parametrize("keys", [None, DataKeys([bytes(32)])], ids=["plain", "encrypted"])
+@pytest.mark.parametrize("length", [0, 1, PIECE_BYTES, 2 * PIECE_BYTES + 5])
+def test_saved_stream_is_read_from_any_offset(tmp_path: Path, keys: DataKeys | None, length: int) -> None:
+    data, log = os.urandom(length), Log.open(str(tmp_path), unsafe_no_sync=True, keys=keys)
+    log.save_snapshot(1, 1, Stream(length, (data[at : at + 1000] for at in range(0, length, 1000))))
+    _, _, file = log.open_snapshot()
+    with pytest.raises(ZeroDivisionError):
+        log.save_snapshot(2, 1, Stream(10, (bytes(1 // 0) for _ in "x")))
+    assert log.snapshot_index == 1
+    log.save_snapshot(3, 1, b"newer")
+    for part in (slice(None), slice(7, PIECE_BYTES + 9), slice(length - 1, length + 9), slice(length, None)):
+        is_same = file[part] == data[part]
+        assert is_same, part
+    log.close()
+
+
+async def test_snapshot_backup_and_start_hold_no_copy_of_the_data(tmp_path: Path) -> None:
+    """Python sees every piece, so its allocations show a copy. After a start it holds the files of the skills."""
+    async with open_node(port=None, data=tmp_path) as node:
+        await publish_all(node)
+        for number in range(COUNT):
+            version = Version("1", "draft", files={"a": os.urandom(SIZE)})
+            resource = Resource("public", "skill", f"s{number}", versions=(version,))
+            await node._proposer.apply(ChangeResource(*resource.key, 0, resource, "upload"))
+        digests = node.state_machine.freeze().digests()
+        tracemalloc.start()
+        try:
+            frozen = node.raft.freeze()
+            node._log.save_snapshot(frozen.index, frozen.term, frozen.encode())
+            async with node._context.own(Backups).open() as parts:
+                assert sum([len(each) async for each in parts]) > COUNT * SIZE
+            assert tracemalloc.get_traced_memory()[1] < 8 * MIB
+            node.raft._restore()
+            assert tracemalloc.get_traced_memory()[1] < COUNT * SIZE + 8 * MIB
+        finally:
+            tracemalloc.stop()
+        assert node.state_machine.freeze().digests() == digests
+
+
+@pytest.mark.parametrize("has_snapshot", [False, True])
+async def test_too_large_folder_names_its_need_and_stays_whole(
+    tmp_path: Path, has_snapshot: bool, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    async with open_node(port=None, data=tmp_path) as node:
+        await publish_all(node)
+        if has_snapshot:
+            await node._raft.snapshot()
+    with monkeypatch.context() as patch:
+        patch.setattr(resources, "memory_use", lambda: (60 * MIB, 64 * MIB))
+        with pytest.raises(DataTooLarge, match=r"needs about 12 MiB .* limit of 64 MiB.* Raise the limit to 116 MiB"):
+            async with open_node(port=None, data=tmp_path):
+                pass
+    async with open_node(port=None, data=tmp_path) as node:
+        assert node.hub.configs.count("public") == COUNT
