@@ -105,7 +105,7 @@ test_both = $(OTHER_MAKE) rust-tests ARGS="$(1)" >.venv/rust-tests.log 2>&1 & ru
 	wait $$rust && grep '^test result' .venv/rust-tests.log || { cat .venv/rust-tests.log; status=1; }; \
 	exit $$status
 
-.PHONY: check test test-external test-nacos test-upgrade
+.PHONY: check test test-external test-nacos test-kubernetes test-upgrade
 .PHONY: test-all chaos previous-version macos-check rust-tests races fuzz python-tests
 
 ## check: linters, type checks and tests without servers
@@ -124,6 +124,10 @@ test-external: test-build .venv/.tests
 test-nacos: test-build .venv/.test-tools
 	@test -n "$(NACOS)" || { echo "make: name a Nacos whose data may be lost, as in NACOS=127.0.0.1:8848" >&2; exit 1; }
 	NACOS_TEST_SERVER=$(NACOS) $(BIN)/python -m pytest tests/nacos $(ARGS)
+
+## test-kubernetes: the image and the chart on a real Kubernetes and Docker, which it starts in namespaces; needs root
+test-kubernetes: test-build .venv/.test-tools
+	$(BIN)/python -m pytest tests/kubernetes --verbose -raP $(ARGS)
 
 # The releases 0.1.0 and 0.2.0. Without optimization each compiles in two minutes.
 RELEASE_0_1 := $(TARGET)/release-ec5e1eb

@@ -168,6 +168,8 @@ def shown(server: Any) -> Any:
 
 async def main(server: str, folder: str) -> None:
     settings = ClientConfigBuilder().server_address(server).log_dir(f"{folder}/logs").log_level(logging.INFO).build()
+    settings.username = os.environ.get("CLIENT_USERNAME", settings.username)
+    settings.password = os.environ.get("CLIENT_PASSWORD", settings.password)
     if certificates := os.environ.get("CLIENT_TLS"):
         from v2.nacos.common.client_config import TLSConfig
 
