@@ -65,6 +65,8 @@ pub const HEADERS_IDLE_COUNT_MAX: usize = 16;
 pub const CHUNK_LINE_BYTES_MAX: usize = 1024;
 /// Maximum number of query and form parameters in one HTTP/1.1 request.
 pub const PARAMS_COUNT_MAX: usize = 1000;
+/// Longest head of a part of a multipart form.
+pub const PART_HEAD_BYTES_MAX: usize = 4 * 1024;
 /// Maximum number of commas and opening brackets in the JSON of a request.
 pub const JSON_VALUES_COUNT_MAX: usize = 100_000;
 /// The same for requests with long lists, such as a batch of instances or the tools of an MCP server.

@@ -3,6 +3,7 @@
 use memchr::memmem;
 
 use super::ParamsError;
+use crate::limits::PART_HEAD_BYTES_MAX;
 
 /// Name and value of a part. The name is empty if the part has none.
 type Part<'a> = (&'a str, &'a [u8]);
@@ -40,7 +41,7 @@ impl<'a> Parts<'a> {
     fn read(&mut self, rest: &'a [u8]) -> Option<Part<'a>> {
         // `rest` starts with the line end of the delimiter. So the head ends with an empty line even if the part has no
         // headers.
-        let head_len = memmem::find(rest, b"\r\n\r\n")?;
+        let head_len = memmem::find(&rest[..rest.len().min(PART_HEAD_BYTES_MAX)], b"\r\n\r\n")?;
         let value_len = self.delimiter.find(&rest[head_len + 2..])?;
         let value = rest.get(head_len + 4..head_len + 2 + value_len).unwrap_or_default();
         self.rest = Some(&rest[head_len + 2 + value_len + self.delimiter.needle().len()..]);

@@ -1,7 +1,7 @@
 //! Multipart forms, and parameter names that are parts of an unencoded value.
 
 use crate::http1::{Http1, ParamsError, Step, names_after_unencoded_value};
-use crate::limits::PARAMS_COUNT_MAX;
+use crate::limits::{PARAMS_COUNT_MAX, PART_HEAD_BYTES_MAX};
 use proptest::prelude::*;
 
 const TYPE: &str = "multipart/form-data; boundary=mark";
@@ -71,6 +71,12 @@ fn files_and_parts_without_a_name_count_as_parameters() {
         let many = format!("{}--mark--", part(name, "1").repeat(PARAMS_COUNT_MAX + 2));
         assert_eq!(read(TYPE, many.as_bytes()), Err(ParamsError::Count), "{name}");
     }
+}
+
+#[test]
+fn part_with_a_very_long_head_is_refused() {
+    let body = format!("{}--mark--", part(&format!("{}name=a", "x=;".repeat(PART_HEAD_BYTES_MAX)), "1"));
+    assert_eq!(read(TYPE, body.as_bytes()), Err(ParamsError::Multipart));
 }
 
 #[test]
