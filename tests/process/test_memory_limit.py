@@ -1,0 +1,210 @@
+"""Real members with 256 MiB each, and as much stored data as they accept. With ``-s`` the peaks are printed."""
+
+from __future__ import annotations
+
+import io
+import itertools
+import json
+import os
+import re
+import shutil
+import subprocess
+import sys
+import urllib.error
+import urllib.request
+import zipfile
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+import pytest
+
+from support.cluster_process import (
+    ClusterProcess,
+    ask,
+    is_published,
+    is_running,
+    publish,
+    wait_for_log,
+    wait_ready,
+    wait_until,
+)
+from support.node_process import COMMAND, NodeProcess
+from support.patience import PATIENCE_S
+from wire import phrases
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+pytestmark = [pytest.mark.slow, pytest.mark.skipif(sys.platform != "linux", reason="needs Linux, for ulimit -d")]
+
+MIB = 1024 * 1024
+NODE = """
+import sys
+from nacos_core import cli
+from nacos_core.consensus.raft import snapshots
+snapshots.TRAILING_ENTRIES_COUNT = 0
+sys.exit(cli.main(sys.argv[1:]))
+"""
+"""The usual program, but a member that misses one entry before a snapshot needs that snapshot."""
+
+
+def with_limit(mebibytes: int) -> list[str]:
+    return ["sh", "-c", f'ulimit -d {mebibytes * 1024}; exec "$@"', "sh", sys.executable, "-c", NODE]
+
+
+def send(node: NodeProcess, path: str, body: bytes | None = None, type: str = "application/json") -> tuple[int, bytes]:
+    request = urllib.request.Request(f"http://{node.address}{path}", body, {"Content-Type": type})
+    try:
+        with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(request, timeout=PATIENCE_S) as answer:
+            return answer.status, answer.read()
+    except urllib.error.HTTPError as error:
+        with error:
+            return error.code, error.read()
+
+
+def add_config(size: int, names_count: int = 10**9) -> Callable[[NodeProcess, int], str]:
+    def add(node: NodeProcess, number: int) -> str:
+        answer = publish(node, f"c{number % names_count}", os.urandom(size // 2).hex())
+        assert answer is not None, node.errors
+        return answer.text
+
+    return add
+
+
+def add_instance(node: NodeProcess, number: int) -> str:
+    named = {"serviceName": f"s{number}", "ip": f"10.0.{number >> 8 & 255}.{number & 255}", "port": "80"}
+    answer = ask(node, "POST", "/nacos/v1/ns/instance", ephemeral="false", **named)
+    assert answer is not None, node.errors
+    return answer.text
+
+
+def add_skill(files_count: int, size: int) -> Callable[[NodeProcess, int], str]:
+    def add(node: NodeProcess, number: int) -> str:
+        with zipfile.ZipFile(packed := io.BytesIO(), "w") as archive:
+            archive.writestr("SKILL.md", f"---\nname: s{number}\ndescription: d\n---\ntext")
+            for each in range(files_count):
+                archive.writestr(f"{each}.txt", os.urandom(size // 2).hex())
+        head = b'--b\r\nContent-Disposition: form-data; name="file"; filename="s.zip"\r\n\r\n'
+        body = head + packed.getvalue() + b"\r\n--b--\r\n"
+        return send(node, "/nacos/v3/admin/ai/skills/upload", body, "multipart/form-data; boundary=b")[1].decode()
+
+    return add
+
+
+KINDS = {
+    "2-MB-configurations": (add_config(2_000_000), 6),
+    "10-MB-versions": (add_config(10_000_000, 1), 1),
+    "small-configurations": (add_config(100), 12),
+    "persistent-instances": (add_instance, 12),
+    "large-skills": (add_skill(4, 1_000_000), 1),
+    "small-files": (add_skill(900, 20), 1),
+}
+"""How to add the item with a number, and how many clients do so at once."""
+
+
+def fill(nodes: list[NodeProcess], add: Callable[[NodeProcess, int], str], clients_count: int) -> None:
+    numbers = itertools.count()
+
+    def add_until_refused(client: int) -> None:
+        while "memory for stored data is full" not in add(nodes[client % len(nodes)], number := next(numbers)):
+            assert number < 200_000, "nothing is refused"
+
+    with ThreadPoolExecutor(clients_count) as pool:
+        list(pool.map(add_until_refused, range(clients_count)))
+
+
+def read_mib(node: NodeProcess, field: str) -> int:
+    return int(re.findall(rf"{field}:\s+(\d+)", Path(f"/proc/{node.process.pid}/status").read_text())[0]) // 1024
+
+
+def read_metric(node: NodeProcess, name: str) -> float:
+    return float(re.findall(rf"\nnacos_core_{name} (\S+)", send(node, "/nacos/actuator/prometheus")[1].decode())[0])
+
+
+def take_snapshot(node: NodeProcess) -> None:
+    body = json.dumps({"command": "doSnapshot"}).encode()
+    wait_until(lambda: send(node, "/nacos/v3/admin/core/ops/raft", body)[0] == 200, PATIENCE_S, lambda: node.errors)
+
+
+@pytest.mark.timeout(900)
+@pytest.mark.parametrize("kind", KINDS)
+def test_full_cluster_survives_snapshot_backup_repair_and_start(kind: str, tmp_path: Path) -> None:
+    peaks: dict[str, int] = {}
+    keys = tmp_path / "keys"
+    subprocess.run([*COMMAND, "key", "new", keys], check=True, capture_output=True)
+    options = ("--threads", "1", "--election-timeout-ms", "3000", "--data-key-file", str(keys))
+    with ClusterProcess(tmp_path, *options) as cluster:
+
+        def note_peak(step: str) -> None:
+            assert all(map(is_running, cluster.nodes)), [node.errors for node in cluster.nodes]
+            peaks[step] = max(read_mib(node, "VmHWM") for node in cluster.nodes)
+            for node in cluster.nodes:
+                Path(f"/proc/{node.process.pid}/clear_refs").write_text("5")  # resets the peak
+
+        for node in cluster.nodes:
+            node._command = with_limit(256)
+        cluster.start()
+        note_peak("empty")
+        leader, (follower, _) = cluster.leader(), cluster.followers()
+        fill(cluster.nodes, *KINDS[kind])
+        note_peak("writes")
+        stored = read_metric(leader, "stored_bytes")
+        assert 40 * MIB < stored <= 64 * MIB
+        peaks["stored"], peaks["resident"] = round(stored / MIB), read_mib(leader, "VmRSS")
+        for node in cluster.nodes:
+            take_snapshot(node)
+        note_peak("snapshot")
+        status, backup = send(leader, "/nacos/v3/admin/core/backup")
+        assert status == 200
+        note_peak("backup")
+
+        follower.kill()  # it will get a snapshot, beside its own data
+        assert remove(leader, "none")
+        for node in filter(is_running, cluster.nodes):
+            take_snapshot(node)
+        follower.launch()
+        wait_for_log(follower, "installed a snapshot of the leader")
+        wait_ready(follower)
+        note_peak("repair")
+
+        for node in cluster.nodes:
+            node.kill()
+        shutil.rmtree(follower.data)
+        cluster.start()
+        note_peak("start")
+        wait_until(lambda: b"share of the memory" in send(follower, "/health")[1], PATIENCE_S, lambda: "no trouble")
+
+    (tmp_path / "backup").write_bytes(backup)
+    restore = ["restore", tmp_path / "backup", "--data", tmp_path / "restored", "--data-key-file", keys]
+    subprocess.run([*with_limit(256), *restore], check=True, capture_output=True)
+    print(f"\n{kind}, in MiB: {peaks}")
+
+
+def remove(node: NodeProcess, data_id: str) -> bool:
+    return is_published(ask(node, "DELETE", phrases.V1_CONFIG, dataId=data_id, group=phrases.GROUP))
+
+
+@pytest.mark.parametrize("has_snapshot", [False, True])
+def test_too_large_folder_names_the_memory_that_it_needs(has_snapshot: bool, tmp_path: Path) -> None:
+    add = add_config(2_000_000)
+    with NodeProcess(tmp_path, "--threads", "1", command=COMMAND) as node:
+        assert all(add(node, number) == "true" for number in range(130 if has_snapshot else 32))
+        if has_snapshot:
+            take_snapshot(node)
+        (tmp_path / "backup").write_bytes(send(node, "/nacos/v3/admin/core/backup")[1])
+        node.kill()
+        too_small = with_limit(256 if has_snapshot else 128)
+        restore = ["restore", tmp_path / "backup", "--data", tmp_path / "restored"]
+        for arguments in (restore, node.command_line()[len(COMMAND) :]):
+            ended = subprocess.run([*too_small, *arguments], capture_output=True, text=True, timeout=PATIENCE_S)
+            print(ended.stderr)
+            assert (ended.returncode, "Traceback" in ended.stderr) == (1, False)
+            (needed,) = re.findall(r"Raise the limit to (\d+) MiB to read and remove data", ended.stderr)
+        assert not (tmp_path / "restored").exists()
+
+        node._command = with_limit(int(needed))
+        node.start()
+        assert "memory for stored data is full" in add(node, 1000)
+        assert all(remove(node, f"c{number}") for number in range(130))
+        assert add(node, 1000) == "true"
