@@ -500,7 +500,7 @@ class RaftDriver:
         """Raise DataTooLarge if the entries that remain would exhaust the memory."""
         replica, log = self.replica, self._log
         done_bytes = replica.applied_bytes - self._restored_bytes
-        if replica.has_to_apply and watch.is_short(done_bytes):
+        if watch.is_short(done_bytes):
             last, applied = log.last_index, replica.last_applied
             left_bytes = bisect_left(range(2**48), True, key=lambda size: log.index_leaving(last, size) <= applied)
             raise watch.explain(done_bytes, done_bytes + left_bytes)
@@ -574,7 +574,7 @@ class RaftDriver:
         size_bytes = len(job.data)
         try:
             self.replica.snapshot_installed(job, trio.current_time())
-        except ValueError as error:
+        except (ValueError, LogError) as error:
             raise ApplyFailed(f"cannot apply the snapshot of the leader: {error}") from error
         _logger.info("installed a snapshot of the leader: bytes=%d index=%d", size_bytes, job.index)
         self._update_leader()

@@ -10,7 +10,8 @@ if TYPE_CHECKING:
 
     import msgspec
 
-    from nacos_core.consensus.raft.replica import Frozen, StateMachine
+    from nacos_core.consensus.raft.replica import StateMachine
+    from nacos_core.consensus.raft.snapshots import Frozen
     from nacos_core.replication.stream import Stream
 
 RESTORED: Final = None
