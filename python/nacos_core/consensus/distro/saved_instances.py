@@ -214,6 +214,12 @@ class SavedInstances:
                 for batch in batches:
                     self._storage.append(name, self._seal(name, batch))
 
+    def _replace(self, name: str) -> None:
+        """Put the rewritten file in place, in a thread: a busy disk would otherwise delay a member's heartbeats."""
+        with self._writing:
+            if not self._is_closed:  # otherwise ``close`` has written the last changes to the current file
+                self._storage.rename(name, INSTANCES_FILE)
+
     async def _rewrite(self) -> None:
         """Write all current records to a new file. Changes in the meantime are queued and appended afterwards."""
         self._must_rewrite = False
@@ -227,9 +233,9 @@ class SavedInstances:
             framed = self._dated([_framed(batch)])
             self._size_bytes += sum(map(len, framed))
             await self._append_to(REWRITTEN_FILE, framed)
+        await self._run_in_thread(self._replace, REWRITTEN_FILE, abandon_on_cancel=True)
         if self._is_closed:
-            return  # ``close`` has written the last changes to the current file
-        self._storage.rename(REWRITTEN_FILE, INSTANCES_FILE)
+            return
         self._key_ids = {INSTANCES_FILE: self._key_ids.get(REWRITTEN_FILE, frozenset())}
         self._rewrite_bytes = max(SAVED_INSTANCES_BYTES_MIN, 2 * self._size_bytes)
 

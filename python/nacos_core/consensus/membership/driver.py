@@ -286,8 +286,8 @@ class ClusterDriver(Listener):
     def removed(self) -> None:
         """See ``Listener``."""
         _logger.error(
-            "this node was removed from its cluster and sends its clients away. To join again, start it with an empty "
-            "data folder: node=%s address=%s cluster=%s",
+            "this node was removed from its cluster and sends its clients away. To join again, move its data folder "
+            "aside and start it: node=%s address=%s cluster=%s",
             self._node_id,
             self._own.name,
             self._cluster_id,
