@@ -29,6 +29,7 @@ from nacos_core.simulation.faults import FaultProfile
 from nacos_core.simulation.links import LinkProfile
 from nacos_core.simulation.node import NodeProfile
 from nacos_core.simulation.nodes import NodesSimulation
+from nacos_core.simulation.nodes.machine import current_process
 from nacos_core.simulation.world import Profile
 from simulation import mutants
 from simulation.mutation import rewrite
@@ -181,7 +182,7 @@ def expire_by_the_own_clock(patch: pytest.MonkeyPatch) -> None:
             nursery.start_soon(partial(run_lock_expiry, locks=locks, wall_clock=wall_clock, **others))
             while True:
                 await trio.sleep(limits.LOCK_EXPIRY_SECONDS)
-                locks.expire(wall_clock(), LOCKS_EXPIRED_COUNT)
+                locks.expire(current_process.get().host.wall_ms(), LOCKS_EXPIRED_COUNT)
 
     # With owners, the members notice by their digests that they differ, before any client does.
     patch.setattr("nacos_core.simulation.nodes.locking.OWNERS_COUNT", 0)

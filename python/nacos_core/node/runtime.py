@@ -9,8 +9,9 @@ import trio
 
 from nacos_core.node.features import FEATURES
 from nacos_core.server.feature import Feature
-from nacos_core.system.clock import Uptime, WallClock, process_cpu_seconds, system_uptime, system_wall_clock
+from nacos_core.system.clock import WallClock, process_cpu_seconds, system_uptime, system_wall_clock
 from nacos_core.system.services import Dial, OpenProcess, RandomBytes, ThreadRunner
+from nacos_core.system.uptime import Uptime
 
 if TYPE_CHECKING:
     from nacos_core.consensus.peers.network import Network

@@ -9,7 +9,8 @@ from typing import Final, Protocol, runtime_checkable
 
 import msgspec
 
-from nacos_core.system.clock import Uptime, WallClock
+from nacos_core.system.clock import WallClock
+from nacos_core.system.uptime import Uptime
 
 DRIFT_MS_MAX: Final = 1000
 """Times that differ by no more than this count as equal."""

@@ -12,7 +12,9 @@ import os
 import time
 from collections.abc import Callable
 from pathlib import Path
-from typing import Final, NamedTuple, TypeAlias
+from typing import Final, TypeAlias
+
+from nacos_core.system.uptime import Uptime
 
 CLOCK_STEP_MS_MIN: Final = 100
 """Smaller differences from the expected time are not treated as a step of the wall clock."""
@@ -28,14 +30,6 @@ _IMPORTED: Final = time.perf_counter()
 def system_wall_clock() -> int:
     """Return the time of the system clock in milliseconds since 1970."""
     return time.time_ns() // 1_000_000
-
-
-class Uptime(NamedTuple):
-    """A clock that nobody can set."""
-
-    now_ms: Callable[[], int]
-    boot_id: str = ""
-    """Equal for all processes that share this clock; empty if that is unknown."""
 
 
 def system_uptime() -> Uptime:
