@@ -63,6 +63,8 @@ class Applications:
     def __init__(
         self, cluster: NamespaceCluster, commands: dict[str, list[str]], judge: Judge, security: Security
     ) -> None:
+        self.adds_data = True
+        """Whether the writers create configurations. Otherwise they only overwrite, which needs bounded memory."""
         self._cluster = cluster
         self._security = security
         self._commands = commands
@@ -142,7 +144,7 @@ class Applications:
             if client.update(CHANGING, _instance_of(name, version)):
                 self._judge.record_change(self.now(), f"instance of {name}", version)
         with suppress(ClientError):
-            if client.publish(key := f"{name}-{version}", key):
+            if client.publish(key := f"{name}-{version if self.adds_data else 0}", key):
                 self._judge.record_write(self.now(), name, key)
                 if client.publish(name, str(version)):
                     self._judge.record_change(self.now(), f"configuration of {name}", version)

@@ -66,11 +66,11 @@ class Judge:
         self._faults.append((at, CALM, 0.0))
 
     def record_write(self, at: float, client: str, key: str) -> None:
-        """Record that the only write of a key was acknowledged."""
+        """Record that a write was acknowledged. A key always gets the same content."""
         self._writes.append((at, client, key))
 
     def written_keys(self, since: float = 0.0) -> list[str]:
-        return [key for at, _, key in self._writes if at >= since]
+        return list(dict.fromkeys(key for at, _, key in self._writes if at >= since))
 
     def record_loss(self, at: float, member: str, key: str) -> None:
         """Record that a member lacks an acknowledged write, although it has a later one. Each key counts once."""

@@ -12,7 +12,7 @@ if TYPE_CHECKING:
     from support.node_process import NodeProcess
 
 CREEP_MIB_PER_MINUTE = 0.25
-"""The allowed growth. The new configurations of the writers and their history need a part of it."""
+"""The allowed growth. Bounded caches, such as that of the log, need a part of it while they fill."""
 NOISE_MIB = 0.25
 """Allocators take memory in pieces, which matters in a short watch."""
 

@@ -105,6 +105,7 @@ def _watch_memory(cluster: NamespaceCluster, applications: Applications, judge: 
     """Sample the memory while the applications work and change their members. A restart would hide a creep."""
     judge.end_faults(began := applications.now())
     print(f"{time.strftime('%X')} {began:6.1f} s  no faults for {seconds:.0f} s", flush=True)
+    applications.adds_data = False
     rounds: list[dict[str, float]] = []
     while applications.now() < began + seconds or len(rounds) < 4:
         Operator(cluster).spread_clients(shift=len(rounds))
