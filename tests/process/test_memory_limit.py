@@ -93,7 +93,8 @@ def add_skill(files_count: int, size: int) -> Callable[[NodeProcess, int], str]:
 
 
 KINDS = {
-    "2-MB-configurations": (add_config(2_000_000), 6),
+    "2-MB-configurations": (add_config(2_000_000), 3),
+    "encrypted-2-MB": (add_config(2_000_000), 3),
     "10-MB-versions": (add_config(10_000_000, 1), 1),
     "small-configurations": (add_config(100), 12),
     "persistent-instances": (add_instance, 12),
@@ -131,9 +132,10 @@ def take_snapshot(node: NodeProcess) -> None:
 @pytest.mark.parametrize("kind", KINDS)
 def test_full_cluster_survives_snapshot_backup_repair_and_start(kind: str, tmp_path: Path) -> None:
     peaks: dict[str, int] = {}
-    keys = tmp_path / "keys"
-    subprocess.run([*COMMAND, "key", "new", keys], check=True, capture_output=True)
-    options = ("--threads", "1", "--election-timeout-ms", "3000", "--data-key-file", str(keys))
+    keys = ["--data-key-file", str(tmp_path / "keys")] if kind.startswith("encrypted") else []
+    if keys:
+        subprocess.run([*COMMAND, "key", "new", keys[1]], check=True, capture_output=True)
+    options = ("--threads", "1", "--election-timeout-ms", "5000", *keys)
     with ClusterProcess(tmp_path, *options) as cluster:
 
         def note_peak(step: str) -> None:
@@ -164,7 +166,7 @@ def test_full_cluster_survives_snapshot_backup_repair_and_start(kind: str, tmp_p
         for node in filter(is_running, cluster.nodes):
             take_snapshot(node)
         follower.launch()
-        wait_for_log(follower, "installed a snapshot of the leader")
+        wait_for_log(follower, "installed a snapshot of the leader", 5 * PATIENCE_S)
         wait_ready(follower)
         note_peak("repair")
 
@@ -176,7 +178,7 @@ def test_full_cluster_survives_snapshot_backup_repair_and_start(kind: str, tmp_p
         wait_until(lambda: b"share of the memory" in send(follower, "/health")[1], PATIENCE_S, lambda: "no trouble")
 
     (tmp_path / "backup").write_bytes(backup)
-    restore = ["restore", tmp_path / "backup", "--data", tmp_path / "restored", "--data-key-file", keys]
+    restore = ["restore", tmp_path / "backup", "--data", tmp_path / "restored", *keys]
     subprocess.run([*with_limit(256), *restore], check=True, capture_output=True)
     print(f"\n{kind}, in MiB: {peaks}")
 

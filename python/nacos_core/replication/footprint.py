@@ -13,8 +13,8 @@ _VALUE_BYTES: Final = 64
 _ITEM_BYTES: Final = {
     "configurations": 420,
     "lasting_configurations": 420,
-    "persistent_instances": 1400,
-    "service_metadata": 120,
+    "persistent_instances": 900,
+    "service_metadata": 60,
 }
 """The same for an item in each store of the core."""
 _SAMPLED_COUNT: Final = 32
