@@ -14,6 +14,8 @@ from typing import IO, TYPE_CHECKING
 import pytest
 
 from nacos_core import cli
+from nacos_core.system.identity import load_identity
+from nacos_core.system.storage import Folder
 from nacos_core.tools import in_place
 from support.cluster_process import is_published, publish, read
 from support.forks import run_command
@@ -68,6 +70,14 @@ def test_recovery_in_place_can_be_repeated_from_the_old_files(node: NodeProcess)
     assert len(list(node.data.glob("old-*"))) == 2
     node.start()
     assert read(node, "a") == "first"
+
+
+def test_member_that_returned_with_a_new_volume_is_no_survivor(tmp_path: Path) -> None:
+    storage = Folder(tmp_path)
+    load_identity(storage, os.urandom, is_log_empty=True)
+    storage.open_log()[0].close()
+    refused = run("cluster", "recover", tmp_path, "--data", tmp_path, "--replace")
+    assert (refused.returncode, "has never received data" in refused.stderr) == (1, True)
 
 
 def test_set_aside_leaves_no_file_of_the_node(node: NodeProcess) -> None:

@@ -49,6 +49,10 @@ def recover(args: argparse.Namespace) -> int:
             check_folder(args.data)
         keyring = open_keyring(args.data_key_file)
         survivor = read_survivor(args.survivor, keyring)
+        if not survivor.index:
+            raise NacosCoreError(
+                f"the node of {args.survivor} has never received data: use the folder of another member"
+            )
         if args.data is not None and not args.force:
             _check_majority_is_lost(survivor)
         keyring = None if args.decrypt else keyring
