@@ -45,7 +45,7 @@ def judge(reports: Mapping[str, Report], members_count: int, voters: Collection[
         voters: only a voter can lead, and so pass its data to the others.
     """
     groups = _group(reports)
-    if len(groups) == 1:
+    if len(groups) <= 1:
         return Verdict(right=groups[0]) if len(reports) > 1 else Verdict()
     names = {name for report in reports.values() for name in report.digests}
     parts = tuple(sorted(name for name in names if len({each.digests.get(name) for each in reports.values()}) > 1))
