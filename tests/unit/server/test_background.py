@@ -10,6 +10,7 @@ import pytest
 import trio
 from trio.testing import MockClock, wait_all_tasks_blocked
 
+import nacos_core
 from nacos_core.server.background import BACKGROUND_THREADS_COUNT, SMALL_INPUT_BYTES_MAX, Background
 from nacos_core.server.call import CLOSED_GRACE_SECONDS, Call
 from nacos_core.server.writers import RequestError
@@ -70,3 +71,24 @@ async def test_computations_end_after_their_client_has_left(mock_clock: MockCloc
         await call.compute(1, lambda: 2)
     call.started_at = trio.current_time()
     assert await call.compute(1, lambda: 3) == 3, "a client that only stops sending gets quick answers"
+
+
+async def test_node_notices_that_a_waiting_client_has_left(monkeypatch: pytest.MonkeyPatch) -> None:
+    """A node reads nothing from a connection whose request waits, so it must notice the end in another way."""
+    compute = Call.compute
+
+    async def compute_after_the_hang_up(call: Call, *arguments: Any) -> Any:
+        while call.context.hub.connections.is_awaited(call.request.connection, call.request.call):  # noqa: ASYNC110
+            await trio.sleep(0.01)
+        call.started_at -= 2 * CLOSED_GRACE_SECONDS
+        return await compute(call, *arguments)
+
+    monkeypatch.setattr(Call, "compute", compute_after_the_hang_up)
+    path = b"/nacos/v3/console/cs/config/version?dataId=a&groupName=DEFAULT_GROUP&secrets=hide"
+    async with nacos_core.open_node(port=0) as node:
+        await node.config.publish("a", "password=x")
+        async with await trio.open_tcp_stream("127.0.0.1", int(node.address.rpartition(":")[2])) as stream:
+            await stream.send_all(b"GET %b HTTP/1.1\r\nHost: 127.0.0.1\r\n\r\n" % path)
+            await stream.send_eof()
+            with trio.fail_after(PATIENCE_S):
+                assert (await stream.receive_some()).startswith(b"HTTP/1.1 503")

@@ -296,6 +296,8 @@ impl Reactor {
                 self.remove(hub, id, now_ms);
             } else if socket.may_have_ended && hub.is_long_polling(id) {
                 hub.end_of_input(id, now_ms);
+            } else if socket.may_have_ended {
+                hub.note_hang_up(id);
             }
             return;
         }

@@ -33,6 +33,9 @@ async def test_many_starts_leave_few_segments(tmp_path: Path, monkeypatch: pytes
             await node.config.publish(f"a{number}", "secret")
             await wait_encrypted(node)
             assert node.config.get("a0").text == "secret"
+            with trio.fail_after(PATIENCE_S):  # the compaction follows the status, and a stop would cancel it
+                while len(list(data.glob("log/segment*"))) > 4:  # noqa: ASYNC110
+                    await trio.sleep(0.02)
     assert len(list(data.glob("log/segment*"))) <= 4
     with pytest.raises(StartError, match="--data-key-file"):
         async with nacos_core.open_node(port=None, data=data):

@@ -75,6 +75,8 @@ struct HttpConnection {
     status: u16,
     /// The peer has closed its side and will send no more.
     has_ended: bool,
+    /// The peer has closed its side, but its input may not be read to the end yet.
+    has_hung_up: bool,
     /// Further requests wait until the output is written.
     is_held_back: bool,
 }
@@ -317,9 +319,15 @@ impl Connection {
         self.drive_http(state);
     }
 
+    pub fn note_hang_up(&mut self) {
+        if let Engine::Http(inner) = &mut self.engine {
+            inner.has_hung_up = true;
+        }
+    }
+
     /// Return whether the request waits for its response, and the peer has not ended its input.
     pub fn is_awaited(&mut self, call: CallId) -> bool {
-        self.waiting(call).is_some_and(|inner| !inner.has_ended)
+        self.waiting(call).is_some_and(|inner| !inner.has_ended && !inner.has_hung_up)
     }
 
     /// Begin a response in parts. Return false if the request is no longer waiting.
@@ -583,6 +591,7 @@ impl HttpConnection {
             unanswered: None,
             status: 0,
             has_ended: false,
+            has_hung_up: false,
             is_held_back: false,
         }
     }

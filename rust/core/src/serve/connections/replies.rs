@@ -9,6 +9,13 @@ impl Hub {
         self.with(id, |connection, state| connection.reply_http(state, call, status, headers, body));
     }
 
+    /// Note that the client has closed its side. The rest of its input is read after the present response.
+    pub fn note_hang_up(&mut self, id: ConnectionId) {
+        if let Some(slot) = self.slot(id) {
+            self.connections[slot].note_hang_up();
+        }
+    }
+
     /// Return whether an HTTP request waits for its response, and its client has not closed the connection.
     pub fn is_awaited(&mut self, id: ConnectionId, call: CallId) -> bool {
         self.with(id, |connection, _| connection.is_awaited(call)).unwrap_or(false)
