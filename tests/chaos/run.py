@@ -24,8 +24,9 @@ if TYPE_CHECKING:
 
 CALM_S = 3.5
 """Time before each fault. A Java client that was moved registers again within 3 s."""
-MOVE_S = 10.0
-"""Interval at which clients change their members while the memory is watched."""
+SAMPLE_S = 10.0
+SAMPLES_PER_MOVE = 6
+"""While the memory is watched, clients change their members about as often as between faults."""
 PAUSE_EXTRA_S = 10.0
 """Added to the bounds during a pause: a Java client needs up to 26 s to leave a member that is silent."""
 
@@ -108,8 +109,9 @@ def _watch_memory(cluster: NamespaceCluster, applications: Applications, judge: 
     applications.adds_data = False
     rounds: list[dict[str, float]] = []
     while applications.now() < began + seconds or len(rounds) < 4:
-        Operator(cluster).spread_clients(shift=len(rounds))
-        time.sleep(MOVE_S)
+        if len(rounds) % SAMPLES_PER_MOVE == 0:
+            Operator(cluster).spread_clients(shift=len(rounds) // SAMPLES_PER_MOVE + 1)
+        time.sleep(SAMPLE_S)
         rounds.append(_measure(cluster))
     applications.check()
     for name in (node.folder.name for node in cluster.nodes):
