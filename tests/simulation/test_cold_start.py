@@ -53,3 +53,20 @@ def test_restart_of_all_members_keeps_the_newest_lists_for_the_grace_period() ->
         assert [nodes.listed(name) for name in NAMES] == [[]] * 3, "their clients have not returned"
 
     play(story)
+
+
+def test_survivor_does_not_wait_for_members_that_have_returned_empty() -> None:
+    async def story(nodes: Nodes) -> None:
+        await register(nodes, "n3", "10.0.0.3")
+        await nodes["n3"].config.publish("app", "kept")
+        await trio.sleep(1)
+        for name in NAMES:
+            nodes.kill(name)
+        for name in ("n1", "n2"):
+            nodes.replace(name)
+        with trio.fail_after(20):
+            await nodes.start("n3")
+        assert nodes.listed("n3") == ["10.0.0.3"]
+        assert nodes["n3"].config.get("app") is not None
+
+    play(story)

@@ -26,18 +26,19 @@ class Nodes:
 
     def __init__(self, nursery: trio.Nursery, timeline: TrioTimeline) -> None:
         self.wiring = Wiring(timeline, LinkProfile(), lambda *sent: None)
-        self.machines = {
-            name: Machine(
-                node_id=name,
-                host_name=name,
-                wiring=self.wiring,
-                nursery=nursery,
-                profile=NodeProfile(),
-                owner=self,
-                cluster=",".join(f"{each}:8848" for each in NAMES),
-            )
-            for name in NAMES
-        }
+        self._nursery = nursery
+        self.machines = {name: self._make_machine(name, name) for name in NAMES}
+
+    def _make_machine(self, name: str, node_id: str) -> Machine:
+        return Machine(
+            node_id=node_id,
+            host_name=name,
+            wiring=self.wiring,
+            nursery=self._nursery,
+            profile=NodeProfile(),
+            owner=self,
+            cluster=",".join(f"{each}:8848" for each in NAMES),
+        )
 
     def __getitem__(self, name: str) -> Node:
         process = self.machines[name].process
@@ -56,6 +57,11 @@ class Nodes:
 
     def kill(self, name: str) -> None:
         self.machines[name].crash(is_power_cut=False)
+
+    def replace(self, name: str) -> None:
+        """Start an empty node at the address of a stopped one."""
+        self.machines[name] = self._make_machine(name, f"new-{name}")
+        self.machines[name].start()
 
     def isolate(self, name: str) -> None:
         for other in NAMES:

@@ -93,9 +93,11 @@ class DistroDriver:
         saved: SavedInstances,
         wall_clock: "WallClock",
         is_refused: Callable[[str], bool] = lambda node_id: False,
+        replaced_ids: Callable[[], set[str]] = set,
     ) -> None:
         self._wall_clock = wall_clock
         self._is_refused = is_refused
+        self._replaced_ids = replaced_ids
         self._fixed_ids: tuple[str, ...] = ()
         """The members whose addresses need no name resolution."""
         self._is_alone = False
@@ -274,7 +276,8 @@ class DistroDriver:
                 await self._timer_changed.wait()
                 continue
             if not self.is_serving:
-                self._step(PeersStopped(frozenset(filter(self._is_refused, self._fixed_ids))))
+                refused_ids = filter(self._is_refused, self._fixed_ids)
+                self._step(PeersStopped(frozenset(refused_ids) | self._replaced_ids()))
             self._step(Tick())
 
     def _restore(self, now_ms: int) -> None:
@@ -388,6 +391,7 @@ def make_driver(
         saved=saved,
         wall_clock=wall_clock,
         is_refused=cluster.is_refused,
+        replaced_ids=cluster.replaced_ids,
     )
     cluster.set_distro(driver)
     cluster.listen(Relayed, driver.receive)

@@ -229,6 +229,10 @@ class ClusterDriver(Listener):
         """Return whether the machine of a member refused the last connection, so that its process is gone."""
         return self._peers.is_refused(node_id)
 
+    def replaced_ids(self) -> set[str]:
+        """Return the members at whose addresses an empty node has answered, so that their processes are gone."""
+        return self._enrolment.replaced_ids()
+
     def version_of(self, node_id: str) -> int | None:
         """Return the cluster version that a member announced: 0 before 0.2.0, None if there is no connection."""
         if node_id == self._node_id:

@@ -140,6 +140,12 @@ class Enrolment:
             found.append(Trouble("address_taken", text, (name,)))
         return found
 
+    def replaced_ids(self) -> set[str]:
+        """Return the members at whose addresses an empty node has answered."""
+        configuration = self._state.configuration
+        replaced = [] if configuration is None else member_list.replaced_members(configuration, self._lookout.found)
+        return {member.node_id for member in replaced}
+
     def introduce(self) -> Introduction:
         """Return the identity and cluster of this node."""
         state = self._state

@@ -34,12 +34,17 @@ def replaced_member(configuration: Configuration, listed: Sequence[str], found: 
     return unlisted[0] if unlisted and not any(member.node_id in answering for member in unlisted) else None
 
 
-def lost_majority(configuration: Configuration, found: Found) -> Trouble | None:
-    """Return the trouble of a cluster in which so many voters were replaced by empty nodes that no majority is left."""
+def replaced_members(configuration: Configuration, found: Found) -> list[Member]:
+    """Return the members at whose addresses an empty node answers instead."""
     answering = {each.node_id for each in found.values()}
     empty = {each.address for each in found.values() if each.configuration is None}
+    return [each for each in configuration.members if each.address in empty and each.node_id not in answering]
+
+
+def lost_majority(configuration: Configuration, found: Found) -> Trouble | None:
+    """Return the trouble of a cluster in which so many voters were replaced by empty nodes that no majority is left."""
     voters = [member for member in configuration.members if member.part == "voter"]
-    lost = sorted(each.address for each in voters if each.address in empty and each.node_id not in answering)
+    lost = sorted(each.address for each in replaced_members(configuration, found) if each in voters)
     if 2 * len(lost) < len(voters):
         return None
     text = (
