@@ -81,7 +81,7 @@ class Applications:
     def __init__(self, release: Release) -> None:
         self._release = release
         self._clients: dict[str, Client] = {}
-        self._observed = Observations()
+        self.observed = Observations()
         self._heard: dict[str, str] = {}
         self._is_over = threading.Event()
         self._threads = [threading.Thread(target=self._use, args=(name,), daemon=True) for name in PROGRAMS]
@@ -108,7 +108,7 @@ class Applications:
             return all(int(self._heard.get(name, 0)) > now for name in PROGRAMS)
 
         self._release.wait(have_all_recovered, "a notification for each application", 3 * PATIENCE_S)
-        taken, self._observed = self._observed, Observations()
+        taken, self.observed = self.observed, Observations()
         return taken
 
     def _connect(self) -> None:
@@ -139,7 +139,7 @@ class Applications:
             first_attempt = first_attempt or time.monotonic()
             content = str(time.time_ns())
             if self._expect(name, True, "publish", data_id=name, content=content):
-                pauses = self._observed.longest_pause_s
+                pauses = self.observed.longest_pause_s
                 pauses[name] = max(pauses[name], time.monotonic() - first_attempt)
                 first_attempt = None
                 self._expect(name, content, "get", data_id=name)
@@ -155,20 +155,20 @@ class Applications:
     def _expect(self, name: str, expected: object, op: str, **fields: str) -> bool:
         result = self._call(name, op, **fields)
         if result != expected and not isinstance(result, ClientError):
-            self._observed.failures.append(f"{time.strftime('%X')} {op} of {name} gave {result!r}, not {expected!r}")
+            self.observed.failures.append(f"{time.strftime('%X')} {op} of {name} gave {result!r}, not {expected!r}")
         return result == expected
 
     def _call(self, name: str, op: str, **fields: str) -> Any:
-        self._observed.requests += 1
+        self.observed.requests += 1
         try:
             return self._clients[name].call(op, group="DEFAULT_GROUP", **fields)
         except ClientError as error:
-            self._observed.failures.append(f"{time.strftime('%X')} {op} of {name}: {str(error)[:300]}")
+            self.observed.failures.append(f"{time.strftime('%X')} {op} of {name}: {str(error)[:300]}")
             return error
 
     def _check_list(self, source: str, instances: list[dict[str, Any]]) -> None:
         if missing := _missing(instances):
-            self._observed.short_lists.append(f"{time.strftime('%X')} {source} lacked {', '.join(missing)}")
+            self.observed.short_lists.append(f"{time.strftime('%X')} {source} lacked {', '.join(missing)}")
 
 
 def _missing(instances: list[dict[str, Any]]) -> list[str]:

@@ -80,4 +80,5 @@ def test_scaling_and_a_lost_volume_go_unnoticed(release):
         release.settle()
         observed = report("scaling", applications)
     assert (observed.failures, observed.short_lists) == ([], [])
-    assert release.tool(1, "cluster", "list").count("nacos-core-headless") == 3
+    members = json.loads(release.tool(1, "cluster", "list", "--json"))["members"]
+    assert [member["extendInfo"]["part"] for member in members] == ["voter"] * 3
