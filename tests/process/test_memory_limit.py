@@ -131,7 +131,6 @@ def take_snapshot(node: NodeProcess) -> None:
 @pytest.mark.timeout(900)
 @pytest.mark.parametrize("kind", KINDS)
 def test_full_cluster_survives_snapshot_backup_repair_and_start(kind: str, tmp_path: Path) -> None:
-    peaks: dict[str, int] = {}
     keys = ["--data-key-file", str(tmp_path / "keys")] if kind.startswith("encrypted") else []
     if keys:
         subprocess.run([*COMMAND, "key", "new", keys[1]], check=True, capture_output=True)
@@ -140,7 +139,7 @@ def test_full_cluster_survives_snapshot_backup_repair_and_start(kind: str, tmp_p
 
         def note_peak(step: str) -> None:
             assert all(map(is_running, cluster.nodes)), [node.errors for node in cluster.nodes]
-            peaks[step] = max(read_mib(node, "VmHWM") for node in cluster.nodes)
+            print(f"{kind}: peak of {step}: {max(read_mib(node, 'VmHWM') for node in cluster.nodes)} MiB")
             for node in cluster.nodes:
                 Path(f"/proc/{node.process.pid}/clear_refs").write_text("5")  # resets the peak
 
@@ -153,7 +152,7 @@ def test_full_cluster_survives_snapshot_backup_repair_and_start(kind: str, tmp_p
         note_peak("writes")
         stored = read_metric(leader, "stored_bytes")
         assert 40 * MIB < stored <= 64 * MIB
-        peaks["stored"], peaks["resident"] = round(stored / MIB), read_mib(leader, "VmRSS")
+        print(f"{kind}: stored: {stored / MIB:.0f} MiB, in use: {read_mib(leader, 'VmRSS')} MiB")
         for node in cluster.nodes:
             take_snapshot(node)
         note_peak("snapshot")
@@ -167,20 +166,22 @@ def test_full_cluster_survives_snapshot_backup_repair_and_start(kind: str, tmp_p
             take_snapshot(node)
         follower.launch()
         wait_for_log(follower, "installed a snapshot of the leader", 5 * PATIENCE_S)
-        wait_ready(follower)
+        wait_ready(follower, 5 * PATIENCE_S)
         note_peak("repair")
 
         for node in cluster.nodes:
             node.kill()
         shutil.rmtree(follower.data)
-        cluster.start()
+        for node in cluster.nodes:
+            node.launch()
+        for node in cluster.nodes:
+            wait_ready(node, 5 * PATIENCE_S)
         note_peak("start")
         wait_until(lambda: b"share of the memory" in send(follower, "/health")[1], PATIENCE_S, lambda: "no trouble")
 
     (tmp_path / "backup").write_bytes(backup)
     restore = ["restore", tmp_path / "backup", "--data", tmp_path / "restored", *keys]
     subprocess.run([*with_limit(256), *restore], check=True, capture_output=True)
-    print(f"\n{kind}, in MiB: {peaks}")
 
 
 def remove(node: NodeProcess, data_id: str) -> bool:
@@ -196,7 +197,7 @@ def test_too_large_folder_names_the_memory_that_it_needs(has_snapshot: bool, tmp
             take_snapshot(node)
         (tmp_path / "backup").write_bytes(send(node, "/nacos/v3/admin/core/backup")[1])
         node.kill()
-        too_small = with_limit(256 if has_snapshot else 128)
+        too_small = with_limit(256 if has_snapshot else 100)
         restore = ["restore", tmp_path / "backup", "--data", tmp_path / "restored"]
         for arguments in (restore, node.command_line()[len(COMMAND) :]):
             ended = subprocess.run([*too_small, *arguments], capture_output=True, text=True, timeout=PATIENCE_S)

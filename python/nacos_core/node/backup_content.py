@@ -41,7 +41,7 @@ class BackupContent:
     """
 
     def __init__(self, file: IO[bytes], keys: DataKeys | None = None) -> None:
-        LoadWatch().require(2 * file_format.verify(file).state_bytes)  # its bytes, and the stores
+        LoadWatch().require(file_format.verify(file).state_bytes, copies_count=2)  # its bytes, and the stores
         file.seek(0)
         self.description, state = file_format.read(file, keys)
         self._created_ms = int(self.description.created.timestamp() * 1000)

@@ -26,10 +26,10 @@ class LoadWatch:
         self._first_used_bytes = _find_use()[0]
         self._checked_bytes = 0
 
-    def require(self, bytes_count: int) -> None:
-        """Raise DataTooLarge unless ``bytes_count`` more bytes fit."""
+    def require(self, bytes_count: int, copies_count: int = 1) -> None:
+        """Raise DataTooLarge unless ``copies_count`` copies of data with ``bytes_count`` bytes fit."""
         used, limit = _find_use()
-        if bytes_count > _UNWATCHED_BYTES and used + bytes_count + _find_margin(limit) > limit:
+        if bytes_count > _UNWATCHED_BYTES and used + copies_count * bytes_count + _find_margin(limit) > limit:
             raise _refuse(used, bytes_count, limit)
 
     def check(self, done_bytes: int, whole_bytes: int) -> None:
