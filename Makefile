@@ -84,9 +84,10 @@ optimized: build # its name in version 0.1
 .venv/.quick: export CARGO_INCREMENTAL = $(if $(wildcard .venv/.quick),1,0)
 .venv/.quick .venv/.release: .venv/.%: .venv/.maturin $(SOURCES)
 	@rm -f $(filter-out $@,.venv/.quick .venv/.release)
+	@touch $@.new # dated before the build, so that a source which changes meanwhile is compiled next time
 	$(BIN)/maturin develop --profile $* --locked
 	$(BIN)/python -m compileall -q python/nacos_core # like pip; halves the start time of a node
-	@touch $@
+	@mv $@.new $@
 
 ## serve: build and start a node
 serve: build
