@@ -58,8 +58,8 @@ mod _core {
     };
     #[pymodule_export]
     use super::log::{
-        Appended, Conflict, DataKeys, Log, LogCorrupt, LogError, LogFailed, LogFull, LogKeyMissing, LogLocked, SnapshotFile, Synced,
-        unpack,
+        Appended, Conflict, DataKeys, Log, LogCorrupt, LogError, LogFailed, LogFull, LogKeyMissing, LogLocked,
+        SnapshotFile, Synced, unpack,
     };
 
     #[pymodule_export]
