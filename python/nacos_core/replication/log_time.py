@@ -55,6 +55,10 @@ class LogTime:
         self.shift_ms = 0
         self.leaps: list[Leap] = []
 
+    def date(self, stamp_ms: int) -> int:
+        """Return the time of a command with this stamp. An invalid stamp stays invalid."""
+        return stamp_ms if stamp_ms < 0 else max(0, stamp_ms + self.shift_ms)
+
     def shift(self, shift_ms: int, now_ms: int, parts: Iterable[object]) -> None:
         """Replace the shift, and move the deadlines of all parts. ``now_ms`` is the time before."""
         if by_ms := shift_ms - self.shift_ms:
@@ -91,7 +95,7 @@ class LogClock:
         self.earlier_offset_ms: int | None = None
         """The time of the log minus the uptime before this start, if the machine has not booted since."""
         self.leaps: list[Leap] = []
-        """Leaps of the stamps themselves. They are not replicated."""
+        """Leaps of the stamps themselves. They are not in the log, so members tell each other."""
         self._wall_clock = wall_clock
         self._offset_ms = -uptime.now_ms()
         """A stamp minus the uptime."""
@@ -128,6 +132,12 @@ class LogClock:
         """Move the stamps ahead, which members of all versions accept. This shortens running leases."""
         self._offset_ms += by_ms
         self.leaps = add_leap(self.leaps, Leap(self.stamp(), by_ms))
+
+    def learn_leaps(self, leaps: list[Leap]) -> None:
+        """Add the leaps that another member has seen. Downtime that both have seen counts twice, which is safe."""
+        known, self.leaps = sorted({*self.leaps, *leaps}, key=msgspec.structs.astuple), []
+        for leap in known:
+            self.leaps = add_leap(self.leaps, leap)
 
     def agreed_ms(self) -> int:
         """Return the median of the members' wall clocks. The log decides between two middle ones."""

@@ -142,7 +142,7 @@ class StateMachine:
             return 0  # as older programs answer a record of versions
         try:
             command = self.decode_command(encoded)
-            outcome = (self.intercept or self.apply_command)(command, index, max(0, stamped_ms + self._time.shift_ms))
+            outcome = (self.intercept or self.apply_command)(command, index, self._time.date(stamped_ms))
             if not versions.needed and not command.was_refused(outcome):
                 versions.note_change(command.needed_version())
         except ApplyFailed:

@@ -32,6 +32,7 @@ class Clocks(msgspec.Struct, frozen=True, array_like=True):
     is_settled: bool
     stamp_ms: int | None
     """None: it does not know the time of the log yet."""
+    leaps: list[Leap]
 
 
 class AskClocks(Question[Clocks], frozen=True, tag="clocks.read"):
@@ -132,7 +133,7 @@ class Timekeeper:
         clock = self._clock
         wall_ms, uptime_ms = self._host.context.wall_clock(), clock.uptime.now_ms()
         is_settled = self._steadiness.is_settled(wall_ms - uptime_ms, uptime_ms)
-        return Clocks(wall_ms, is_settled, clock.read_stamp() if clock.is_running else None)
+        return Clocks(wall_ms, is_settled, clock.read_stamp() if clock.is_running else None, clock.leaps)
 
     async def _ask(self, node_id: str) -> None:
         assert self._cluster is not None, "only a cluster has other members"
@@ -146,6 +147,7 @@ class Timekeeper:
         age_ms_max = uptime_ms - asked_ms
         if age_ms_max > COMPARE_SECONDS * 1000:
             return  # this process was paused
+        clock.learn_leaps(found.leaps)
         if found.stamp_ms is not None and (node_id == self._replica.leader_id or not clock.is_running):
             clock.follow(found.stamp_ms, age_ms_max)
         if age_ms_max <= DRIFT_MS_MAX:
