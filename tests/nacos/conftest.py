@@ -94,6 +94,8 @@ def nacos(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch, tmp_p
         else:
             recording = stack.enter_context(RecordedNacos(_locate_recording(request.node, folder), real))
             url, run_id = recording.url, recording.run_id
+            # After a denial the client logs in again if its token is old, which would depend on the machine's speed.
+            monkeypatch.setattr("nacos_core.client.login.CLIENT_TOKEN_FRESH_SECONDS", float("inf"))
             if not request.node.get_closest_marker("without_grpc"):
                 add_grpc(recording, monkeypatch)
         if real:

@@ -13,6 +13,7 @@ import nacos_core
 import nacos_core.testing
 from nacos_core.errors import InvalidParameter
 from nacos_core.features.config.rules import CONTENT_JSON_BYTES_MAX
+from support.patience import PATIENCE_S
 from wire.client import GrpcConnection, HttpAnswer, call_http
 from wire.test_config_attributes import SDK_DEFAULTS
 from wire.test_config_copies_over_http import ADMIN, CONSOLE, PATHS, V1, ConfigNamespace, clone_entry, copy_result
@@ -220,7 +221,10 @@ def test_schema_survives_rollbacks_and_blank_texts(space: Space) -> None:
 def test_largest_accepted_content_is_readable_over_grpc(character: str, bytes_count: int) -> None:
     count, rest_count = divmod(CONTENT_JSON_BYTES_MAX, bytes_count)
     content = character * count + "x" * rest_count
-    with nacos_core.testing.server() as server, nacos_core.connect(server.address) as client:
+    with (
+        nacos_core.testing.server() as server,
+        nacos_core.connect(server.address, request_timeout_seconds=PATIENCE_S) as client,
+    ):
         with pytest.raises(InvalidParameter, match=f"over 10477568 bytes: it takes {CONTENT_JSON_BYTES_MAX + 1} bytes"):
             server.config.publish("large", f"{content}x")
         server.config.publish("large", content, encrypted_data_key="\x01" * 1024)

@@ -247,7 +247,8 @@ def test_versions_of_stopped_members_are_remembered_by_the_log() -> None:
         assert nodes["n1"]._context.own(Versions).cluster_version == VERSION
         assert await apply(nodes["n1"], AddToken("a", "", b"a", 2**50)) is None
 
-        nodes["n1"].raft.propose(encode_record({"n1": VERSION, "n2": VERSION, "n3": 0}), lambda result: None, 0)
+        record = encode_record({"n1": VERSION, "n2": VERSION, "n3": 0})
+        nodes["n1"].raft.propose(record, lambda result: None, trio.current_time())
         await until(lambda: nodes["n2"].state_machine[VersionState].recorded["n3"] == 0)
         last_index = nodes["n2"].raft.last_log_index
         with pytest.raises(MembersTooOld, match="upgrade and start n3:8848"):
