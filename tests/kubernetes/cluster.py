@@ -91,6 +91,10 @@ class Release(Terminal):
     def members(self) -> list[Any]:
         return list(self.get("pods --selector app.kubernetes.io/name=nacos-core")["items"])
 
+    def pod_ids(self) -> set[str]:
+        """Tells new pods from old ones. `kubectl delete` may wait for ever if a pod of the same name follows."""
+        return {pod["metadata"]["uid"] for pod in self.members()}
+
     def settle(self, count: int = 3) -> None:
         """Wait until there are `count` pods: all ready, none stopping, all with the newest settings."""
 

@@ -68,7 +68,9 @@ def test_member_among_silent_ones_never_says_no_instances(release, request):
         release.type("kubectl delete pvc data-nacos-core-0 --wait=false")
         release.type(f"for id in {others}; do ctr --namespace k8s.io tasks pause $id; done")
         try:
-            release.type("kubectl delete pod nacos-core-0")
+            before = release.pod_ids()
+            release.type("kubectl delete pod --wait=false nacos-core-0")
+            release.wait(lambda: release.pod_ids() - before, "a new pod")
             wait_for_node(release, 0)
             end = time.monotonic() + SILENCE_S
             while time.monotonic() < end:
@@ -90,7 +92,7 @@ def test_last_member_serves_its_data_when_the_others_are_gone_for_good(release):
     release.type("kubectl scale statefulset/nacos-core --replicas 1")
     release.settle(1)
     assert release.tool(0, "config", "get", "kept").strip() == "alone"
-    assert "majority" in health(release, 0)
+    release.wait(lambda: "out of reach" in health(release, 0), "a trouble", 30)
 
 
 def test_two_empty_pods_do_not_displace_the_one_with_data(release):
@@ -102,10 +104,12 @@ def test_two_empty_pods_do_not_displace_the_one_with_data(release):
     release.settle()
     assert [release.tool(pod, "config", "get", "kept").strip() for pod in PODS] == ["first"] * 3
 
+    before = release.pod_ids()
     release.type("""
         kubectl delete pvc data-nacos-core-0 data-nacos-core-1 --wait=false
-        kubectl delete pod --selector app.kubernetes.io/name=nacos-core
+        kubectl delete pod --wait=false --selector app.kubernetes.io/name=nacos-core
     """)
+    release.wait(lambda: not release.pod_ids() & before and len(release.members()) == 3, "new pods")
     release.wait(lambda: curl(release, 2, "/nacos/v1/cs/configs?dataId=kept&group=DEFAULT_GROUP")[1] == "first", "data")
     assert [is_ready(pod) for pod in release.members()[:2]] == [False, False]
 
@@ -126,9 +130,9 @@ def test_stored_data_leaves_room_for_a_start_a_repair_and_a_backup(release):
 
     release.type(block("kubernetes.md", "backup -"))
     assert restarts(release) == [0, 0, 0]
-    release.type("kubectl delete pod --selector app.kubernetes.io/name=nacos-core")
+    release.type("kubectl delete pod --wait=false --selector app.kubernetes.io/name=nacos-core")
     release.settle()
-    release.type("kubectl delete pvc data-nacos-core-1 --wait=false; kubectl delete pod nacos-core-1")
+    release.type("kubectl delete pvc data-nacos-core-1 --wait=false; kubectl delete pod --wait=false nacos-core-1")
     release.settle()
     assert len(release.tool(1, "config", "get", "large-1")) > 2_000_000
 

@@ -34,10 +34,6 @@ def evict(release):
         release.wait(lambda: release.attempt(command, eviction).returncode == 0, f"the eviction of {pod}")  # noqa: B023
 
 
-def pod_ids(release):
-    return {pod["metadata"]["uid"] for pod in release.members()}
-
-
 def report(name, applications):
     time.sleep(EXPIRY_S)
     observed = applications.take()
@@ -51,10 +47,10 @@ def test_planned_restarts_go_unnoticed(release):
     seen = []
     with Applications(release) as applications:
         for replace_pods in (restart, upgrade, evict):
-            before = pod_ids(release)
+            before = release.pod_ids()
             replace_pods(release)
             release.settle()
-            assert not before & pod_ids(release)
+            assert not before & release.pod_ids()
             seen.append(report(replace_pods.__name__, applications))
     assert [(each.failures, each.short_lists) for each in seen] == [([], [])] * 3
     assert max(max(each.longest_pause_s.values()) for each in seen) < WRITE_PAUSE_S
@@ -64,7 +60,7 @@ def test_planned_restarts_go_unnoticed(release):
 def test_no_list_is_short_after_all_pods_were_deleted_at_once(release):
     release.install()
     with Applications(release) as applications:
-        release.type("kubectl delete pod --selector app.kubernetes.io/name=nacos-core")
+        release.type("kubectl delete pod --wait=false --selector app.kubernetes.io/name=nacos-core")
         release.settle()
         assert report("all deleted", applications).short_lists == []
 
@@ -76,7 +72,7 @@ def test_scaling_and_a_lost_volume_go_unnoticed(release):
         release.settle(5)
         release.type("kubectl scale statefulset/nacos-core --replicas 3")
         release.settle(3)
-        release.type("kubectl delete pvc data-nacos-core-1 --wait=false; kubectl delete pod nacos-core-1")
+        release.type("kubectl delete pvc data-nacos-core-1 --wait=false; kubectl delete pod --wait=false nacos-core-1")
         release.settle()
         observed = report("scaling", applications)
     assert (observed.failures, observed.short_lists) == ([], [])

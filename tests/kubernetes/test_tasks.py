@@ -97,7 +97,7 @@ def test_key_is_rotated_with_tls(release):
     (both,), (current,) = (list(release.folder.glob(f"keys-*.{end}")) for end in ("all", "current"))
     assert both.read_text().splitlines()[2].split()[0] == (release.folder / "data.key").read_text().strip()
     assert current.read_text().splitlines() == both.read_text().splitlines()[:2]
-    release.type("kubectl delete pod --selector app.kubernetes.io/name=nacos-core")
+    release.type("kubectl delete pod --wait=false --selector app.kubernetes.io/name=nacos-core")
     assert_one_cluster(release, "encrypted")
     members = json.loads(release.tool(0, "key", "status", "--json"))["members"]
     new_id = current.read_text().split()[-1]

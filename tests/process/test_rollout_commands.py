@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING
 import pytest
 
 import nacos_core.testing
-from nacos_core.tools import backup, restore, rollout
+from nacos_core.tools import backup, cluster, restore, rollout
 from support.accounts import ADMINISTRATOR_PASSWORD, Accounts
 from support.cluster_process import wait_until
 from support.node_process import NodeProcess
@@ -83,6 +83,7 @@ def test_restored_node_continues_a_rollout(tmp_path: Path) -> None:
             node.data.rename(tmp_path / "lost")
             assert restore.main([str(tmp_path / "backup"), "--data", str(node.data)]) == 0
             node.start()
+            assert cluster.main(["resume", "--server", node.address, "--timeout", "60"]) == 0
             assert run("continue", "app.properties", "--wait") == 0
             assert find()["reason"] == "all steps have passed"
 

@@ -25,6 +25,6 @@ async def serve(program: Any) -> None:
         number, op = command.pop("id"), command.pop("op")
         try:
             say({"id": number, "ok": True, "result": await getattr(program, op)(**command)})
-        except Exception as error:
+        except (Exception, asyncio.CancelledError) as error:  # the SDK cancels open calls when it reconnects
             say({"id": number, "ok": False, "error": repr(error)})
     os._exit(0)  # the shutdown of the SDK would wait up to 5 s for a timer
