@@ -208,8 +208,15 @@ class Pod:
         self._data = data
         self._refusal = ""
         """Why the last attempt to leave failed."""
+        self._has_started = False
 
     async def guide(self, node: "Node") -> None:
+        """Find the other pods, and notice a removal. A removed member gets no instances, so its start would not end."""
+        async with trio.open_nursery() as nursery:
+            nursery.start_soon(self._return_if_removed, node)
+            await self._find_pods(node)
+
+    async def _find_pods(self, node: "Node") -> None:
         """Ask the API server for the addresses of the pods while a member is missing.
 
         If all pods have new addresses, no member knows any of them, and DNS caches may not either.
@@ -234,16 +241,15 @@ class Pod:
                     node.cluster.suggest_address(host, ip)
 
     async def accompany(self, node: "Node") -> None:
-        """Prepare the return of a removed pod, and announce the stop at SIGUSR1, which preStop sends.
+        """Announce the stop at SIGUSR1, which preStop sends.
 
         The gRPC clients stay until SIGTERM. Before that, the Service could lead them back to this pod.
         """
+        self._has_started = True
         with trio.open_signal_receiver(signal.SIGUSR1) as signals:
-            async with trio.open_nursery() as nursery:
-                nursery.start_soon(self._return_if_removed, node)
-                async for _ in signals:
-                    node.standing.announce_stop()
-                    await self._hand_over(node)
+            async for _ in signals:
+                node.standing.announce_stop()
+                await self._hand_over(node)
 
     async def before_stop(self, node: "Node") -> None:
         """Leave the cluster if the StatefulSet was scaled down."""
@@ -272,7 +278,7 @@ class Pod:
         """Mark the folder of a removed member. Restart one that was removed while it was down: it is wanted again."""
         was_member = False
         while not node.raft.machine.state.is_removed:
-            was_member = was_member or bool(node.raft.leader_id)
+            was_member = was_member or (self._has_started and bool(node.raft.leader_id))
             await trio.sleep(_REMOVAL_POLL_SECONDS)
         (self._data / LEFT_FILE).touch(mode=0o600)
         if not was_member:
