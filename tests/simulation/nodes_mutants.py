@@ -8,6 +8,7 @@ from functools import partial
 from types import SimpleNamespace
 from typing import TYPE_CHECKING, Any
 
+import msgspec
 import trio
 
 from nacos_core import limits
@@ -221,7 +222,10 @@ def acknowledge_locks_before_they_are_committed(patch: pytest.MonkeyPatch) -> No
         locks = self._state_machine._state_machine[Locks]  # type: ignore[attr-defined]
         for position, sequence in enumerate(unsent, start=1):
             write = self._writes._open.get(sequence)
-            command = None if write is None else decode_command(write.command)
+            try:
+                command = None if write is None else decode_command(write.command)
+            except msgspec.ValidationError:
+                continue  # a record of versions
             if isinstance(command, AcquireLock) and locks.holder(command.key, self._wall_clock()) is None:
                 self._writes.applied(sequence, index + position)
 
