@@ -409,19 +409,16 @@ def test_unknown_user_and_wrong_password_look_the_same(start_node: StartNode) ->
     node = start_node("--auth", "on", environment=ENVIRONMENT | FULL_COST)
     accounts = Accounts(node.port)
     accounts.add("ann", dev="r")
-    answers, took_s, worked_s = {}, {}, {}
+    answers, worked_s = {}, {}
     for user in ("ann", "nobody"):
-        times_s, cpu_s = [], node.cpu_seconds()
-        for _ in range(3):
-            began = time.monotonic()
-            form = {"username": user, "password": "wrong"}
+        before_s = node.cpu_seconds()
+        for number in range(2):  # a repeated password would be refused without a hash
+            form = {"username": user, "password": f"wrong-{number}"}
             answers[user] = call_http(node.port, "POST", f"{AUTH}/user/login", form=form, within_s=SCRYPT_WITHIN_S)
-            times_s.append(time.monotonic() - began)
-        took_s[user], worked_s[user] = min(times_s), (node.cpu_seconds() - cpu_s) / 3
+        worked_s[user] = node.cpu_seconds() - before_s
     assert answers["ann"].status == answers["nobody"].status == 403
     assert answers["ann"].content == answers["nobody"].content
-    # A busy machine lengthens a response, but not the processor time of a hash.
-    assert max(worked_s.values()) < 10 * min(took_s.values()), (worked_s, took_s)
+    assert max(worked_s.values()) < 5 * min(worked_s.values()), worked_s
 
 
 def test_simultaneous_logins_share_one_password_hash(start_node: StartNode) -> None:
