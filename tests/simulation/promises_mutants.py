@@ -92,6 +92,7 @@ def be_unready_without_majority(patch: pytest.MonkeyPatch) -> None:
 
 def serve_before_catching_up(patch: pytest.MonkeyPatch) -> None:
     patch.setattr(RaftDriver, "catch_up", lambda self: self.wait_applied(self.replica.is_caught_up))
+    patch.setattr(standing, "why_unsettled", lambda facts, missing_count: "")  # it also waits for the changes
 
 
 def store_commit_index_only_with_entries(patch: pytest.MonkeyPatch) -> None:
