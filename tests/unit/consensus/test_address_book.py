@@ -144,7 +144,7 @@ async def test_pod_without_links_gets_addresses_from_the_api_server(
 
     monkeypatch.setattr(trio.to_thread, "run_sync", run_sync)
     monkeypatch.setattr(kubernetes, "_get", lambda path: answers.pop(0))
-    book, machine = AddressBook(), SimpleNamespace(state=SimpleNamespace(configuration=None))
+    book, machine = AddressBook(), SimpleNamespace(state=SimpleNamespace(is_removed=False, configuration=None))
     node = SimpleNamespace(cluster=SimpleNamespace(suggest_address=book.note), raft=SimpleNamespace(machine=machine))
     async with trio.open_nursery() as nursery:
         nursery.start_soon(kubernetes.Pod("prod", "nacos", 0, tmp_path, "members").guide, node)
