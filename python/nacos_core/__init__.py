@@ -36,11 +36,8 @@ Errors; NacosCoreError is the base class of all:
     Unreachable         no server responded to a client; nothing was changed
 """
 
-import sys
 from importlib import import_module
 from typing import TYPE_CHECKING, Final
-
-from nacos_core.moved import MovedModules
 
 if TYPE_CHECKING:
     from nacos_core import client, testing
@@ -134,7 +131,7 @@ _MODULES: Final = {
 }
 """Modules that define the public names; empty: the name is a module. All others are defined in ``errors``."""
 
-sys.meta_path.insert(0, MovedModules())
+__path__.append(f"{__path__[0]}/moved")  # the import paths of version 0.1.0
 
 
 def __dir__() -> list[str]:

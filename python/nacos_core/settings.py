@@ -9,6 +9,8 @@ from pathlib import Path
 from typing import Any, Final
 
 from nacos_core import limits, options
+from nacos_core.common.spelling import most_similar
+from nacos_core.common.text_files import NotText, decode
 from nacos_core.errors import SettingsError
 from nacos_core.options import LOG_FORMATS as LOG_FORMATS
 from nacos_core.options import LOG_LEVELS as LOG_LEVELS
@@ -16,10 +18,8 @@ from nacos_core.options import PORT_MAX as PORT_MAX
 from nacos_core.options import Auth as Auth
 from nacos_core.options import Group, Strictness, address, number, one_of, parse_path, parse_switch
 from nacos_core.options import Option as Option
-from nacos_core.spelling import most_similar
 from nacos_core.system.processors import usable_processors
 from nacos_core.system.secret import load_secret
-from nacos_core.text_files import NotText, decode
 
 THREADS_COUNT_DEFAULT_MAX: Final = 8
 

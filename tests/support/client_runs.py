@@ -11,7 +11,7 @@ from support.patience import PATIENCE_S
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable
 
-    from nacos_core.latest_value import LatestValue
+    from nacos_core.common.latest_value import LatestValue
 
 
 def run(backend: str, work: Callable[..., Awaitable[Any]], *arguments: object) -> Any:

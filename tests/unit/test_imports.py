@@ -14,7 +14,7 @@ from nacos_core.node.features import FEATURES
 
 SOURCE = Path(nacos_core.__file__).parent
 LAYERS = (
-    "errors limits names printable text_files latest_value blocking_methods spelling properties moved",
+    "errors limits common",
     "system",
     "options settings",
     "replication",
@@ -25,8 +25,8 @@ LAYERS = (
     "client",
     "migration simulation integrations",
     "testing",
-    "tools cli",
-    "container pytest_plugin __init__ __main__",
+    "tools",
+    "cli moved container pytest_plugin __init__ __main__",
 )
 """A folder imports only itself, those in its line, and those of earlier lines."""
 IMPURE_IN_FEATURES = {"api", "tasks", "feature"}

@@ -61,10 +61,7 @@ def test_module_documentation_names_everything_public() -> None:
 
 def test_import_loads_no_client_and_no_node() -> None:
     program = "import sys, nacos_core; print([name for name in sys.modules if name.startswith('nacos_core.')])"
-    assert (
-        subprocess.check_output([sys.executable, "-c", program], text=True, timeout=PATIENCE_S)
-        == "['nacos_core.moved']\n"
-    )
+    assert subprocess.check_output([sys.executable, "-c", program], text=True, timeout=PATIENCE_S) == "[]\n"
 
 
 def test_reference_page_is_up_to_date() -> None:

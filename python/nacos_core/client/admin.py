@@ -26,9 +26,9 @@ from nacos_core.client.paging import read_pages
 from nacos_core.client.remedies import PATH_REMEDY, USES_TLS, demands_tls, explain
 from nacos_core.client.servers import ServerAddress
 from nacos_core.client.tls import Tls, http_context
+from nacos_core.common.names import DEFAULT_GROUP, DEFAULT_NAMESPACE
 from nacos_core.errors import OutcomeUnknown
 from nacos_core.features.config.difference import content_name, unified
-from nacos_core.names import DEFAULT_GROUP, DEFAULT_NAMESPACE
 
 CLIENT_PAGE_COUNT: Final = 500
 """Page size for listing all configurations."""

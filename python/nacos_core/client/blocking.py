@@ -16,8 +16,6 @@ from types import TracebackType
 from typing import Any, Final, Self, TypeVar
 
 from nacos_core import limits
-from nacos_core.blocking_methods import Changes as Changes
-from nacos_core.blocking_methods import Part, blocking, blocking_block, blocking_iterator
 from nacos_core.client import threads
 from nacos_core.client.config import ConfigClient
 from nacos_core.client.errors import ClientClosed
@@ -26,6 +24,8 @@ from nacos_core.client.locks import LockClient
 from nacos_core.client.naming import NamingClient
 from nacos_core.client.opening import Client, open_client
 from nacos_core.client.threads import Outcome
+from nacos_core.common.blocking_methods import Changes as Changes
+from nacos_core.common.blocking_methods import Part, blocking, blocking_block, blocking_iterator
 from nacos_core.errors import NacosCoreError
 
 _logger = logging.getLogger(__name__)

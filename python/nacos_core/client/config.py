@@ -19,11 +19,11 @@ from nacos_core.client.errors import ClientError, InvalidSettings, ServerRefused
 from nacos_core.client.live import Layers, LiveSettings
 from nacos_core.client.own_writes import OwnWrites
 from nacos_core.client.session import GrpcResponse, Session
+from nacos_core.common.latest_value import LatestValue
+from nacos_core.common.names import DEFAULT_GROUP, DEFAULT_NAMESPACE
 from nacos_core.errors import AlreadyExists, CasMismatch, InvalidParameter, NacosCoreError, SettingsError
 from nacos_core.features.config.contents import read_content
 from nacos_core.features.config.rules import NO_CONTENT_MD5
-from nacos_core.latest_value import LatestValue
-from nacos_core.names import DEFAULT_GROUP, DEFAULT_NAMESPACE
 
 _logger = logging.getLogger(__name__)
 

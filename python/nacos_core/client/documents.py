@@ -17,9 +17,9 @@ from typing import Annotated, Any, Final, Literal, TypeAlias, TypeVar, Union, ge
 import msgspec
 
 from nacos_core.client.errors import InvalidSettings
+from nacos_core.common.properties import parse_properties
 from nacos_core.errors import SettingsError
 from nacos_core.features.config.parse_errors import explain_repeated, explain_toml
-from nacos_core.properties import parse_properties
 
 Format: TypeAlias = Literal["yaml", "json", "toml", "properties"]
 Document: TypeAlias = dict[Any, Any]

@@ -15,9 +15,9 @@ from nacos_core.client import documents, threads
 from nacos_core.client.cache import Cache
 from nacos_core.client.configuration import Config
 from nacos_core.client.errors import InvalidSettings, NotFound, Unreachable
+from nacos_core.common.latest_value import LatestValue
+from nacos_core.common.spelling import most_similar
 from nacos_core.errors import SettingsError
-from nacos_core.latest_value import LatestValue
-from nacos_core.spelling import most_similar
 
 Value = TypeVar("Value")
 Layers = tuple[Config | None, ...]

@@ -16,11 +16,11 @@ from nacos_core.client.errors import AccessDenied, ServerRefused, Unreachable
 from nacos_core.client.own_writes import OwnWrites
 from nacos_core.client.services import ServiceName, ServiceWatches
 from nacos_core.client.session import Connected, GrpcResponse, Session
+from nacos_core.common.latest_value import LatestValue
+from nacos_core.common.names import DEFAULT_GROUP
 from nacos_core.errors import NacosCoreError, SettingsError
 from nacos_core.features.naming.local import LocalPublications, ServiceKey
 from nacos_core.features.naming.model import DEFAULT_CLUSTER, Instance, Service, ServicePage
-from nacos_core.latest_value import LatestValue
-from nacos_core.names import DEFAULT_GROUP
 from nacos_core.system.clock import monotonic_seconds
 
 _logger = logging.getLogger(__name__)

@@ -19,8 +19,8 @@ from nacos_core.client.naming import NamingClient
 from nacos_core.client.servers import ServerAddress, parse_servers
 from nacos_core.client.session import Session
 from nacos_core.client.tls import Tls, tls_for
+from nacos_core.common.names import namespace_of
 from nacos_core.errors import SettingsError
-from nacos_core.names import namespace_of
 
 
 class Client:

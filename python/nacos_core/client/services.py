@@ -15,8 +15,8 @@ import msgspec
 from nacos_core import limits
 from nacos_core.client.errors import ClientError, ServerRefused, Unreachable
 from nacos_core.client.session import GrpcResponse, Session
+from nacos_core.common.latest_value import LatestValue
 from nacos_core.errors import NacosCoreError, SettingsError
-from nacos_core.latest_value import LatestValue
 
 CLIENT_SERVICES_SECONDS: Final = 2.0
 """Polling interval for the list of services, if the server does not push it."""

@@ -5,7 +5,7 @@ from typing import TypeVar
 
 import anyio
 
-from nacos_core.latest_value import LatestValue
+from nacos_core.common.latest_value import LatestValue
 
 State = TypeVar("State")
 

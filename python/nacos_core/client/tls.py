@@ -7,9 +7,9 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from nacos_core.client.servers import ServerAddress
+from nacos_core.common.text_files import NotText, decode_pem
 from nacos_core.errors import SettingsError
 from nacos_core.system.authorities import trusting
-from nacos_core.text_files import NotText, decode_pem
 
 
 @dataclass(frozen=True, slots=True)

@@ -14,14 +14,14 @@ from nacos_core.system.logs import JsonLine
 from nacos_core.tools import TOOLS
 
 if TYPE_CHECKING:
-    from nacos_core.cli import Companion
+    from nacos_core.tools.cli import Companion
 
 
 def main(arguments: list[str]) -> int:
     """Run the container until it is stopped. Return the exit code of ``nacos-core``."""
     is_command = bool(arguments) and arguments[0] in TOOLS
     _exit_at_sigterm(128 + signal.SIGTERM if is_command else 0)
-    from nacos_core import cli
+    from nacos_core.tools import cli
 
     if is_command:
         return cli.main(arguments)

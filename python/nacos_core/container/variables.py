@@ -11,12 +11,12 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Final
 
+from nacos_core.common.text_files import decode
 from nacos_core.container.authentication import translate_authentication
 from nacos_core.container.members import translate_members
 from nacos_core.container.sources import Rank, Sources, describe, is_service_link
 from nacos_core.errors import SettingsError
 from nacos_core.settings import ENVIRONMENT_PREFIX
-from nacos_core.text_files import decode
 
 NO_EFFECT: Final = (
     *("JVM_XMS", "JVM_XMX", "JVM_XMN", "JVM_MS", "JVM_MMS", "JAVA_OPT", "JAVA_OPT_EXT", "NACOS_DEBUG"),

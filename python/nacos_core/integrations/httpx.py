@@ -7,10 +7,10 @@ import httpx
 
 from nacos_core.client import Client
 from nacos_core.client.blocking import BlockingClient
+from nacos_core.common.names import DEFAULT_GROUP
 from nacos_core.errors import SettingsError
 from nacos_core.integrations import balancing
 from nacos_core.integrations.balancing import Balancer, Call, Failure
-from nacos_core.names import DEFAULT_GROUP
 
 _LIMITS: Final = httpx.Limits(max_connections=100, max_keepalive_connections=20, keepalive_expiry=1.5)
 """gunicorn closes an idle connection after 2 s and uvicorn after 5 s. A POST that is sent at that moment would fail."""

@@ -13,8 +13,8 @@ from nacos_core.client.blocking import BlockingClient
 from nacos_core.client.documents import Document, Format, explain_pydantic
 from nacos_core.client.errors import InvalidSettings
 from nacos_core.client.live import LiveSettings
+from nacos_core.common.names import DEFAULT_GROUP
 from nacos_core.errors import SettingsError
-from nacos_core.names import DEFAULT_GROUP
 
 
 class _Checked(NamedTuple):

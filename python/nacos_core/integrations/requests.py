@@ -9,9 +9,9 @@ from requests.adapters import DEFAULT_POOLSIZE, HTTPAdapter
 from urllib3.exceptions import ConnectTimeoutError
 
 from nacos_core.client.blocking import BlockingClient
+from nacos_core.common.names import DEFAULT_GROUP
 from nacos_core.integrations import balancing
 from nacos_core.integrations.balancing import Balancer, Call, Failure
-from nacos_core.names import DEFAULT_GROUP
 
 
 class NoInstance(balancing.NoInstance, requests.ConnectionError):

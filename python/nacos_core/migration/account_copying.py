@@ -6,6 +6,7 @@ from functools import partial
 from typing import Final
 
 from nacos_core.client.errors import NotFound, ServerRefused
+from nacos_core.common.names import READER_ROLE
 from nacos_core.features.accounts.identity import ADMINISTRATOR
 from nacos_core.features.accounts.rules import ADMINISTRATOR_ROLE
 from nacos_core.migration import accounts
@@ -14,7 +15,6 @@ from nacos_core.migration.model import UNTOLD, Accounts, Item, digest_of
 from nacos_core.migration.server import Server
 from nacos_core.migration.source import Source
 from nacos_core.migration.state import Base
-from nacos_core.names import READER_ROLE
 
 _LDAP_PREFIX: Final = "LDAP_"
 """Nacos stores a placeholder with this prefix for each user of a directory. Its password is ``nacos``."""

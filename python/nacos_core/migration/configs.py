@@ -8,12 +8,12 @@ from contextlib import aclosing, suppress
 from typing import Any, Final
 
 from nacos_core.client.errors import AccessDenied, NotFound, ServerRefused
+from nacos_core.common.names import DEFAULT_NAMESPACE
 from nacos_core.features.config import archive, metadata_yaml
 from nacos_core.features.config.attributes import ATTRIBUTES, by_api_name, by_field
 from nacos_core.features.config.rules import DEFAULT_TYPE, type_of_name
 from nacos_core.migration.model import Config, DecryptedConfig, Event, Gray, Key, Listed, Quota
 from nacos_core.migration.server import PAGE_COUNT, Server, run_all
-from nacos_core.names import DEFAULT_NAMESPACE
 
 _CONFIG: Final = {3: "/nacos/v3/admin/cs/config", 1: "/nacos/v1/cs/configs"}
 _HISTORY: Final = {3: "/nacos/v3/admin/cs/history", 1: "/nacos/v1/cs/history"}

@@ -12,6 +12,7 @@ from typing import Any, Final, Self
 
 import anyio.to_thread
 
+from nacos_core.common.names import DEFAULT_NAMESPACE
 from nacos_core.features.config.attributes import COLUMNS
 from nacos_core.features.config.rules import DEFAULT_TYPE
 from nacos_core.migration import resource_tables
@@ -33,7 +34,6 @@ from nacos_core.migration.model import (
     Service,
 )
 from nacos_core.migration.resources import Found
-from nacos_core.names import DEFAULT_NAMESPACE
 
 _KEY: Final = ("tenant_id", "group_id", "data_id")
 _CONTENT: Final = ("content", "encrypted_data_key", "src_user")

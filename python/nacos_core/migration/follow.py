@@ -7,6 +7,7 @@ from typing import Any, Final, NamedTuple
 import anyio
 
 from nacos_core.client.errors import AccessDenied, ServerRefused
+from nacos_core.common.names import DEFAULT_NAMESPACE
 from nacos_core.errors import NacosCoreError
 from nacos_core.migration.copying import ConfigCopier
 from nacos_core.migration.ledger import Options
@@ -16,7 +17,6 @@ from nacos_core.migration.report import Report
 from nacos_core.migration.server import Server, run_all
 from nacos_core.migration.source import RunningServer
 from nacos_core.migration.state import Base, State
-from nacos_core.names import DEFAULT_NAMESPACE
 
 INTERVAL_SECONDS: Final = 0.5
 _REGISTRY_INTERVAL_SECONDS: Final = 0.25

@@ -6,11 +6,11 @@ from collections.abc import Iterator, Mapping
 from contextlib import closing
 from typing import Any, Final
 
+from nacos_core.common.text_files import NotText
 from nacos_core.errors import SettingsError
 from nacos_core.migration.database_address import MYSQL, DatabaseAddress, parse_address
 from nacos_core.migration.model import Row
 from nacos_core.system.authorities import trusting
-from nacos_core.text_files import NotText
 
 _CONNECT_SECONDS: Final = 10
 _ROWS_COUNT: Final = 500

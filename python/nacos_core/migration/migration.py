@@ -5,6 +5,7 @@ from functools import partial
 from typing import TYPE_CHECKING, Final
 
 from nacos_core.client.errors import AccessDenied, ServerRefused
+from nacos_core.common.names import DEFAULT_NAMESPACE
 from nacos_core.migration import configs
 from nacos_core.migration.account_copying import AccountCopier
 from nacos_core.migration.copying import ConfigCopier
@@ -15,7 +16,6 @@ from nacos_core.migration.resource_copying import ResourceCopier
 from nacos_core.migration.server import run_all
 from nacos_core.migration.service_copying import ServiceCopier
 from nacos_core.migration.source import RunningServer
-from nacos_core.names import DEFAULT_NAMESPACE
 
 if TYPE_CHECKING:
     from nacos_core.migration.report import Report

@@ -8,6 +8,7 @@ from collections.abc import Callable, Collection
 from typing import Final
 
 from nacos_core.client.errors import ServerRefused
+from nacos_core.common.names import DEFAULT_NAMESPACE
 from nacos_core.features.accounts.identity import ADMINISTRATOR
 from nacos_core.features.accounts.rules import ADMINISTRATOR_ROLE
 from nacos_core.migration.copying import ConfigCopier
@@ -19,7 +20,6 @@ from nacos_core.migration.resources import VERSIONS
 from nacos_core.migration.server import Server
 from nacos_core.migration.source import RunningServer, Source
 from nacos_core.migration.state import MARKED, UNKNOWN, Base
-from nacos_core.names import DEFAULT_NAMESPACE
 
 LOSS_COUNT_MIN: Final = 10
 """If this many objects of a kind disappear at once, and they are the most, the source has probably lost data."""

@@ -13,8 +13,8 @@ from nacos_core.client.admin import V1, V3, Admin
 from nacos_core.client.errors import NotFound, ServerRefused, Unreachable
 from nacos_core.client.paging import read_pages
 from nacos_core.client.servers import DEFAULT_CONTEXT_PATH, DEFAULT_PORT
+from nacos_core.common.names import DEFAULT_NAMESPACE, namespace_of
 from nacos_core.migration.model import Namespace
-from nacos_core.names import DEFAULT_NAMESPACE, namespace_of
 
 Item = TypeVar("Item")
 Result = TypeVar("Result")

@@ -8,6 +8,8 @@ from typing import TYPE_CHECKING, Final, TypeAlias
 
 import trio
 
+from nacos_core.common.latest_value import LatestValue
+from nacos_core.common.names import DEFAULT_GROUP, DEFAULT_NAMESPACE, namespace_of
 from nacos_core.errors import InvalidParameter
 from nacos_core.features.config.contents import read_content
 from nacos_core.features.locks import rules
@@ -21,8 +23,6 @@ from nacos_core.features.naming.model import (
     read_service,
     write_instances,
 )
-from nacos_core.latest_value import LatestValue
-from nacos_core.names import DEFAULT_GROUP, DEFAULT_NAMESPACE, namespace_of
 from nacos_core.replication.proposals import Proposer
 
 if TYPE_CHECKING:

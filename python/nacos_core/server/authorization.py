@@ -7,8 +7,8 @@ where the name of the resource is read, so that the checked name is the one that
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Final, Literal, TypeAlias
 
+from nacos_core.common.names import READER_ROLE, namespace_of
 from nacos_core.errors import Denied
-from nacos_core.names import READER_ROLE, namespace_of
 from nacos_core.server import responses
 from nacos_core.server.applications import needs_no_login
 

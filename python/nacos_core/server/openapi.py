@@ -6,7 +6,7 @@ from typing import Any, Final, TypeAlias
 
 import msgspec
 
-from nacos_core.names import READER_ROLE
+from nacos_core.common.names import READER_ROLE
 from nacos_core.server.endpoint import Access, Endpoint, Operation, PathOperations
 from nacos_core.server.parameters import Input
 from nacos_core.server.responses import ErrorPage, Page, Result

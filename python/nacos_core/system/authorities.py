@@ -4,7 +4,7 @@ import os
 import ssl
 from pathlib import Path
 
-from nacos_core.text_files import decode_pem
+from nacos_core.common.text_files import decode_pem
 
 
 def trusting(ca_file: str | os.PathLike[str] | None) -> ssl.SSLContext:

@@ -13,8 +13,8 @@ from pathlib import Path
 from typing import Final, Protocol, TypeAlias
 
 from nacos_core._core import DataKeys
+from nacos_core.common.text_files import NotText, decode
 from nacos_core.errors import SettingsError, StartError
-from nacos_core.text_files import NotText, decode
 
 DATA_KEYS_COUNT_MAX: Final = 64
 DATA_KEY_FILE_BYTES_MAX: Final = 64 * 1024

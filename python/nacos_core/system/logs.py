@@ -3,7 +3,7 @@
 import logging
 import sys
 
-from nacos_core.printable import to_line, to_lines
+from nacos_core.common.printable import to_line, to_lines
 
 
 class OneLine(logging.Formatter):

@@ -9,8 +9,8 @@ from collections.abc import Callable, Mapping
 from pathlib import Path
 from typing import Final
 
+from nacos_core.common.text_files import NotText, decode
 from nacos_core.errors import SettingsError
-from nacos_core.text_files import NotText, decode
 
 CLUSTER_SECRET_CHARACTERS_MIN: Final = 16
 CLUSTER_SECRET_BYTES_MAX: Final = 4096

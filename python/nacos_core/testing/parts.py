@@ -5,7 +5,7 @@ from functools import cache
 from inspect import signature
 from typing import Any, TypeVar
 
-from nacos_core.blocking_methods import Part, blocking, blocking_iterator, calling
+from nacos_core.common.blocking_methods import Part, blocking, blocking_iterator, calling
 from nacos_core.node.embedded import ConfigService, LockService, Naming
 from nacos_core.testing.background import Background
 

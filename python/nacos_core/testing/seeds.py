@@ -23,6 +23,8 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple, TypeAlias
 import msgspec
 
 from nacos_core import _core
+from nacos_core.common.names import DEFAULT_GROUP, DEFAULT_NAMESPACE
+from nacos_core.common.spelling import guess_of
 from nacos_core.errors import InvalidParameter, NacosCoreError, SettingsError
 from nacos_core.features.config import rules
 from nacos_core.features.config.archive import ArchivedConfig
@@ -31,9 +33,7 @@ from nacos_core.features.config.service import ConfigCommands
 from nacos_core.features.namespaces.commands import CreateNamespace, RemoveNamespace
 from nacos_core.features.namespaces.rules import check_id
 from nacos_core.features.naming.model import Instance, write_instances
-from nacos_core.names import DEFAULT_GROUP, DEFAULT_NAMESPACE
 from nacos_core.node.embedded import check_address
-from nacos_core.spelling import guess_of
 
 if TYPE_CHECKING:
     import os

@@ -6,7 +6,7 @@ from functools import partial
 from itertools import count
 from typing import TYPE_CHECKING, Any, Final
 
-from nacos_core.names import DEFAULT_NAMESPACE
+from nacos_core.common.names import DEFAULT_NAMESPACE
 from nacos_core.node import Node, run_node
 from nacos_core.node.runtime import Runtime
 from nacos_core.settings import Settings

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Any, Final, TypeAlias
 
 from nacos_core import limits
 from nacos_core.client.paging import read_pages
-from nacos_core.names import DEFAULT_NAMESPACE
+from nacos_core.common.names import DEFAULT_NAMESPACE
 from nacos_core.tools import remote
 from nacos_core.tools.parser import Parser
 

@@ -12,12 +12,12 @@ import msgspec
 
 from nacos_core.client.errors import ClientError, NotFound
 from nacos_core.client.resources import RemoteResource, list_resources
+from nacos_core.common.names import namespace_of
+from nacos_core.common.printable import to_lines
+from nacos_core.common.text_files import from_system, to_system
 from nacos_core.errors import DECODING_ERRORS, InvalidParameter, SettingsError
 from nacos_core.features.ai import archives
 from nacos_core.features.config.difference import unified
-from nacos_core.names import namespace_of
-from nacos_core.printable import to_lines
-from nacos_core.text_files import from_system, to_system
 from nacos_core.tools import remote, review_options
 from nacos_core.tools.ai_files import Selection
 from nacos_core.tools.parser import Parser

@@ -5,9 +5,9 @@ import stat
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
+from nacos_core.common.text_files import from_system
 from nacos_core.errors import InvalidParameter
 from nacos_core.features.ai import archives, private_files
-from nacos_core.text_files import from_system
 from nacos_core.tools import git_ignore, remote
 
 if TYPE_CHECKING:

@@ -6,7 +6,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from nacos_core.client.errors import NotFound, ServerRefused
-from nacos_core.names import DEFAULT_NAMESPACE
+from nacos_core.common.names import DEFAULT_NAMESPACE
 from nacos_core.tools import recover, remote
 from nacos_core.tools.parser import Parser
 from nacos_core.tools.remote import DONE, administer, print_json, print_line, print_table

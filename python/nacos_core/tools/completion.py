@@ -59,8 +59,8 @@ def main(arguments: list[str]) -> int:
 
 def _paths() -> Iterator[tuple[str, argparse.ArgumentParser]]:
     """Yield each command with its parser, as `` config get``. The empty command is the program itself."""
-    from nacos_core.cli import build_parser
     from nacos_core.tools import TOOLS
+    from nacos_core.tools.cli import build_parser
 
     root = build_parser()
     yield "", root

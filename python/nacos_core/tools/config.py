@@ -11,9 +11,9 @@ from typing import IO, TYPE_CHECKING, Final
 import msgspec
 
 from nacos_core.client.errors import ServerRefused
+from nacos_core.common.names import DEFAULT_GROUP
 from nacos_core.errors import NacosCoreError, SettingsError
 from nacos_core.features.config.rules import known_type
-from nacos_core.names import DEFAULT_GROUP
 from nacos_core.system.atomic_file import replace_atomically
 from nacos_core.tools import config_attributes, config_content, config_gray, remote, review_options
 from nacos_core.tools.config_gray import format_time, key_of

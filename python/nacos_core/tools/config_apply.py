@@ -11,14 +11,14 @@ import anyio
 import msgspec
 
 from nacos_core.client.errors import NotFound, ServerRefused
+from nacos_core.common.names import DEFAULT_NAMESPACE, namespace_of
+from nacos_core.common.printable import to_line
 from nacos_core.errors import ConfigRefused, NacosCoreError, OutcomeUnknown, SettingsError
 from nacos_core.features.config.attributes import ATTRIBUTES
 from nacos_core.features.config.rules import read_message
 from nacos_core.migration import configs
 from nacos_core.migration.model import Namespace
 from nacos_core.migration.server import Server, open_server
-from nacos_core.names import DEFAULT_NAMESPACE, namespace_of
-from nacos_core.printable import to_line
 from nacos_core.testing.seed_folder import BLANK_REMEDY
 from nacos_core.tools import config_checkout, config_gray, config_plan, remote, review_options
 from nacos_core.tools.config_gray import format_time

@@ -6,8 +6,8 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Final
 
+from nacos_core.common.names import DEFAULT_GROUP
 from nacos_core.errors import SettingsError
-from nacos_core.names import DEFAULT_GROUP
 from nacos_core.testing.seed_folder import SeedFolder, is_file_name, locate_configs
 from nacos_core.testing.seeds import Key
 

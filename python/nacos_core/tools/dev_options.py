@@ -7,7 +7,7 @@ from pathlib import Path
 from typing import Any, Final
 
 from nacos_core import settings
-from nacos_core.printable import to_lines
+from nacos_core.common.printable import to_lines
 from nacos_core.tools.parser import Parser
 
 PASSWORD: Final = "nacos"

@@ -13,7 +13,6 @@ from typing import TYPE_CHECKING, Final, TextIO
 import trio
 
 from nacos_core import limits
-from nacos_core.cli import say
 from nacos_core.errors import NacosCoreError, SettingsError
 from nacos_core.settings import Settings
 from nacos_core.system.clock import elapsed_seconds
@@ -26,6 +25,7 @@ from nacos_core.testing.control import ControlledTraffic
 from nacos_core.testing.seed_folder import SeedFolder
 from nacos_core.testing.seeds import Seeds, plan_changes
 from nacos_core.testing.server import RunningNode, open_running_node
+from nacos_core.tools.cli import say
 from nacos_core.tools.dev_options import PASSWORD, print_error
 
 if TYPE_CHECKING:

@@ -7,7 +7,7 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Final, NamedTuple
 
-from nacos_core.text_files import from_system
+from nacos_core.common.text_files import from_system
 
 _CLASSES: Final = {
     "alnum": "a-zA-Z0-9",

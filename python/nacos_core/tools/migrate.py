@@ -11,9 +11,9 @@ from typing import TYPE_CHECKING, Final
 
 from nacos_core.client.errors import AccessDenied
 from nacos_core.client.servers import parse_servers
+from nacos_core.common.names import DEFAULT_NAMESPACE, namespace_of
 from nacos_core.errors import SettingsError
 from nacos_core.features.accounts.identity import ADMINISTRATOR
-from nacos_core.names import DEFAULT_NAMESPACE, namespace_of
 from nacos_core.tools import remote
 from nacos_core.tools.parser import Parser
 

@@ -4,7 +4,7 @@ from functools import partial
 from typing import TYPE_CHECKING, Any, Final
 
 from nacos_core.client.errors import ServerRefused
-from nacos_core.names import DEFAULT_NAMESPACE, namespace_of
+from nacos_core.common.names import DEFAULT_NAMESPACE, namespace_of
 from nacos_core.tools import remote
 from nacos_core.tools.parser import Parser
 from nacos_core.tools.remote import DONE, administer, print_json, print_line, print_table

@@ -8,9 +8,9 @@ from typing import TYPE_CHECKING
 import msgspec
 
 from nacos_core.client.errors import ClientError
+from nacos_core.common.names import namespace_of
 from nacos_core.errors import SettingsError
 from nacos_core.features.naming.model import Instance
-from nacos_core.names import namespace_of
 from nacos_core.tools import remote
 from nacos_core.tools.parser import Parser
 from nacos_core.tools.remote import DONE, REFUSED, connect, print_json, print_line, print_table

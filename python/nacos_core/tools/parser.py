@@ -4,8 +4,8 @@ import argparse
 from collections.abc import Sequence
 from typing import Any, NoReturn
 
+from nacos_core.common.spelling import guess_of
 from nacos_core.errors import SettingsError
-from nacos_core.spelling import guess_of
 
 
 class Parser(argparse.ArgumentParser):

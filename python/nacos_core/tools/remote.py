@@ -19,14 +19,14 @@ from typing import TYPE_CHECKING, Any, Final, TypeAlias
 import anyio
 
 from nacos_core import limits
-from nacos_core.cli import INTERRUPTED
 from nacos_core.client.errors import AccessDenied, NoSuchRoute, ServerRefused, Unreachable
+from nacos_core.common.names import DEFAULT_GROUP, DEFAULT_NAMESPACE, namespace_of
+from nacos_core.common.printable import escape_json, to_line
+from nacos_core.common.text_files import NotText, decode
 from nacos_core.errors import NacosCoreError, OutcomeUnknown, ParameterRefused, SettingsError
 from nacos_core.features.config import rules
-from nacos_core.names import DEFAULT_GROUP, DEFAULT_NAMESPACE, namespace_of
-from nacos_core.printable import escape_json, to_line
-from nacos_core.text_files import NotText, decode
 from nacos_core.tools import credentials
+from nacos_core.tools.cli import INTERRUPTED
 from nacos_core.tools.own_node import find_own_node
 from nacos_core.tools.parser import Parser
 

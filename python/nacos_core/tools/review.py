@@ -4,9 +4,9 @@ import sys
 from functools import partial
 from typing import TYPE_CHECKING, Any, Final
 
+from nacos_core.common.names import DEFAULT_NAMESPACE
+from nacos_core.common.printable import to_line
 from nacos_core.errors import SettingsError
-from nacos_core.names import DEFAULT_NAMESPACE
-from nacos_core.printable import to_line
 from nacos_core.tools import remote, review_options
 from nacos_core.tools.config_gray import format_time
 from nacos_core.tools.parser import Parser

@@ -7,8 +7,8 @@ import codecs
 import pytest
 
 from nacos_core import settings
+from nacos_core.common.text_files import Decoded, NotText, decode
 from nacos_core.errors import SettingsError
-from nacos_core.text_files import Decoded, NotText, decode
 
 TEXT = "name: Grüße, 世界\r\nport: 80\rlast\n"
 

@@ -159,7 +159,7 @@ def test_plugin_imports_nothing_until_a_fixture_is_used() -> None:
         "print(*sorted(set(sys.modules) - before))"
     )
     done = subprocess.run([sys.executable, "-c", program], capture_output=True, text=True, check=True)
-    assert done.stdout.split() == ["nacos_core", "nacos_core.moved", "nacos_core.pytest_plugin"]
+    assert done.stdout.split() == ["nacos_core", "nacos_core.pytest_plugin"]
 
 
 def test_documented_examples_pass(tmp_path: Path) -> None:

@@ -4,10 +4,10 @@ import re
 from typing import Final
 
 from nacos_core import _core, limits
+from nacos_core.common.names import READER_ROLE
 from nacos_core.errors import InvalidParameter
 from nacos_core.features.accounts.identity import ADMINISTRATOR
 from nacos_core.features.accounts.limits import ACCOUNT_NAME_CHARACTERS_MAX
-from nacos_core.names import READER_ROLE
 
 PERMISSION_CHARACTERS_MAX: Final = 1024
 """Maximum length of the resource of a permission: namespace, group and name with their separators."""

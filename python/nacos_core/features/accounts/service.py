@@ -5,6 +5,7 @@ from collections.abc import Callable
 from typing import TYPE_CHECKING
 
 from nacos_core import limits
+from nacos_core.common.names import READER_ROLE
 from nacos_core.errors import Overloaded
 from nacos_core.features.accounts import rules
 from nacos_core.features.accounts.access_tokens import create_secret, digest_of
@@ -25,7 +26,6 @@ from nacos_core.features.accounts.identity import ADMINISTRATOR
 from nacos_core.features.accounts.passwords import SALT_BYTES, hash_password
 from nacos_core.features.accounts.rules import AccountRefused
 from nacos_core.features.accounts.state import ADMINISTRATOR_EXISTS, Accounts
-from nacos_core.names import READER_ROLE
 
 if TYPE_CHECKING:
     from nacos_core.system.services import ThreadRunner

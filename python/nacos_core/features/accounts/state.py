@@ -5,11 +5,11 @@ from typing import TYPE_CHECKING, Final
 
 import msgspec
 
+from nacos_core.common.names import READER_ROLE
 from nacos_core.errors import CommandRefused
 from nacos_core.features.accounts.access_tokens import AccessToken, AccessTokens
 from nacos_core.features.accounts.external import ExternalUsers
 from nacos_core.features.accounts.rules import ADMINISTRATOR_ROLE, BUILT_IN_PERMISSIONS
-from nacos_core.names import READER_ROLE
 
 if TYPE_CHECKING:
     from nacos_core._core import Hub

@@ -9,12 +9,12 @@ from typing import Any, Final, NamedTuple
 import msgspec
 
 from nacos_core import _core
+from nacos_core.common.text_files import NotText, decode
 from nacos_core.errors import DECODING_ERRORS
 from nacos_core.features.ai import archives
 from nacos_core.features.ai.kind import Content, Kind
 from nacos_core.features.ai.rules import Reason, Refused
 from nacos_core.features.ai.state import Files, Resource
-from nacos_core.text_files import NotText, decode
 
 FRONT_MATTER_CHARACTERS_MAX: Final = 16 * 1024
 FRONT_MATTER_FIELDS_COUNT_MAX: Final = 64

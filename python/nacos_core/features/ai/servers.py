@@ -16,6 +16,7 @@ import msgspec
 from msgspec.structs import replace
 
 from nacos_core import limits
+from nacos_core.common.names import DEFAULT_GROUP
 from nacos_core.errors import DECODING_ERRORS
 from nacos_core.features.ai import documents, lifecycle, rules, server_json, view
 from nacos_core.features.ai.addresses import Addresses, Other
@@ -51,7 +52,6 @@ from nacos_core.features.ai.release import (
 from nacos_core.features.ai.rules import SPECIFICATIONS_GROUP, Reason, Refused, specification_data_id
 from nacos_core.features.ai.state import Files, Resource, Resources, Status, Version
 from nacos_core.features.config.commands import PublishConfig, RemoveConfig, Transaction
-from nacos_core.names import DEFAULT_GROUP
 
 if TYPE_CHECKING:
     from nacos_core.replication.state_machine import StateMachine

@@ -5,6 +5,7 @@ from typing import TYPE_CHECKING, Final
 
 import msgspec
 
+from nacos_core.common.names import DEFAULT_GROUP
 from nacos_core.errors import DECODING_ERRORS
 from nacos_core.features.ai import server_json
 from nacos_core.features.ai.documents import (
@@ -25,7 +26,6 @@ from nacos_core.features.ai.release import STDIO, address_of
 from nacos_core.features.ai.rules import Refused
 from nacos_core.features.ai.state import Files
 from nacos_core.features.naming.model import read_service
-from nacos_core.names import DEFAULT_GROUP
 
 if TYPE_CHECKING:
     from nacos_core._core import Hub

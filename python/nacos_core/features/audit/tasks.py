@@ -13,9 +13,9 @@ from typing import TYPE_CHECKING, Final
 import msgspec
 import trio
 
+from nacos_core.common.printable import escape_json
 from nacos_core.errors import DECODING_ERRORS
 from nacos_core.features.audit.entries import AuditEntry, AuditQuery, time_of
-from nacos_core.printable import escape_json
 
 if TYPE_CHECKING:
     from nacos_core.system.clock import WallClock

@@ -26,11 +26,11 @@ from typing import IO, TYPE_CHECKING, Final, NamedTuple, TypeAlias, cast
 import msgspec
 
 from nacos_core import limits
+from nacos_core.common.text_files import NotText, decode
 from nacos_core.features.config import metadata_yaml, rules
 from nacos_core.features.config.attributes import Attributes, by_api_name, by_field
 from nacos_core.features.config.metadata_yaml import MetadataIllegal
 from nacos_core.system import clock
-from nacos_core.text_files import NotText, decode
 
 if TYPE_CHECKING:
     from nacos_core._core import ConfigView

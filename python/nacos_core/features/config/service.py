@@ -2,11 +2,11 @@
 
 from typing import TYPE_CHECKING, Any, Final, TypeAlias, TypedDict, Unpack
 
+from nacos_core.common.names import namespace_of
 from nacos_core.errors import ConfigRefused
 from nacos_core.features.config import rules
 from nacos_core.features.config.attributes import ATTRIBUTES
 from nacos_core.features.config.commands import DescribeConfig, Omitted, PublishConfig, RemoveConfig
-from nacos_core.names import namespace_of
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping

@@ -4,8 +4,8 @@ import re
 from typing import Final
 
 from nacos_core import _core
+from nacos_core.common.names import DEFAULT_NAMESPACE
 from nacos_core.errors import Coded, InvalidParameter, ParameterRefused
-from nacos_core.names import DEFAULT_NAMESPACE
 
 NAMESPACE_ID_CHARACTERS_MAX: Final = _core.NAMESPACE_CHARACTERS_MAX
 """A namespace with a longer id would be useless: no configuration could be published in it."""

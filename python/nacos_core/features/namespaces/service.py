@@ -2,11 +2,11 @@
 
 from collections.abc import Callable
 
+from nacos_core.common.names import DEFAULT_NAMESPACE
 from nacos_core.features.namespaces import rules
 from nacos_core.features.namespaces.commands import CreateNamespace, RemoveNamespace, UpdateNamespace
 from nacos_core.features.namespaces.rules import DEFAULT_DESCRIPTION
 from nacos_core.features.namespaces.state import Namespace, Namespaces
-from nacos_core.names import DEFAULT_NAMESPACE
 
 UUID_BYTES = 16
 

@@ -4,7 +4,7 @@ from collections.abc import Iterator
 
 import msgspec
 
-from nacos_core.names import DEFAULT_NAMESPACE
+from nacos_core.common.names import DEFAULT_NAMESPACE
 
 
 class Namespace(msgspec.Struct, frozen=True, array_like=True):

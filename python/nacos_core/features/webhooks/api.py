@@ -5,6 +5,7 @@ from urllib.parse import urlsplit
 
 import msgspec
 
+from nacos_core.common.names import DEFAULT_NAMESPACE
 from nacos_core.errors import InvalidParameter, NacosCoreError
 from nacos_core.features.namespaces.state import Namespaces
 from nacos_core.features.webhooks import rules
@@ -12,7 +13,6 @@ from nacos_core.features.webhooks.answers import NotDelivered
 from nacos_core.features.webhooks.commands import AddTarget, ChangeTarget, RemoveTarget
 from nacos_core.features.webhooks.state import QUEUE_COUNT_MAX, Target, Webhooks
 from nacos_core.features.webhooks.tasks.sender import Sender, resolve
-from nacos_core.names import DEFAULT_NAMESPACE
 from nacos_core.replication.events import Event
 from nacos_core.server.audit import Writes
 from nacos_core.server.call import Call, Deferred

@@ -7,8 +7,8 @@ from typing import TYPE_CHECKING, Final
 import trio
 
 from nacos_core import limits
+from nacos_core.common.text_files import NotText, decode_pem
 from nacos_core.errors import StartError
-from nacos_core.text_files import NotText, decode_pem
 
 if TYPE_CHECKING:
     from nacos_core._core import Hub

@@ -5,7 +5,7 @@ from typing import Final, TypeAlias
 
 import msgspec
 
-from nacos_core.names import namespace_of
+from nacos_core.common.names import namespace_of
 from nacos_core.server.push.outdated_polls import OutdatedPolls
 from nacos_core.system.deadlines import Deadlines
 

@@ -6,7 +6,7 @@ from typing import Final, TypeAlias
 
 import msgspec
 
-from nacos_core.names import namespace_of
+from nacos_core.common.names import namespace_of
 
 KEPT_SECONDS: Final = 60.0
 COUNT_MAX: Final = 10_000

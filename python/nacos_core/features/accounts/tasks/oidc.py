@@ -8,12 +8,12 @@ from urllib.parse import quote_plus, urlencode, urlsplit
 import msgspec
 import trio
 
+from nacos_core.common.text_files import NotText
 from nacos_core.errors import DECODING_ERRORS, NacosCoreError, SettingsError
 from nacos_core.features.accounts.external import OIDC, roles_for, user_name
 from nacos_core.features.accounts.limits import OIDC_ERROR_CHARACTERS
 from nacos_core.settings import is_loopback
 from nacos_core.system.authorities import trusting
-from nacos_core.text_files import NotText
 
 if TYPE_CHECKING:
     from collections.abc import Mapping

@@ -2,6 +2,7 @@
 
 import msgspec
 
+from nacos_core.common.names import namespace_of
 from nacos_core.features.ai import lifecycle, servers
 from nacos_core.features.ai.api.endpoints import Address, find_registered, register, select_service
 from nacos_core.features.ai.api.servers import Server
@@ -10,7 +11,6 @@ from nacos_core.features.ai.release import read_release
 from nacos_core.features.ai.rules import Reason, Refused
 from nacos_core.features.ai.servers import MCP, id_of
 from nacos_core.features.ai.state import Resource
-from nacos_core.names import namespace_of
 from nacos_core.server.authorization import Action
 from nacos_core.server.grpc_endpoint import GrpcCall, GrpcParameters, grpc_endpoint
 from nacos_core.server.grpc_responses import SERVER_ERROR

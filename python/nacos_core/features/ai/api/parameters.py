@@ -5,13 +5,13 @@ from typing import Final, TypeVar
 
 import msgspec
 
+from nacos_core.common.names import namespace_of
 from nacos_core.errors import DECODING_ERRORS
 from nacos_core.features.ai.api.access import Target
 from nacos_core.features.ai.kind import Kind
 from nacos_core.features.ai.lifecycle import description_of
 from nacos_core.features.ai.rules import Reason, Refused
 from nacos_core.features.ai.state import Resource
-from nacos_core.names import namespace_of
 from nacos_core.server.authorization import action_of
 from nacos_core.server.call import Call, Deferred
 from nacos_core.server.numbers import PAGE_NO, PAGE_SIZE

@@ -6,6 +6,7 @@ from typing import Final, Literal
 import msgspec
 from msgspec.structs import replace
 
+from nacos_core.common.names import namespace_of
 from nacos_core.errors import Denied
 from nacos_core.features.ai import archives, lifecycle
 from nacos_core.features.ai.api.access import Target, check_permission, has_permission
@@ -27,7 +28,6 @@ from nacos_core.features.ai.kind import Actor, Kind, check_word
 from nacos_core.features.ai.kinds import KINDS
 from nacos_core.features.ai.rules import Reason, Refused
 from nacos_core.features.ai.state import Files, Modes, Resource, Scope, Status, Version
-from nacos_core.names import namespace_of
 from nacos_core.server.authorization import action_of
 from nacos_core.server.call import Call, Deferred
 from nacos_core.server.endpoint import DELETE, GET, POST, PUT, endpoint

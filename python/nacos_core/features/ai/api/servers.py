@@ -4,6 +4,7 @@ from typing import Final
 
 import msgspec
 
+from nacos_core.common.names import namespace_of
 from nacos_core.features.ai import lifecycle, servers
 from nacos_core.features.ai.api.access import Target
 from nacos_core.features.ai.api.lifecycle import declare_lifecycle
@@ -25,7 +26,6 @@ from nacos_core.features.ai.rules import Reason, Refused, check_name
 from nacos_core.features.ai.servers import MCP, id_of
 from nacos_core.features.ai.state import Resource, Version
 from nacos_core.features.ai.view import add_nulls
-from nacos_core.names import namespace_of
 from nacos_core.server.authorization import Action, action_of
 from nacos_core.server.call import Call, Deferred
 from nacos_core.server.context import Context, Request

@@ -5,6 +5,7 @@ from typing import Final
 
 import msgspec
 
+from nacos_core.common.names import DEFAULT_GROUP, namespace_of
 from nacos_core.errors import DECODING_ERRORS, CasMismatch, ConfigRefused, Denied, NacosCoreError
 from nacos_core.features.config import rules
 from nacos_core.features.config.api.parameters import AUTHOR, MESSAGE
@@ -23,7 +24,6 @@ from nacos_core.features.config.protections import find_lost_protection
 from nacos_core.features.config.service import ConfigCommands
 from nacos_core.features.config.tasks.schemas import ContentValidator
 from nacos_core.features.namespaces.rules import check_id
-from nacos_core.names import DEFAULT_GROUP, namespace_of
 from nacos_core.server.audit import Writes
 from nacos_core.server.authorization import ANY, REFUSED, check, check_administrator, config_reader, may, may_view
 from nacos_core.server.call import Call

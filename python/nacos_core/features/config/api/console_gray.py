@@ -5,10 +5,10 @@ from typing import TYPE_CHECKING
 import msgspec
 
 from nacos_core import limits
+from nacos_core.common.names import namespace_of
 from nacos_core.features.config.api.hidden import ConfigVersion, ViewedConfig, may_read, show
 from nacos_core.features.config.api.parameters import ConfigKey, check_same_namespace
 from nacos_core.features.config.rules import check_key
-from nacos_core.names import namespace_of
 from nacos_core.server.authorization import ANY, may_view
 from nacos_core.server.call import Call
 from nacos_core.server.endpoint import GET, endpoint

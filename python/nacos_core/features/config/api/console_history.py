@@ -9,11 +9,11 @@ from typing import TYPE_CHECKING, Final
 import msgspec
 
 from nacos_core import limits
+from nacos_core.common.names import namespace_of
 from nacos_core.features.config.api.hidden import VIEWED_KEY, ConfigVersion, ViewedConfig, may_read, show
 from nacos_core.features.config.api.history import require_event
 from nacos_core.features.config.api.parameters import ConfigKey, check_same_namespace
 from nacos_core.features.config.rules import check_key
-from nacos_core.names import namespace_of
 from nacos_core.server.authorization import ANY, check, may_view
 from nacos_core.server.call import Call
 from nacos_core.server.endpoint import GET, endpoint

@@ -5,6 +5,7 @@ from typing import Final
 import msgspec
 
 from nacos_core import _core
+from nacos_core.common.names import namespace_of
 from nacos_core.features.config.api.changes import ABSENT
 from nacos_core.features.config.api.console_search import containing
 from nacos_core.features.config.api.hidden import (
@@ -19,7 +20,6 @@ from nacos_core.features.config.api.hidden import (
 )
 from nacos_core.features.config.api.parameters import check_same_namespace
 from nacos_core.features.config.rules import check_key
-from nacos_core.names import namespace_of
 from nacos_core.server.authorization import ANY
 from nacos_core.server.call import Call, Deferred
 from nacos_core.server.endpoint import GET, endpoint

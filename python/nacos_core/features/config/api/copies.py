@@ -6,6 +6,7 @@ As in Nacos, a copy that cannot be made has status 200, and the code says why.
 from functools import partial
 from typing import TYPE_CHECKING, Final
 
+from nacos_core.common.names import DEFAULT_NAMESPACE, namespace_of
 from nacos_core.errors import ConfigRefused
 from nacos_core.features.config import copies
 from nacos_core.features.config.copies import BulkResult, Name, Policy
@@ -15,7 +16,6 @@ from nacos_core.features.config.rules import check_key
 from nacos_core.features.config.tasks.schemas import ContentValidator
 from nacos_core.features.namespaces.rules import NamespaceAbsent
 from nacos_core.features.namespaces.service import NamespaceService
-from nacos_core.names import DEFAULT_NAMESPACE, namespace_of
 from nacos_core.server import responses
 from nacos_core.server.audit import Writes
 from nacos_core.server.authorization import author_of, check, check_namespace, config_reader

@@ -6,12 +6,12 @@ import msgspec
 import trio
 
 from nacos_core import limits
+from nacos_core.common.names import namespace_of
 from nacos_core.consensus.membership.observations import ClientQuery, Row
 from nacos_core.features.config import gray
 from nacos_core.features.config.api.changes import GRAY_TERMS
 from nacos_core.features.config.api.parameters import KEY, ConfigKey, check_same_namespace
 from nacos_core.features.config.rules import check_key
-from nacos_core.names import namespace_of
 from nacos_core.server.authorization import ANY, may
 from nacos_core.server.call import Call
 from nacos_core.server.endpoint import GET, endpoint

@@ -3,6 +3,7 @@
 from typing import TYPE_CHECKING, Final
 
 from nacos_core import _core, limits
+from nacos_core.common.names import namespace_of
 from nacos_core.errors import CommandRefused, NacosCoreError
 from nacos_core.features.config import gray
 from nacos_core.features.config.api.parameters import AUTHOR, KEY, MESSAGE, ConfigKey, check_same_namespace
@@ -11,7 +12,6 @@ from nacos_core.features.config.attributes import ATTRIBUTES
 from nacos_core.features.config.difference import content_name, unified
 from nacos_core.features.config.history import build_rollback
 from nacos_core.features.config.rules import check_key
-from nacos_core.names import namespace_of
 from nacos_core.server import responses
 from nacos_core.server.authorization import ANY, check, may
 from nacos_core.server.call import Call, Deferred

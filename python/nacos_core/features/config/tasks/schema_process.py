@@ -22,8 +22,8 @@ from typing import TYPE_CHECKING, Any, BinaryIO, Final
 
 import msgspec
 
+from nacos_core.common.properties import find_malformed_escape
 from nacos_core.features.config.parse_errors import TOO_DEEP, Malformed, describe_place, explain_toml
-from nacos_core.properties import find_malformed_escape
 
 if TYPE_CHECKING:
     import jsonschema_rs

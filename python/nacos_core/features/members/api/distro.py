@@ -3,8 +3,8 @@
 import msgspec
 
 from nacos_core import _core
+from nacos_core.common.names import DEFAULT_GROUP, namespace_of
 from nacos_core.consensus.distro.view import Consistency
-from nacos_core.names import DEFAULT_GROUP, namespace_of
 from nacos_core.server.call import Call
 from nacos_core.server.endpoint import GET, endpoint
 from nacos_core.server.parameters import Parameters, text

@@ -2,8 +2,8 @@
 
 import msgspec
 
+from nacos_core.common.names import DEFAULT_NAMESPACE
 from nacos_core.features.namespaces.service import NamespaceService
-from nacos_core.names import DEFAULT_NAMESPACE
 from nacos_core.server.call import Call
 from nacos_core.server.endpoint import GET, endpoint
 from nacos_core.server.scans import count_services

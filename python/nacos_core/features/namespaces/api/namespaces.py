@@ -4,10 +4,10 @@ from typing import TYPE_CHECKING, Final
 
 import msgspec
 
+from nacos_core.common.names import DEFAULT_NAMESPACE
 from nacos_core.errors import InvalidParameter
 from nacos_core.features.namespaces import rules
 from nacos_core.features.namespaces.service import NamespaceService
-from nacos_core.names import DEFAULT_NAMESPACE
 from nacos_core.server.authorization import check_namespace, may_enter
 from nacos_core.server.call import Call, Deferred
 from nacos_core.server.endpoint import CONSOLE, DELETE, GET, POST, PUT, Variant, endpoint

@@ -6,6 +6,7 @@ from typing import Final
 import msgspec
 
 from nacos_core import _core
+from nacos_core.common.names import DEFAULT_GROUP
 from nacos_core.features.naming.api.parameters import (
     GROUP_INPUT,
     GROUP_PART,
@@ -28,7 +29,6 @@ from nacos_core.features.naming.api.parameters import (
     whole_number,
 )
 from nacos_core.features.naming.api.services import OneService, describe, find_service, read_for, shown_selector
-from nacos_core.names import DEFAULT_GROUP
 from nacos_core.server.authorization import ANY
 from nacos_core.server.call import Call
 from nacos_core.server.endpoint import ADMIN, CONSOLE, GET, endpoint

@@ -3,6 +3,7 @@
 from typing import Final
 
 from nacos_core._core import HttpRequest
+from nacos_core.common.names import DEFAULT_GROUP, namespace_of
 from nacos_core.features.naming.api.parameters import (
     CLUSTER,
     GROUP_INPUT,
@@ -18,7 +19,6 @@ from nacos_core.features.naming.api.parameters import (
     whole_number,
 )
 from nacos_core.features.naming.changes import Pairs
-from nacos_core.names import DEFAULT_GROUP, namespace_of
 from nacos_core.server import audit
 from nacos_core.server.context import Context
 from nacos_core.server.endpoint import ADMIN, CLIENT, DELETE, GET, POST, PUT, core_endpoint

@@ -4,13 +4,13 @@ from typing import Final
 
 import msgspec
 
+from nacos_core.common.names import namespace_of
 from nacos_core.errors import ConfigRefused
 from nacos_core.features.config.rules import check_key
 from nacos_core.features.namespaces.service import NamespaceService
 from nacos_core.features.review.api.gate import require_user
 from nacos_core.features.review.commands import Protect, Unprotect
 from nacos_core.features.review.state import Reviews
-from nacos_core.names import namespace_of
 from nacos_core.server.authorization import may_enter
 from nacos_core.server.call import Call, Deferred
 from nacos_core.server.endpoint import DELETE, GET, PUT, endpoint

@@ -7,8 +7,8 @@ from functools import wraps
 from inspect import signature
 from typing import Any, Concatenate, Generic, ParamSpec, Protocol, Self, TypeVar, get_args
 
+from nacos_core.common.latest_value import LatestValue
 from nacos_core.errors import NacosCoreError
-from nacos_core.latest_value import LatestValue
 
 Parameters = ParamSpec("Parameters")
 Result = TypeVar("Result")

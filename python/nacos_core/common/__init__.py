@@ -1,0 +1,1 @@
+"""Small modules that every folder may use. They are no public API."""

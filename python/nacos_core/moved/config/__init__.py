@@ -1,0 +1,1 @@
+"""A package of version 0.1.0."""
