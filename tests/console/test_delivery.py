@@ -11,7 +11,7 @@ from console.test_configs import publish
 from support.patience import PATIENCE_S
 from wire import phrases
 from wire.client import GrpcConnection
-from wire.test_console_configs import md5
+from wire.config.test_console_configs import md5
 
 if TYPE_CHECKING:
     from playwright.sync_api import Route

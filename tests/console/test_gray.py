@@ -10,7 +10,7 @@ from console.conftest import accessibility_errors
 from console.test_configs import publish, published
 from wire import phrases
 from wire.client import GrpcConnection
-from wire.test_console_configs import get, md5
+from wire.config.test_console_configs import get, md5
 
 if TYPE_CHECKING:
     from console.conftest import OpenView

@@ -1,4 +1,4 @@
-"""The registration of applications, without web servers. tests/process/test_applications.py has real ones."""
+"""The registration of applications, without web servers. `process/integrations` has real ones."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Dumps that are scripts. `tests/process/test_migrate_database.py` checks those for MySQL with a real database."""
+"""Dumps that are scripts. `tests/process/migration` checks those for MySQL with a real database."""
 
 from __future__ import annotations
 
