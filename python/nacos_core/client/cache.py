@@ -15,6 +15,7 @@ import anyio
 import anyio.to_thread
 import msgspec
 
+from nacos_core.common.names import Key
 from nacos_core.system.atomic_file import replace_atomically
 
 _logger = logging.getLogger(__name__)
@@ -24,7 +25,6 @@ _DIGEST_CHARACTERS = 16
 
 Value = TypeVar("Value")
 Arguments = TypeVarTuple("Arguments")
-Key = tuple[str, str, str]
 
 
 class _Entry(msgspec.Struct, Generic[Value]):

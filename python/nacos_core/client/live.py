@@ -16,6 +16,7 @@ from nacos_core.client.cache import Cache
 from nacos_core.client.configuration import Config
 from nacos_core.client.errors import InvalidSettings, NotFound, Unreachable
 from nacos_core.common.latest_value import LatestValue
+from nacos_core.common.names import Key
 from nacos_core.common.spelling import most_similar
 from nacos_core.errors import SettingsError
 
@@ -152,7 +153,7 @@ class LiveSettings(Generic[Value]):
     async def _recall(self, cache: Cache, namespace: str) -> Layers | None:
         return await cache.load(_CACHE, self._cache_key(namespace), Layers)
 
-    def _cache_key(self, namespace: str) -> tuple[str, str, str]:
+    def _cache_key(self, namespace: str) -> Key:
         """Programs that share a folder may judge the same configurations differently."""
         names = " ".join(f"{group}/{data_id}" for group, data_id in self._keys)
         return namespace, f"{getattr(self._schema, '__qualname__', '')} {self._section}", names

@@ -17,9 +17,9 @@ from nacos_core.client.own_writes import OwnWrites
 from nacos_core.client.services import ServiceName, ServiceWatches
 from nacos_core.client.session import Connected, GrpcResponse, Session
 from nacos_core.common.latest_value import LatestValue
-from nacos_core.common.names import DEFAULT_GROUP
+from nacos_core.common.names import DEFAULT_GROUP, Key
 from nacos_core.errors import NacosCoreError, SettingsError
-from nacos_core.features.naming.local import LocalPublications, ServiceKey
+from nacos_core.features.naming.local import LocalPublications
 from nacos_core.features.naming.model import DEFAULT_CLUSTER, Instance, Service, ServicePage
 from nacos_core.system.clock import monotonic_seconds
 
@@ -73,8 +73,8 @@ class NamingClient:
         self._namespace = namespace
         self._rng = rng
         self._registered = LocalPublications()
-        self._subscribed: dict[ServiceKey, _Subscribed] = {}
-        self._selected: dict[ServiceKey, None] = {}
+        self._subscribed: dict[Key, _Subscribed] = {}
+        self._selected: dict[Key, None] = {}
         """The subscriptions of ``select_one``, the least recently used first."""
         self._lock = anyio.Lock()
         self._moved_to = 0
@@ -83,7 +83,7 @@ class NamingClient:
         """Some instances wait for their first registration."""
         self._idle = anyio.CancelScope()
         """Cancelled to wake ``run``."""
-        self._to_save: dict[ServiceKey, Service] = {}
+        self._to_save: dict[Key, Service] = {}
         self._has_pushes = anyio.Event()
         self._own_writes = OwnWrites[Service](session)
         self.watches = ServiceWatches(session, namespace, self._all_names)
@@ -145,7 +145,7 @@ class NamingClient:
         """
         await self._add((self._namespace, group, service), instances, False)
 
-    async def _add(self, key: ServiceKey, instances: Sequence[Instance], or_later: bool) -> None:
+    async def _add(self, key: Key, instances: Sequence[Instance], or_later: bool) -> None:
         for instance in instances:
             check_types(instance)
         async with self._lock:
@@ -273,7 +273,7 @@ class NamingClient:
                 if not subscribed.values:
                     del self._subscribed[key]
 
-    async def _find_candidates(self, key: ServiceKey, subscribed: _Subscribed, clusters: str) -> Service:
+    async def _find_candidates(self, key: Key, subscribed: _Subscribed, clusters: str) -> Service:
         """Return the instances from which ``select_one`` chooses. Ask the server only if pushes do not tell.
 
         Queries include unhealthy instances, because servers apply the protection threshold only to such lists.
@@ -304,7 +304,7 @@ class NamingClient:
             _logger.info("choosing from the last known instances of service %s: %s", key[2], error)
         return subscribed.by_clusters.get(clusters) or _filter_instances(_current_service(subscribed), clusters, True)
 
-    async def _keep_selected(self, key: ServiceKey, subscribed: _Subscribed) -> None:
+    async def _keep_selected(self, key: Key, subscribed: _Subscribed) -> None:
         """Keep a new subscription of ``select_one``, and end the oldest ones above the limit."""
         self._subscribed.setdefault(key, subscribed)  # a concurrent call that failed may have removed it
         self._selected[key] = None
@@ -405,7 +405,7 @@ class NamingClient:
                 key, service = self._to_save.popitem()
                 await self._cache.save(_CACHE, key, service)
 
-    async def _try_restore(self, restore: Callable[[ServiceKey], Awaitable[None]], key: ServiceKey) -> bool:
+    async def _try_restore(self, restore: Callable[[Key], Awaitable[None]], key: Key) -> bool:
         try:
             await restore(key)
         except NacosCoreError as error:
@@ -413,12 +413,12 @@ class NamingClient:
             return False
         return True
 
-    async def _register_again(self, key: ServiceKey) -> None:
+    async def _register_again(self, key: Key) -> None:
         async with self._lock:
             if instances := self._registered.of(key):
                 await self._publish(key, instances)
 
-    async def _subscribe_again(self, key: ServiceKey) -> None:
+    async def _subscribe_again(self, key: Key) -> None:
         if (subscribed := self._subscribed.get(key)) is None:
             return
         try:
@@ -442,7 +442,7 @@ class NamingClient:
             self._moved_to = target.number
             yield
 
-    async def _publish(self, key: ServiceKey, instances: Sequence[Instance], at: Connected | None = None) -> None:
+    async def _publish(self, key: Key, instances: Sequence[Instance], at: Connected | None = None) -> None:
         """Send all instances of a service. A connection has one publication per service: an instance or a batch."""
         fields: dict[str, object]
         if len(instances) == 1:
@@ -451,7 +451,7 @@ class NamingClient:
             type, fields = "BatchInstanceRequest", {"type": "batchRegisterInstance", "instances": instances}
         await self._change(type, key, fields, at)
 
-    async def _change(self, type: str, key: ServiceKey, fields: dict[str, object], at: Connected | None = None) -> None:
+    async def _change(self, type: str, key: Key, fields: dict[str, object], at: Connected | None = None) -> None:
         """Change the instances of this client, also at the servers that it has just left."""
         fields = self._names(key) | fields
         for previous in () if at else tuple(self._session.previous):
@@ -464,12 +464,12 @@ class NamingClient:
         await self._write("PersistentInstanceRequest", key, self._names(key) | {"type": type, "instance": instance})
         self._expect(key, [instance], is_removal=type == "deregisterInstance")
 
-    def _expect(self, key: ServiceKey, instances: Sequence[Instance], *, is_removal: bool) -> None:
+    def _expect(self, key: Key, instances: Sequence[Instance], *, is_removal: bool) -> None:
         for each in instances:
             is_shown = partial(_lacks if is_removal or not each.enabled else _has, each)
             self._own_writes.note(key, is_shown, (each.ip, each.port, each.cluster))
 
-    async def _write(self, type: str, key: ServiceKey, fields: dict[str, object], at: Connected | None = None) -> None:
+    async def _write(self, type: str, key: Key, fields: dict[str, object], at: Connected | None = None) -> None:
         try:
             await self._session.request(type, fields, GrpcResponse, at=at)
         finally:  # a request that has failed may have been applied, too
@@ -477,17 +477,17 @@ class NamingClient:
                 subscribed.writes_count += 1
                 subscribed.by_clusters = {}
 
-    async def _query(self, key: ServiceKey, clusters: str, healthy_only: bool) -> Service:
+    async def _query(self, key: Key, clusters: str, healthy_only: bool) -> Service:
         fields = self._names(key) | {"cluster": clusters, "healthyOnly": healthy_only, "udpPort": 0}
         return (await self._session.request("ServiceQueryRequest", fields, _ServiceResponse)).service_info
 
-    async def _catch_up(self, key: ServiceKey, subscribed: _Subscribed) -> None:
+    async def _catch_up(self, key: Key, subscribed: _Subscribed) -> None:
         """Subscribe, and wait until the instances show the changes of this client."""
         writes_count = subscribed.writes_count
         await self._own_writes.read(key, partial(self._subscribe, key, subscribed))
         subscribed.seen_writes_count = max(subscribed.seen_writes_count, writes_count)
 
-    async def _subscribe(self, key: ServiceKey, subscribed: _Subscribed) -> Service:
+    async def _subscribe(self, key: Key, subscribed: _Subscribed) -> Service:
         fields = self._names(key) | {"subscribe": True, "clusters": ""}
         found = (await self._session.request("SubscribeServiceRequest", fields, _ServiceResponse)).service_info
         is_changed = self._update(subscribed, found)
@@ -497,7 +497,7 @@ class NamingClient:
             await self._cache.save(_CACHE, key, subscribed.service)
         return _current_service(subscribed)
 
-    async def _load(self, key: ServiceKey, subscribed: _Subscribed, error: Unreachable) -> None:
+    async def _load(self, key: Key, subscribed: _Subscribed, error: Unreachable) -> None:
         """Start a subscription with the cached instances. Raise ``error`` if there are none."""
         cached = await self._cache.load(_CACHE, key, Service)
         if subscribed.service is None:
@@ -505,13 +505,13 @@ class NamingClient:
                 raise error
             subscribed.service = msgspec.structs.replace(cached, is_stale=True)
 
-    async def _release(self, key: ServiceKey, subscribed: _Subscribed) -> None:
+    async def _release(self, key: Key, subscribed: _Subscribed) -> None:
         """End a subscription unless a ``subscribe`` block or ``select_one`` still uses it."""
         if not subscribed.values and key not in self._selected and self._subscribed.get(key) is subscribed:
             del self._subscribed[key]
             await self._unsubscribe(key)
 
-    async def _unsubscribe(self, key: ServiceKey) -> None:
+    async def _unsubscribe(self, key: Key) -> None:
         if self._session.server is None:
             return
         fields = self._names(key) | {"subscribe": False, "clusters": ""}
@@ -538,7 +538,7 @@ class NamingClient:
             value.notify()
         return is_changed
 
-    def _names(self, key: ServiceKey) -> dict[str, object]:
+    def _names(self, key: Key) -> dict[str, object]:
         namespace, group, service = key
         return {"module": "naming", "namespace": namespace, "groupName": group, "serviceName": service}
 

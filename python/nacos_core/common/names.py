@@ -1,6 +1,9 @@
 """Names that several features share."""
 
-from typing import Final
+from typing import Final, TypeAlias
+
+Key: TypeAlias = tuple[str, str, str]
+"""Namespace, group and name of a configuration or a service. An AI resource has its kind in place of the group."""
 
 DEFAULT_NAMESPACE: Final = "public"
 DEFAULT_GROUP: Final = "DEFAULT_GROUP"

@@ -5,6 +5,7 @@ from collections.abc import Iterator
 from typing import IO, Final
 
 from nacos_core._core import ConfigSearch, ConfigView, DataKeys, Hub
+from nacos_core.common.names import Key
 from nacos_core.consensus.raft import snapshots
 from nacos_core.errors import DECODING_ERRORS
 from nacos_core.features.accounts.state import Accounts
@@ -19,7 +20,6 @@ from nacos_core.features.namespaces.state import Namespaces
 from nacos_core.limits import FOUND_AT_ONCE_COUNT
 from nacos_core.node.features import make_state_machine
 from nacos_core.replication.log_time import LogTime
-from nacos_core.replication.state_machine import ConfigKey
 from nacos_core.replication.stream import Stream
 from nacos_core.system.memory import LoadWatch
 
@@ -107,7 +107,7 @@ class BackupContent:
         """Return a configuration, or None if the backup does not contain it."""
         return self._hub.configs.get(namespace, group, data_id)
 
-    def _config_keys(self) -> Iterator[ConfigKey]:
+    def _config_keys(self) -> Iterator[Key]:
         search = ConfigSearch(None)
         while not self._hub.configs.search(search):
             pass
@@ -120,13 +120,13 @@ class BackupContent:
             for key in sorted({*self._config_keys(), *self._keys_in_history()}):
                 yield from (f"{'/'.join(key)} {gray.name}" for gray in self._hub.configs.grays(*key))
 
-    def _keys_in_history(self) -> Iterator[ConfigKey]:
+    def _keys_in_history(self) -> Iterator[Key]:
         before_id = self._hub.configs.last_event_id + 1
         while events := self._hub.configs.events_before(before_id, FOUND_AT_ONCE_COUNT):
             yield from ((each.namespace, each.group, each.data_id) for each in events)
             before_id = events[-1].id
 
-    def _service_keys(self) -> Iterator[tuple[str, str, str]]:
+    def _service_keys(self) -> Iterator[Key]:
         place: int | None = 0
         while place is not None:
             keys, place = self._hub.naming.service_keys(place, _SCANNED_COUNT)

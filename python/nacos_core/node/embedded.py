@@ -4,12 +4,12 @@ from collections.abc import AsyncIterator, Mapping, Sequence
 from contextlib import asynccontextmanager
 from ipaddress import ip_address
 from math import isfinite
-from typing import TYPE_CHECKING, Final, TypeAlias
+from typing import TYPE_CHECKING, Final
 
 import trio
 
 from nacos_core.common.latest_value import LatestValue
-from nacos_core.common.names import DEFAULT_GROUP, DEFAULT_NAMESPACE, namespace_of
+from nacos_core.common.names import DEFAULT_GROUP, DEFAULT_NAMESPACE, Key, namespace_of
 from nacos_core.errors import InvalidParameter
 from nacos_core.features.config.contents import read_content
 from nacos_core.features.locks import rules
@@ -34,7 +34,6 @@ if TYPE_CHECKING:
     from nacos_core.server.push.driver import Pushes
     from nacos_core.system.clock import WallClock
 
-Key: TypeAlias = tuple[str, str, str]
 _EMBEDDED: Final = "(embedded)"
 """Owner of the locks that the program of a node acquires. No user has this name."""
 

@@ -12,11 +12,12 @@ from collections import deque
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import contextmanager
 from functools import cache
-from typing import TYPE_CHECKING, Any, Final, TypeAlias, TypeVar, Union, cast
+from typing import TYPE_CHECKING, Any, Final, TypeVar, Union, cast
 
 import msgspec
 
 from nacos_core._core import EntryRun
+from nacos_core.common.names import Key
 from nacos_core.errors import ApplyFailed, CommandRefused
 from nacos_core.replication import snapshot
 from nacos_core.replication.commands import Command, RawOutcome
@@ -34,8 +35,6 @@ _logger = logging.getLogger(__name__)
 
 FAILURES_KEPT_COUNT: Final = 1000
 
-ConfigKey: TypeAlias = tuple[str, str, str]
-"""Namespace, group, data id."""
 AnyPart = TypeVar("AnyPart")
 
 
@@ -64,8 +63,8 @@ class StateMachine:
         self.hub = hub
         self._wall_clock = wall_clock  # only for notifications after restoring a snapshot
         self.decode_command = make_decoder(tuple(commands))
-        self._changed_configs: dict[ConfigKey, None] = {}
-        self._changed_grays: dict[ConfigKey, None] = {}
+        self._changed_configs: dict[Key, None] = {}
+        self._changed_grays: dict[Key, None] = {}
         self._group_watchers: dict[str, Callable[[str, str, str], None]] = {}
         self._only_group: str | None = None
         """If set, the core lists changed configurations only of this group."""
@@ -171,22 +170,22 @@ class StateMachine:
         """Call ``watcher`` with the key of each configuration of this group that is created, changed or removed."""
         self._group_watchers[group] = watcher
 
-    def note_config(self, key: ConfigKey) -> None:
+    def note_config(self, key: Key) -> None:
         """Record that the content of a configuration has changed."""
         self._note_configs([key])
 
-    def note_gray(self, key: ConfigKey) -> None:
+    def note_gray(self, key: Key) -> None:
         """Record that a gray release of a configuration has changed."""
         self._changed_grays[key] = None
 
-    def _note_configs(self, keys: list[ConfigKey]) -> None:
+    def _note_configs(self, keys: list[Key]) -> None:
         self._changed_configs.update(dict.fromkeys(keys))
         watchers = self._group_watchers
         for key in keys:
             if key[1] in watchers:
                 watchers[key[1]](*key)
 
-    def take_changed_configs(self) -> list[ConfigKey]:
+    def take_changed_configs(self) -> list[Key]:
         """Return and clear the configurations whose content has changed, in order of their first change."""
         if not self._changed_configs:
             return []
@@ -194,7 +193,7 @@ class StateMachine:
         self._changed_configs.clear()
         return changed
 
-    def take_changed_grays(self) -> list[ConfigKey]:
+    def take_changed_grays(self) -> list[Key]:
         """Return and clear the configurations of which only gray releases have changed."""
         if not self._changed_grays:
             return []

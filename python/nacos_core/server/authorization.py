@@ -7,7 +7,7 @@ where the name of the resource is read, so that the checked name is the one that
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Final, Literal, TypeAlias
 
-from nacos_core.common.names import READER_ROLE, namespace_of
+from nacos_core.common.names import READER_ROLE, Key, namespace_of
 from nacos_core.errors import Denied
 from nacos_core.server import responses
 from nacos_core.server.applications import needs_no_login
@@ -25,8 +25,6 @@ SOURCE_USER_CHARACTERS_MAX: Final = 256
 Action: TypeAlias = Literal["r", "w", "v"]
 """Read, write, or view with hidden secrets. ``r`` includes ``v``."""
 Kind: TypeAlias = Literal["config", "naming"]
-Key: TypeAlias = tuple[str, str, str]
-"""Namespace, group and name."""
 
 ANY: Final = "*"
 """As a group or a name: the permission must cover all of them."""

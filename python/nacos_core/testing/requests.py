@@ -2,12 +2,12 @@
 
 from collections.abc import Iterator, Mapping
 from fnmatch import fnmatchcase
-from typing import TYPE_CHECKING, Any, Final, TypeAlias
+from typing import TYPE_CHECKING, Any, Final
 
 import msgspec
 
 from nacos_core import _core
-from nacos_core.common.names import DEFAULT_GROUP, namespace_of
+from nacos_core.common.names import DEFAULT_GROUP, Key, namespace_of
 from nacos_core.features.accounts.api import login
 from nacos_core.features.config.api import changes, listeners, queries, search
 from nacos_core.features.naming.api import catalog, instances, registration
@@ -18,8 +18,6 @@ if TYPE_CHECKING:
     from nacos_core._core import GrpcRequest, HttpRequest
     from nacos_core.server.endpoint import Endpoint
 
-Key: TypeAlias = tuple[str, str, str]
-"""Namespace, group and name."""
 
 OTHER: Final = "other"
 KINDS: Final = (

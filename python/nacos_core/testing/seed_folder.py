@@ -16,13 +16,13 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple
 import msgspec
 
 from nacos_core import limits
-from nacos_core.common.names import DEFAULT_GROUP, DEFAULT_NAMESPACE
+from nacos_core.common.names import DEFAULT_GROUP, DEFAULT_NAMESPACE, Key
 from nacos_core.common.text_files import NotText, decode
 from nacos_core.errors import SettingsError
 from nacos_core.features.config import archive, metadata_yaml
 from nacos_core.features.config.archive import ArchivedConfig
 from nacos_core.features.config.metadata_yaml import MetadataIllegal
-from nacos_core.testing.seeds import Key, Seeds, check_config, check_namespace, describe, located, read_services
+from nacos_core.testing.seeds import Seeds, check_config, check_namespace, describe, located, read_services
 
 if TYPE_CHECKING:
     import yaml

@@ -23,7 +23,7 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple, TypeAlias
 import msgspec
 
 from nacos_core import _core
-from nacos_core.common.names import DEFAULT_GROUP, DEFAULT_NAMESPACE
+from nacos_core.common.names import DEFAULT_GROUP, DEFAULT_NAMESPACE, Key
 from nacos_core.common.spelling import guess_of
 from nacos_core.errors import InvalidParameter, NacosCoreError, SettingsError
 from nacos_core.features.config import rules
@@ -40,8 +40,6 @@ if TYPE_CHECKING:
 
     from nacos_core.node import Node
 
-Key: TypeAlias = tuple[str, str, str]
-"""Namespace, group and name."""
 Source: TypeAlias = "Mapping[str, Any] | str | os.PathLike[str]"
 """A dict or the path of a folder."""
 

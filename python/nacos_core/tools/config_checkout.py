@@ -6,10 +6,9 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Final
 
-from nacos_core.common.names import DEFAULT_GROUP
+from nacos_core.common.names import DEFAULT_GROUP, Key
 from nacos_core.errors import SettingsError
 from nacos_core.testing.seed_folder import SeedFolder, is_file_name, locate_configs
-from nacos_core.testing.seeds import Key
 
 _GIT_SECONDS: Final = 60
 _KEEP: Final = ".gitkeep"

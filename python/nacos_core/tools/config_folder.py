@@ -6,14 +6,14 @@ from collections import Counter
 from pathlib import Path
 
 from nacos_core.client.errors import AccessDenied
-from nacos_core.common.names import DEFAULT_GROUP, DEFAULT_NAMESPACE, namespace_of
+from nacos_core.common.names import DEFAULT_GROUP, DEFAULT_NAMESPACE, Key, namespace_of
 from nacos_core.errors import InvalidParameter, SettingsError
 from nacos_core.features.config import archive, hiding, metadata_yaml
 from nacos_core.features.config.attributes import by_api_name
 from nacos_core.migration.model import Config
 from nacos_core.migration.server import Server, open_server
 from nacos_core.testing.seed_folder import SeedFolder, is_file_content, is_file_name, locate_configs
-from nacos_core.testing.seeds import Key, check_config, check_namespace
+from nacos_core.testing.seeds import check_config, check_namespace
 from nacos_core.tools import config_checkout, config_plan, remote
 from nacos_core.tools.remote import DONE, REFUSED, administer, print_json, print_line
 

@@ -9,6 +9,7 @@ from functools import partial
 from typing import TYPE_CHECKING, Any, Final
 
 from nacos_core.client.errors import NotFound, ServerRefused
+from nacos_core.common.names import Key
 from nacos_core.errors import InvalidParameter, NacosCoreError, SettingsError
 from nacos_core.features.config.rules import known_type
 from nacos_core.tools import config_content, remote, review_options
@@ -102,14 +103,14 @@ async def warn_of_namespace(admin: "Admin", namespace: str, command: str) -> Non
         _warn(command, key, name)
 
 
-async def warn_of_changed(admin: "Admin", keys: Collection[tuple[str, str, str]], command: str) -> None:
+async def warn_of_changed(admin: "Admin", keys: Collection[Key], command: str) -> None:
     """Print a warning for each gray release of the configurations with these namespaces, groups and data ids."""
     for key, name in await _find_all(admin, "*"):
         if key in keys:
             _warn(command, key, name)
 
 
-async def _find_all(admin: "Admin", namespace: str) -> list[tuple[tuple[str, str, str], str]]:
+async def _find_all(admin: "Admin", namespace: str) -> list[tuple[Key, str]]:
     try:
         found = await admin.request("GET", _ALL, {"namespaceId": namespace})
         return [((each["namespaceId"], each["groupName"], each["dataId"]), each["grayName"]) for each in found]
@@ -117,7 +118,7 @@ async def _find_all(admin: "Admin", namespace: str) -> list[tuple[tuple[str, str
         return []
 
 
-def _warn(command: str, key: tuple[str, str, str], name: str) -> None:
+def _warn(command: str, key: Key, name: str) -> None:
     remote.print_message(command, f"the gray release {name} of {'/'.join(key)} runs, and its clients keep its content")
 
 

@@ -12,7 +12,7 @@ import anyio.to_thread
 import msgspec
 
 from nacos_core.client.errors import AccessDenied, NotFound
-from nacos_core.common.names import DEFAULT_NAMESPACE
+from nacos_core.common.names import DEFAULT_NAMESPACE, Key
 from nacos_core.errors import SettingsError
 from nacos_core.features.ai import index, prompts, rules
 from nacos_core.features.config import hiding, schema
@@ -23,7 +23,6 @@ from nacos_core.migration import configs
 from nacos_core.migration.model import Config, DecryptedConfig, split_tags, stored_type
 from nacos_core.migration.server import Server
 from nacos_core.testing.seed_folder import SeedFolder, locate_configs
-from nacos_core.testing.seeds import Key
 from nacos_core.tools import config_checkout
 
 APPLY_PATH: Final = "/nacos/v3/admin/cs/apply"

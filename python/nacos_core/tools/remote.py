@@ -14,13 +14,13 @@ import sys
 from collections.abc import Awaitable, Callable, Sequence
 from functools import partial
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, Final, TypeAlias
+from typing import TYPE_CHECKING, Any, Final
 
 import anyio
 
 from nacos_core import limits
 from nacos_core.client.errors import AccessDenied, NoSuchRoute, ServerRefused, Unreachable
-from nacos_core.common.names import DEFAULT_GROUP, DEFAULT_NAMESPACE, namespace_of
+from nacos_core.common.names import DEFAULT_GROUP, DEFAULT_NAMESPACE, Key, namespace_of
 from nacos_core.common.printable import escape_json, to_line
 from nacos_core.common.text_files import NotText, decode
 from nacos_core.errors import NacosCoreError, OutcomeUnknown, ParameterRefused, SettingsError
@@ -39,8 +39,6 @@ if TYPE_CHECKING:
     from nacos_core.client.servers import ServerAddress
     from nacos_core.client.tls import Tls
 
-Key: TypeAlias = tuple[str, str, str]
-"""Namespace, group and data id."""
 
 DONE: Final = 0
 REFUSED: Final = 1

@@ -5,6 +5,7 @@ from typing import Final, Literal, TypeAlias
 
 import msgspec
 
+from nacos_core.common.names import Key
 from nacos_core.errors import CommandRefused
 
 AI_RESOURCES_COUNT_MAX: Final = 20_000
@@ -18,8 +19,6 @@ Files: TypeAlias = dict[str, bytes]
 """Contents by path."""
 Modes: TypeAlias = dict[str, bool]
 """Whether a file is executable, by path. Files that are not listed are executable if they begin with ``#!``."""
-Key: TypeAlias = tuple[str, str, str]
-"""Namespace, kind and name."""
 Status: TypeAlias = Literal["draft", "online", "offline"]
 Scope: TypeAlias = Literal["PUBLIC", "PRIVATE"]
 

@@ -3,10 +3,11 @@
 from collections import Counter
 from collections.abc import Iterator
 from itertools import chain
-from typing import TYPE_CHECKING, Any, Final, TypeAlias
+from typing import TYPE_CHECKING, Any, Final
 
 import msgspec
 
+from nacos_core.common.names import Key
 from nacos_core.errors import CommandRefused, ConfigRefused
 from nacos_core.features.config.attributes import ATTRIBUTES
 from nacos_core.features.config.commands import PublishConfig, RemoveConfig
@@ -17,7 +18,6 @@ if TYPE_CHECKING:
     from nacos_core._core import ConfigView, Hub
     from nacos_core.replication.state_machine import StateMachine
 
-Key: TypeAlias = tuple[str, str, str]
 
 CHANGES_COUNT_MAX: Final = 2000
 """Publications and removals of one set. A member does nothing else meanwhile, and must not miss its heartbeats."""

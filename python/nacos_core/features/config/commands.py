@@ -5,7 +5,9 @@ from typing import TYPE_CHECKING, Final
 
 import msgspec
 
+from nacos_core.common.names import Key
 from nacos_core.features.config.quotas import QuotaDefaults, Quotas
+from nacos_core.features.config.releases import find_release
 from nacos_core.features.naming.commands import ChangeMetadata, DeregisterPersistent, RegisterPersistent
 from nacos_core.replication.commands import ITEM_BYTES, Command, Growth, RawOutcome, digest_of, encode, md5, sum_growth
 
@@ -36,7 +38,7 @@ class _OfConfig(Command, frozen=True):
     data_id: str
 
     @property
-    def key(self) -> tuple[str, str, str]:
+    def key(self) -> Key:
         """Namespace, group and data id."""
         return self.namespace, self.group, self.data_id
 
@@ -84,7 +86,8 @@ class _OfGray(_Edit, frozen=True):
         return super().describe()[0], f"release {self.name}: {self._message}".removesuffix(": ")
 
     def digest(self, state: "StateMachine", now_ms: int) -> str | None:
-        return next((each.config.md5 for each in state.hub.configs.grays(*self.key) if each.name == self.name), None)
+        release = find_release(state.hub.configs, self.key, self.name)
+        return None if release is None else release.config.md5
 
 
 class PublishConfig(_Edit, frozen=True, tag="config.publish"):

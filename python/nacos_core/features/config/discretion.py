@@ -3,15 +3,14 @@
 from collections.abc import Callable
 from typing import Final
 
+from nacos_core.common.names import Key
 from nacos_core.errors import ConfigRefused, NacosCoreError, OverQuota, QuotaLevel
 from nacos_core.features.config.schema import StoredSchemaRefused
 
 NO_DETAILS: Final = "the details need the permission to read it"
 
 
-def hide_usage(
-    may_read: Callable[[tuple[str, str, str]], bool], namespace: str, error: NacosCoreError
-) -> NacosCoreError:
+def hide_usage(may_read: Callable[[Key], bool], namespace: str, error: NacosCoreError) -> NacosCoreError:
     """Return the error of a write, without the schema or the number of configurations if the user may not read them."""
     if isinstance(error, StoredSchemaRefused) and not may_read(error.key):
         name = "/".join(error.key[1:])

@@ -13,8 +13,9 @@ from nacos_core.features.config.commands import PublishConfig, RemoveConfig, Rem
 
 if TYPE_CHECKING:
     from nacos_core._core import Configs
+    from nacos_core.common.names import Key
     from nacos_core.replication.commands import Command
-    from nacos_core.replication.state_machine import ConfigKey
+
 
 _logger = logging.getLogger(__name__)
 
@@ -41,7 +42,7 @@ def build_endings(configs: "Configs", command: "Command", after_id: int) -> list
     return [ending for key in sorted(keys) if configs.grays(*key) for ending in _end_orphans(configs, key)]
 
 
-def _find_newer(configs: "Configs", key: "ConfigKey", after_id: int) -> set[str]:
+def _find_newer(configs: "Configs", key: "Key", after_id: int) -> set[str]:
     """Return the releases that have changed since a removal after the event ``after_id``, such as in its batch."""
     names: set[str] = set()
     for event in configs.history(*key, 0, limits.HISTORY_PAGE_SIZE_MAX)[1]:
@@ -51,7 +52,7 @@ def _find_newer(configs: "Configs", key: "ConfigKey", after_id: int) -> set[str]
     return set()
 
 
-def _end_orphans(configs: "Configs", key: "ConfigKey") -> list[RemoveGray]:
+def _end_orphans(configs: "Configs", key: "Key") -> list[RemoveGray]:
     """End the releases that nobody has published since the latest removal, in the name of its author."""
     releases = {each.name: each for each in configs.grays(*key)}
     for event in configs.history(*key, 0, limits.HISTORY_PAGE_SIZE_MAX)[1]:

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Final
 
 from nacos_core.errors import ConfigRefused
 from nacos_core.features.config.commands import PromoteGray, PublishConfig, PublishGray, RollbackConfig, WithGray
+from nacos_core.features.config.releases import find_release
 
 if TYPE_CHECKING:
     from nacos_core._core import ConfigView, Hub
@@ -50,9 +51,11 @@ def _find_lost_encryption(
             new = command
         case PublishGray():
             new = command
-            replaced.append(_find_release(hub, key, command.name))
+            if release := find_release(hub.configs, key, command.name):
+                replaced.append(release.config)
         case PromoteGray():
-            new = _find_release(hub, key, command.name)
+            release = find_release(hub.configs, key, command.name)
+            new = None if release is None else release.config
         case RollbackConfig():
             event = hub.configs.history_event(command.event_id)
             new = None if event is None else event.config
@@ -78,7 +81,3 @@ def _find_lost_encryption(
             "encryption plugin, or remove the encrypted version first to store plain text"
         )
     return None
-
-
-def _find_release(hub: "Hub", key: tuple[str, str, str], name: str) -> "ConfigView | None":
-    return next((each.config for each in hub.configs.grays(*key) if each.name == name), None)

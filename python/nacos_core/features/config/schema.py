@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Final
 
 import msgspec
 
+from nacos_core.common.names import Key
 from nacos_core.errors import ConfigRefused
 from nacos_core.features.config.commands import PromoteGray, PublishConfig, PublishGray, RollbackConfig, WithGray
 from nacos_core.limits import CONTENT_CHARACTERS_MAX
@@ -165,7 +166,7 @@ def _gray_content(hub: "Hub", command: PublishGray | PromoteGray) -> tuple[str, 
 class StoredSchemaRefused(ConfigRefused):
     """A check against the stored schema failed. The message may quote that schema."""
 
-    def __init__(self, text: str, key: tuple[str, str, str]) -> None:
+    def __init__(self, text: str, key: Key) -> None:
         super().__init__(text)
         self.key = key
 

@@ -19,6 +19,7 @@ from dns.rdtypes.IN.A import A
 from dns.rdtypes.IN.AAAA import AAAA
 from dns.rdtypes.IN.SRV import SRV
 
+from nacos_core.common.names import Key
 from nacos_core.features.dns.limits import DNS_TCP_BYTES_MAX
 from nacos_core.features.dns.names import (
     ZONE,
@@ -27,7 +28,6 @@ from nacos_core.features.dns.names import (
     FoundInstance,
     FoundPorts,
     FoundService,
-    Key,
     Lookup,
     ParentZone,
     Unknown,

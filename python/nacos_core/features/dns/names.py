@@ -10,7 +10,8 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from typing import TypeAlias
 
-Key: TypeAlias = tuple[str, str, str]
+from nacos_core.common.names import Key
+
 Lookup: TypeAlias = Callable[[str, str], tuple[Sequence[Key], bool]]
 """Finds services by namespace and dotted name: longest name first, and whether other names end with this one."""
 Address: TypeAlias = ipaddress.IPv4Address | ipaddress.IPv6Address

@@ -1,41 +1,39 @@
 """Registrations of the program that embeds the node: one publisher with many instances per service."""
 
 from collections.abc import Sequence
-from typing import TypeAlias
 
+from nacos_core.common.names import Key
 from nacos_core.features.naming.model import Instance
-
-ServiceKey: TypeAlias = tuple[str, str, str]
 
 
 class LocalPublications:
     """Instances that the program has registered. The registry always takes the whole list of a publisher."""
 
     def __init__(self) -> None:
-        self._services: dict[ServiceKey, dict[tuple[str, int, str], Instance]] = {}
+        self._services: dict[Key, dict[tuple[str, int, str], Instance]] = {}
 
-    def with_instance(self, key: ServiceKey, instance: Instance) -> list[Instance]:
+    def with_instance(self, key: Key, instance: Instance) -> list[Instance]:
         """Return the list to publish after adding an instance. ``keep`` stores it after the publication."""
         return self.with_instances(key, [instance])
 
-    def with_instances(self, key: ServiceKey, instances: Sequence[Instance]) -> list[Instance]:
+    def with_instances(self, key: Key, instances: Sequence[Instance]) -> list[Instance]:
         """Return the list to publish after adding several instances."""
         added = {_instance_key(instance): instance for instance in instances}
         return list({**self._services.get(key, {}), **added}.values())
 
-    def without_instance(self, key: ServiceKey, ip: str, port: int, cluster: str) -> list[Instance]:
+    def without_instance(self, key: Key, ip: str, port: int, cluster: str) -> list[Instance]:
         """Return the list to publish after removing an instance. ``keep`` stores it after the publication."""
         return [each for at, each in self._services.get(key, {}).items() if at != (ip, port, cluster)]
 
-    def of(self, key: ServiceKey) -> list[Instance]:
+    def of(self, key: Key) -> list[Instance]:
         """Return the stored instances of a service."""
         return list(self._services.get(key, {}).values())
 
-    def services(self) -> list[ServiceKey]:
+    def services(self) -> list[Key]:
         """Return all services with stored instances."""
         return list(self._services)
 
-    def keep(self, key: ServiceKey, instances: Sequence[Instance]) -> None:
+    def keep(self, key: Key, instances: Sequence[Instance]) -> None:
         """Store a list that was published."""
         if instances:
             self._services[key] = {_instance_key(instance): instance for instance in instances}

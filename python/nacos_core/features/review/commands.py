@@ -8,8 +8,9 @@ from nacos_core.errors import CommandRefused
 from nacos_core.features.accounts.commands import AddToken
 from nacos_core.features.accounts.state import Accounts
 from nacos_core.features.config import commands as config
+from nacos_core.features.config.releases import find_release
 from nacos_core.features.config.rules import MESSAGE_CHARACTERS_MAX
-from nacos_core.features.review.edits import Edit, Plain, find_edits, find_release
+from nacos_core.features.review.edits import Edit, Plain, find_edits
 from nacos_core.features.review.state import PENDING, Protection, Request, Reviews, Stage
 from nacos_core.replication.commands import Command, Growth, RawOutcome, digest_of, encode, sum_growth
 from nacos_core.replication.events import Event, EventType

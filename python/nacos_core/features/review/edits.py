@@ -5,9 +5,11 @@ from typing import TYPE_CHECKING, Final, Literal, TypeAlias
 
 import msgspec
 
+from nacos_core.common.names import Key
 from nacos_core.errors import CommandRefused
 from nacos_core.features.config import commands as config
 from nacos_core.features.config.attributes import ATTRIBUTES, by_api_name
+from nacos_core.features.config.releases import find_release
 from nacos_core.features.config.rules import DEFAULT_TYPE
 from nacos_core.replication.commands import Command
 
@@ -60,7 +62,7 @@ class Version(msgspec.Struct, frozen=True, array_like=True):
 class Edit(msgspec.Struct, frozen=True, array_like=True):
     """The difference that a command makes to one configuration. For a gray release: as its clients see it."""
 
-    key: tuple[str, str, str]
+    key: Key
     action: Action
     release: str
     """Name of the gray release, or empty."""
@@ -106,11 +108,6 @@ def find_edits(state: "StateMachine", commands: Iterable[Command]) -> list[Edit]
         if room < 0:
             raise CommandRefused(f"the old and new contents exceed {REQUESTS_BYTES_MAX >> 20} MiB: split the change")
     return edits
-
-
-def find_release(configs: "Configs", key: tuple[str, str, str], name: str) -> "GrayView | None":
-    """Return the gray release with this name."""
-    return next((each for each in configs.grays(*key) if each.name == name), None)
 
 
 def _find_edit(configs: "Configs", command: Plain) -> Edit:

@@ -5,14 +5,14 @@ from typing import Final
 
 import msgspec
 
-from nacos_core.common.names import namespace_of
+from nacos_core.common.names import Key, namespace_of
 from nacos_core.features.config import gray
 from nacos_core.features.config.discretion import hide_usage
 from nacos_core.features.config.rules import check_key, read_message
 from nacos_core.features.config.service import ConfigCommands
 from nacos_core.features.rollouts import plan
 from nacos_core.features.rollouts.commands import AbortRollout, ContinueRollout, PauseRollout, StartRollout
-from nacos_core.features.rollouts.state import Key, Phase, Rollout, Rollouts, Tally
+from nacos_core.features.rollouts.state import Phase, Rollout, Rollouts, Tally
 from nacos_core.features.rollouts.survey import RELEASE
 from nacos_core.server.authorization import ANY, author_of, check, config_reader, may_view
 from nacos_core.server.call import Call, Deferred

@@ -5,20 +5,20 @@ from typing import TYPE_CHECKING, Any, ClassVar, Final
 
 from msgspec.structs import replace
 
+from nacos_core.common.names import Key
 from nacos_core.errors import CommandRefused
 from nacos_core.features.config.commands import PromoteGray, PublishConfig, RemoveGray, WithGray
+from nacos_core.features.config.releases import find_release
 from nacos_core.features.rollouts.state import (
     ROLLOUTS_COUNT_MAX,
     Baseline,
     Ending,
-    Key,
     Rollout,
     Rollouts,
     Tally,
     digest_formal,
     digest_release,
     find_interference,
-    find_release,
 )
 from nacos_core.features.rollouts.survey import RELEASE
 from nacos_core.replication.commands import Command, RawOutcome, md5
@@ -53,7 +53,7 @@ class StartRollout(WithGray, frozen=True, tag="rollout.start"):
         outcome = configs.check_quotas([(*key, release.content)]) or release.apply(state, index, now_ms)
         if isinstance(outcome, list):
             return outcome
-        digests = digest_formal(configs.get(*key)), digest_release(find_release(state.hub, key))
+        digests = digest_formal(configs.get(*key)), digest_release(find_release(state.hub.configs, key, RELEASE))
         plan = self.steps, self.pause_seconds, self.tolerance_percent
         rollouts.put(Rollout(rollouts.last_id + 1, replace(release, content=b""), *plan, now_ms, new_md5, *digests))
         return rollouts.last_id
@@ -198,7 +198,7 @@ class BeginRound(Decision, frozen=True, tag="rollout.round"):
     """Why the step is repeated."""
 
     def _decide(self, state: "StateMachine", index: int, now_ms: int, rollout: Rollout) -> Rollout:
-        stored = find_release(state.hub, rollout.key)
+        stored = find_release(state.hub.configs, rollout.key, RELEASE)
         assert stored is not None, "a missing release is an interference"
         if self.threshold != rollout.threshold:
             rule, config = f"{self.threshold / 100:g}", stored.config
@@ -209,7 +209,7 @@ class BeginRound(Decision, frozen=True, tag="rollout.round"):
         is_next = self.step > rollout.step
         return replace(
             rollout,
-            release_digest=digest_release(find_release(state.hub, rollout.key)),
+            release_digest=digest_release(find_release(state.hub.configs, rollout.key, RELEASE)),
             reason=self.reason if rollout.phase == "running" else rollout.reason,
             step=self.step,
             threshold=self.threshold,
@@ -250,7 +250,7 @@ def _hold(rollout: Rollout, reason: str) -> Rollout:
 def _end(state: "StateMachine", index: int, now_ms: int, rollout: Rollout, ending: Ending, reason: str) -> Rollout:
     """Remove the release unless it belongs to somebody else by now, and announce the end."""
     namespace, group, data_id = rollout.key
-    if digest_release(find_release(state.hub, rollout.key)) == rollout.release_digest:
+    if digest_release(find_release(state.hub.configs, rollout.key, RELEASE)) == rollout.release_digest:
         message = f"rollout {rollout.id} {ENDINGS[ending]}"
         RemoveGray(*rollout.key, RELEASE, message=message).apply(state, index, now_ms)
     summary = f"The rollout of {group}/{data_id} {ENDINGS[ending]}: {reason}."

@@ -5,6 +5,7 @@ from typing import Final
 
 from msgspec.structs import replace
 
+from nacos_core.common.names import Key
 from nacos_core.features.rollouts.commands import BeginRound, Decision, EndRollout, NoteRollout
 from nacos_core.features.rollouts.findings import CALM_SHARE, Findings, find_disturbing
 from nacos_core.features.rollouts.state import Baseline, Rollout, Tally
@@ -94,7 +95,7 @@ class Judge:
         return NoteRollout(*head, reason, tuple(found.sick), tuple(unsteady))
 
 
-def _head(rollout: Rollout, selected: Tally, others: Tally) -> tuple[tuple[str, str, str], int, int, Tally, Tally]:
+def _head(rollout: Rollout, selected: Tally, others: Tally) -> tuple[Key, int, int, Tally, Tally]:
     return rollout.key, rollout.id, rollout.revision, selected, others
 
 

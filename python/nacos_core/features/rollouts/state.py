@@ -5,7 +5,9 @@ from typing import TYPE_CHECKING, Final, Literal, TypeAlias
 
 import msgspec
 
+from nacos_core.common.names import Key
 from nacos_core.features.config.commands import PublishGray
+from nacos_core.features.config.releases import find_release
 from nacos_core.features.rollouts.survey import RELEASE, Address
 from nacos_core.replication.commands import encode, md5
 
@@ -17,7 +19,6 @@ ROLLOUTS_COUNT_MAX: Final = 32
 ROLLOUTS_ENDED_COUNT: Final = 200
 """Ended rollouts that are kept."""
 
-Key: TypeAlias = tuple[str, str, str]
 Ending: TypeAlias = Literal["finished", "taken-back", "aborted"]
 Phase: TypeAlias = Literal["running", "paused", "waiting", Ending]
 
@@ -149,11 +150,6 @@ class Rollouts:
         self.on_change()
 
 
-def find_release(hub: "Hub", key: Key) -> "GrayView | None":
-    """Return the gray release of the rollout of a configuration."""
-    return next((each for each in hub.configs.grays(*key) if each.name == RELEASE), None)
-
-
 def digest_formal(config: "ConfigView | None") -> str:
     """Return a digest of everything that a promotion replaces or was validated against."""
     return "" if config is None else md5(encode((config.md5, config.type, config.encrypted_data_key, config.schema)))
@@ -168,7 +164,7 @@ def digest_release(release: "GrayView | None") -> str:
 
 def find_interference(hub: "Hub", rollout: Rollout) -> tuple[Ending, str] | None:
     """Return how and why a rollout ends if somebody else has changed its configuration or its release."""
-    formal, release = hub.configs.get(*rollout.key), find_release(hub, rollout.key)
+    formal, release = hub.configs.get(*rollout.key), find_release(hub.configs, rollout.key, RELEASE)
     if digest_formal(formal) != rollout.formal_digest:
         if formal is None:
             return "aborted", "somebody removed the configuration"

@@ -7,11 +7,12 @@ from typing import Final
 import msgspec
 import trio
 
+from nacos_core.common.names import Key
 from nacos_core.consensus.membership.observations import ClientQuery, Row
 from nacos_core.errors import NacosCoreError
 from nacos_core.features.rollouts.commands import Decision, NoteRollout, name_of
 from nacos_core.features.rollouts.judge import Judge
-from nacos_core.features.rollouts.state import Key, Rollout, Rollouts, find_interference
+from nacos_core.features.rollouts.state import Rollout, Rollouts, find_interference
 from nacos_core.features.rollouts.survey import Report, Survey, group_listeners, merge
 from nacos_core.server.feature import Host
 

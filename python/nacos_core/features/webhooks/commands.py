@@ -4,9 +4,10 @@ from typing import TYPE_CHECKING, ClassVar, Final
 
 import msgspec
 
+from nacos_core.common.names import Key
 from nacos_core.errors import CommandRefused
 from nacos_core.features.webhooks.rules import show_url
-from nacos_core.features.webhooks.state import DOWN_SERVICES_COUNT_MAX, Progress, ServiceKey, Target, Webhooks
+from nacos_core.features.webhooks.state import DOWN_SERVICES_COUNT_MAX, Progress, Target, Webhooks
 from nacos_core.replication.commands import Command, RawOutcome
 from nacos_core.replication.events import Event, EventType
 
@@ -108,9 +109,9 @@ class ReportServices(_OfWebhooks, frozen=True, tag="webhook.services"):
 
     need = "nothing"
 
-    down: list[ServiceKey]
-    recovered: list[ServiceKey]
-    forgotten: list[ServiceKey]
+    down: list[Key]
+    recovered: list[Key]
+    forgotten: list[Key]
     """They were removed long ago."""
 
     def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
@@ -128,7 +129,7 @@ class ReportServices(_OfWebhooks, frozen=True, tag="webhook.services"):
         return None
 
 
-def _of_service(type: EventType, now_ms: int, key: ServiceKey, predicate: str) -> Event:
+def _of_service(type: EventType, now_ms: int, key: Key, predicate: str) -> Event:
     namespace, group, name = key
     summary = f"Service {group}/{name} in {namespace} {predicate}."
     return Event(type, now_ms, namespace, summary, {"groupName": group, "serviceName": name})

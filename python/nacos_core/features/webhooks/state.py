@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Final, Literal, TypeAlias
 
 import msgspec
 
+from nacos_core.common.names import Key
 from nacos_core.replication.events import Event
 
 if TYPE_CHECKING:
@@ -18,8 +19,6 @@ QUEUE_COUNT_MAX: Final = 10_000
 DOWN_SERVICES_COUNT_MAX: Final = 100_000
 
 Format: TypeAlias = Literal["standard", "slack", "dingtalk", "feishu", "wecom"]
-ServiceKey: TypeAlias = tuple[str, str, str]
-"""Namespace, group and name."""
 
 
 class Target(msgspec.Struct, frozen=True, array_like=True):
@@ -67,7 +66,7 @@ class SavedWebhooks(msgspec.Struct):
     webhook_targets: list[tuple[Target, Progress]] = []
     webhook_events: list[Event] = []
     webhook_last_number: int = 0
-    webhook_down_services: list[tuple[ServiceKey, int]] = []
+    webhook_down_services: list[tuple[Key, int]] = []
 
 
 class Webhooks:
@@ -80,7 +79,7 @@ class Webhooks:
         self.progress: dict[str, Progress] = {}
         self.last_number = 0
         """Number of the newest event of the queue."""
-        self.down_services: dict[ServiceKey, int] = {}
+        self.down_services: dict[Key, int] = {}
         """The services that were reported as down and have not recovered, with the time of the report."""
         self.on_targets_changed: Callable[[], None] = lambda: None
         self._events: deque[Event] = deque(maxlen=QUEUE_COUNT_MAX)

@@ -5,6 +5,8 @@ from typing import TYPE_CHECKING
 
 import trio
 
+from nacos_core.common.names import Key
+
 if TYPE_CHECKING:
     from nacos_core._core import Hub
     from nacos_core.consensus.membership.observations import Row
@@ -14,7 +16,7 @@ _SCAN_COUNT = 200
 """Configurations scanned before other tasks run."""
 
 
-def list_listeners(hub: "Hub", polls: "LongPolls", key: tuple[str, str, str], rule: tuple[str, str]) -> "list[Row]":
+def list_listeners(hub: "Hub", polls: "LongPolls", key: Key, rule: tuple[str, str]) -> "list[Row]":
     """Return one row: the listeners of a configuration as a JSON list.
 
     Args:
@@ -25,9 +27,7 @@ def list_listeners(hub: "Hub", polls: "LongPolls", key: tuple[str, str, str], ru
     return [(hub.configs.deliveries(*key, rule=rule if rule[0] else None, polls=polling).decode(),)]
 
 
-async def count_listeners(
-    hub: "Hub", polls: "LongPolls", namespace: str, remind: Callable[[tuple[str, str, str]], None]
-) -> "list[Row]":
+async def count_listeners(hub: "Hub", polls: "LongPolls", namespace: str, remind: Callable[[Key], None]) -> "list[Row]":
     """Return all configurations of a namespace with listeners, or of all if it is empty.
 
     Columns: namespace, group, data id, number of listeners, number of those without the current version.
@@ -55,9 +55,7 @@ async def count_listeners(
     ]
 
 
-def _find_behind(
-    hub: "Hub", polls: "LongPolls", key: tuple[str, str, str] | None = None
-) -> list[tuple[tuple[str, str, str], str, str | None, str]]:
+def _find_behind(hub: "Hub", polls: "LongPolls", key: Key | None = None) -> list[tuple[Key, str, str | None, str]]:
     """Return the recent outdated polls, except those whose version was published again since."""
     return [
         (config, ip, tag, md5)

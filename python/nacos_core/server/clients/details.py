@@ -5,6 +5,8 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 import msgspec
 import trio
 
+from nacos_core.common.names import Key
+
 if TYPE_CHECKING:
     from nacos_core._core import DistroPublisher, Hub
     from nacos_core.consensus.membership.observations import Row
@@ -14,7 +16,6 @@ _LOCAL_SLOT: Final = 0xFFFF_FFFF
 IN_PROCESS: Final = "in-process"
 """Client id of these publishers."""
 
-ServiceKey = tuple[str, str, str]
 Place = tuple[str, int, str]
 """IP address, port and cluster of an instance."""
 
@@ -45,7 +46,7 @@ class Registration(NamedTuple):
         return self.record.last_beat_ms is not None if self.record.kind == "address" else "@" not in self.client_id
 
 
-def find_registrations(hub: "Hub", service: ServiceKey, place: Place) -> list[Registration]:
+def find_registrations(hub: "Hub", service: Key, place: Place) -> list[Registration]:
     """Return the registrations of one instance, the oldest first."""
     ids = [client_id for client_id, *rest in hub.naming.publishers(*service) if tuple(rest) == place]
     if not ids:
@@ -71,7 +72,7 @@ def find_registrations(hub: "Hub", service: ServiceKey, place: Place) -> list[Re
     ]
 
 
-def describe_own_registrations(hub: "Hub", service: ServiceKey, place: Place) -> "list[Row]":
+def describe_own_registrations(hub: "Hub", service: Key, place: Place) -> "list[Row]":
     """Return what only this node knows of its registrations of an instance.
 
     The columns are publisher, client id, time of the last message or beat, 1 if the beats were taken over and none has

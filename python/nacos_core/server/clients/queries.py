@@ -8,6 +8,7 @@ import msgspec
 import trio
 
 from nacos_core import limits
+from nacos_core.common.names import Key
 from nacos_core.consensus.membership.observations import ClientQuery, ClientQueryResult, Row
 from nacos_core.errors import NacosCoreError
 from nacos_core.server.clients import delivery as config_delivery
@@ -115,7 +116,7 @@ class ClusterQuery:
         ip, *keys = query.subject
         return await self.holdings.ask(ip, keys)
 
-    def remind_listeners(self, key: tuple[str, str, str]) -> None:
+    def remind_listeners(self, key: Key) -> None:
         """Let the listeners of a configuration that seem to be behind report their version, for the next query."""
         self._pushes.remind_listeners(key)
         self._process_events()
@@ -179,13 +180,13 @@ class ClusterQuery:
             rows += self._hub.naming.client_subscribed(client_id) or []
         return rows
 
-    def _publishers(self, key: tuple[str, str, str]) -> list[Row]:
+    def _publishers(self, key: Key) -> list[Row]:
         """Return the publishers connected to this node. Every node knows the others too, but not their client ids."""
         rows = self._hub.naming.publishers(*key)
         own = (row for row in rows if not {"#", "@"} & set(row[0]))
         return [(client_id, ip, str(port), cluster) for client_id, ip, port, cluster in own]
 
-    def _subscribers(self, key: tuple[str, str, str]) -> list[Row]:
+    def _subscribers(self, key: Key) -> list[Row]:
         rows: list[Row] = []
         for client_id, ip, port, agent, application, clusters in self._hub.naming.subscribers(*key):
             rows.append((client_id, ip, str(port), agent, application, clusters))

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Final, Protocol, TypeAlias, TypeVar
 import trio
 
 from nacos_core import limits
+from nacos_core.common.names import Key
 from nacos_core.server.push import fuzzy, retries
 from nacos_core.server.push.fuzzy_driver import FuzzyPushes
 from nacos_core.server.push.long_poll import LongPolls
@@ -24,7 +25,6 @@ if TYPE_CHECKING:
     from nacos_core.server.push.udp_port import UdpPort
     from nacos_core.system.clock import WallClock
 
-Key: TypeAlias = tuple[str, str, str]
 AnyKey = TypeVar("AnyKey")
 Watcher: TypeAlias = Callable[[], None]
 

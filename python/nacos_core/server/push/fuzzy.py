@@ -10,8 +10,7 @@ from typing import Final, TypeAlias
 
 import msgspec
 
-Key: TypeAlias = tuple[str, str, str]
-"""Namespace, group, name."""
+from nacos_core.common.names import Key
 
 Fields: TypeAlias = dict[str, object]
 

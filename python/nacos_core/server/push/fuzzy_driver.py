@@ -4,7 +4,8 @@ from typing import TYPE_CHECKING
 
 import msgspec
 
-from nacos_core.server.push.fuzzy import Fields, Key, Sync, WatchMessages
+from nacos_core.common.names import Key
+from nacos_core.server.push.fuzzy import Fields, Sync, WatchMessages
 
 if TYPE_CHECKING:
     from nacos_core._core import FuzzyWatched, Hub

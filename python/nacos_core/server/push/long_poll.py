@@ -5,7 +5,7 @@ from typing import Final, TypeAlias
 
 import msgspec
 
-from nacos_core.common.names import namespace_of
+from nacos_core.common.names import Key, namespace_of
 from nacos_core.server.push.outdated_polls import OutdatedPolls
 from nacos_core.system.deadlines import Deadlines
 
@@ -20,8 +20,6 @@ KnownKey: TypeAlias = tuple[str, str, str | None, str]
 
 HasChanged: TypeAlias = Callable[["WaitingRequest", str], bool]
 """Returns whether the client of a request should get a content other than the one with this md5."""
-
-_StoreKey: TypeAlias = tuple[str, str, str]
 
 
 class WaitingRequest(msgspec.Struct, eq=False):
@@ -41,12 +39,12 @@ class LongPolls:
     """All waiting requests of a node."""
 
     def __init__(self) -> None:
-        self._by_key: dict[_StoreKey, dict[WaitingRequest, KnownKey]] = {}
+        self._by_key: dict[Key, dict[WaitingRequest, KnownKey]] = {}
         self._by_connection: dict[int, dict[WaitingRequest, None]] = {}
         self._deadlines: Deadlines[WaitingRequest] = Deadlines()
         self.outdated = OutdatedPolls()
         """Recent requests that did not wait, because their client was behind."""
-        self.broken: dict[_StoreKey, set[str]] = {}
+        self.broken: dict[Key, set[str]] = {}
         """For the keys that a rollout has entered here: addresses that have closed their connection during a poll."""
 
     def __len__(self) -> int:
@@ -125,7 +123,7 @@ class LongPolls:
         waiting = self._by_key.get((namespace, group, data_id), {})
         return [(request.client_ip, request.tag, key[3]) for request, key in waiting.items()]
 
-    def count_by_key(self) -> dict[_StoreKey, int]:
+    def count_by_key(self) -> dict[Key, int]:
         """Return the number of listeners by namespace, group and data id."""
         return {key: len(waiting) for key, waiting in self._by_key.items()}
 
@@ -150,6 +148,6 @@ class LongPolls:
         request.keys = []
 
 
-def _store_key(key: KnownKey) -> _StoreKey:
+def _store_key(key: KnownKey) -> Key:
     data_id, group, tenant, _ = key
     return namespace_of(tenant), group, data_id

@@ -6,7 +6,7 @@ from typing import Final, TypeAlias
 
 import msgspec
 
-from nacos_core.common.names import namespace_of
+from nacos_core.common.names import Key, namespace_of
 
 KEPT_SECONDS: Final = 60.0
 COUNT_MAX: Final = 10_000
@@ -16,8 +16,7 @@ _VERSIONS_COUNT_MAX: Final = 4
 _TEXT_CHARACTERS_MAX: Final = 256
 _STUCK_SECONDS: Final = 1.0
 
-_StoreKey: TypeAlias = tuple[str, str, str]
-_Client: TypeAlias = tuple[_StoreKey, str, str | None]
+_Client: TypeAlias = tuple[Key, str, str | None]
 """Configuration, IP address and tag. HTTP clients have no id, so those that share these values look the same."""
 
 
@@ -64,12 +63,12 @@ class OutdatedPolls:
                 del versions[next(iter(versions))]
         self._forget_oldest(now)
 
-    def note_current(self, key: _StoreKey, ip: str, tag: str | None) -> None:
+    def note_current(self, key: Key, ip: str, tag: str | None) -> None:
         """Note that a client at this address has the current version."""
         for polls in self._clients.get((key, ip, tag), {}).values():
             polls.is_followed = True
 
-    def find(self, now: float, key: _StoreKey | None = None) -> Iterator[tuple[_StoreKey, str, str | None, str]]:
+    def find(self, now: float, key: Key | None = None) -> Iterator[tuple[Key, str, str | None, str]]:
         """Yield configuration, IP address, tag and md5 of the clients that are behind, of one configuration or all."""
         self._forget_oldest(now)
         for client, versions in self._clients.items():

@@ -7,10 +7,9 @@ It also grows while many services change, as when a whole site starts.
 
 import heapq
 from math import inf
-from typing import Final, TypeAlias
+from typing import Final
 
-ServiceKey: TypeAlias = tuple[str, str, str]
-"""Namespace, group, service name."""
+from nacos_core.common.names import Key
 
 PUSHES_PER_SECOND_MAX: Final = 4000
 """For one service. A push with its acknowledgement takes about 30 µs, so this is an eighth of a processor."""
@@ -32,8 +31,8 @@ class PushSchedule:
 
     def __init__(self, merge_seconds: float) -> None:
         self._merge_seconds = merge_seconds
-        self._has_changed: dict[ServiceKey, bool] = {}
-        self._deadlines: list[tuple[float, ServiceKey, int]] = []
+        self._has_changed: dict[Key, bool] = {}
+        self._deadlines: list[tuple[float, Key, int]] = []
         """End of each merge time, with its service and the subscribers that it counts for."""
         self._subscribers_count = 0
 
@@ -42,19 +41,19 @@ class PushSchedule:
         """Return the merge time of a small service under the current load."""
         return max(self._merge_seconds, min(self._subscribers_count / NODE_PUSHES_PER_SECOND, NODE_MERGE_SECONDS_MAX))
 
-    def record_change(self, key: ServiceKey) -> bool:
+    def record_change(self, key: Key) -> bool:
         """Record a change of a service. Return True if it must be pushed now."""
         if key not in self._has_changed:
             return True
         self._has_changed[key] = True
         return False
 
-    def postpone(self, key: ServiceKey, now: float) -> None:
+    def postpone(self, key: Key, now: float) -> None:
         """Leave a push that ``record_change`` asked for to the next ``take_due``."""
         self._has_changed[key] = True
         heapq.heappush(self._deadlines, (now, key, 0))
 
-    def record_push(self, key: ServiceKey, now: float, *, subscribers_count: int, size_bytes: int) -> None:
+    def record_push(self, key: Key, now: float, *, subscribers_count: int, size_bytes: int) -> None:
         """Begin the merge time after a push, whose messages have ``size_bytes`` in total."""
         cost_seconds = max(subscribers_count / PUSHES_PER_SECOND_MAX, size_bytes / BYTES_PER_SECOND_MAX)
         self._has_changed[key] = False
@@ -63,9 +62,9 @@ class PushSchedule:
         self._subscribers_count += counted
         heapq.heappush(self._deadlines, (ends_at, key, counted))
 
-    def take_due(self, now: float) -> list[ServiceKey]:
+    def take_due(self, now: float) -> list[Key]:
         """Return some services that changed within a merge time that has ended."""
-        due: list[ServiceKey] = []
+        due: list[Key] = []
         while self._deadlines and self._deadlines[0][0] <= now and len(due) < SERVICES_AT_ONCE_COUNT:
             _, key, counted = heapq.heappop(self._deadlines)
             self._subscribers_count -= counted

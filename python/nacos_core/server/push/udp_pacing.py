@@ -10,12 +10,13 @@ from typing import Final, TypeAlias
 
 import msgspec
 
-from nacos_core.server.push.udp_subscribers import Address, ServiceKey, Subscriber
+from nacos_core.common.names import Key
+from nacos_core.server.push.udp_subscribers import Address, Subscriber
 
 UDP_HOLD_SECONDS: Final = 3.0
 """Longest wait of a newer list for the acknowledgement of the last one."""
 
-Subscription: TypeAlias = tuple[ServiceKey, Subscriber]
+Subscription: TypeAlias = tuple[Key, Subscriber]
 
 
 class _Unacknowledged(msgspec.Struct):

@@ -8,6 +8,7 @@ from typing import Final, TypeAlias
 
 import msgspec
 
+from nacos_core.common.names import Key
 from nacos_core.system.deadlines import Deadlines
 
 UDP_ACK_TIMEOUT_SECONDS: Final = 10.0
@@ -15,7 +16,6 @@ UDP_SUBSCRIPTION_SECONDS: Final = 180.0
 UDP_SUBSCRIPTIONS_COUNT_MAX: Final = 50_000
 
 
-ServiceKey: TypeAlias = tuple[str, str, str]
 Address: TypeAlias = tuple[str, int]
 
 
@@ -34,7 +34,7 @@ class UdpSubscribers:
     """Subscriptions over UDP, and datagrams that are not acknowledged yet."""
 
     def __init__(self) -> None:
-        self._by_service: dict[ServiceKey, dict[Subscriber, float]] = {}
+        self._by_service: dict[Key, dict[Subscriber, float]] = {}
         self._awaited: dict[tuple[Address, int], bytes] = {}
         self._deadlines: Deadlines[tuple[Address, int]] = Deadlines()
         self._count = 0
@@ -43,7 +43,7 @@ class UdpSubscribers:
         return self._count
 
     def subscribe(
-        self, key: ServiceKey, address: Address, clusters: str, now: float, agent: str = "", user: str | None = None
+        self, key: Key, address: Address, clusters: str, now: float, agent: str = "", user: str | None = None
     ) -> None:
         """Add or renew a subscription. Ignore it if there are too many: the client then relies on polling."""
         subscriber = Subscriber(address, clusters, agent, user)
@@ -53,7 +53,7 @@ class UdpSubscribers:
             self._count += 1
         self._by_service.setdefault(key, {})[subscriber] = now + UDP_SUBSCRIPTION_SECONDS
 
-    def of(self, key: ServiceKey, now: float) -> list[Subscriber]:
+    def of(self, key: Key, now: float) -> list[Subscriber]:
         """Return the subscribers of a service."""
         return [subscriber for subscriber, ends_at in self._by_service.get(key, {}).items() if ends_at > now]
 

@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Final, Literal
 import msgspec
 import trio
 
+from nacos_core.common.names import Key
 from nacos_core.consensus.membership.observations import ClientQuery
 from nacos_core.errors import NacosCoreError, Overloaded
 from nacos_core.features.ai import lifecycle, servers
@@ -19,7 +20,6 @@ from nacos_core.features.ai.api.access import Target
 from nacos_core.features.ai.api.parameters import VERSION, named
 from nacos_core.features.ai.rules import Reason, Refused
 from nacos_core.features.ai.servers import MCP
-from nacos_core.features.ai.state import Key
 from nacos_core.features.naming.model import Instance, write_instances
 from nacos_core.server.authorization import check_not_read_only
 from nacos_core.server.call import Call

@@ -5,20 +5,12 @@ from typing import Final
 
 import msgspec
 
-from nacos_core.common.names import DEFAULT_GROUP, namespace_of
+from nacos_core.common.names import DEFAULT_GROUP, Key, namespace_of
 from nacos_core.errors import DECODING_ERRORS, CasMismatch, ConfigRefused, Denied, NacosCoreError
 from nacos_core.features.config import rules
 from nacos_core.features.config.api.parameters import AUTHOR, MESSAGE
 from nacos_core.features.config.attributes import ATTRIBUTES
-from nacos_core.features.config.change_sets import (
-    Applied,
-    AppliedChange,
-    Applies,
-    ApplyChanges,
-    Change,
-    Key,
-    build_undo,
-)
+from nacos_core.features.config.change_sets import Applied, AppliedChange, Applies, ApplyChanges, Change, build_undo
 from nacos_core.features.config.discretion import hide_usage
 from nacos_core.features.config.protections import find_lost_protection
 from nacos_core.features.config.service import ConfigCommands

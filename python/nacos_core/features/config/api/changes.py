@@ -3,6 +3,7 @@
 from functools import partial
 from typing import TYPE_CHECKING, Final
 
+from nacos_core.common.names import Key
 from nacos_core.errors import NacosCoreError
 from nacos_core.features.config import gray
 from nacos_core.features.config.api.parameters import (
@@ -12,7 +13,6 @@ from nacos_core.features.config.api.parameters import (
     KEY,
     MESSAGE,
     TAG,
-    ConfigKey,
     check_same_namespace,
     read_scope,
 )
@@ -104,7 +104,7 @@ _TAGV2_INPUTS: Final = (
 
 
 class PublishedConfig(Parameters):
-    key: ConfigKey = KEY
+    key: Key = KEY
     content: str = composed(
         _read_content, Input("content", "Content of the configuration.", required=ALWAYS, is_document=True)
     )
@@ -185,7 +185,7 @@ def _refuse_gray_removal(call: Call) -> None:
 
 
 class RemovedConfig(Parameters):
-    key: ConfigKey = KEY
+    key: Key = KEY
     tag: str = TAG
     author: str | None = AUTHOR
     message: str = MESSAGE
@@ -240,7 +240,7 @@ async def remove_configs_by_ids(call: Call, asked: RemovedConfigs) -> RestResult
 
 
 class DescribedConfig(Parameters):
-    key: ConfigKey = KEY
+    key: Key = KEY
     description: str | None = optional_text(Input("desc", "Description."))
     tags: str | None = optional_text(Input("configTags", "Tags, separated by commas."))
     author: str | None = AUTHOR

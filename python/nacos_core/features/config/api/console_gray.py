@@ -5,9 +5,9 @@ from typing import TYPE_CHECKING
 import msgspec
 
 from nacos_core import limits
-from nacos_core.common.names import namespace_of
+from nacos_core.common.names import Key, namespace_of
 from nacos_core.features.config.api.hidden import ConfigVersion, ViewedConfig, may_read, show
-from nacos_core.features.config.api.parameters import ConfigKey, check_same_namespace
+from nacos_core.features.config.api.parameters import check_same_namespace
 from nacos_core.features.config.rules import check_key
 from nacos_core.server.authorization import ANY, may_view
 from nacos_core.server.call import Call
@@ -62,7 +62,7 @@ async def list_gray_versions(call: Call, asked: ViewedConfig) -> list[GrayVersio
     return found
 
 
-def _find_change(call: Call, key: ConfigKey, release: "GrayView") -> FormalChange | None:
+def _find_change(call: Call, key: Key, release: "GrayView") -> FormalChange | None:
     """Return the last change of the formal content if it differs from that at the start of a release."""
     configs = call.context.hub.configs
     formal = configs.get(*key)
@@ -97,7 +97,7 @@ async def list_all_gray_releases(call: Call, asked: FindGrayReleases) -> list[Gr
         check_key(namespace, "", "")
     found: list[GrayRelease] = []
 
-    def add(key: ConfigKey) -> None:
+    def add(key: Key) -> None:
         if namespace in (None, key[0]) and may_view(call.context, call.request, key):
             found.extend(_describe(call, key, release) for release in configs.grays(*key))
 
@@ -105,7 +105,7 @@ async def list_all_gray_releases(call: Call, asked: FindGrayReleases) -> list[Gr
     return found
 
 
-def _describe(call: Call, key: ConfigKey, release: "GrayView") -> GrayRelease:
+def _describe(call: Call, key: Key, release: "GrayView") -> GrayRelease:
     config = release.config
     return GrayRelease(
         *key,

@@ -9,10 +9,11 @@ from typing import TYPE_CHECKING, Final
 import msgspec
 
 from nacos_core import limits
-from nacos_core.common.names import namespace_of
+from nacos_core.common.names import Key, namespace_of
 from nacos_core.features.config.api.hidden import VIEWED_KEY, ConfigVersion, ViewedConfig, may_read, show
 from nacos_core.features.config.api.history import require_event
-from nacos_core.features.config.api.parameters import ConfigKey, check_same_namespace
+from nacos_core.features.config.api.parameters import check_same_namespace
+from nacos_core.features.config.releases import find_release
 from nacos_core.features.config.rules import check_key
 from nacos_core.server.authorization import ANY, check, may_view
 from nacos_core.server.call import Call
@@ -80,7 +81,7 @@ async def find_changes(call: Call, asked: FindChanges) -> FoundChanges:
     if namespace is not None:
         check_key(namespace, "", "")
     found = FoundChanges([], False)
-    removed: set[tuple[str, str, str]] = set()
+    removed: set[Key] = set()
 
     def add(event: "HistoryEvent") -> None:
         key = event.namespace, event.group, event.data_id
@@ -108,7 +109,7 @@ async def find_changes(call: Call, asked: FindChanges) -> FoundChanges:
 
 
 class ListChanges(Parameters):
-    key: ConfigKey = VIEWED_KEY
+    key: Key = VIEWED_KEY
 
 
 @endpoint(GET("/nacos/v3/console/cs/history/versions"), access="permission", response=list[ConfigChange])
@@ -159,7 +160,7 @@ async def get_pair(call: Call, asked: TwoVersions) -> ChangedVersions:
     return ChangedVersions(*await show(call, key, asked.secrets, old, new, detail))
 
 
-def _find_version(call: Call, key: ConfigKey, name: str) -> "ConfigView | None":
+def _find_version(call: Call, key: Key, name: str) -> "ConfigView | None":
     configs = call.context.hub.configs
     match name.partition(":"):
         case ("", "", ""):
@@ -167,7 +168,8 @@ def _find_version(call: Call, key: ConfigKey, name: str) -> "ConfigView | None":
         case ("current", "", ""):
             found = configs.get(*key)
         case ("gray", ":", gray_name):
-            found = next((each.config for each in configs.grays(*key) if each.name == gray_name), None)
+            release = find_release(configs, key, gray_name)
+            found = None if release is None else release.config
         case ("before" | "after" as side, ":", number):
             event = require_event(call, key, read_integer("event", number))
             found = _old(event) if side == "before" else event.updated

@@ -6,11 +6,11 @@ import msgspec
 import trio
 
 from nacos_core import limits
-from nacos_core.common.names import namespace_of
+from nacos_core.common.names import Key, namespace_of
 from nacos_core.consensus.membership.observations import ClientQuery, Row
 from nacos_core.features.config import gray
 from nacos_core.features.config.api.changes import GRAY_TERMS
-from nacos_core.features.config.api.parameters import KEY, ConfigKey, check_same_namespace
+from nacos_core.features.config.api.parameters import KEY, check_same_namespace
 from nacos_core.features.config.rules import check_key
 from nacos_core.server.authorization import ANY, may
 from nacos_core.server.call import Call
@@ -70,7 +70,7 @@ _read_clients: Final = msgspec.json.Decoder(list[ListeningClient]).decode
 
 
 class ShowDelivery(Parameters):
-    key: ConfigKey = KEY
+    key: Key = KEY
     planned: gray.Terms | None = GRAY_TERMS
     planned_tagv2: gray.Terms | None = composed(
         lambda call, rule, version: gray.parse_tagv2("new", gray.TAGV2, version or "", rule, "") if rule else None,
@@ -114,7 +114,7 @@ async def ask_members(call: Call, query: ClientQuery) -> tuple[list[Row], int]:
 class _Versions:
     """The versions of one configuration, from its history."""
 
-    def __init__(self, call: Call, key: ConfigKey) -> None:
+    def __init__(self, call: Call, key: Key) -> None:
         configs = call.context.hub.configs
         config = configs.get(*key)
         self.exists = config is not None
@@ -188,7 +188,7 @@ async def find_deliveries(call: Call, asked: FindDeliveries) -> FoundDeliveries:
     check_same_namespace(call, namespace)
     if namespace:
         check_key(namespace, "", "")
-    found: dict[tuple[str, str, str], DeliverySummary] = {}
+    found: dict[Key, DeliverySummary] = {}
 
     def add(row: Row) -> None:
         key = row[0], row[1], row[2]

@@ -2,11 +2,13 @@
 
 from typing import TYPE_CHECKING, Final
 
+from nacos_core.common.names import Key
 from nacos_core.features.config import gray
-from nacos_core.features.config.api.parameters import AUTHOR, CAS_MD5, KEY, MESSAGE, ConfigChange, ConfigKey, OneConfig
+from nacos_core.features.config.api.parameters import AUTHOR, CAS_MD5, KEY, MESSAGE, ConfigChange, OneConfig
 from nacos_core.features.config.api.permitted import propose_stored
 from nacos_core.features.config.api.search import describe
 from nacos_core.features.config.commands import PromoteGray, RemoveGray
+from nacos_core.features.config.releases import find_release
 from nacos_core.server.authorization import check
 from nacos_core.server.call import Call, Deferred
 from nacos_core.server.endpoint import CONSOLE, DELETE, GET, POST, Variant, endpoint
@@ -33,7 +35,7 @@ _NAME: Final = converted(
 )
 def get_beta(call: Call, asked: OneConfig) -> dict[str, object]:
     """Return the beta release of a configuration."""
-    found = _find(call, asked.key, gray.BETA)
+    found = find_release(call.context.hub.configs, asked.key, gray.BETA)
     if found is None:
         raise RequestError(404, NOT_FOUND, _BETA_ABSENT)
     return _describe(call, asked.key, found)
@@ -49,7 +51,7 @@ def get_beta_or_null(call: Call, asked: OneConfig) -> RestResult[dict[str, objec
 
     The editor of the Nacos console asks this first, and stays empty after any other response.
     """
-    found = _find(call, asked.key, gray.BETA)
+    found = find_release(call.context.hub.configs, asked.key, gray.BETA)
     if found is None:
         return RestResult(200, "query beta ok", None)
     described = _describe(call, asked.key, found)
@@ -84,7 +86,7 @@ def list_gray_releases(call: Call, asked: OneConfig) -> list[dict[str, object]]:
 
 
 class OneGrayRelease(Parameters):
-    key: ConfigKey = KEY
+    key: Key = KEY
     name: str = _NAME
 
 
@@ -96,14 +98,14 @@ class OneGrayRelease(Parameters):
 )
 def get_gray_release(call: Call, asked: OneGrayRelease) -> dict[str, object]:
     """Return a gray release with its content."""
-    found = _find(call, asked.key, asked.name)
+    found = find_release(call.context.hub.configs, asked.key, asked.name)
     if found is None:
         raise RequestError(404, NOT_FOUND, f"Config gray version not found: there is no gray release '{asked.name}'.")
     return _describe(call, asked.key, found)
 
 
 class RemovedGrayRelease(Parameters):
-    key: ConfigKey = KEY
+    key: Key = KEY
     author: str | None = AUTHOR
     message: str = MESSAGE
     name: str = _NAME
@@ -118,7 +120,7 @@ def remove_gray_release(call: Call, asked: RemovedGrayRelease) -> Deferred:
 
 
 class PromotedGrayRelease(Parameters):
-    key: ConfigKey = KEY
+    key: Key = KEY
     name: str = _NAME
     cas_md5: str = CAS_MD5
     author: str | None = AUTHOR
@@ -140,10 +142,6 @@ def promote_gray_release(call: Call, asked: PromotedGrayRelease) -> Deferred:
     return propose_stored(call, command)
 
 
-def _find(call: Call, key: ConfigKey, name: str) -> "GrayView | None":
-    return next((each for each in call.context.hub.configs.grays(*key) if each.name == name), None)
-
-
-def _describe(call: Call, key: ConfigKey, found: "GrayView") -> dict[str, object]:
+def _describe(call: Call, key: Key, found: "GrayView") -> dict[str, object]:
     rule = gray.rule_text((found.name, found.priority, found.kind, found.rule))
     return describe(call.version, key, found.config) | {"grayName": found.name, "grayRule": rule}

@@ -7,13 +7,8 @@ from typing import TYPE_CHECKING, Final, Literal, cast
 
 import msgspec
 
-from nacos_core.features.config.api.parameters import (
-    DATA_ID_INPUT,
-    GROUP_INPUT,
-    NAMESPACE_INPUT,
-    ConfigKey,
-    read_namespace,
-)
+from nacos_core.common.names import Key
+from nacos_core.features.config.api.parameters import DATA_ID_INPUT, GROUP_INPUT, NAMESPACE_INPUT, read_namespace
 from nacos_core.features.config.attributes import ATTRIBUTES
 from nacos_core.features.config.change_sets import revision_of
 from nacos_core.features.config.rules import check_key
@@ -47,7 +42,7 @@ class ConfigVersion(msgspec.Struct, rename="camel"):
     user: str | None
 
 
-def _read_viewed_key(call: Call, data_id: str | None, group: str | None, namespace: str | None) -> ConfigKey:
+def _read_viewed_key(call: Call, data_id: str | None, group: str | None, namespace: str | None) -> Key:
     if not (group and data_id):
         raise MissingParameter("dataId" if group else "groupName")
     key = read_namespace(call, namespace), group, data_id
@@ -62,7 +57,7 @@ def _read_secrets(name: str, text: str) -> Secrets:
     return cast("Secrets", text)
 
 
-VIEWED_KEY: Final[ConfigKey] = composed(_read_viewed_key, DATA_ID_INPUT, GROUP_INPUT, NAMESPACE_INPUT)
+VIEWED_KEY: Final[Key] = composed(_read_viewed_key, DATA_ID_INPUT, GROUP_INPUT, NAMESPACE_INPUT)
 """The configuration that a request is about. The user may read it, or only view it."""
 SECRETS: Final[Secrets] = converted(
     Input("secrets", "hide: mask the secrets. reveal: record in the audit log that a person sees them."),
@@ -74,11 +69,11 @@ SECRETS: Final[Secrets] = converted(
 class ViewedConfig(Parameters):
     """The parameters of endpoints that show a configuration."""
 
-    key: ConfigKey = VIEWED_KEY
+    key: Key = VIEWED_KEY
     secrets: Secrets = SECRETS
 
 
-def may_read(call: Call, key: ConfigKey) -> bool:
+def may_read(call: Call, key: Key) -> bool:
     """Return whether the user may get the plain content, and its digests."""
     return may(call.context, call.request, "r", "config", key)
 
@@ -91,13 +86,13 @@ def describe_version(config: "ConfigView") -> ConfigVersion:
     return ConfigVersion(*plain, False, config.last_modified_ms, config.source_user)
 
 
-def note_reveal(call: Call, key: ConfigKey, detail: str = "") -> None:
+def note_reveal(call: Call, key: Key, detail: str = "") -> None:
     """Record that the user sees the secrets of a configuration."""
     call.note("config.reveal", f"{key[0]}:{key[1]}:config/{key[2]}", detail)
 
 
 async def show(
-    call: Call, key: ConfigKey, secrets: Secrets, old: "ConfigView | None", new: "ConfigView | None", detail: str = ""
+    call: Call, key: Key, secrets: Secrets, old: "ConfigView | None", new: "ConfigView | None", detail: str = ""
 ) -> tuple[ConfigVersion | None, ConfigVersion | None]:
     """Return two versions as the user may see them. The new one marks the hidden secrets that differ.
 

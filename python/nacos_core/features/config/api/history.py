@@ -3,10 +3,10 @@
 from typing import TYPE_CHECKING, Final
 
 from nacos_core import _core, limits
-from nacos_core.common.names import namespace_of
+from nacos_core.common.names import Key, namespace_of
 from nacos_core.errors import CommandRefused, NacosCoreError
 from nacos_core.features.config import gray
-from nacos_core.features.config.api.parameters import AUTHOR, KEY, MESSAGE, ConfigKey, check_same_namespace
+from nacos_core.features.config.api.parameters import AUTHOR, KEY, MESSAGE, check_same_namespace
 from nacos_core.features.config.api.permitted import propose_stored
 from nacos_core.features.config.attributes import ATTRIBUTES
 from nacos_core.features.config.difference import content_name, unified
@@ -37,7 +37,7 @@ _OF_GRAY: Final = "The event happened to a gray release: publish or remove that 
 
 
 class ListEvents(Parameters):
-    key: ConfigKey = KEY
+    key: Key = KEY
     page_no: int = PAGE_NO
     page_size: int = PAGE_SIZE
     has_messages: bool = flag("withMessages", "Add `changeMessage` to each event. Nacos lists no messages.")
@@ -59,7 +59,7 @@ def list_events(call: Call, asked: ListEvents) -> Page:
 
 
 class OneEvent(Parameters):
-    key: ConfigKey = KEY
+    key: Key = KEY
     id: int = integer("nid", "Id of the event.", required=ALWAYS)
 
 
@@ -76,7 +76,7 @@ def get_event(call: Call, asked: OneEvent) -> dict[str, object]:
 
 
 class PreviousEvent(Parameters):
-    key: ConfigKey = KEY
+    key: Key = KEY
     id: int = integer("id", "Id of an event, or of the configuration for its latest event.", required=ALWAYS)
 
 
@@ -184,7 +184,7 @@ def roll_back(call: Call, asked: RollBack) -> Deferred:
 
 
 class Difference(Parameters):
-    key: ConfigKey = KEY
+    key: Key = KEY
     old_id: int = integer("from", "Id of the event to compare.", required=ALWAYS)
     new_id: int | None = integer("to", "Id of the event to compare with (default: the current content).", default=None)
 
@@ -206,7 +206,7 @@ async def compare_events(call: Call, asked: Difference) -> str:
     return await call.compute(len(old) + len(new), unified, old.decode(), new.decode(), old_name, new_name)
 
 
-def require_event(call: Call, key: ConfigKey, id: int) -> "HistoryEvent":
+def require_event(call: Call, key: Key, id: int) -> "HistoryEvent":
     """Return an event of a configuration. Raise ``RequestError`` if there is none, or if it is one of another.
 
     An event that the user may not read is reported like one that does not exist.

@@ -8,9 +8,10 @@ from typing import Final
 
 import msgspec
 
+from nacos_core.common.names import Key
 from nacos_core.consensus.membership.observations import ClientQuery, Row
 from nacos_core.features.config.api.delivery import ask_members
-from nacos_core.features.config.api.parameters import CLIENT_TAG, KEY, NAMESPACE_INPUT, TAG, ConfigKey, read_namespace
+from nacos_core.features.config.api.parameters import CLIENT_TAG, KEY, NAMESPACE_INPUT, TAG, read_namespace
 from nacos_core.features.config.rules import check_key, group_key
 from nacos_core.server.call import DEFERRED, Call, Deferred
 from nacos_core.server.endpoint import ADMIN, CLIENT, GET, POST, core_endpoint, endpoint
@@ -31,7 +32,7 @@ _AGGREGATION: Final = lenient_flag("aggregation", "Ask the other members as well
 
 
 class ListenersOfConfig(Parameters):
-    key: ConfigKey = KEY
+    key: Key = KEY
     asks_others: bool = _AGGREGATION
 
 

@@ -1,8 +1,8 @@
 """Parameters that several endpoints of configuration share."""
 
-from typing import Final, TypeAlias
+from typing import Final
 
-from nacos_core.common.names import namespace_of
+from nacos_core.common.names import Key, namespace_of
 from nacos_core.features.config.limits import CONFIG_IDS_COUNT_MAX
 from nacos_core.features.config.rules import check_key, read_message
 from nacos_core.server.authorization import ANY, action_of, author_of, check
@@ -12,11 +12,8 @@ from nacos_core.server.parameters import ALWAYS, Input, Parameters, composed, co
 from nacos_core.server.responses import VALIDATION
 from nacos_core.server.writers import MissingParameter, RequestError
 
-ConfigKey: TypeAlias = tuple[str, str, str]
-"""Namespace, group and data id."""
 
-
-def _read_key(call: Call, data_id: str | None, group: str | None, namespace: str | None) -> ConfigKey:
+def _read_key(call: Call, data_id: str | None, group: str | None, namespace: str | None) -> Key:
     if not (group and data_id):
         # Nacos looks at the group first in version 3.
         is_group = not group and (call.version == 3 or data_id)
@@ -65,7 +62,7 @@ GROUP_INPUT: Final = Input("groupName", "Group.", v1="group", v2="group", requir
 OPTIONAL_GROUP_INPUT: Final = Input("groupName", "Group.", v1="group", v2="group")
 DATA_ID_INPUT: Final = Input("dataId", "Name of the configuration within its group.", required=ALWAYS)
 
-KEY: Final[ConfigKey] = composed(_read_key, DATA_ID_INPUT, GROUP_INPUT, NAMESPACE_INPUT)
+KEY: Final[Key] = composed(_read_key, DATA_ID_INPUT, GROUP_INPUT, NAMESPACE_INPUT)
 """The configuration that a request is about. Reading it checks its names and the permission."""
 AUTHOR: Final[str | None] = composed(
     lambda call, name: author_of(call.context, call.request, name),
@@ -90,12 +87,12 @@ IS_LINEARIZABLE: Final = flag("linearizable", "Let the leader confirm that the r
 class OneConfig(Parameters):
     """The parameters of endpoints that only name a configuration."""
 
-    key: ConfigKey = KEY
+    key: Key = KEY
 
 
 class ConfigChange(Parameters):
     """The parameters of endpoints that change a configuration in one way."""
 
-    key: ConfigKey = KEY
+    key: Key = KEY
     author: str | None = AUTHOR
     message: str = MESSAGE

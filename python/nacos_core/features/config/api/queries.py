@@ -5,13 +5,13 @@ The core answers most of these requests itself. Here come those for absent confi
 
 from typing import TYPE_CHECKING, Final
 
+from nacos_core.common.names import Key
 from nacos_core.features.config.api.parameters import (
     CLIENT_TAG,
     DATA_ID_INPUT,
     IS_LINEARIZABLE,
     KEY,
     TAG,
-    ConfigKey,
     read_namespace,
 )
 from nacos_core.features.config.rules import check_key, check_new_key
@@ -32,14 +32,14 @@ _NOT_MODIFIED: Final = Reply(304, (("Cache-Control", "no-cache,no-store"),), b""
 
 
 class ReadConfig(Parameters):
-    key: ConfigKey = KEY
+    key: Key = KEY
     is_linearizable: bool = IS_LINEARIZABLE
     tag: str = TAG
     client_tag: str | None = CLIENT_TAG
     local_md5: str = text("localMd5", "MD5 of the content that the client has: if it is current, the status is 304.")
 
 
-def _read_client_key(call: Call, data_id: str | None, group: str | None, namespace: str | None) -> ConfigKey:
+def _read_client_key(call: Call, data_id: str | None, group: str | None, namespace: str | None) -> Key:
     if not data_id:
         raise MissingParameter("dataId")
     if not group:
@@ -51,7 +51,7 @@ def _read_client_key(call: Call, data_id: str | None, group: str | None, namespa
 
 
 class ClientReadConfig(ReadConfig):
-    key: ConfigKey = composed(
+    key: Key = composed(
         _read_client_key,
         DATA_ID_INPUT,
         Input("groupName", "Group.", also=("group",)),

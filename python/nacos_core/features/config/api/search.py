@@ -5,8 +5,9 @@ from typing import TYPE_CHECKING, Final
 import msgspec
 
 from nacos_core import _core, limits
+from nacos_core.common.names import Key
 from nacos_core.features.config.api.changes import ABSENT
-from nacos_core.features.config.api.parameters import NAMESPACE_INPUT, ConfigKey, OneConfig, read_namespace
+from nacos_core.features.config.api.parameters import NAMESPACE_INPUT, OneConfig, read_namespace
 from nacos_core.features.config.attributes import ATTRIBUTES
 from nacos_core.features.config.rules import check_key
 from nacos_core.server.authorization import ANY, check
@@ -174,14 +175,14 @@ def get_attributes(call: Call, asked: OneConfig) -> RestResult[dict[str, object]
     return rest_result({name: described[name] for name in _CATALOG})
 
 
-def _require(call: Call, key: ConfigKey) -> "ConfigView":
+def _require(call: Call, key: Key) -> "ConfigView":
     config = call.context.hub.configs.get(*key)
     if config is None:
         raise RequestError(404, NOT_FOUND, ABSENT)
     return config
 
 
-def describe(version: int, key: ConfigKey, config: "ConfigView") -> dict[str, object]:
+def describe(version: int, key: Key, config: "ConfigView") -> dict[str, object]:
     """Return all attributes of a configuration under the names of an API version."""
     namespace, group, data_id = key
     described: dict[str, object] = {

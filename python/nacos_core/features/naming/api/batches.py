@@ -4,11 +4,11 @@ from typing import Final
 
 import msgspec
 
+from nacos_core.common.names import Key
 from nacos_core.features.naming.api.instances import find_registered, read_instances
 from nacos_core.features.naming.api.parameters import (
     INSTANCE_METADATA,
     SERVICE,
-    ServiceKey,
     change_service,
     decode_json,
     grouped,
@@ -57,7 +57,7 @@ def _read_batch(name: str, text: str) -> list[_ListedInstance]:
 
 class Batch(Parameters):
     metadata: Pairs | None = instance_metadata(required=ALWAYS)
-    service: ServiceKey = SERVICE
+    service: Key = SERVICE
     instances: list[_ListedInstance] = converted(
         Input(
             "instances", "JSON list of objects with `ip`, `port` and `clusterName` (default: all instances).", "json"

@@ -6,7 +6,7 @@ from typing import Final
 import msgspec
 
 from nacos_core import _core
-from nacos_core.common.names import DEFAULT_GROUP
+from nacos_core.common.names import DEFAULT_GROUP, Key
 from nacos_core.features.naming.api.parameters import (
     GROUP_INPUT,
     GROUP_PART,
@@ -20,7 +20,6 @@ from nacos_core.features.naming.api.parameters import (
     SERVICE_PART,
     SERVICES_NAMESPACE,
     Hosts,
-    ServiceKey,
     check_services,
     grouped,
     read_hosts,
@@ -167,7 +166,7 @@ def list_service_names(call: Call, asked: NamedServices) -> dict[str, object]:
 
 
 class CatalogInstances(Parameters):
-    service: ServiceKey = SERVICE
+    service: Key = SERVICE
     cluster: str = ONE_CLUSTER
     page_no: int = REQUIRED_PAGE_NO
     page_size: int = REQUIRED_PAGE_SIZE
@@ -186,7 +185,7 @@ def list_catalog_instances(call: Call, asked: CatalogInstances) -> dict[str, obj
 
 
 class CatalogInstancesV2(Parameters):
-    service: ServiceKey = SERVICE
+    service: Key = SERVICE
     healthy: bool | None = optional_flag("healthyOnly", "true: only healthy instances; false: only unhealthy ones.")
     enabled: bool | None = optional_flag("enabledOnly", "true: only enabled instances; false: only disabled ones.")
     page_no: int = REQUIRED_PAGE_NO
@@ -233,7 +232,7 @@ def get_catalog_service(call: Call, asked: OneService) -> dict[str, object]:
     return {"service": shown, "clusters": clusters}
 
 
-def _read_key(call: Call, text: str | None) -> ServiceKey:
+def _read_key(call: Call, text: str | None) -> Key:
     if not text:
         raise MissingParameter("key")
     namespace, _, name = text.rpartition(_NAMESPACE_END)
@@ -241,7 +240,7 @@ def _read_key(call: Call, text: str | None) -> ServiceKey:
 
 
 class Statuses(Parameters):
-    service: ServiceKey = composed(
+    service: Key = composed(
         _read_key, Input("key", "Service: `group@@name`, or `namespace##group@@name`.", required=ALWAYS)
     )
 
@@ -281,14 +280,14 @@ async def _with_instances(call: Call, namespace: str, found: _Found) -> list[msg
     return shown
 
 
-def _require_service(call: Call, key: ServiceKey) -> bytes:
+def _require_service(call: Call, key: Key) -> bytes:
     found = find_service(call, key)
     if found is None:
         raise RequestError(404, SERVICE_ABSENT, f"service {grouped(key)} is not found!")
     return found
 
 
-def _require_hosts(call: Call, key: ServiceKey) -> Hosts:
+def _require_hosts(call: Call, key: Key) -> Hosts:
     _require_service(call, key)
     return read_hosts(call.context.hub.naming.all_instances(*key))
 

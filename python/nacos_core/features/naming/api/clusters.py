@@ -2,15 +2,9 @@
 
 import msgspec
 
+from nacos_core.common.names import Key
 from nacos_core.errors import DECODING_ERRORS
-from nacos_core.features.naming.api.parameters import (
-    SERVICE,
-    ServiceKey,
-    change_service,
-    decode_json,
-    port,
-    service_metadata,
-)
+from nacos_core.features.naming.api.parameters import SERVICE, change_service, decode_json, port, service_metadata
 from nacos_core.features.naming.api.services import StoredCluster, require_service
 from nacos_core.features.naming.changes import Cluster, HealthChecker, Pairs, UpdateCluster
 from nacos_core.features.naming.health import find_http_problem
@@ -54,7 +48,7 @@ def _fill_omitted(checker: HealthChecker, stored: StoredCluster | None) -> Healt
 
 
 class ChangedCluster(Parameters):
-    service: ServiceKey = SERVICE
+    service: Key = SERVICE
     name: str = text("clusterName", "Name of the cluster.", strip=True, required=ALWAYS)
     check_port: int = port("checkPort", "Port for health checks.")
     uses_instance_port: bool = flag("useInstancePort4Check", "Check instances at their own port.", required=ALWAYS)

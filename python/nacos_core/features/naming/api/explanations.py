@@ -5,8 +5,9 @@ from typing import TYPE_CHECKING, Literal
 
 import msgspec
 
+from nacos_core.common.names import Key
 from nacos_core.consensus.membership.observations import ClientQuery
-from nacos_core.features.naming.api.parameters import CLUSTER, IP, PORT, SERVICE, Hosts, ServiceKey
+from nacos_core.features.naming.api.parameters import CLUSTER, IP, PORT, SERVICE, Hosts
 from nacos_core.features.naming.model import DEFAULT_CLUSTER
 from nacos_core.server.call import Call, Deferred
 from nacos_core.server.clients.details import IN_PROCESS, Registration, find_registrations
@@ -27,7 +28,7 @@ class InstanceList(msgspec.Struct):
 
 
 class KnownList(Parameters):
-    service: ServiceKey = SERVICE
+    service: Key = SERVICE
     digest: str = text("digest", "Digest of the last response: omit the instances if nothing has changed.")
 
 
@@ -72,7 +73,7 @@ class InstanceRegistration(msgspec.Struct, rename="camel", kw_only=True):
 
 
 class ExplainedInstance(Parameters):
-    service: ServiceKey = SERVICE
+    service: Key = SERVICE
     ip: str = IP
     port: int = PORT
     cluster: str = CLUSTER

@@ -4,6 +4,7 @@ from typing import Literal
 
 import msgspec
 
+from nacos_core.common.names import Key
 from nacos_core.features.naming.api.parameters import (
     CHECK_RUNNING,
     CLUSTER,
@@ -17,7 +18,6 @@ from nacos_core.features.naming.api.parameters import (
     SERVICE_ABSENT,
     WEIGHT,
     Hosts,
-    ServiceKey,
     change_service,
     encode_change,
     grouped,
@@ -54,7 +54,7 @@ _read_checked_service = msgspec.json.Decoder(_CheckedService).decode
 
 
 class ListedInstances(Parameters):
-    service: ServiceKey = SERVICE
+    service: Key = SERVICE
     cluster: str = ONE_CLUSTER
     healthy_only: bool = flag("healthyOnly", "Only healthy instances.")
 
@@ -68,7 +68,7 @@ def list_instances(call: Call, asked: ListedInstances) -> Hosts:
 class PageOfInstances(Parameters):
     page_no: int = PAGE_NO
     page_size: int = PAGE_SIZE
-    service: ServiceKey = SERVICE
+    service: Key = SERVICE
     cluster: str = ONE_CLUSTER
     healthy_only: bool = flag("healthyOnly", "Only healthy instances.")
 
@@ -81,7 +81,7 @@ def list_instances_by_page(call: Call, asked: PageOfInstances) -> Page:
 
 
 class ChangedInstance(Parameters):
-    service: ServiceKey = SERVICE
+    service: Key = SERVICE
     ip: str = IP
     port: int = PORT
     cluster: str = CLUSTER
@@ -110,7 +110,7 @@ def update_instance(call: Call, asked: ChangedInstance) -> Deferred:
 
 
 class OneInstance(Parameters):
-    service: ServiceKey = SERVICE
+    service: Key = SERVICE
     ip: str = IP
     port: int = PORT
     cluster: str = CLUSTER
@@ -147,7 +147,7 @@ def patch_instance(call: Call, asked: ChangedInstance) -> Deferred:
 
 
 class ChangedHealth(Parameters):
-    service: ServiceKey = SERVICE
+    service: Key = SERVICE
     ip: str = IP
     port: int = PORT
     cluster: str = CLUSTER
@@ -180,7 +180,7 @@ def set_health(call: Call, asked: ChangedHealth) -> Deferred:
     return change_service(call, key, SetHealth(name, asked.healthy))
 
 
-def _listed(call: Call, service: ServiceKey, cluster: str, *, healthy_only: bool) -> Hosts:
+def _listed(call: Call, service: Key, cluster: str, *, healthy_only: bool) -> Hosts:
     return [
         host
         for host in read_hosts(call.context.hub.naming.all_instances(*service))
@@ -188,12 +188,12 @@ def _listed(call: Call, service: ServiceKey, cluster: str, *, healthy_only: bool
     ]
 
 
-def find_registered(call: Call, key: ServiceKey, ip: str, port: int) -> list[Instance]:
+def find_registered(call: Call, key: Key, ip: str, port: int) -> list[Instance]:
     """Return the instances of an address as they were registered, without the changes of operators."""
     return read_instances(call.context.hub.naming.registered_instances(key, ip, port))
 
 
-def _instance_to_change(call: Call, key: ServiceKey, ip: str, port: int, cluster: str) -> InstanceName:
+def _instance_to_change(call: Call, key: Key, ip: str, port: int, cluster: str) -> InstanceName:
     """Return the name of the instance. Without a cluster, it is the one in which the address is registered."""
     if not cluster:
         clusters = {each.cluster for each in find_registered(call, key, ip, port)}
@@ -201,7 +201,7 @@ def _instance_to_change(call: Call, key: ServiceKey, ip: str, port: int, cluster
     return InstanceName(ip, port, cluster)
 
 
-def _find(call: Call, key: ServiceKey, name: InstanceName) -> dict[str, object]:
+def _find(call: Call, key: Key, name: InstanceName) -> dict[str, object]:
     hosts = read_hosts(call.context.hub.naming.all_instances(*key))
     if not hosts:
         raise RequestError(404, NOT_FOUND, f"no ips found for cluster {name.cluster_name} in service {grouped(key)}")

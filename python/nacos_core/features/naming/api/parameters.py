@@ -7,6 +7,7 @@ from typing import Any, Final, TypeAlias
 import msgspec
 
 from nacos_core import _core
+from nacos_core.common.names import Key
 from nacos_core.errors import DECODING_ERRORS, CommandRefused, NacosCoreError, ParameterRefused
 from nacos_core.features.naming.changes import Change, Pairs, write_change
 from nacos_core.features.naming.commands import ChangeMetadata
@@ -23,8 +24,6 @@ from nacos_core.server.parameters import (
 from nacos_core.server.responses import VALIDATION, Code
 from nacos_core.server.writers import InvalidInstanceMetadata, MissingParameter, RequestError
 
-ServiceKey: TypeAlias = tuple[str, str, str]
-"""Namespace, group and name."""
 Hosts: TypeAlias = list[dict[str, object]]
 
 PAGE_SIZE_DEFAULT: Final = 100
@@ -140,7 +139,7 @@ def _read_instance_metadata(name: str, text: str) -> Pairs | None:
 # --- names of services and instances
 
 
-def service_key(call: Call, namespace: str, group: str, name: str) -> ServiceKey:
+def service_key(call: Call, namespace: str, group: str, name: str) -> Key:
     """Return the key of a service with its defaults filled in.
 
     Raises:
@@ -165,7 +164,7 @@ def may_read_services(call: Call, namespace: str = ANY, group: str = ANY, name: 
     return may(call.context, call.request, "r", "naming", (namespace, group, name))
 
 
-def _read_service(call: Call, name: str | None, namespace: str | None, group: str | None) -> ServiceKey:
+def _read_service(call: Call, name: str | None, namespace: str | None, group: str | None) -> Key:
     if not name:
         raise MissingParameter("serviceName")
     return service_key(call, namespace or "", group or "", name)
@@ -185,7 +184,7 @@ SERVICE_NAME_INPUT: Final = Input(
 )
 CLUSTER_INPUT: Final = Input("clusterName", "Cluster within the service (default: DEFAULT).", also=("cluster",))
 
-SERVICE: Final[ServiceKey] = composed(_read_service, SERVICE_NAME_INPUT, NAMESPACE_ID_INPUT, GROUP_INPUT)
+SERVICE: Final[Key] = composed(_read_service, SERVICE_NAME_INPUT, NAMESPACE_ID_INPUT, GROUP_INPUT)
 """The service that a request is about. Reading it checks the permission."""
 SERVICES_NAMESPACE: Final[str] = composed(_read_namespace, NAMESPACE_ID_INPUT)
 """The namespace whose services are listed. Reading it checks the permission for all of them."""
@@ -201,7 +200,7 @@ REQUIRED_PAGE_NO: Final = whole_number("pageNo", "Page number, from 1.", require
 REQUIRED_PAGE_SIZE: Final = whole_number("pageSize", "Items per page.", required=ALWAYS)
 
 
-def grouped(key: ServiceKey) -> str:
+def grouped(key: Key) -> str:
     """Return the name of a service as ``group@@name``."""
     return f"{key[1]}@@{key[2]}"
 
@@ -219,9 +218,7 @@ def encode_change(change: Change, code: Code) -> bytes:
     return encoded
 
 
-def change_service(
-    call: Call, key: ServiceKey, change: Change, *, code: Code = VALIDATION, data: object = "ok"
-) -> Deferred:
+def change_service(call: Call, key: Key, change: Change, *, code: Code = VALIDATION, data: object = "ok") -> Deferred:
     """Append a change of a service to the log and answer with ``data`` once it is applied.
 
     Args:

@@ -3,7 +3,7 @@
 from typing import Final
 
 from nacos_core._core import HttpRequest
-from nacos_core.common.names import DEFAULT_GROUP, namespace_of
+from nacos_core.common.names import DEFAULT_GROUP, Key, namespace_of
 from nacos_core.features.naming.api.parameters import (
     CLUSTER,
     GROUP_INPUT,
@@ -13,7 +13,6 @@ from nacos_core.features.naming.api.parameters import (
     REQUIRED_PAGE_NO,
     REQUIRED_PAGE_SIZE,
     SERVICE,
-    ServiceKey,
     instance_metadata,
     number,
     whole_number,
@@ -26,7 +25,7 @@ from nacos_core.server.parameters import NAMESPACE_ID_INPUT, Input, Parameters, 
 
 
 class RegisteredInstance(Parameters):
-    service: ServiceKey = SERVICE
+    service: Key = SERVICE
     ip: str = IP
     port: int = PORT
     cluster: str = CLUSTER
@@ -44,14 +43,14 @@ class RegisteredOrBeatingInstance(RegisteredInstance):
 
 
 class DeregisteredInstance(Parameters):
-    service: ServiceKey = SERVICE
+    service: Key = SERVICE
     ip: str = IP
     port: int = PORT
     ephemeral: bool = flag("ephemeral", "Kind of the instance (default: that of the registered one).", default=True)
 
 
 class Beat(Parameters):
-    service: ServiceKey = SERVICE
+    service: Key = SERVICE
     ip: str = text("ip", "IP address of the instance, for a beat without `beat`.")
     port: int = whole_number("port", "Port of the instance, for a beat without `beat`.")
     beat: str = composed(
@@ -65,7 +64,7 @@ _CLUSTERS: Final = text("clusters", "Only instances of these clusters, separated
 
 
 class ListedV1(Parameters):
-    service: ServiceKey = SERVICE
+    service: Key = SERVICE
     clusters: str = _CLUSTERS
     cluster: str = ONE_CLUSTER
     healthy_only: bool = _HEALTHY_ONLY
@@ -73,14 +72,14 @@ class ListedV1(Parameters):
 
 
 class ListedV2(Parameters):
-    service: ServiceKey = SERVICE
+    service: Key = SERVICE
     cluster: str = ONE_CLUSTER
     clusters: str = _CLUSTERS
     healthy_only: bool = _HEALTHY_ONLY
 
 
 class Listed(Parameters):
-    service: ServiceKey = SERVICE
+    service: Key = SERVICE
     cluster: str = ONE_CLUSTER
     clusters: str = _CLUSTERS
 

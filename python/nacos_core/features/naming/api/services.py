@@ -4,6 +4,7 @@ from typing import Final
 
 import msgspec
 
+from nacos_core.common.names import Key
 from nacos_core.features.naming.api.parameters import (
     DELETE_FAILURE,
     SELECTOR,
@@ -11,7 +12,6 @@ from nacos_core.features.naming.api.parameters import (
     SERVICE_ABSENT,
     SERVICE_EXISTS,
     Hosts,
-    ServiceKey,
     change_service,
     decode_json,
     grouped,
@@ -112,11 +112,11 @@ _SELECTOR: Final[Selector | None] = composed(
 class OneService(Parameters):
     """The parameters of endpoints that only name a service."""
 
-    service: ServiceKey = SERVICE
+    service: Key = SERVICE
 
 
 class NewService(Parameters):
-    service: ServiceKey = SERVICE
+    service: Key = SERVICE
     protect_threshold: float | None = number("protectThreshold", _THRESHOLD)
     metadata: Pairs | None = service_metadata()
     ephemeral: bool = flag("ephemeral", "Create a service for ephemeral instances.")
@@ -140,7 +140,7 @@ def create_service(call: Call, asked: NewService) -> Deferred:
 
 
 class ChangedService(Parameters):
-    service: ServiceKey = SERVICE
+    service: Key = SERVICE
     protect_threshold: float | None = number("protectThreshold", _THRESHOLD, required=(1,))
     metadata: Pairs | None = service_metadata()
     selector: Selector | None = _SELECTOR
@@ -225,12 +225,12 @@ def list_selector_types(call: Call) -> list[str]:
     return ["label", "none"]
 
 
-def find_service(call: Call, key: ServiceKey) -> bytes | None:
+def find_service(call: Call, key: Key) -> bytes | None:
     """Return the JSON of a service; None if it does not exist."""
     return call.context.hub.naming.service_detail(*key)
 
 
-def require_service(call: Call, key: ServiceKey, text: str = "", status: int = 400) -> StoredService:
+def require_service(call: Call, key: Key, text: str = "", status: int = 400) -> StoredService:
     """Return a service as the caller may see it; raise ``RequestError`` if it does not exist."""
     found = find_service(call, key)
     if found is None:
@@ -238,7 +238,7 @@ def require_service(call: Call, key: ServiceKey, text: str = "", status: int = 4
     return read_for(call, key, found)
 
 
-def read_for(call: Call, key: ServiceKey, text: bytes) -> StoredService:
+def read_for(call: Call, key: Key, text: bytes) -> StoredService:
     """Return a service from its JSON. Only users who may change the service see passwords of its health checks."""
     service = read_service(text)
     for cluster in service.clusters.values():
@@ -248,7 +248,7 @@ def read_for(call: Call, key: ServiceKey, text: bytes) -> StoredService:
     return service
 
 
-def describe(key: ServiceKey, service: StoredService, hosts: Hosts | None = None) -> ServiceDetail:
+def describe(key: Key, service: StoredService, hosts: Hosts | None = None) -> ServiceDetail:
     """Return a service as v3 shows it, with its instances if they are given."""
     clusters = {
         name: ClusterDetail(
@@ -281,5 +281,5 @@ def shown_selector(service: StoredService) -> dict[str, str]:
     return {"type": selector.type, "contextType": "CMDB", "expression": selector.expression or ""}
 
 
-def _absent(key: ServiceKey) -> str:
+def _absent(key: Key) -> str:
     return f"service not found, namespace: {key[0]}, serviceName: {grouped(key)}"

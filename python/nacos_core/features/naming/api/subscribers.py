@@ -9,9 +9,10 @@ from typing import Final, TypeVar
 
 import msgspec
 
+from nacos_core.common.names import Key
 from nacos_core.consensus.membership.observations import ClientQuery, Row
 from nacos_core.features.naming.api.clients import PublisherInfo, SubscriberInfo
-from nacos_core.features.naming.api.parameters import PAGE_NO, PAGE_SIZE, SERVICE, ServiceKey, whole_number
+from nacos_core.features.naming.api.parameters import PAGE_NO, PAGE_SIZE, SERVICE, whole_number
 from nacos_core.server.call import DEFERRED, Call, Deferred
 from nacos_core.server.clients.queries import UDP_CLIENT_END
 from nacos_core.server.endpoint import ADMIN, GET, endpoint
@@ -38,7 +39,7 @@ class Subscriber(msgspec.Struct, rename="camel"):
 
 
 class ClientsOfService(Parameters):
-    service: ServiceKey = SERVICE
+    service: Key = SERVICE
     ip: str = text("ip", "Only clients with this IP address.", strip=True)
     port: str = text("port", "Only clients with this port.", strip=True)
 
@@ -87,7 +88,7 @@ _AGGREGATION: Final = flag("aggregation", "Ask the other members as well (defaul
 
 
 class Subscribers(Parameters):
-    service: ServiceKey = SERVICE
+    service: Key = SERVICE
     page_no: int = PAGE_NO
     page_size: int = PAGE_SIZE
     asks_others: bool = _AGGREGATION
@@ -188,5 +189,5 @@ def _find_publishers(call: Call, asked: ClientsOfService, show: Callable[[list[P
     return show(rows)
 
 
-def _local_subscribers(call: Call, service: ServiceKey) -> list[Row]:
+def _local_subscribers(call: Call, service: Key) -> list[Row]:
     return call.context.cluster_query.local(ClientQuery("subscribers", service))

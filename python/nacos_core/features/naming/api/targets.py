@@ -10,7 +10,8 @@ from typing import Final
 
 import msgspec
 
-from nacos_core.features.naming.api.parameters import ServiceKey, check_services
+from nacos_core.common.names import Key
+from nacos_core.features.naming.api.parameters import check_services
 from nacos_core.server.call import Call
 from nacos_core.server.context import Context
 from nacos_core.server.endpoint import GET, endpoint
@@ -82,8 +83,8 @@ async def list_targets_of_service(call: Call, asked: ServiceTargets) -> Reply:
     return await _targets(call, lambda key: (key[0], key[2]) == (asked.namespace, name) and group in ("", key[1]))
 
 
-async def _targets(call: Call, includes: Callable[[ServiceKey], bool]) -> Reply:
-    found: list[tuple[ServiceKey, bytes]] = []
+async def _targets(call: Call, includes: Callable[[Key], bool]) -> Reply:
+    found: list[tuple[Key, bytes]] = []
     size = 0
     place: int | None = 0
 
@@ -103,14 +104,14 @@ async def _targets(call: Call, includes: Callable[[ServiceKey], bool]) -> Reply:
     return call.writer.success(msgspec.Raw(b"[" + targets + b"]"))
 
 
-def _targets_of(context: Context, key: ServiceKey) -> bytes:
+def _targets_of(context: Context, key: Key) -> bytes:
     """Return the JSON of the targets without the brackets of the list."""
     instances = _read_instances(context.hub.naming.all_instances(*key))
     # Consumers register with port 0, and a disabled instance must not be called.
     return to_json([_target(key, each) for each in instances if each.port and each.enabled])[1:-1]
 
 
-def _target(key: ServiceKey, instance: _Instance) -> Target:
+def _target(key: Key, instance: _Instance) -> Target:
     namespace, group, service = key
     host = f"[{instance.ip}]" if ":" in instance.ip else instance.ip
     own = {_label(name): value for name, value in sorted(instance.metadata.items())}

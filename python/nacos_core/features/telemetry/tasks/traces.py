@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Any, Final, TypeAlias, cast
 import trio
 
 from nacos_core import _core, limits
+from nacos_core.common.names import Key
 from nacos_core.errors import NacosCoreError, StartError
 from nacos_core.replication.proposals import Proposer
 from nacos_core.system.clock import wall_nanoseconds
@@ -46,7 +47,6 @@ TRACES_CLOSE_SECONDS: Final = 0.3
 Handlers: TypeAlias = MutableMapping[type, Callable[[Any], None]]
 Id: TypeAlias = tuple[int, int]
 """Numbers of a connection, and of a request or push on it."""
-Key: TypeAlias = tuple[str, str, str]
 
 _ERROR: Final = trace.Status(trace.StatusCode.ERROR)
 _SUCCESS: Final = b'{"resultCode":200'

@@ -9,9 +9,10 @@ import msgspec
 import trio
 
 from nacos_core import _core
+from nacos_core.common.names import Key
 from nacos_core.errors import NacosCoreError
 from nacos_core.features.webhooks.commands import Announce, ReportServices
-from nacos_core.features.webhooks.state import DOWN_SERVICES_COUNT_MAX, ServiceKey, Webhooks
+from nacos_core.features.webhooks.state import DOWN_SERVICES_COUNT_MAX, Webhooks
 from nacos_core.replication.events import Event
 
 if TYPE_CHECKING:
@@ -41,7 +42,7 @@ class _Page(msgspec.Struct, rename="camel"):
 async def watch_services(host: "Host") -> None:
     """On the leader, report the services that have no serving instance in two consecutive scans, and their recovery."""
     context, webhooks = host.context, host.context.state[Webhooks]
-    suspects: set[ServiceKey] = set()
+    suspects: set[Key] = set()
     pause_seconds = LOOK_SECONDS
     while True:
         await trio.sleep(pause_seconds)
@@ -63,10 +64,10 @@ async def watch_services(host: "Host") -> None:
                 await host.proposer.apply(ReportServices(*parts))
 
 
-async def _scan(host: "Host") -> tuple[set[ServiceKey], set[ServiceKey]]:
+async def _scan(host: "Host") -> tuple[set[Key], set[Key]]:
     """Return the reported services that serve again, and all services that do not serve."""
     naming, background = host.hub.naming, host.context.background
-    existing: set[ServiceKey] = set()
+    existing: set[Key] = set()
     namespaces: set[str] = set()
     place: int | None = 0
 
@@ -78,7 +79,7 @@ async def _scan(host: "Host") -> tuple[set[ServiceKey], set[ServiceKey]]:
         return place is None
 
     await background.run_in_slices(list_some)
-    idle: set[ServiceKey] = set()
+    idle: set[Key] = set()
     for namespace in sorted(namespaces):
         search = _core.ServiceSearch(
             namespace, "", "", with_empty=True, page_no=1, page_size=2**31 - 1, only_unhealthy=True, trouble_first=True
@@ -91,7 +92,7 @@ async def _scan(host: "Host") -> tuple[set[ServiceKey], set[ServiceKey]]:
     return {key for key in known if key in existing and key not in idle and _exists(naming, key)}, idle
 
 
-def _exists(naming: _core.Naming, key: ServiceKey) -> bool:
+def _exists(naming: _core.Naming, key: Key) -> bool:
     return naming.all_instances(*key) != b"[]"
 
 
