@@ -217,7 +217,7 @@ async def test_long_poll_waits_no_longer_than_the_manual_says(autojump_clock) ->
     head += f"Content-Type: application/x-www-form-urlencoded\r\nContent-Length: {len(form)}\r\n\r\n"
     (poll,) = connections.feed(connections.open("10.0.0.1", 1, grpc=False, now_ms=0), head.encode() + form, 0)
     manual = (Path(__file__).parents[3] / "docs" / "limits.md").read_text()
-    assert f"| long poll / waiting long polls of a node | {poll.hang_ms / 60_000:g} minutes /" in manual
+    assert f"| duration of a long poll | {poll.hang_ms / 60_000:g} minutes |" in manual
 
 
 async def test_heaviest_addresses_are_those_with_most_bytes_and_most_requests(autojump_clock) -> None:
