@@ -367,7 +367,7 @@ MUTANTS = [
     Mutant(enter_locks_of_other_owners, clocks, ("Mutual Exclusion",)),
     Mutant(use_tickets_as_tokens, clocks, ("Tokens Rise", "Tokens Are Indexes")),
     Mutant(count_repeated_acquisitions, clocks, ("Counts Are Right",)),
-    Mutant(keep_locks_of_closed_connections, clocks, ("Heals",)),
+    Mutant(keep_locks_of_closed_connections, clocks, ("Claims End With Connections",), seeds_count=3),
     # Comparisons of replicas
     Mutant(compare_local_state, returning_members, ("No False Alarms",)),
     # Quotas

@@ -4,11 +4,8 @@ from collections.abc import Awaitable, Callable
 from functools import partial
 from typing import Final
 
-import trio
-
 from nacos_core.features.locks.state import Locks
 from nacos_core.limits import LOCK_EXPIRY_SECONDS
-from nacos_core.simulation.healing import EQUAL_SECONDS, LEADER_SECONDS, SERVE_SECONDS, STEP_SECONDS
 from nacos_core.simulation.history import History
 from nacos_core.simulation.invariants import Violation
 from nacos_core.simulation.nodes.clients import SERVICE, NodesClients, check_history, value_of
@@ -18,16 +15,19 @@ from nacos_core.simulation.nodes.ledger import Ledger
 from nacos_core.simulation.nodes.locking import LockClients, check_locks
 from nacos_core.simulation.nodes.machine import Process
 from nacos_core.simulation.nodes.quotas import QuotaClients
+from nacos_core.simulation.nodes.recovery import Recovery
 from nacos_core.simulation.nodes.reference_model import PUBLIC
 
-REPAIR_SECONDS: Final = 20.0
 DISCONNECT_SECONDS: Final = 40.0
 """A node needs up to 28 s to notice a connection that has ended in silence."""
+RELEASE_SECONDS: Final = 3.0
+"""Time until the claims of a connection end that its client has closed."""
+CLAIMS_END: Final = "Claims End With Connections"
 HEALED_KEY: Final = "healed"
 EXPIRY_SECONDS: Final = LOCK_EXPIRY_SECONDS + 1.0
 
 
-class NodesHealing:
+class NodesHealing(Recovery):
     """A sequence of conditions. Each must become true within its time limit."""
 
     def __init__(
@@ -40,7 +40,7 @@ class NodesHealing:
         grays: GrayClients,
         quotas: QuotaClients,
     ) -> None:
-        self._cluster = cluster
+        super().__init__(cluster)
         self._ledger = ledger
         self._history = history
         self._clients = clients
@@ -50,67 +50,35 @@ class NodesHealing:
 
     async def check(self) -> None:
         """Raise Violation if the cluster does not recover."""
-        await self._wait("one leader that all members follow", LEADER_SECONDS, self._cluster.has_one_leader)
-        await self._wait("all lost nodes replaced and all membership changes made", REPAIR_SECONDS, self._is_repaired)
-        await self._wait("one leader that all members follow", LEADER_SECONDS, self._cluster.has_one_leader)
+        await self.wait_for_members()
         self._clients.is_open = self._lockers.is_open = self._grays.is_open = self._quotas.is_open = False
         for node_id in [process.node_id for process in self._cluster.members()]:
-            await self._try(f"a write at {node_id}", partial(self._call, self._clients.write, node_id, HEALED_KEY))
-            await self._try(f"a read at {node_id}", partial(self._call, self._clients.read, node_id, HEALED_KEY))
-            await self._try(f"a lock at {node_id}", partial(self._call, self._lockers.serve, node_id, HEALED_KEY))
-            await self._try(
+            await self.repeat(f"a write at {node_id}", partial(self._call, self._clients.write, node_id, HEALED_KEY))
+            await self.repeat(f"a read at {node_id}", partial(self._call, self._clients.read, node_id, HEALED_KEY))
+            await self.repeat(f"a lock at {node_id}", partial(self._call, self._lockers.serve, node_id, HEALED_KEY))
+            await self.repeat(
                 f"a configuration for each client at {node_id}", partial(self._call, self._read_all, node_id, GRAY_KEY)
             )
-        await self._wait("no locks of closed connections", DISCONNECT_SECONDS, self._is_nothing_claimed)
-        await self._wait("no expired locks", EXPIRY_SECONDS, self._is_nothing_overdue)
-        await self._wait("all members with all entries", EQUAL_SECONDS, self._are_equal)
+        await self.wait("no claims of lost connections", DISCONNECT_SECONDS, self._is_nothing_claimed, CLAIMS_END)
+        # Restarts and short leases end most claims during the faults. These claims end only with their connections.
+        for process in self._cluster.members():
+            await self.repeat(f"a claim at {process.node_id}", partial(self._abandon_claim, process.node_id))
+        await self.wait("no abandoned claims", RELEASE_SECONDS, self._is_nothing_claimed, CLAIMS_END)
+        await self.wait("no expired locks", EXPIRY_SECONDS, self._is_nothing_overdue)
+        await self.wait_for_entries()
         self._check_stores()
-
-    async def _wait(self, condition: str, seconds: float, is_so: Callable[[], bool]) -> None:
-        end = trio.current_time() + seconds
-        while not is_so():
-            if trio.current_time() >= end:
-                raise Violation(
-                    "Heals", f"not reached within {seconds:g} s after the faults: {condition}: {self._describe()}"
-                )
-            await trio.sleep(STEP_SECONDS)
-
-    async def _try(self, operation: str, attempt: Callable[[], Awaitable[bool]]) -> None:
-        end = trio.current_time() + SERVE_SECONDS
-        while not await attempt():
-            if trio.current_time() >= end:
-                raise Violation("Heals", f"{operation} did not succeed within {SERVE_SECONDS:g} s: {self._describe()}")
-            await trio.sleep(STEP_SECONDS)
 
     async def _call(self, call: Callable[[Process, str], Awaitable[bool]], node_id: str, key: str) -> bool:
         """Call the current process of a node. A node that was asked to stop may still restart after the faults."""
         process = self._cluster.hosts[node_id].process
         return process is not None and await call(process, key)
 
+    async def _abandon_claim(self, node_id: str) -> bool:
+        process = self._cluster.hosts[node_id].process
+        return process is not None and await self._lockers.abandon_claim(process)
+
     async def _read_all(self, process: Process, key: str) -> bool:
         return await self._grays.read_all(process)
-
-    def _is_repaired(self) -> bool:
-        configuration = self._cluster.configuration()
-        if configuration is None or self._cluster.tasks:
-            return False
-        return all(
-            member.part != "joining"
-            and member.node_id not in self._cluster.lost_ids
-            and (host := self._cluster.hosts.get(member.node_id)) is not None
-            and host.address == member.address
-            for member in configuration.members
-        )
-
-    def _are_equal(self) -> bool:
-        leader, members = self._cluster.leader(), self._cluster.members()
-        return (
-            leader is not None
-            and bool(members)
-            and all(
-                process.node.is_ready and process.replica.last_applied == leader.log.last_index for process in members
-            )
-        )
 
     def _is_nothing_claimed(self) -> bool:
         leader = self._cluster.leader()
@@ -152,7 +120,3 @@ class NodesHealing:
                     )
             if process.node.naming.list(SERVICE).hosts != first.node.naming.list(SERVICE).hosts:
                 raise Violation("Heals", f"{process.node_id} and {first.node_id} have different instances")
-
-    def _describe(self) -> str:
-        to_do = ", ".join(task.description for task in self._cluster.tasks) or "nothing"
-        return f"{self._cluster.describe()}; to do: {to_do}"

@@ -1,6 +1,7 @@
 """Clients that use locks with owners over connections, as the Java client does, and the check of their results."""
 
-from contextlib import nullcontext, suppress
+from collections.abc import AsyncIterator
+from contextlib import asynccontextmanager, nullcontext, suppress
 from dataclasses import dataclass, field
 from random import Random
 from typing import Final
@@ -29,6 +30,7 @@ from nacos_core.simulation.nodes.machine import CLIENT_PORT, GRPC_PORT, Process
 CLAIMED_KEY: Final = "claimed"
 LEASES_MS: Final = (300, 2000, 2000, 2000, 600_000)
 WAITS_MS: Final = (-1, 500, 3000, 3000)
+ABANDONED_WAIT_MS: Final = 60_000
 WORK_SECONDS_MAX: Final = 0.5
 SHARE: Final = 0.25
 """Probability of each of these: an owner repeats a request, enters its lock again, or ends without a word."""
@@ -58,10 +60,23 @@ class Owner:
 
     async def live(self) -> None:
         """Run until the work is done or a request has failed."""
+        async with self._connected():
+            await self._work()
+
+    async def abandon(self) -> bool:
+        """Ask for the longest lease and a long wait, and leave without a word. Return whether the node answered."""
+        async with self._connected():
+            await self._ask("ACQUIRE", expiredTime=max(LEASES_MS), waitTime=ABANDONED_WAIT_MS)
+            return True
+        return False
+
+    @asynccontextmanager
+    async def _connected(self) -> AsyncIterator[None]:
+        """Keep a connection during the block. A failed request ends the block."""
         async with trio.open_nursery() as nursery:
             nursery.start_soon(self._session.run)
             with suppress(NacosCoreError):
-                await self._work()
+                yield
             nursery.cancel_scope.cancel()
 
     async def _work(self) -> None:

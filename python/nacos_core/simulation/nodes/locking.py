@@ -86,10 +86,17 @@ class LockClients(ClientPool):
         await trio.sleep(held_ms / 1000)
         return is_done
 
+    async def abandon_claim(self, process: Process) -> bool:
+        """Acquire the lock with owners or join its queue, and close the connection. Return whether that succeeded."""
+        return await self._new_owner(process, self._timeline.rng(f"last owner {self._lives_count}")).abandon()
+
     async def _own(self, process: Process, rng: Random) -> None:
+        await self._new_owner(process, rng).live()
+
+    def _new_owner(self, process: Process, rng: Random) -> Owner:
         self._lives_count += 1
         others = [each for each in self._processes() if each is not process]
-        await Owner(f"owner{self._lives_count}", process, others, rng, is_reentrant=self._is_reentrant).live()
+        return Owner(f"owner{self._lives_count}", process, others, rng, is_reentrant=self._is_reentrant)
 
     async def _hold(self, client: int, process: Process, rng: Random) -> None:
         key, held_ms = rng.choice(LOCK_KEYS), rng.choice(HELD_MS)
