@@ -157,3 +157,20 @@ class AlreadyExists(CommandRefused):
 
     def __init__(self) -> None:
         super().__init__("config already exist")
+
+
+def read_refusal(kind: str, text: str) -> CommandRefused:
+    """Return the error for a refusal in its stored form."""
+    match kind.partition("."):
+        case "cas", _, _:
+            return CasMismatch()
+        case "exists", _, _:
+            return AlreadyExists()
+        case "grays", _, _:
+            return TooManyGrays(text)
+        case "absent", _, _:
+            return GrayAbsent(text)
+        case "quota", _, level:
+            return OverQuota(QuotaLevel(level), text)
+        case _:
+            return CommandRefused(text)

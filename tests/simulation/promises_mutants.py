@@ -162,7 +162,7 @@ def never_repair(patch: pytest.MonkeyPatch) -> None:
 
 
 def forget_failed_commands(patch: pytest.MonkeyPatch) -> None:
-    rewrite(patch, StateMachine._fail, "self.failed_indexes.append(index)", "pass")
+    rewrite(patch, StateMachine.fail, "self.failed_indexes.append(index)", "pass")
 
 
 def compare_only_after_errors(patch: pytest.MonkeyPatch) -> None:
@@ -170,7 +170,7 @@ def compare_only_after_errors(patch: pytest.MonkeyPatch) -> None:
 
 
 def stop_after_any_failed_command(patch: pytest.MonkeyPatch) -> None:
-    rewrite(patch, StateMachine._fail, "if self.hub.damage is not None:", "if True:")
+    rewrite(patch, StateMachine.fail, "if self.hub.damage is not None:", "if True:")
 
 
 def release_any_acquisition(patch: pytest.MonkeyPatch) -> None:

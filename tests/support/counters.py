@@ -5,7 +5,7 @@ from typing import ClassVar
 
 import msgspec
 
-from nacos_core.replication.commands import Command, RawOutcome
+from nacos_core.replication.commands import Command, Parts, RawOutcome, ResourceKey
 from nacos_core.replication.state_machine import StateMachine
 from nacos_core.server.call import Call, Deferred
 from nacos_core.server.endpoint import GET, POST, endpoint
@@ -34,6 +34,9 @@ class Counters:
 class Increment(Command, frozen=True, tag="counter.increment"):
     min_version: ClassVar[int] = 2
     name: str
+
+    def parts(self, state: StateMachine) -> Parts:
+        return (ResourceKey("counter", name=self.name),)
 
     def apply(self, state: StateMachine, index: int, now_ms: int) -> RawOutcome:
         values = state[Counters].values

@@ -5,35 +5,53 @@ the end and have a default, so that all existing logs remain readable.
 """
 
 import hashlib
-from typing import TYPE_CHECKING, Any, ClassVar, Final, Literal, NamedTuple, TypeAlias
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from contextlib import contextmanager
+from typing import Any, ClassVar, Final, Literal, NamedTuple, TypeAlias
 
 import msgspec
 
-from nacos_core.errors import (
-    AlreadyExists,
-    CasMismatch,
-    CommandRefused,
-    GrayAbsent,
-    OutcomeUnknown,
-    OverQuota,
-    QuotaLevel,
-    TooManyGrays,
-)
+from nacos_core.errors import CommandRefused, OutcomeUnknown, read_refusal
 from nacos_core.replication import footprint
 
-if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable, Sequence
+_FAILED: Final = "failed"
+
+
+class Problem(msgspec.Struct, frozen=True):
+    """An outcome other than success. It is stored and sent as the list of its two fields."""
+
+    kind: str
+    text: str = ""
+
+
+class Refusal(Problem, frozen=True):
+    """The command was refused on purpose, and has changed nothing. Its kind selects the error that callers get."""
+
+
+class Failure(Problem, frozen=True):
+    """The command has met an unexpected error, so this member may differ from the others."""
+
+    kind: str = _FAILED
+
+
+class Incomplete(Problem, frozen=True):
+    """The command was applied, except for one of its parts. Callers learn that its outcome is unknown."""
+
+    kind: str = _FAILED
+
+
+NotApplied: TypeAlias = Refusal | Failure
+
+RawOutcome: TypeAlias = str | int | bool | Problem | None
+"""The result of ``Command.apply``: the md5 of a publication, the token of a lock, whether something changed."""
+
+StoredOutcome: TypeAlias = str | int | bool | list[str] | None
+"""The same as plain data, as snapshots contain it and the core returns it."""
 
 Outcome: TypeAlias = str | int | bool | CommandRefused | OutcomeUnknown | None
-"""The outcome of a command: the md5 of a publication, the token of a lock, whether something changed, or a refusal."""
-
-RawOutcome: TypeAlias = str | int | bool | list[str] | None
-"""An outcome as plain data, as stored in snapshots. A refusal is a list of its kind and message."""
+"""The same for the callers of a command."""
 
 encode = msgspec.msgpack.Encoder().encode
-
-_PLAIN: Final = frozenset({str, bytes, int, bool, type(None)})
-
 
 ITEM_BYTES: Final = 1024
 """Memory that a new item may need beyond its own values."""
@@ -44,6 +62,18 @@ class Growth(NamedTuple):
 
     bytes_count: int = 0
     may_use_reserve: bool = False
+
+
+class ResourceKey(msgspec.Struct, frozen=True, gc=False):
+    """Something that a command may change. Features define the kinds. Empty fields do not narrow it."""
+
+    kind: str
+    namespace: str = ""
+    group: str = ""
+    name: str = ""
+
+
+Parts: TypeAlias = Sequence["Command | ResourceKey"]
 
 
 class Command(msgspec.Struct, frozen=True, array_like=True, tag_field="command", gc=False):
@@ -60,23 +90,34 @@ class Command(msgspec.Struct, frozen=True, array_like=True, tag_field="command",
     """What it needs of the memory for stored data (docs/limits.md). Commands that keep applications and accounts
     working may use the reserve. Removals and upkeep of a bounded size need nothing."""
 
+    is_follow_up: ClassVar[bool] = False
+    """Whether it only continues what an earlier command began. That one has passed the checks in its place."""
+
+    def parts(self, state: Any) -> Parts:
+        """Return the commands that it contains, and the resources that it may change apart from them.
+
+        Every command defines this. Its checks, its need of memory and the version that it needs follow from it.
+        """
+        raise TypeError(f"{type(self).__name__} must declare its parts")
+
     def growth(self, state: Any) -> Growth:
-        """Return what it adds to the state. Override this if that does not follow from ``need`` and its own size."""
+        """Return what it adds to the state: as much as the commands that it contains, or else its own size."""
+        contained = [each for each in self.parts(state) if isinstance(each, Command)]
+        return sum_growth(contained, state) if contained else self.growth_by_size()
+
+    def growth_by_size(self) -> Growth:
+        """Return the growth that follows from ``need`` and its own size."""
         if self.need == "nothing":
             return Growth()
         return Growth(footprint.of_value(self) + ITEM_BYTES, self.need == "reserve")
 
     def needed_version(self) -> int:
-        """Return the version that all members must have. Override this if a later version has added a field."""
+        """Return the version that its own fields need. ``find_needed_version`` adds that of its parts."""
         return self.min_version
-
-    def encoded_parts(self) -> "Sequence[bytes]":
-        """Return the commands that this one carries as bytes. They need their versions too."""
-        return ()
 
     def was_refused(self, outcome: RawOutcome) -> bool:
         """Return whether an outcome means that nothing has changed, so that older programs may skip this command."""
-        return isinstance(outcome, list) and outcome[0] != "failed"
+        return isinstance(outcome, Refusal)
 
     def for_older_members(self) -> "Command | None":
         """Return the command to use while the cluster refuses this one: the same change without an optional part."""
@@ -93,19 +134,12 @@ class Command(msgspec.Struct, frozen=True, array_like=True, tag_field="command",
             index, now_ms: of its entry in the log.
 
         Raises:
-            CommandRefused, ValueError: the command is refused, and has changed nothing.
+            CommandRefused: like the outcome ``Refusal``. Any other error is a ``Failure``.
         """
         raise TypeError(f"{type(self).__name__} must define how it is applied")
 
-    def config_changes(self, state: Any) -> "Sequence[Command] | None":
-        """Return the plain commands for configurations that this one amounts to, for their review (docs/review.md).
-
-        None: unknown, so protected namespaces refuse it.
-        """
-        return None
-
     def unwrap(self) -> "Command":
-        """Return the command that is validated and audited: this one, unless it only carries another one."""
+        """Return the command that the audit log names: this one, unless it only carries another one."""
         return self
 
     def describe(self) -> tuple[str, str] | None:
@@ -121,29 +155,49 @@ class Command(msgspec.Struct, frozen=True, array_like=True, tag_field="command",
         return self.digest(state, now_ms)
 
 
-def sum_growth(parts: "Iterable[Command]", state: Any) -> Growth:
+def walk(command: Command, state: Any, stop: Callable[[Command], bool] | None = None) -> Iterator[Command]:
+    """Yield a command and all commands inside it. Those that ``stop`` selects are yielded without their parts."""
+    yield command
+    if stop is None or not stop(command):
+        for part in command.parts(state):
+            if isinstance(part, Command):
+                yield from walk(part, state, stop)
+
+
+def find_resources(
+    command: Command, state: Any, stop: Callable[[Command], bool] | None = None
+) -> Iterator[ResourceKey]:
+    """Yield the resources that a command may change, except through the commands that ``stop`` selects."""
+    if stop is None or not stop(command):
+        for part in command.parts(state):
+            if isinstance(part, Command):
+                yield from find_resources(part, state, stop)
+            else:
+                yield part
+
+
+def find_needed_version(command: Command, state: Any) -> int:
+    """Return the highest version that a command needs, or any command inside it."""
+    needed = command.needed_version()
+    for part in command.parts(state):
+        if isinstance(part, Command):
+            needed = max(needed, find_needed_version(part, state))
+    return needed
+
+
+def sum_growth(parts: Iterable[Command], state: Any) -> Growth:
     """Return what several commands add together."""
     adding = [growth for each in parts if (growth := each.growth(state)).bytes_count]
     return Growth(sum(each.bytes_count for each in adding), all(each.may_use_reserve for each in adding))
 
 
-def find_needed_version(value: object, decode: "Callable[[bytes], Command]") -> int:
-    """Return the highest version that a command needs, or any command inside it."""
-    own = 0
-    parts: Sequence[object] = ()
-    if isinstance(value, msgspec.Struct):
-        parts = msgspec.structs.astuple(value)
-        if isinstance(value, Command):
-            own = value.needed_version()
-            if encoded := value.encoded_parts():
-                parts = [*parts, *map(decode, encoded)]
-    elif isinstance(value, list | tuple):
-        parts = value
-    elif isinstance(value, dict):
-        parts = list(value.values())
-    if _PLAIN.issuperset(map(type, parts)):  # nearly every write ends here
-        return own
-    return max(own, *(find_needed_version(each, decode) for each in parts if type(each) not in _PLAIN))
+@contextmanager
+def refuse_invalid() -> Iterator[None]:
+    """Turn a ``ValueError`` into a refusal. Use it only around a check that reports invalid input in this way."""
+    try:
+        yield
+    except ValueError as error:
+        raise CommandRefused(str(error)) from None
 
 
 def md5(content: bytes) -> str:
@@ -156,24 +210,14 @@ def digest_of(value: object) -> str | None:
     return md5(encode(value)) if value else None
 
 
-def read_outcome(raw: RawOutcome) -> Outcome:
+def from_core(outcome: StoredOutcome) -> RawOutcome:
+    """Convert an outcome of the core, which returns a refusal in its stored form."""
+    return Refusal(*outcome) if isinstance(outcome, list) else outcome
+
+
+def read_outcome(stored: StoredOutcome) -> Outcome:
     """Convert a stored outcome for the callers of a command."""
-    match raw:
-        case ["cas", _]:
-            return CasMismatch()
-        case ["exists", _]:
-            return AlreadyExists()
-        case ["grays", text]:
-            return TooManyGrays(text)
-        case ["absent", text]:
-            return GrayAbsent(text)
-        case [str(kind), text] if kind.startswith("quota."):
-            return OverQuota(QuotaLevel(kind.removeprefix("quota.")), text)
-        case ["failed", text]:
-            return OutcomeUnknown(f"outcome unknown: {text}")
-        case [_, text]:
-            return CommandRefused(text)
-        case str() | int() | None:
-            return raw
-        case _:
-            raise ValueError(f"not an outcome: {raw!r}")
+    if not isinstance(stored, list):
+        return stored
+    kind, text = stored
+    return OutcomeUnknown(f"outcome unknown: {text}") if kind == _FAILED else read_refusal(kind, text)

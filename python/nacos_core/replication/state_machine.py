@@ -2,7 +2,7 @@
 
 It is deterministic and uses no clock and no randomness.
 
-An invalid command results in a refusal as its outcome. A command that is unknown or fails unexpectedly does not prevent
+A command that refuses has a refusal as its outcome. One that is unknown or raises any other error does not prevent
 later ones either, because it may fail on every member. It is recorded, so that the members compare their state at once.
 The node stops only at a command of a newer version (``versions``), or one that damages the stores (``fatal_entries``).
 """
@@ -20,7 +20,7 @@ from nacos_core._core import EntryRun
 from nacos_core.common.names import Key
 from nacos_core.errors import ApplyFailed, CommandRefused
 from nacos_core.replication import snapshot
-from nacos_core.replication.commands import Command, RawOutcome
+from nacos_core.replication.commands import Command, Failure, Problem, RawOutcome, Refusal, StoredOutcome
 from nacos_core.replication.fatal_entries import FatalEntries, FatalRecord
 from nacos_core.replication.log_time import LogTime
 from nacos_core.replication.stream import Stream
@@ -28,7 +28,6 @@ from nacos_core.replication.versions import VersionState
 
 if TYPE_CHECKING:
     from nacos_core._core import Hub
-    from nacos_core.replication.events import Event
     from nacos_core.system.clock import WallClock
 
 _logger = logging.getLogger(__name__)
@@ -40,7 +39,13 @@ AnyPart = TypeVar("AnyPart")
 
 @cache
 def make_decoder(commands: tuple[type[Command], ...]) -> Callable[[bytes | msgspec.Raw], Command]:
-    """Return a function that decodes these commands. It raises ``msgspec.DecodeError`` for all others."""
+    """Return a function that decodes these commands. It raises ``msgspec.DecodeError`` for all others.
+
+    Raises:
+        TypeError: one of them does not declare its parts.
+    """
+    if undeclared := [each.__name__ for each in commands if each.parts is Command.parts]:
+        raise TypeError(f"every command must define `parts`, and these do not: {', '.join(undeclared)}")
     return msgspec.msgpack.Decoder(Union[commands]).decode  # noqa: UP007 - the types are known only at run time
 
 
@@ -73,8 +78,6 @@ class StateMachine:
         self.failed_indexes: deque[int] = deque(maxlen=FAILURES_KEPT_COUNT)
         """Log indexes of the latest of them."""
         self.on_failure: Callable[[], None] = lambda: None
-        self.announce: Callable[[Event], None] = lambda event: None
-        """Commands call this while they are applied."""
         self.intercept: Callable[[Command, int, int], RawOutcome] | None = None
         """If set, it gets every command of the log instead of ``apply_command``, except most publications."""
         self.intercepted_namespaces: frozenset[str] = frozenset()
@@ -93,31 +96,32 @@ class StateMachine:
     def __getitem__(self, kind: type[AnyPart]) -> AnyPart:
         return cast("AnyPart", self._parts[kind])
 
-    def apply(self, batch: Sequence[tuple[int, int, bytes | msgspec.Raw]]) -> list[RawOutcome]:
+    def apply(self, batch: Sequence[tuple[int, int, bytes | msgspec.Raw]]) -> list[StoredOutcome]:
         """Apply commands, given with their log indexes and timestamps, in order."""
-        outcomes: list[RawOutcome] = []
+        outcomes: list[StoredOutcome] = []
         while len(outcomes) < len(batch):
             if isinstance(batch, EntryRun) and not self.fatal_entries.has_any_from(batch.last_index - len(batch) + 1):
                 outcomes += self._publish(batch, len(outcomes))
                 if len(outcomes) == len(batch):
                     break
-            outcomes.append(self._apply_entry(*batch[len(outcomes)]))
+            outcome = self._apply_entry(*batch[len(outcomes)])
+            outcomes.append([outcome.kind, outcome.text] if isinstance(outcome, Problem) else outcome)
         return outcomes
 
     def apply_command(self, command: Command, index: int, stamped_ms: int) -> RawOutcome:
         """Apply one command, or a part of one."""
         try:
             return command.apply(self, index, stamped_ms)
-        except (ValueError, CommandRefused) as error:
-            return ["refused", str(error)]
+        except CommandRefused as error:
+            return Refusal("refused", str(error))
         except Exception as error:
-            return self._fail(index, error)
+            return self.fail(index, error)
 
     def shift_time(self, shift_ms: int, now_ms: int) -> None:
         """See ``LogTime.shift``."""
         self._time.shift(shift_ms, now_ms, self._parts.values())
 
-    def _publish(self, run: EntryRun, first: int) -> Sequence[RawOutcome]:
+    def _publish(self, run: EntryRun, first: int) -> Sequence[StoredOutcome]:
         """Let the core apply the publications from a position of a run up to the next other command."""
         index = run.last_index - len(run) + 1 + first
         try:
@@ -129,12 +133,12 @@ class StateMachine:
         try:
             self._note_configs(changed)
         except Exception as error:
-            self._fail(index + len(published) - 1, error)
+            self.fail(index + len(published) - 1, error)
         return published
 
     def _apply_entry(self, index: int, stamped_ms: int, entry: bytes | msgspec.Raw) -> RawOutcome:
         if index in self.fatal_entries.record.skipped:
-            return self._fail(index, ApplyFailed("this entry has stopped the node twice, so it is skipped"))
+            return self.fail(index, ApplyFailed("this entry has stopped the node twice, so it is skipped"))
         versions = self[VersionState]
         encoded = versions.apply(entry)
         if encoded is None:
@@ -147,10 +151,10 @@ class StateMachine:
         except ApplyFailed:
             raise
         except Exception as error:
-            return self._fail(index, error)
+            return self.fail(index, error)
         return outcome
 
-    def _fail(self, index: int, error: Exception) -> RawOutcome:
+    def fail(self, index: int, error: Exception) -> Failure:
         """Record an unexpected error. The command may be half applied here, and fully applied on other members."""
         if self.hub.damage is not None:
             raise self._stop(index, index, error) from error
@@ -158,7 +162,7 @@ class StateMachine:
         self.failures_count += 1
         self.failed_indexes.append(index)
         self.on_failure()
-        return ["failed", f"the change failed unexpectedly on this server ({type(error).__name__}), see its log"]
+        return Failure(text=f"the change failed unexpectedly on this server ({type(error).__name__}), see its log")
 
     def _stop(self, first: int, last: int, error: Exception) -> ApplyFailed:
         self.fatal_entries.note(first, last)

@@ -7,7 +7,7 @@ import msgspec
 from nacos_core.features.accounts.access_tokens import AccessToken
 from nacos_core.features.accounts.rules import ADMINISTRATOR_ROLE
 from nacos_core.features.accounts.state import Accounts, Administrator, Permission
-from nacos_core.replication.commands import Command, RawOutcome, digest_of, md5
+from nacos_core.replication.commands import Command, Parts, RawOutcome, ResourceKey, digest_of, md5
 
 if TYPE_CHECKING:
     from nacos_core.replication.state_machine import StateMachine
@@ -17,6 +17,9 @@ class _OfUser(Command, frozen=True):
     """A change of one user."""
 
     user: str
+
+    def parts(self, state: "StateMachine") -> Parts:
+        return (ResourceKey("user", name=self.user),)
 
     def describe(self) -> tuple[str, str]:
         return f"user {self.user}", ""
@@ -31,6 +34,9 @@ class _OfBinding(Command, frozen=True):
 
     role: str
     user: str
+
+    def parts(self, state: "StateMachine") -> Parts:
+        return (ResourceKey("role", name=self.role),)
 
     def describe(self) -> tuple[str, str]:
         return f"role {self.role}", f"user {self.user}" if self.user else "all users"
@@ -47,6 +53,9 @@ class _OfPermission(Command, frozen=True):
     """``namespace:group:type/name``; ``*`` matches any text."""
     action: str
     """r, w, rw or v."""
+
+    def parts(self, state: "StateMachine") -> Parts:
+        return (ResourceKey("role", name=self.role),)
 
     def describe(self) -> tuple[str, str]:
         return f"role {self.role}", f"{self.action} {self.resource}"
@@ -108,6 +117,9 @@ class RemoveUser(_OfUser, frozen=True, tag="user.remove"):
 
     need = "nothing"
 
+    def parts(self, state: "StateMachine") -> Parts:
+        return ResourceKey("user", name=self.user), ResourceKey("role")
+
     def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
         state[Accounts].remove_user(self.user)
         return None
@@ -133,6 +145,9 @@ class UnbindRole(_OfBinding, frozen=True, tag="role.unbind"):
     """Remove a role from a user. If ``user`` is empty, remove the role from all users and delete its permissions."""
 
     need = "nothing"
+
+    def parts(self, state: "StateMachine") -> Parts:
+        return ResourceKey("role", name=self.role), ResourceKey("token")
 
     def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
         state[Accounts].unbind(self.role, self.user)
@@ -177,6 +192,9 @@ class AddToken(Command, frozen=True, tag="token.add"):
     """Digest of the secret, which only the creator knows."""
     expires_ms: int
 
+    def parts(self, state: "StateMachine") -> Parts:
+        return ResourceKey("token", name=self.name), ResourceKey("role")
+
     def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
         state[Accounts].add_token(AccessToken(self.name, self.role, self.secret_digest, now_ms, self.expires_ms))
         return None
@@ -197,6 +215,9 @@ class RemoveToken(Command, frozen=True, tag="token.remove"):
     need = "nothing"
 
     name: str
+
+    def parts(self, state: "StateMachine") -> Parts:
+        return ResourceKey("token", name=self.name), ResourceKey("role")
 
     def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
         return state[Accounts].remove_token(self.name)

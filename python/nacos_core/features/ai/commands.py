@@ -6,10 +6,22 @@ import msgspec
 
 from nacos_core.features.ai.state import Resource, Resources
 from nacos_core.features.config.commands import Transaction
-from nacos_core.replication.commands import Command, Growth, RawOutcome, digest_of
+from nacos_core.replication.commands import (
+    Command,
+    Growth,
+    NotApplied,
+    Parts,
+    RawOutcome,
+    Refusal,
+    ResourceKey,
+    digest_of,
+)
 
 if TYPE_CHECKING:
     from nacos_core.replication.state_machine import StateMachine
+
+AI_RESOURCE: Final = "AI resource"
+"""The kind in ``ResourceKey``. Its group is the kind in the registry."""
 
 
 class ChangeResource(Command, frozen=True, tag="ai.change"):
@@ -28,31 +40,34 @@ class ChangeResource(Command, frozen=True, tag="ai.change"):
     transaction: Transaction | None = None
     """Changes of the configurations that gateways read. Either both parts are applied, or none."""
 
+    def parts(self, state: "StateMachine") -> Parts:
+        parts: list[Command | ResourceKey] = [ResourceKey(AI_RESOURCE, self.namespace, self.kind, self.name)]
+        if self.resource is not None and self.resource.key != (self.namespace, self.kind, self.name):  # a new name
+            parts.append(ResourceKey(AI_RESOURCE, *self.resource.key))
+        return parts if self.transaction is None else [*parts, self.transaction]
+
     def growth(self, state: "StateMachine") -> Growth:
         stored, resource = state[Resources].get((self.namespace, self.kind, self.name)), self.resource
         if resource is None:
             return Growth()
         if stored is None or any(each.files or not stored.find(each.name) for each in resource.versions):
-            return super().growth(state)
+            return self.growth_by_size()
         if len(resource.versions) < len(stored.versions):
             return Growth()
-        return Growth(super().growth(state).bytes_count, may_use_reserve=True)  # it may withdraw a version or a grant
+        return Growth(self.growth_by_size().bytes_count, may_use_reserve=True)  # it may withdraw a version or a grant
 
     def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
         resources, key = state[Resources], (self.namespace, self.kind, self.name)
         stored = resources.get(key)
         if (0 if stored is None else stored.revision) != self.revision:
-            return ["cas", ""]
+            return Refusal("cas")
         resources.check(key, self.resource)
-        if self.transaction is not None and (refusal := state.apply_command(self.transaction, index, now_ms)):
-            return refusal
+        outcome = None if self.transaction is None else state.apply_command(self.transaction, index, now_ms)
+        if isinstance(outcome, NotApplied):
+            return outcome
         revision = max(index, self.revision + 1)
         resources.put(key, None if self.resource is None else msgspec.structs.replace(self.resource, revision=revision))
-        return None
-
-    def config_changes(self, state: "StateMachine") -> list[Command]:
-        parts = self.transaction
-        return [] if parts is None else [*parts.publications, *parts.others]
+        return outcome
 
     def describe(self) -> tuple[str, str]:
         return f"{self.kind} {self.namespace}/{self.name}", self.action

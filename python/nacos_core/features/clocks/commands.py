@@ -2,7 +2,7 @@
 
 from typing import TYPE_CHECKING, ClassVar
 
-from nacos_core.replication.commands import Command, RawOutcome
+from nacos_core.replication.commands import Command, Parts, RawOutcome, ResourceKey
 
 if TYPE_CHECKING:
     from nacos_core.replication.state_machine import StateMachine
@@ -15,9 +15,10 @@ class ShiftTime(Command, frozen=True, tag="time.shift"):
     min_version: ClassVar[int] = 3
     shift_ms: int
 
+    def parts(self, state: "StateMachine") -> Parts:
+        """Return the time. The dates that features have stored move with it."""
+        return (ResourceKey("time"),)
+
     def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
         state.shift_time(self.shift_ms, now_ms)
         return None
-
-    def config_changes(self, state: "StateMachine") -> tuple[()]:
-        return ()

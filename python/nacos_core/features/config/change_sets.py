@@ -10,9 +10,19 @@ import msgspec
 from nacos_core.common.names import Key
 from nacos_core.errors import CommandRefused, ConfigRefused
 from nacos_core.features.config.attributes import ATTRIBUTES
-from nacos_core.features.config.commands import PublishConfig, RemoveConfig
+from nacos_core.features.config.commands import PublishConfig, RemoveConfig, report_part
 from nacos_core.features.namespaces.commands import CreateNamespace
-from nacos_core.replication.commands import ITEM_BYTES, Command, Growth, RawOutcome, encode, md5, sum_growth
+from nacos_core.replication.commands import (
+    Command,
+    Parts,
+    Problem,
+    RawOutcome,
+    Refusal,
+    ResourceKey,
+    encode,
+    md5,
+    refuse_invalid,
+)
 
 if TYPE_CHECKING:
     from nacos_core._core import ConfigView, Hub
@@ -116,6 +126,7 @@ class ApplyChanges(Command, frozen=True, tag="config.apply"):
     """
 
     min_version = 2
+    need = "nothing"
 
     changes: list[Change]
     message: str = ""
@@ -130,17 +141,15 @@ class ApplyChanges(Command, frozen=True, tag="config.apply"):
     compared_event_id: int | None = None
     """The last event of the history at a time after which the proposer has found all revisions to be right."""
 
-    def growth(self, state: "StateMachine") -> Growth:
-        """Return what the publications and the namespaces add. The records have a limit of their own."""
-        return Growth(sum_growth(self.parts(), state).bytes_count + ITEM_BYTES * len(self.new_namespaces))
+    def parts(self, state: "StateMachine") -> Parts:
+        return *self._creations(), *self.edits(), ResourceKey("apply")
 
-    def parts(self) -> list[PublishConfig | RemoveConfig]:
-        """Return the publications and removals. The node that proposes the set checks their contents first."""
+    def edits(self) -> list[PublishConfig | RemoveConfig]:
+        """Return the publications and removals."""
         return [each.command for each in self.changes]
 
-    def config_changes(self, state: "StateMachine") -> list[PublishConfig | RemoveConfig]:
-        """Return the changes that a reviewer sees."""
-        return self.parts()
+    def _creations(self) -> list[CreateNamespace]:
+        return [CreateNamespace(namespace, namespace) for namespace in self.new_namespaces]
 
     def namespaces(self) -> list[str]:
         """Return the namespaces that it changes, sorted."""
@@ -161,11 +170,11 @@ class ApplyChanges(Command, frozen=True, tag="config.apply"):
 
     def check_limits(self) -> None:
         """Raise ``ConfigRefused`` for a set that is empty or too large, or names a configuration twice."""
-        sizes = (len(each.content) + len(each.schema or "") for each in self.parts() if isinstance(each, PublishConfig))
+        sizes = (len(each.content) + len(each.schema or "") for each in self.edits() if isinstance(each, PublishConfig))
         self.check_counts(len(self.changes), len(self.guards), sum(sizes))
         if not self.changes and not self.new_namespaces:
             raise ConfigRefused("this apply has no changes")
-        for key, count in Counter(each.key for each in self.parts()).most_common(1):
+        for key, count in Counter(each.key for each in self.edits()).most_common(1):
             if count > 1:
                 raise ConfigRefused(f"this apply changes {'/'.join(key)} {count} times: name it once")
 
@@ -190,10 +199,10 @@ class ApplyChanges(Command, frozen=True, tag="config.apply"):
             return None  # the history has dropped some
         return {(each.namespace, each.group, each.data_id) for each in events}
 
-    def find_refusal(self, hub: "Hub") -> list[str] | None:
+    def find_refusal(self, hub: "Hub") -> Refusal | None:
         """Return the outcome with which it would be refused now, or None."""
         if conflict := next(filter(None, self.compare(hub, self._find_touched(hub))), None):
-            return ["cas", conflict]
+            return Refusal("cas", conflict)
         # A new configuration takes the place of a removed one of its group, so it is checked under that name.
         freed: dict[tuple[str, str], list[Key]] = {}
         for each in self.changes:
@@ -204,28 +213,32 @@ class ApplyChanges(Command, frozen=True, tag="config.apply"):
             if isinstance(command := each.command, PublishConfig):
                 places = None if each.base else freed.get(command.key[:2])
                 wanted.append((*(places.pop() if places else command.key), command.content))
-        return hub.configs.check_quotas(wanted)
+        refusal = hub.configs.check_quotas(wanted)
+        return None if refusal is None else Refusal(*refusal)
 
     def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
-        self.check_limits()
-        if any(isinstance(each, PublishConfig) and (each.cas_md5 or each.create_only) for each in self.parts()):
+        with refuse_invalid():
+            self.check_limits()
+        if any(isinstance(each, PublishConfig) and (each.cas_md5 or each.create_only) for each in self.edits()):
             raise CommandRefused("the publications of a set cannot have conditions of their own")
         if refusal := self.find_refusal(state.hub):
             return refusal
-        for namespace in self.new_namespaces:
-            CreateNamespace(namespace, namespace).apply(state, index, now_ms)
-        configs, applied = state.hub.configs, []
+        for creation in self._creations():
+            creation.apply(state, index, now_ms)  # its outcome is whether the namespace is new
+        configs, applied, incomplete = state.hub.configs, [], None
         first_id = configs.last_event_id
         for each in sorted(self.changes, key=lambda each: isinstance(each.command, PublishConfig)):
             last_id, key = configs.last_event_id, each.command.key
-            each.command.apply(state, index, now_ms)
+            if isinstance(outcome := each.command.apply(state, index, now_ms), Problem):
+                incomplete = report_part(state, index, each.command, outcome)
             if configs.last_event_id != last_id:
                 revision = revision_of(configs.get(*key))
                 operation = "I" if not each.base else "U" if revision else "D"
                 applied.append(AppliedChange(key, operation, configs.last_event_id, revision))
         if self.message:
             configs.annotate(first_id, self.message)
-        return state[Applies].add(now_ms, self, applied)
+        id = state[Applies].add(now_ms, self, applied)
+        return incomplete or id
 
     def describe(self) -> tuple[str, str]:
         undone = f", takes back apply {self.undoes}" if self.undoes else ""

@@ -1,18 +1,40 @@
 """Commands of the log for configurations, gray releases, their history and quotas."""
 
+from collections.abc import Sequence
 from enum import IntEnum
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Any, Final, Literal, NamedTuple
 
 import msgspec
 
 from nacos_core.common.names import Key
+from nacos_core.errors import CommandRefused
 from nacos_core.features.config.quotas import QuotaDefaults, Quotas
 from nacos_core.features.config.releases import find_release
 from nacos_core.features.naming.commands import ChangeMetadata, DeregisterPersistent, RegisterPersistent
-from nacos_core.replication.commands import ITEM_BYTES, Command, Growth, RawOutcome, digest_of, encode, md5, sum_growth
+from nacos_core.replication.commands import (
+    ITEM_BYTES,
+    Command,
+    Growth,
+    Incomplete,
+    Parts,
+    Problem,
+    RawOutcome,
+    Refusal,
+    ResourceKey,
+    digest_of,
+    encode,
+    from_core,
+    md5,
+    refuse_invalid,
+    walk,
+)
 
 if TYPE_CHECKING:
+    from nacos_core._core import Configs, ConfigView
     from nacos_core.replication.state_machine import StateMachine
+
+CONFIGURATION: Final = "configuration"
+"""The kind of resource of a configuration with its gray releases and its history."""
 
 _MESSAGES_VERSION: Final = 2
 _KIND_VERSIONS: Final = {"tagv2": 2, "tagv2-multi": 2}
@@ -28,6 +50,16 @@ class Omitted(IntEnum):
     DESCRIPTION = 2
     USE = 4
     EFFECT = 8
+
+
+class NewVersion(NamedTuple):
+    """A content that a command would give to clients, with the schema that then applies to it."""
+
+    content: bytes
+    type: str
+    encrypted_data_key: str
+    schema: str | None
+    schema_source: Literal["command", "formal version", "history"]
 
 
 class _OfConfig(Command, frozen=True):
@@ -49,12 +81,24 @@ class _OfConfig(Command, frozen=True):
         return state.hub.configs.md5(*self.key) or None
 
 
-class _Edit(_OfConfig, frozen=True):
-    """A change that the history records. Its last field is ``message``: the reason that its author gave."""
+class ConfigEdit(_OfConfig, frozen=True):
+    """A plain change of one configuration. Its last field is ``message``: the reason that its author gave."""
 
     @property
     def _message(self) -> str:
         return self.message  # type: ignore[attr-defined, no-any-return]  # a field of this class would come first
+
+    def parts(self, state: "StateMachine") -> Parts:
+        return (ResourceKey(CONFIGURATION, self.namespace, self.group, self.data_id),)
+
+    def new_version(self, configs: "Configs") -> NewVersion | None:
+        """Return what clients would get, for validation and protections; None if it gives them no content."""
+        raise TypeError(f"{type(self).__name__} must declare its new version")
+
+    def replaced_versions(self, configs: "Configs") -> list["ConfigView"]:
+        """Return the stored versions whose clients would get the new one."""
+        formal = configs.get(*self.key)
+        return [] if formal is None else [formal]
 
     def needed_version(self) -> int:
         return _MESSAGES_VERSION if self._message else 0
@@ -77,7 +121,7 @@ class _Edit(_OfConfig, frozen=True):
         raise TypeError(f"{type(self).__name__} must define its change")
 
 
-class _OfGray(_Edit, frozen=True):
+class _OfGray(ConfigEdit, frozen=True):
     """A change of one gray release."""
 
     name: str
@@ -90,7 +134,7 @@ class _OfGray(_Edit, frozen=True):
         return None if release is None else release.config.md5
 
 
-class PublishConfig(_Edit, frozen=True, tag="config.publish"):
+class PublishConfig(ConfigEdit, frozen=True, tag="config.publish"):
     """Create or replace a configuration. If ``cas_md5`` is not empty, the current content must have this md5.
 
     Omitted attributes keep their current value at the time when the command is applied. ``omitted`` names those that
@@ -116,6 +160,16 @@ class PublishConfig(_Edit, frozen=True, tag="config.publish"):
     """
     message: str = ""
 
+    def new_version(self, configs: "Configs") -> NewVersion:
+        is_kept = self.schema is None and not self.create_only
+        if is_kept and (kept := configs.kept_schema(*self.key, self.type)):
+            type, schema = kept
+            return NewVersion(self.content, type, self.encrypted_data_key, schema, "formal version")
+        return NewVersion(self.content, self.type, self.encrypted_data_key, self.schema, "command")
+
+    def replaced_versions(self, configs: "Configs") -> list["ConfigView"]:
+        return [] if self.create_only else super().replaced_versions(configs)
+
     def growth(self, state: "StateMachine") -> Growth:
         return Growth(len(self.content) + len(self.schema or "") + len(self.encrypted_data_key) + 2 * ITEM_BYTES)
 
@@ -129,13 +183,13 @@ class PublishConfig(_Edit, frozen=True, tag="config.publish"):
         outcome, has_changed = state.hub.configs.publish(now_ms, encode(plain))
         if has_changed:
             state.note_config(self.key)
-        return outcome
+        return outcome if isinstance(outcome, str) else Refusal(*outcome)
 
     def digest_after(self, state: "StateMachine", now_ms: int) -> str | None:
         return md5(self.content)  # the store may already hold a later publication
 
 
-class RemoveConfig(_Edit, frozen=True, tag="config.remove"):
+class RemoveConfig(ConfigEdit, frozen=True, tag="config.remove"):
     """Remove a configuration. Removing a missing one has no effect."""
 
     need = "nothing"
@@ -143,6 +197,9 @@ class RemoveConfig(_Edit, frozen=True, tag="config.remove"):
     source_user: str | None = None
     source_ip: str | None = None
     message: str = ""
+
+    def new_version(self, configs: "Configs") -> None:
+        return None
 
     def _edit(self, state: "StateMachine", now_ms: int) -> RawOutcome:
         is_removed = state.hub.configs.remove(
@@ -172,34 +229,49 @@ class PublishGray(_OfGray, frozen=True, tag="gray.publish"):
     source_ip: str | None = None
     message: str = ""
 
+    def new_version(self, configs: "Configs") -> NewVersion:
+        return _new_release(self, configs.get(*self.key))
+
+    def replaced_versions(self, configs: "Configs") -> list["ConfigView"]:
+        release = find_release(configs, self.key, self.name)
+        return super().replaced_versions(configs) + ([] if release is None else [release.config])
+
     def needed_version(self) -> int:
         return max(super().needed_version(), _KIND_VERSIONS.get(self.kind, 0))
 
     def _edit(self, state: "StateMachine", now_ms: int) -> RawOutcome:
-        outcome = state.hub.configs.publish_gray(
-            *self.key,
-            self.name,
-            self.priority,
-            self.kind,
-            self.rule,
-            self.content,
-            self.type,
-            now_ms=now_ms,
-            cas_md5=self.cas_md5,
-            encrypted_data_key=self.encrypted_data_key,
-            application=self.application,
-            source_user=self.source_user,
-            source_ip=self.source_ip,
-        )
+        with refuse_invalid():  # the rule
+            outcome = state.hub.configs.publish_gray(
+                *self.key,
+                self.name,
+                self.priority,
+                self.kind,
+                self.rule,
+                self.content,
+                self.type,
+                now_ms=now_ms,
+                cas_md5=self.cas_md5,
+                encrypted_data_key=self.encrypted_data_key,
+                application=self.application,
+                source_user=self.source_user,
+                source_ip=self.source_ip,
+            )
         if isinstance(outcome, str):
             state.note_gray(self.key)
-        return outcome
+        return from_core(outcome)
 
 
 class WithGray(Command, frozen=True):
-    """Base of the commands of other features that publish a gray release. They are validated like that release."""
+    """Base of the commands of other features that publish a gray release, and promote it later by themselves."""
 
     release: PublishGray
+
+    def final_publication(self, configs: "Configs") -> PublishConfig:
+        """Return the publication that the promotion will amount to."""
+        release, formal = self.release, configs.get(*self.release.key)
+        type = release.type or (formal.type if formal else "text")
+        kept: dict[str, Any] = formal.attributes() if formal else {}
+        return PublishConfig(*release.key, release.content, type, encrypted_data_key=release.encrypted_data_key, **kept)
 
 
 class RemoveGray(_OfGray, frozen=True, tag="gray.remove"):
@@ -210,6 +282,9 @@ class RemoveGray(_OfGray, frozen=True, tag="gray.remove"):
     source_user: str | None = None
     source_ip: str | None = None
     message: str = ""
+
+    def new_version(self, configs: "Configs") -> None:
+        return None
 
     def _edit(self, state: "StateMachine", now_ms: int) -> RawOutcome:
         is_removed = state.hub.configs.remove_gray(
@@ -230,6 +305,10 @@ class PromoteGray(_OfGray, frozen=True, tag="gray.promote"):
     source_ip: str | None = None
     message: str = ""
 
+    def new_version(self, configs: "Configs") -> NewVersion | None:
+        release = find_release(configs, self.key, self.name)
+        return None if release is None else _new_release(release.config, configs.get(*self.key))
+
     def _edit(self, state: "StateMachine", now_ms: int) -> RawOutcome:
         outcome = state.hub.configs.promote_gray(
             *self.key,
@@ -241,7 +320,7 @@ class PromoteGray(_OfGray, frozen=True, tag="gray.promote"):
         )
         if isinstance(outcome, str):
             state.note_config(self.key)
-        return outcome
+        return from_core(outcome)
 
     def digest(self, state: "StateMachine", now_ms: int) -> str | None:
         return _OfConfig.digest(self, state, now_ms)
@@ -261,13 +340,16 @@ class TrimHistory(Command, frozen=True, tag="history.trim"):
     after_id: int
     scan_count: int
 
+    def parts(self, state: "StateMachine") -> Parts:
+        return (ResourceKey("history"),)
+
     def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
         return str(
             state.hub.configs.trim_history(self.before_ms, self.keep_count, self.after_id, self.scan_count) or ""
         )
 
 
-class RollbackConfig(_Edit, frozen=True, tag="config.rollback"):
+class RollbackConfig(ConfigEdit, frozen=True, tag="config.rollback"):
     """Restore the state of a configuration before one of its history events. Refused if that state is unknown."""
 
     event_id: int
@@ -275,20 +357,28 @@ class RollbackConfig(_Edit, frozen=True, tag="config.rollback"):
     source_ip: str | None = None
     message: str = ""
 
+    def new_version(self, configs: "Configs") -> NewVersion | None:
+        event = configs.history_event(self.event_id)
+        if event is None or event.operation == "I":
+            return None  # it will be refused, or removes the configuration
+        old = event.config
+        return NewVersion(old.content, old.type, old.encrypted_data_key, old.schema, "history")
+
     def growth(self, state: "StateMachine") -> Growth:
         event = state.hub.configs.history_event(self.event_id)
         return Growth(ITEM_BYTES + (0 if event is None else len(event.config.content)))
 
     def _edit(self, state: "StateMachine", now_ms: int) -> RawOutcome:
-        outcome, is_changed = state.hub.configs.roll_back(
-            *self.key, self.event_id, now_ms=now_ms, source_user=self.source_user, source_ip=self.source_ip
-        )
+        with refuse_invalid():
+            outcome, is_changed = state.hub.configs.roll_back(
+                *self.key, self.event_id, now_ms=now_ms, source_user=self.source_user, source_ip=self.source_ip
+            )
         if is_changed:
             state.note_config(self.key)
-        return is_changed if outcome is None else outcome
+        return is_changed if outcome is None else from_core(outcome)
 
 
-class DescribeConfig(_Edit, frozen=True, tag="config.describe"):
+class DescribeConfig(ConfigEdit, frozen=True, tag="config.describe"):
     """Change description and tags of a configuration, but not its content.
 
     None keeps a value, an empty text removes it.
@@ -299,6 +389,9 @@ class DescribeConfig(_Edit, frozen=True, tag="config.describe"):
     source_user: str | None = None
     source_ip: str | None = None
     message: str = ""
+
+    def new_version(self, configs: "Configs") -> None:
+        return None
 
     def _edit(self, state: "StateMachine", now_ms: int) -> RawOutcome:
         return state.hub.configs.describe(
@@ -322,6 +415,9 @@ class SetConfigQuota(Command, frozen=True, tag="quota.set"):
     count_max: int | None
     content_bytes_max: int | None
 
+    def parts(self, state: "StateMachine") -> Parts:
+        return (ResourceKey("quota", self.namespace, self.group),)
+
     def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
         state[Quotas].set(self.namespace, self.group, self.count_max, self.content_bytes_max)
         return None
@@ -344,6 +440,9 @@ class SetQuotaDefaults(Command, frozen=True, tag="quota.defaults"):
     namespace_count_max: int
     content_bytes_max: int
 
+    def parts(self, state: "StateMachine") -> Parts:
+        return (ResourceKey("quota"),)
+
     def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
         state[Quotas].set_defaults(QuotaDefaults(*msgspec.structs.astuple(self)))
         return None
@@ -355,28 +454,62 @@ class Transaction(_OfConfig, frozen=True, tag="transaction"):
     The whole transaction is refused if that configuration has changed, or if the publications exceed a quota.
     """
 
+    need = "nothing"
+
     md5: str
     """Expected md5 of the configuration; empty: it must not exist."""
     publications: list[PublishConfig]
     """Publications without conditions of their own."""
     others: list[RemoveConfig | ChangeMetadata | RegisterPersistent | DeregisterPersistent]
-    """Further changes, applied in this order after the publications. An invalid one does not prevent the others."""
+    """Further changes, applied in this order after the publications. A refused one does not prevent the others.
 
-    def growth(self, state: "StateMachine") -> Growth:
-        return sum_growth((*self.publications, *self.others), state)
+    Changes of metadata are only attempts: a service that exists is not created, and one that is in use is not deleted.
+    """
+
+    def parts(self, state: "StateMachine") -> Parts:
+        return *self.publications, *self.others
 
     def needed_version(self) -> int:
+        """Return that of its parts. Unlike the other commands that have parts, it needs no version itself."""
         return max((each.needed_version() for each in (*self.publications, *self.others)), default=0)
 
     def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
         if state.hub.configs.md5(*self.key) != self.md5:
-            return ["cas", ""]
-        refusal = state.hub.configs.check_quotas([(*each.key, each.content) for each in self.publications])
-        if refusal is not None:
-            return refusal
+            return Refusal("cas")
+        if refusal := state.hub.configs.check_quotas([(*each.key, each.content) for each in self.publications]):
+            return Refusal(*refusal)
+        incomplete = None
         for each in (*self.publications, *self.others):
-            state.apply_command(each, index, now_ms)
-        return None
+            outcome = state.apply_command(each, index, now_ms)
+            is_vain_attempt = isinstance(each, ChangeMetadata) and isinstance(outcome, Refusal)
+            if isinstance(outcome, Problem) and not is_vain_attempt:
+                incomplete = report_part(state, index, each, outcome)
+        return incomplete
+
+
+def report_part(state: "StateMachine", index: int, part: Command, problem: Problem) -> Incomplete:
+    """Return the outcome of a command that was applied except for one part.
+
+    Edits are checked before the first part is applied. The refusal of one is therefore unexpected, and a failure.
+    """
+    name = " ".join((str(part.__struct_config__.tag), *(part.describe() or ())[:1]))
+    text = f"the change was made without its part {name}: {problem.text or problem.kind}"
+    if isinstance(part, ConfigEdit) and isinstance(problem, Refusal):
+        state.fail(index, CommandRefused(text))
+    return Incomplete(text=text)
+
+
+def find_config_edits(command: Command, state: "StateMachine") -> Sequence[ConfigEdit]:
+    """Return the edits in a command that need validation and protections: all, except those of follow-ups."""
+    if isinstance(command, ConfigEdit):  # the frequent case
+        return (command,)
+    inside = walk(command, state, stop=lambda each: each.is_follow_up)
+    return [each for each in inside if isinstance(each, ConfigEdit)]
+
+
+def _new_release(release: "PublishGray | ConfigView", formal: "ConfigView | None") -> NewVersion:
+    type, schema = (release.type, None) if formal is None else (release.type or formal.type, formal.schema)
+    return NewVersion(release.content, type, release.encrypted_data_key, schema, "formal version")
 
 
 COMMANDS: Final = (

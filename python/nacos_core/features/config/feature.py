@@ -42,7 +42,7 @@ def _open(host: Host) -> None:
     context.propose = OrphanRemover(context, context.propose).propose
     host.proposer.propose = OrphanRemover(context, host.proposer.propose).propose
     validator = host.keep(
-        ContentValidator(strictness, host.hub, context.propose, host.process_events, host.open_process)
+        ContentValidator(strictness, context.state, context.propose, host.process_events, host.open_process)
     )
     context.propose, context.validate = validator.propose, validator.check_all
     host.keep_running("schemas", validator.run)

@@ -14,10 +14,11 @@ import msgspec
 
 from nacos_core.common.names import Key
 from nacos_core.errors import ConfigRefused
-from nacos_core.features.config.commands import PromoteGray, PublishConfig, PublishGray, RollbackConfig, WithGray
+from nacos_core.features.config.commands import (
+    ConfigEdit,
+)
 from nacos_core.limits import CONTENT_CHARACTERS_MAX
 from nacos_core.options import Strictness
-from nacos_core.replication.commands import Command
 
 if TYPE_CHECKING:
     from nacos_core._core import Hub
@@ -98,45 +99,21 @@ class Subject(msgspec.Struct, frozen=True):
         return not self.schema and len(self.content) <= CHECK_SMALL_BYTES
 
 
-def find_subject(hub: "Hub", command: Command) -> Subject | None:
-    """Return the check that a command needs before it goes into the log, or None."""
-    schema: str | None
-    sets_schema, formal = False, None
-    match command:
-        case PublishConfig(schema=None, create_only=True, type=type, content=content):
-            schema = None
-        case PublishConfig(schema=None, type=type, content=content):
-            kept = hub.configs.kept_schema(command.namespace, command.group, command.data_id, command.type)
-            type, schema = kept or (type, None)
-            formal = kept and hub.configs.get(command.namespace, command.group, command.data_id)
-        case PublishConfig(schema=schema, type=type, content=content):
-            sets_schema = True
-        case PublishGray() | PromoteGray():
-            formal = hub.configs.get(command.namespace, command.group, command.data_id)
-            release = _gray_content(hub, command)
-            if release is None:
-                return None
-            type, content = release
-            schema = None
-            if formal is not None:
-                type, schema = type or formal.type, formal.schema
-        case RollbackConfig():
-            event = hub.configs.history_event(command.event_id)
-            if event is None or event.operation == "I":
-                return None  # the command will be refused, or removes the configuration
-            schema, type, content = event.config.schema, event.config.type, event.config.content
-        case WithGray():
-            return find_subject(hub, command.release)
-        case _:
-            return None
-    schema = schema if schema and not schema.isspace() else ""
-    key = (command.namespace, command.group, command.data_id)
+def plan_check(hub: "Hub", edit: ConfigEdit) -> Subject | None:
+    """Return the check that an edit needs before it goes into the log, or None."""
+    new = edit.new_version(hub.configs)
+    if new is None:
+        return None
+    key, type, content = edit.key, new.type, new.content
+    schema = new.schema if new.schema and not new.schema.isspace() else ""
     if not schema and len(content) > TYPES.get(type, len(content)):
         _logger.warning(
             "content is too long to be validated: type=%s limit_bytes=%d config=%s/%s/%s", type, TYPES[type], *key
         )
         return None
-    is_evading = schema and formal and formal.type in DOCUMENT_TYPES and type not in DOCUMENT_TYPES
+    sets_schema = new.schema_source == "command" and new.schema is not None
+    formal = hub.configs.get(*key) if schema and new.schema_source == "formal version" else None
+    is_evading = formal is not None and formal.type in DOCUMENT_TYPES and type not in DOCUMENT_TYPES
     evading_type = type if is_evading else ""
     type = type if type in TYPES else ""
     return Subject(*key, type, schema, content, sets_schema, evading_type) if type or schema else None
@@ -151,16 +128,6 @@ def explain_unenforced(strictness: Strictness, type: str) -> str | None:
         effect = "checks no content" if strictness is Strictness.OFF else "only logs violations"
         reasons.append(f"the server {effect} (--config-validation is {strictness.value}, not error)")
     return "; ".join(reasons) or None
-
-
-def _gray_content(hub: "Hub", command: PublishGray | PromoteGray) -> tuple[str, bytes] | None:
-    """Return type and content of a gray release."""
-    if isinstance(command, PublishGray):
-        return command.type, command.content
-    for each in hub.configs.grays(command.namespace, command.group, command.data_id):
-        if each.name == command.name:
-            return each.config.type, each.config.content
-    return None
 
 
 class StoredSchemaRefused(ConfigRefused):

@@ -4,13 +4,20 @@ from typing import TYPE_CHECKING, ClassVar, Final
 
 from nacos_core.features.locks.model import MUTEX, Claimant, Link, Name, Verdict
 from nacos_core.features.locks.state import Locks
-from nacos_core.replication.commands import Command, RawOutcome, digest_of
+from nacos_core.replication.commands import Command, Parts, RawOutcome, ResourceKey, digest_of
 
 if TYPE_CHECKING:
     from nacos_core.replication.state_machine import StateMachine
 
 
-class AcquireLock(Command, frozen=True, tag="lock.acquire"):
+class _OfLocks(Command, frozen=True):
+    """A change of locks. Even one that names a lock may delete expired others to make room."""
+
+    def parts(self, state: "StateMachine") -> Parts:
+        return (ResourceKey("lock"),)
+
+
+class AcquireLock(_OfLocks, frozen=True, tag="lock.acquire"):
     """Acquire a lock for ``held_ms`` if it is free. The outcome is its fencing token, or 0."""
 
     need = "reserve"
@@ -24,7 +31,7 @@ class AcquireLock(Command, frozen=True, tag="lock.acquire"):
         return state[Locks].acquire(self.key, index, now_ms, self.held_ms, self.owner)
 
 
-class ReleaseLock(Command, frozen=True, tag="lock.release"):
+class ReleaseLock(_OfLocks, frozen=True, tag="lock.release"):
     """Release a lock. The outcome tells whether it was held."""
 
     need = "nothing"
@@ -48,7 +55,7 @@ class ReleaseLock(Command, frozen=True, tag="lock.release"):
         return digest_of(state[Locks].holder(self.key, now_ms, self.kind))
 
 
-class ExpireLocks(Command, frozen=True, tag="lock.expire"):
+class ExpireLocks(_OfLocks, frozen=True, tag="lock.expire"):
     """Delete up to ``count_max`` expired locks and waiters."""
 
     need = "nothing"
@@ -59,7 +66,7 @@ class ExpireLocks(Command, frozen=True, tag="lock.expire"):
         return state[Locks].expire(now_ms, self.count_max)
 
 
-class ClaimantCommand(Command, frozen=True):
+class ClaimantCommand(_OfLocks, frozen=True):
     """A request of a claimant. The outcome is an encoded ``Verdict``. ``Locks`` explains the fields."""
 
     min_version: ClassVar[int] = 2
@@ -129,7 +136,7 @@ class CancelWait(ClaimantCommand, frozen=True, tag="lock.cancel"):
         return state[Locks].cancel(self.name, self.claimant, now_ms).encode()
 
 
-class DisconnectLocks(Command, frozen=True, tag="lock.disconnect"):
+class DisconnectLocks(_OfLocks, frozen=True, tag="lock.disconnect"):
     """End up to ``count_max`` locks and waits of connections that have ended. The outcome is their number."""
 
     need = "nothing"
@@ -142,7 +149,7 @@ class DisconnectLocks(Command, frozen=True, tag="lock.disconnect"):
         return state[Locks].disconnect(self.links, now_ms, self.grace_ms, self.count_max)
 
 
-class ProlongLocks(Command, frozen=True, tag="lock.prolong"):
+class ProlongLocks(_OfLocks, frozen=True, tag="lock.prolong"):
     """Give claimants ``grace_ms`` to renew their locks, after a time in which they could not."""
 
     need = "nothing"

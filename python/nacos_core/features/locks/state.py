@@ -14,7 +14,7 @@ from typing import Final
 import msgspec
 from msgspec.structs import replace
 
-from nacos_core.errors import NacosCoreError
+from nacos_core.errors import CommandRefused
 from nacos_core.features.locks.model import (
     MUTEX,
     NON_REENTRANT,
@@ -51,7 +51,7 @@ _FROM_QUEUE: Final = "from the queue"
 """The ``last_request`` of a lock that a waiter has taken by a request without an id."""
 
 
-class TooManyLocks(NacosCoreError, ValueError):
+class TooManyLocks(CommandRefused):
     """The maximum number of locks is held, or the maximum number of clients waits."""
 
 

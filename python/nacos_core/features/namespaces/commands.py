@@ -5,16 +5,22 @@ from typing import TYPE_CHECKING, Final
 import msgspec
 
 from nacos_core.features.namespaces.state import Namespace, Namespaces
-from nacos_core.replication.commands import Command, RawOutcome, md5
+from nacos_core.replication.commands import Command, Parts, RawOutcome, ResourceKey, md5
 
 if TYPE_CHECKING:
     from nacos_core.replication.state_machine import StateMachine
+
+NAMESPACE: Final = "namespace"
+"""The kind of resource of a namespace without its contents."""
 
 
 class _OfNamespace(Command, frozen=True):
     """A change of one namespace."""
 
     namespace: str
+
+    def parts(self, state: "StateMachine") -> Parts:
+        return (ResourceKey(NAMESPACE, self.namespace),)
 
     def describe(self) -> tuple[str, str]:
         return f"namespace {self.namespace}", getattr(self, "name", "")

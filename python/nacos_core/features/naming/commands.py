@@ -6,7 +6,16 @@ from typing import TYPE_CHECKING, Final
 from nacos_core.features.naming.changes import may_add_data
 from nacos_core.features.naming.descriptions import describe_change, describe_instance
 from nacos_core.features.naming.switches import ClusterSwitches
-from nacos_core.replication.commands import Command, Growth, RawOutcome, digest_of, md5
+from nacos_core.replication.commands import (
+    Command,
+    Growth,
+    Parts,
+    RawOutcome,
+    ResourceKey,
+    digest_of,
+    md5,
+    refuse_invalid,
+)
 
 if TYPE_CHECKING:
     from nacos_core.replication.state_machine import StateMachine
@@ -22,6 +31,9 @@ class _OfService(Command, frozen=True):
     namespace: str
     group: str
     service: str
+
+    def parts(self, state: "StateMachine") -> Parts:
+        return (ResourceKey("service", self.namespace, self.group, self.service),)
 
     @property
     def _resource(self) -> str:
@@ -43,7 +55,8 @@ class RegisterPersistent(_OfInstance, frozen=True, tag="instance.register"):
     need = "reserve"
 
     def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
-        state.hub.naming.apply_persistent(True, self.namespace, self.group, self.service, self.instance, now_ms)
+        with refuse_invalid():
+            state.hub.naming.apply_persistent(True, self.namespace, self.group, self.service, self.instance, now_ms)
         return None
 
 
@@ -53,7 +66,8 @@ class DeregisterPersistent(_OfInstance, frozen=True, tag="instance.deregister"):
     need = "nothing"
 
     def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
-        state.hub.naming.apply_persistent(False, self.namespace, self.group, self.service, self.instance, now_ms)
+        with refuse_invalid():
+            state.hub.naming.apply_persistent(False, self.namespace, self.group, self.service, self.instance, now_ms)
         return None
 
 
@@ -68,7 +82,8 @@ class ChangeMetadata(_OfService, frozen=True, tag="metadata.change"):
         return super().growth(state) if may_add_data(self.change) else Growth()
 
     def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
-        state.hub.naming.change_metadata(self.namespace, self.group, self.service, self.change, now_ms)
+        with refuse_invalid():
+            state.hub.naming.change_metadata(self.namespace, self.group, self.service, self.change, now_ms)
         return None
 
     def describe(self) -> tuple[str, str]:
@@ -89,8 +104,12 @@ class SetSwitch(Command, frozen=True, tag="switch.set"):
     value: str
     """The value as text, as in requests."""
 
+    def parts(self, state: "StateMachine") -> Parts:
+        return (ResourceKey("switch", name=self.entry),)
+
     def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
-        state[ClusterSwitches].set(self.entry, self.value)
+        with refuse_invalid():
+            state[ClusterSwitches].set(self.entry, self.value)
         return None
 
     def describe(self) -> tuple[str, str]:

@@ -2,7 +2,7 @@
 
 from typing import TYPE_CHECKING, ClassVar
 
-from nacos_core.replication.commands import Command, RawOutcome
+from nacos_core.replication.commands import Command, Parts, RawOutcome, ResourceKey
 from nacos_core.replication.versions import FIRST_EXPLICIT_VERSION, RELEASES
 
 if TYPE_CHECKING:
@@ -16,14 +16,14 @@ class FinishUpgrade(Command, frozen=True, tag="upgrade.finish"):
     min_version: ClassVar[int] = FIRST_EXPLICIT_VERSION
     version: int
 
+    def parts(self, state: "StateMachine") -> Parts:
+        return (ResourceKey("version"),)
+
     def needed_version(self) -> int:
         return self.version
 
     def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
         return None
-
-    def config_changes(self, state: "StateMachine") -> tuple[()]:
-        return ()
 
     def describe(self) -> tuple[str, str]:
         return "cluster", f"version {RELEASES[self.version]}"

@@ -10,10 +10,23 @@ from nacos_core.features.accounts.state import Accounts
 from nacos_core.features.config import commands as config
 from nacos_core.features.config.releases import find_release
 from nacos_core.features.config.rules import MESSAGE_CHARACTERS_MAX
-from nacos_core.features.review.edits import Edit, Plain, find_edits
+from nacos_core.features.review.edits import Edit, ReviewCommand, find_edits
 from nacos_core.features.review.state import PENDING, Protection, Request, Reviews, Stage
-from nacos_core.replication.commands import Command, Growth, RawOutcome, digest_of, encode, sum_growth
-from nacos_core.replication.events import Event, EventType
+from nacos_core.features.webhooks.events import Event, EventType
+from nacos_core.features.webhooks.state import Webhooks
+from nacos_core.replication.commands import (
+    Command,
+    Growth,
+    Incomplete,
+    NotApplied,
+    Parts,
+    RawOutcome,
+    Refusal,
+    ResourceKey,
+    digest_of,
+    encode,
+    sum_growth,
+)
 
 if TYPE_CHECKING:
     from nacos_core.replication.state_machine import StateMachine
@@ -26,12 +39,10 @@ REQUEST_LATE_MS_MAX: Final = 86_400_000
 _COMBINABLE: Final = (config.PublishConfig, config.RemoveConfig, config.DescribeConfig)
 """Only a quota can refuse these, so that several of them are applied all or not at all."""
 
-
-class _OfReview(Command, frozen=True):
-    min_version = 2
+_REQUESTS: Final = ResourceKey("request")
 
 
-class Protect(_OfReview, frozen=True, tag="namespace.protect"):
+class Protect(ReviewCommand, frozen=True, tag="namespace.protect"):
     """Protect a namespace, or change its exemptions. None keeps a list."""
 
     need = "reserve"
@@ -39,6 +50,9 @@ class Protect(_OfReview, frozen=True, tag="namespace.protect"):
     namespace: str
     roles: list[str] | None = None
     groups: list[str] | None = None
+
+    def parts(self, state: "StateMachine") -> Parts:
+        return (ResourceKey("protection", self.namespace),)
 
     def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
         old = state[Reviews].protections.get(self.namespace) or Protection(self.namespace, [], [])
@@ -58,12 +72,15 @@ class Protect(_OfReview, frozen=True, tag="namespace.protect"):
         return digest_of(state[Reviews].protections.get(self.namespace))
 
 
-class Unprotect(_OfReview, frozen=True, tag="namespace.unprotect"):
+class Unprotect(ReviewCommand, frozen=True, tag="namespace.unprotect"):
     """End the protection of a namespace."""
 
     need = "nothing"
 
     namespace: str
+
+    def parts(self, state: "StateMachine") -> Parts:
+        return (ResourceKey("protection", self.namespace),)
 
     def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
         return state[Reviews].unprotect(self.namespace)
@@ -75,16 +92,18 @@ class Unprotect(_OfReview, frozen=True, tag="namespace.unprotect"):
         return f"namespace {self.namespace}", ""
 
 
-class Permit(_OfReview, frozen=True, tag="review.permit"):
+class Permit(ReviewCommand, frozen=True, tag="review.permit"):
     """Apply a command of a user who needs no review for it. Of an access token it records the creator."""
 
     user: str
     change: Any
     """A command; after decoding, the list of its fields."""
 
-    def growth(self, state: "StateMachine") -> Growth:
-        command = self.change if isinstance(self.change, Command) else state.decode_command(encode(self.change))
-        return command.growth(state)
+    def parts(self, state: "StateMachine") -> Parts:
+        return (self._decode(state),)
+
+    def _decode(self, state: "StateMachine") -> Command:
+        return self.change if isinstance(self.change, Command) else state.decode_command(encode(self.change))
 
     def unwrap(self) -> Command:
         return self.change  # type: ignore[no-any-return]
@@ -94,7 +113,7 @@ class Permit(_OfReview, frozen=True, tag="review.permit"):
         return None if older is None else replace(self, change=older)
 
     def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
-        command = state.decode_command(encode(self.change))
+        command = self._decode(state)
         creator = find_person(state, self.user) if isinstance(command, AddToken) else ""
         outcome = state.apply_command(command, index, now_ms)
         if isinstance(command, AddToken) and outcome is None:
@@ -112,19 +131,21 @@ class Override(Permit, frozen=True, tag="review.override"):
     reason: str
 
     def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
-        blocking = state[Reviews].find_blocking(state.decode_command(encode(self.change)))
+        blocking = state[Reviews].find_blocking(self._decode(state))
         outcome = super().apply(state, index, now_ms)
-        for each in () if isinstance(outcome, list) else blocking:
+        if isinstance(outcome, NotApplied):
+            return outcome
+        for each in blocking:
             text = f"{self.user} changed namespace {each.namespace} without a review: {self.reason}"
             details: dict[str, str | int] = {"state": "overridden", "author": self.user, "message": self.reason}
-            state.announce(Event("review.decided", now_ms, each.namespace, text, details))
+            state[Webhooks].announce(Event("review.decided", now_ms, each.namespace, text, details))
         return outcome
 
     def describe(self) -> tuple[str, str]:
         return (self.unwrap().describe() or ("", ""))[0], self.reason
 
 
-class SaveRequest(_OfReview, frozen=True, tag="review.save"):
+class SaveRequest(ReviewCommand, frozen=True, tag="review.save"):
     """Store commands as a new request (``id`` 0), or in a pending one of the same author. The outcome is its id.
 
     There they replace the changes of the same configurations. An empty message and a time of None keep the old values.
@@ -137,14 +158,14 @@ class SaveRequest(_OfReview, frozen=True, tag="review.save"):
     is_draft: bool
     changes: list[bytes]
 
+    def parts(self, state: "StateMachine") -> Parts:
+        return _REQUESTS, *map(state.decode_command, self.changes)
+
     def growth(self, state: "StateMachine") -> Growth:
         new = [state.decode_command(each) for each in self.changes]
         edits_bytes = sum(each.bytes_count for each in find_edits(state, new))
         only_removes = not sum_growth(new, state).bytes_count
-        return Growth(super().growth(state).bytes_count + edits_bytes, only_removes)
-
-    def encoded_parts(self) -> list[bytes]:
-        return self.changes
+        return Growth(self.growth_by_size().bytes_count + edits_bytes, only_removes)
 
     def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
         reviews, new = state[Reviews], [state.decode_command(each) for each in self.changes]
@@ -159,7 +180,7 @@ class SaveRequest(_OfReview, frozen=True, tag="review.save"):
         return _check_quotas(state, commands) or _revise(state, old, self, commands, edits, now_ms)
 
 
-class ReviseRequest(_OfReview, frozen=True, tag="review.revise"):
+class ReviseRequest(ReviewCommand, frozen=True, tag="review.revise"):
     """Change message, time or stage of a pending request. ``renews`` makes the present state its base."""
 
     id: int
@@ -170,17 +191,20 @@ class ReviseRequest(_OfReview, frozen=True, tag="review.revise"):
     is_draft: bool
     renews: bool
 
+    def parts(self, state: "StateMachine") -> Parts:
+        return (_REQUESTS,)
+
     def growth(self, state: "StateMachine") -> Growth:
         request = state[Reviews].get(self.id)
         renewed_bytes = request.bytes_count if self.renews and request is not None else 0
-        return Growth(super().growth(state).bytes_count + renewed_bytes)
+        return Growth(self.growth_by_size().bytes_count + renewed_bytes)
 
     def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
         old = _find_own(state, self.id, self.user)
         _check_revision(old, self.revision)
         commands, edits = state[Reviews].decode(old), old.edits
         if self.renews:
-            if not all(isinstance(each, Plain) for each in commands):
+            if not all(isinstance(each, config.ConfigEdit) for each in commands):
                 text = f"repeat its operation with the option --request {old.id}, or the parameter reviewId"
                 raise CommandRefused(f"request {old.id} was computed from the old state: {text}")
             commands, edits = _merge(state, replace(old, commands=[], edits=[]), commands)
@@ -192,11 +216,14 @@ class ReviseRequest(_OfReview, frozen=True, tag="review.revise"):
         return f"request {self.id}", ", ".join(filter(None, named))
 
 
-class _Decision(_OfReview, frozen=True):
+class _Decision(ReviewCommand, frozen=True):
     id: int
     user: str
     revision: int
     comment: str
+
+    def parts(self, state: "StateMachine") -> Parts:
+        return (_REQUESTS,)
 
     def describe(self) -> tuple[str, str]:
         return f"request {self.id}", f"revision {self.revision}" + (f": {self.comment}" if self.comment else "")
@@ -210,8 +237,10 @@ class _Decision(_OfReview, frozen=True):
 class ApproveRequest(_Decision, frozen=True, tag="review.approve"):
     """Apply a revision of an open request, or schedule it if its time is in the future. The outcome is its stage."""
 
-    def growth(self, state: "StateMachine") -> Growth:
-        return _find_growth(state, self.id)
+    need = "nothing"
+
+    def parts(self, state: "StateMachine") -> Parts:
+        return _find_stored_parts(state, self.id)
 
     def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
         request = self._decide(state, "scheduled", now_ms, ("open",))
@@ -248,15 +277,18 @@ class WithdrawRequest(_Decision, frozen=True, tag="review.withdraw"):
         return "withdrawn"
 
 
-class RunDueRequest(_OfReview, frozen=True, tag="review.due"):
+class RunDueRequest(ReviewCommand, frozen=True, tag="review.due"):
     """Apply a scheduled request or delete an old one, if its time has come. The outcome is its stage, or empty."""
+
+    need = "nothing"
+    is_follow_up = True
 
     id: int
     lost_reviewer: str = ""
     """The reviewer, if the leader has found that this user no longer has the rights."""
 
-    def growth(self, state: "StateMachine") -> Growth:
-        return _find_growth(state, self.id)
+    def parts(self, state: "StateMachine") -> Parts:
+        return _find_stored_parts(state, self.id)
 
     def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
         reviews = state[Reviews]
@@ -272,12 +304,12 @@ class RunDueRequest(_OfReview, frozen=True, tag="review.due"):
             why = f"{request.reviewer} has lost the right to approve it"
         elif reviews.is_stale(request):
             why = "its base has changed"
-        elif refusal := _carry_out(state, request, index, now_ms):
-            why = (
-                "a quota would be exceeded" if refusal[0].startswith("quota.") else refusal[1] or "its base has changed"
-            )
+        elif not isinstance(outcome := _carry_out(state, request, index, now_ms), NotApplied):
+            return outcome or "applied"
+        elif outcome.kind.startswith("quota."):
+            why = "a quota would be exceeded"
         else:
-            return "applied"
+            why = outcome.text or "its base has changed"
         request = replace(request, stage="open", reviewer="", comment=f"not applied: {why}", changed_ms=now_ms)
         _publish(state, request, "review.requested", f"needs a new approval, because it was {request.comment}", now_ms)
         return "open"
@@ -291,6 +323,9 @@ class ForgetRequests(Command, frozen=True, tag="requests.forget"):
 
     ids: list[int]
 
+    def parts(self, state: "StateMachine") -> Parts:
+        return (_REQUESTS,)
+
     def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
         reviews = state[Reviews]
         for id in self.ids:
@@ -299,9 +334,9 @@ class ForgetRequests(Command, frozen=True, tag="requests.forget"):
         return None
 
 
-def _find_growth(state: "StateMachine", id: int) -> Growth:
+def _find_stored_parts(state: "StateMachine", id: int) -> Parts:
     request = state[Reviews].get(id)
-    return sum_growth([] if request is None else state[Reviews].decode(request), state)
+    return (_REQUESTS,) if request is None else (_REQUESTS, *state[Reviews].decode(request))
 
 
 def find_person(state: "StateMachine", user: str) -> str:
@@ -334,18 +369,18 @@ def _check_revision(request: Request, seen: int) -> None:
         raise CommandRefused(f"request {request.id} has revision {request.revision}, not {seen}: read it again")
 
 
-def _check_conditions(state: "StateMachine", command: Command) -> list[str] | None:
+def _check_conditions(state: "StateMachine", command: Command) -> Refusal | None:
     """Return the refusal of a command whose condition does not hold. Later the base of the request replaces it."""
     if isinstance(command, config.PublishConfig):
         current = state.hub.configs.md5(*command.key)
         if current and command.create_only:
-            return ["exists", ""]
+            return Refusal("exists")
     elif isinstance(command, config.PublishGray | config.PromoteGray):
         release = find_release(state.hub.configs, command.key, command.name)
         current = "" if release is None else release.config.md5
     else:
         return None
-    return ["cas", ""] if current and command.cas_md5 not in ("", current) else None
+    return Refusal("cas") if current and command.cas_md5 not in ("", current) else None
 
 
 def _without_conditions(command: Command) -> Command:
@@ -367,7 +402,7 @@ def _merge(state: "StateMachine", old: Request, new: list[Command]) -> tuple[lis
         commands, edits = [command for command, _ in effective], [edit for _, edit in effective]
     elif len(new) == 1 and (not kept or type(kept[0]) is type(new[0])):
         commands, edits = new, find_edits(state, new)
-        if kept and isinstance(new[0], Plain) and edits[0].key != old.edits[0].key:
+        if kept and isinstance(new[0], config.ConfigEdit) and edits[0].key != old.edits[0].key:
             raise CommandRefused(f"request {old.id} is about another configuration: open a new request")
     else:
         raise CommandRefused("only publications and removals can share a request: open a new request")
@@ -386,7 +421,7 @@ def _revise(
     edits: list[Edit],
     now_ms: int,
 ) -> int:
-    others = [each for each in commands if not isinstance(each, Plain)]
+    others = [each for each in commands if not isinstance(each, config.ConfigEdit)]
     others += [it for each in others if isinstance(each, config.Transaction) for it in each.others]
     request = replace(
         old,
@@ -408,25 +443,30 @@ def _revise(
     return request.id
 
 
-def _check_quotas(state: "StateMachine", commands: list[Command]) -> list[str] | None:
+def _check_quotas(state: "StateMachine", commands: list[Command]) -> Refusal | None:
     publications = [(*each.key, each.content) for each in commands if isinstance(each, config.PublishConfig)]
-    return state.hub.configs.check_quotas(publications)
+    refusal = state.hub.configs.check_quotas(publications)
+    return None if refusal is None else Refusal(*refusal)
 
 
-def _carry_out(state: "StateMachine", request: Request, index: int, now_ms: int) -> list[str] | None:
-    """Apply the commands of an approved request, or return the refusal that has changed nothing."""
+def _carry_out(state: "StateMachine", request: Request, index: int, now_ms: int) -> NotApplied | Incomplete | None:
+    """Apply the commands of an approved request. Return the problem, if there was one."""
     commands = state[Reviews].decode(request)
     if refusal := _check_quotas(state, commands):
         return refusal
     origin = f" (request {request.id}, approved by {request.reviewer})"
     message = {"message": request.message[: max(0, MESSAGE_CHARACTERS_MAX - len(origin))] + origin}
+    incomplete = None
     for each in commands:
         command = replace(each, **message) if "message" in each.__struct_fields__ else each
-        if isinstance(outcome := state.apply_command(command, index, now_ms), list):
+        outcome = state.apply_command(command, index, now_ms)
+        if isinstance(outcome, NotApplied):
             return outcome
+        if isinstance(outcome, Incomplete):
+            incomplete = outcome
     request = replace(request, stage="applied", changed_ms=now_ms)
     _publish(state, request, "review.decided", f"was approved by {request.reviewer} and applied", now_ms)
-    return None
+    return incomplete
 
 
 def _publish(state: "StateMachine", request: Request, type: EventType, news: str, now_ms: int) -> None:
@@ -442,7 +482,7 @@ def _publish(state: "StateMachine", request: Request, type: EventType, news: str
     }
     for namespace in request.namespaces:
         text = f"Request {request.id} of {request.author} for namespace {namespace} {news}: {request.message}"
-        state.announce(Event(type, now_ms, namespace, text, details))
+        state[Webhooks].announce(Event(type, now_ms, namespace, text, details))
 
 
 COMMANDS: Final = (

@@ -1,6 +1,6 @@
 """Finds out what commands change: which configurations, and from which version to which."""
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable
 from typing import TYPE_CHECKING, Final, Literal, TypeAlias
 
 import msgspec
@@ -11,22 +11,12 @@ from nacos_core.features.config import commands as config
 from nacos_core.features.config.attributes import ATTRIBUTES, by_api_name
 from nacos_core.features.config.releases import find_release
 from nacos_core.features.config.rules import DEFAULT_TYPE
-from nacos_core.replication.commands import Command
+from nacos_core.replication.commands import Command, walk
 
 if TYPE_CHECKING:
     from nacos_core._core import Configs, ConfigView, GrayView
     from nacos_core.replication.state_machine import StateMachine
 
-Plain: TypeAlias = (
-    config.PublishConfig
-    | config.RemoveConfig
-    | config.DescribeConfig
-    | config.RollbackConfig
-    | config.PublishGray
-    | config.RemoveGray
-    | config.PromoteGray
-)
-"""The commands that change one configuration. All others declare theirs in ``Command.config_changes``."""
 Action: TypeAlias = Literal["publish", "remove", "describe", "rollback", "gray.publish", "gray.remove", "gray.promote"]
 
 REQUESTS_BYTES_MAX: Final = 64 * 1024 * 1024
@@ -43,12 +33,12 @@ _ACTIONS: Final[dict[type, Action]] = {
     config.RemoveGray: "gray.remove",
     config.PromoteGray: "gray.promote",
 }
-_UNRELATED_FEATURES: Final = tuple(
-    f"nacos_core.features.{name}."
-    for name in ("accounts", "encryption", "locks", "namespaces", "naming", "review", "webhooks")
-)
-"""Their commands need no declaration."""
-_UNRELATED: Final = (config.TrimHistory, config.SetConfigQuota, config.SetQuotaDefaults)
+
+
+class ReviewCommand(Command, frozen=True):
+    """A command of the review itself. The commands inside it wait for a review, have had one, or are exempt."""
+
+    min_version = 2
 
 
 class Version(msgspec.Struct, frozen=True, array_like=True):
@@ -81,17 +71,20 @@ class Edit(msgspec.Struct, frozen=True, array_like=True):
         return sum(map(len, self.key)) + sum(len(it.content) + sum(map(len, it.fields.values())) for it in versions)
 
 
-def find_parts(state: "StateMachine", command: Command) -> Sequence[Plain] | None:
-    """Return the plain commands that a command amounts to; None if that is unknown."""
-    if type(command) in _ACTIONS:
-        return (command,)  # type: ignore[return-value]
-    parts = command.config_changes(state)
-    if parts is None and isinstance(command, config.Transaction):
-        parts = [*command.publications, *command.others]
-    if parts is None:
-        is_unrelated = isinstance(command, _UNRELATED) or type(command).__module__.startswith(_UNRELATED_FEATURES)
-        return () if is_unrelated else None
-    return [each for each in parts if isinstance(each, Plain)]
+def needs_no_review(command: Command) -> bool:
+    """Return whether the protections leave a command alone, with all that it contains."""
+    return command.is_follow_up or isinstance(command, ReviewCommand)
+
+
+def find_plain(state: "StateMachine", command: Command) -> list[config.ConfigEdit]:
+    """Return the plain commands for configurations that a reviewer of a command is shown."""
+    plain: list[config.ConfigEdit] = []
+    for each in walk(command, state, stop=lambda it: needs_no_review(it) or isinstance(it, config.WithGray)):
+        if isinstance(each, config.WithGray):
+            plain.append(each.final_publication(state.hub.configs))
+        elif isinstance(each, config.ConfigEdit):
+            plain.append(each)
+    return plain
 
 
 def find_edits(state: "StateMachine", commands: Iterable[Command]) -> list[Edit]:
@@ -102,7 +95,7 @@ def find_edits(state: "StateMachine", commands: Iterable[Command]) -> list[Edit]
             are too large to be stored.
     """
     edits, room = [], REQUESTS_BYTES_MAX
-    for part in (part for each in commands for part in find_parts(state, each) or ()):
+    for part in (part for each in commands for part in find_plain(state, each)):
         edits.append(_find_edit(state.hub.configs, part))
         room -= edits[-1].bytes_count
         if room < 0:
@@ -110,7 +103,7 @@ def find_edits(state: "StateMachine", commands: Iterable[Command]) -> list[Edit]
     return edits
 
 
-def _find_edit(configs: "Configs", command: Plain) -> Edit:
+def _find_edit(configs: "Configs", command: config.ConfigEdit) -> Edit:
     before = formal = _read(configs.get(*command.key))
     name, after = "", None
     match command:

@@ -6,9 +6,10 @@ from typing import TYPE_CHECKING, Final, Literal, TypeAlias
 import msgspec
 
 from nacos_core.errors import CommandRefused
-from nacos_core.features.config.commands import PublishConfig
+from nacos_core.features.config.commands import CONFIGURATION, PublishConfig
 from nacos_core.features.namespaces.commands import RemoveNamespace
-from nacos_core.features.review.edits import REQUESTS_BYTES_MAX, Edit, find_edits, find_parts
+from nacos_core.features.review.edits import REQUESTS_BYTES_MAX, Edit, find_edits, needs_no_review
+from nacos_core.replication.commands import Refusal, find_resources
 
 if TYPE_CHECKING:
     from nacos_core.replication.commands import Command, RawOutcome
@@ -139,12 +140,15 @@ class Reviews:
         """Return the protections that a command needs a review or an exempt role for."""
         if type(command) is PublishConfig and command.namespace not in self.protections:  # the frequent case
             return []
-        parts = find_parts(self._state, command)
-        if parts is None or isinstance(command, RemoveNamespace):
-            namespace = getattr(command, "namespace", None)
-            return [each for name, each in sorted(self.protections.items()) if namespace in (None, name)]
-        found = ((self.protections.get(part.namespace), part.group) for part in parts)
-        return list({it.namespace: it for it, group in found if it is not None and group not in it.groups}.values())
+        if isinstance(command, RemoveNamespace):
+            protection = self.protections.get(command.namespace)
+            return [] if protection is None else [protection]
+        blocking = {}
+        for resource in find_resources(command, self._state, stop=needs_no_review):
+            protection = self.protections.get(resource.namespace)
+            if protection is not None and resource.kind == CONFIGURATION and resource.group not in protection.groups:
+                blocking[resource.namespace] = protection
+        return list(blocking.values())
 
     def protect(self, protection: Protection) -> None:
         """Add or replace a protection. Raise ``CommandRefused`` if there are too many."""
@@ -218,7 +222,7 @@ class Reviews:
 
     def _intercept(self, command: "Command", index: int, now_ms: int) -> "RawOutcome":
         if self.protections and (blocking := self.find_blocking(command)):
-            return ["refused", explain_protection(blocking[0].namespace, command)]
+            return Refusal("refused", explain_protection(blocking[0].namespace, command))
         outcome = self._state.apply_command(command, index, now_ms)
         if outcome is True and isinstance(command, RemoveNamespace):
             for each in self:

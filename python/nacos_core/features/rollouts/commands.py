@@ -1,13 +1,12 @@
 """Commands of the log for rollouts. People start, pause, continue and abort them; the leader proposes the others."""
 
-from collections.abc import Sequence
-from typing import TYPE_CHECKING, Any, ClassVar, Final
+from typing import TYPE_CHECKING, ClassVar, Final
 
 from msgspec.structs import replace
 
 from nacos_core.common.names import Key
 from nacos_core.errors import CommandRefused
-from nacos_core.features.config.commands import PromoteGray, PublishConfig, RemoveGray, WithGray
+from nacos_core.features.config.commands import CONFIGURATION, PromoteGray, RemoveGray, WithGray
 from nacos_core.features.config.releases import find_release
 from nacos_core.features.rollouts.state import (
     ROLLOUTS_COUNT_MAX,
@@ -21,8 +20,9 @@ from nacos_core.features.rollouts.state import (
     find_interference,
 )
 from nacos_core.features.rollouts.survey import RELEASE
-from nacos_core.replication.commands import Command, RawOutcome, md5
-from nacos_core.replication.events import Event
+from nacos_core.features.webhooks.events import Event
+from nacos_core.features.webhooks.state import Webhooks
+from nacos_core.replication.commands import Command, Parts, RawOutcome, Refusal, ResourceKey, from_core, md5
 
 if TYPE_CHECKING:
     from nacos_core.replication.state_machine import StateMachine
@@ -43,15 +43,18 @@ class StartRollout(WithGray, frozen=True, tag="rollout.start"):
     pause_seconds: int
     tolerance_percent: int
 
+    def parts(self, state: "StateMachine") -> Parts:
+        return self.release, ResourceKey("rollout", *self.release.key)
+
     def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
         rollouts, configs, key = state[Rollouts], state.hub.configs, self.release.key
         new_md5 = md5(self.release.content)
         self._check(state, new_md5)
         if self.release.cas_md5 and self.release.cas_md5 != (configs.md5(*key) or "0" * len(new_md5)):
-            return ["cas", ""]
+            return Refusal("cas")
         release = replace(self.release, cas_md5="")
-        outcome = configs.check_quotas([(*key, release.content)]) or release.apply(state, index, now_ms)
-        if isinstance(outcome, list):
+        outcome = from_core(configs.check_quotas([(*key, release.content)])) or release.apply(state, index, now_ms)
+        if isinstance(outcome, Refusal):
             return outcome
         digests = digest_formal(configs.get(*key)), digest_release(find_release(state.hub.configs, key, RELEASE))
         plan = self.steps, self.pause_seconds, self.tolerance_percent
@@ -71,15 +74,6 @@ class StartRollout(WithGray, frozen=True, tag="rollout.start"):
                 text = "stop it, or publish it with another name and a priority above 0"
                 raise CommandRefused(f"the rollout would replace the gray release {each.name} for its clients: {text}")
 
-    def config_changes(self, state: "StateMachine") -> Sequence[Command]:
-        """Return the publication that the rollout ends with."""
-        release, formal = self.release, state.hub.configs.get(*self.release.key)
-        kind = release.type or (formal.type if formal else "text")
-        kept: dict[str, Any] = formal.attributes() if formal else {}
-        return [
-            PublishConfig(*release.key, release.content, kind, encrypted_data_key=release.encrypted_data_key, **kept)
-        ]
-
     def describe(self) -> tuple[str, str]:
         steps = ", ".join(map(str, self.steps))
         plan = f"steps {steps} %, pause {self.pause_seconds} s, tolerance {self.tolerance_percent} %"
@@ -96,14 +90,19 @@ class _OfRollout(Command, frozen=True):
     """A change of an active rollout. If somebody has interfered with it, it ends instead. The outcome is its id."""
 
     min_version: ClassVar[int] = 2
+    is_follow_up = True
+
     key: Key
     id: int
     """0: the active rollout of the configuration."""
 
+    def parts(self, state: "StateMachine") -> Parts:
+        return ResourceKey("rollout", *self.key), ResourceKey(CONFIGURATION, *self.key)
+
     def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
         rollout = state[Rollouts].active.get(self.key)
         if rollout is None or self.id not in (0, rollout.id):
-            return ["absent", f"{self.key[2]} has no active rollout" + (f" {self.id}" if self.id else "")]
+            return Refusal("absent", f"{self.key[2]} has no active rollout" + (f" {self.id}" if self.id else ""))
         if interference := find_interference(state.hub, rollout):
             changed = _end(state, index, now_ms, rollout, *interference)
         else:
@@ -113,10 +112,6 @@ class _OfRollout(Command, frozen=True):
 
     def _change(self, state: "StateMachine", index: int, now_ms: int, rollout: Rollout) -> Rollout:
         raise TypeError(f"{type(self).__name__} must define its change")
-
-    def config_changes(self, state: "StateMachine") -> Sequence[Command]:
-        """Return nothing: only the start of a rollout needs an approval."""
-        return ()
 
 
 class _ByPerson(_OfRollout, frozen=True):
@@ -203,8 +198,8 @@ class BeginRound(Decision, frozen=True, tag="rollout.round"):
         if self.threshold != rollout.threshold:
             rule, config = f"{self.threshold / 100:g}", stored.config
             release = replace(rollout.release, rule=rule, content=config.content, type=config.type)
-            if isinstance(outcome := release.apply(state, index, now_ms), list):
-                return _hold(rollout, f"the next step cannot be published: {outcome[1]}")
+            if isinstance(outcome := release.apply(state, index, now_ms), Refusal):
+                return _hold(rollout, f"the next step cannot be published: {outcome.text}")
         count = sum(each.position < self.threshold for each in self.baseline.addresses)
         is_next = self.step > rollout.step
         return replace(
@@ -238,8 +233,8 @@ class EndRollout(Decision, frozen=True, tag="rollout.end"):
         if self.ending == "finished":
             by = rollout.release
             promotion = PromoteGray(*rollout.key, RELEASE, "", by.source_user, by.source_ip, message=by.message)
-            if isinstance(outcome := promotion.apply(state, index, now_ms), list):
-                return _hold(rollout, f"the new version cannot become the formal one: {outcome[1]}")
+            if isinstance(outcome := promotion.apply(state, index, now_ms), Refusal):
+                return _hold(rollout, f"the new version cannot become the formal one: {outcome.text}")
         return _end(state, index, now_ms, rollout, self.ending, self.reason)
 
 
@@ -255,7 +250,7 @@ def _end(state: "StateMachine", index: int, now_ms: int, rollout: Rollout, endin
         RemoveGray(*rollout.key, RELEASE, message=message).apply(state, index, now_ms)
     summary = f"The rollout of {group}/{data_id} {ENDINGS[ending]}: {reason}."
     details = {"groupName": group, "dataId": data_id, "state": ending, "reason": reason}
-    state.announce(Event("rollout.ended", now_ms, namespace, summary, {"id": rollout.id, **details}))
+    state[Webhooks].announce(Event("rollout.ended", now_ms, namespace, summary, {"id": rollout.id, **details}))
     return replace(rollout, phase=ending, reason=reason, ended_ms=now_ms, baseline=Baseline(), sick=(), unsteady=())
 
 

@@ -11,9 +11,9 @@ from nacos_core.features.namespaces.state import Namespaces
 from nacos_core.features.webhooks import rules
 from nacos_core.features.webhooks.answers import NotDelivered
 from nacos_core.features.webhooks.commands import AddTarget, ChangeTarget, RemoveTarget
+from nacos_core.features.webhooks.events import Event
 from nacos_core.features.webhooks.state import QUEUE_COUNT_MAX, Target, Webhooks
 from nacos_core.features.webhooks.tasks.sender import Sender, resolve
-from nacos_core.replication.events import Event
 from nacos_core.server.audit import Writes
 from nacos_core.server.call import Call, Deferred
 from nacos_core.server.endpoint import DELETE, GET, POST, PUT, endpoint

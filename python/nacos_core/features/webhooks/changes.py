@@ -3,7 +3,7 @@
 from typing import TYPE_CHECKING, Final
 
 from nacos_core.features.config.hiding import hidden_difference
-from nacos_core.replication.events import Event
+from nacos_core.features.webhooks.events import Event
 
 if TYPE_CHECKING:
     from nacos_core._core import ConfigView, HistoryEvent

@@ -6,10 +6,10 @@ import msgspec
 
 from nacos_core.common.names import Key
 from nacos_core.errors import CommandRefused
+from nacos_core.features.webhooks.events import Event, EventType
 from nacos_core.features.webhooks.rules import show_url
 from nacos_core.features.webhooks.state import DOWN_SERVICES_COUNT_MAX, Progress, Target, Webhooks
-from nacos_core.replication.commands import Command, RawOutcome
-from nacos_core.replication.events import Event, EventType
+from nacos_core.replication.commands import Command, Parts, RawOutcome, ResourceKey
 
 if TYPE_CHECKING:
     from nacos_core.replication.state_machine import StateMachine
@@ -20,8 +20,8 @@ TARGETS_COUNT_MAX: Final = 32
 class _OfWebhooks(Command, frozen=True):
     min_version: ClassVar[int] = 2
 
-    def config_changes(self, state: "StateMachine") -> tuple[()]:
-        return ()
+    def parts(self, state: "StateMachine") -> Parts:
+        return (ResourceKey("webhook"),)
 
 
 class AddTarget(_OfWebhooks, frozen=True, tag="webhook.add"):

@@ -9,17 +9,10 @@ import trio
 
 from nacos_core.features.webhooks import commands, rules
 from nacos_core.features.webhooks.state import Webhooks
-from nacos_core.replication.state_machine import StateMachine
 from nacos_core.server.context import Context
 from nacos_core.server.feature import Feature, Host
 from nacos_core.server.metrics import Family
 from nacos_core.server.routes import OnDemand
-
-
-def _create(state: StateMachine) -> Webhooks:
-    webhooks = Webhooks()
-    state.announce = webhooks.announce
-    return webhooks
 
 
 def _open(host: Host) -> None:
@@ -53,7 +46,7 @@ def _measure(context: Context) -> Iterator[Family]:
 
 
 FEATURE: Final = Feature(
-    state=[_create],
+    state=[lambda state: Webhooks()],
     commands=commands.COMMANDS,
     endpoints=[OnDemand(modules=(f"{__package__}.api",), prefixes=("/nacos/v3/admin/core/webhook",))],
     open=_open,

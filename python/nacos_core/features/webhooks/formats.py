@@ -11,9 +11,9 @@ import msgspec
 from msgspec.structs import replace
 
 from nacos_core.common.printable import to_line, to_lines
+from nacos_core.features.webhooks.events import Event
 from nacos_core.features.webhooks.rules import SECRET_PREFIX
 from nacos_core.features.webhooks.state import Target
-from nacos_core.replication.events import Event
 from nacos_core.system.clock import timestamp
 
 CHAT_LINES_COUNT: Final = 5

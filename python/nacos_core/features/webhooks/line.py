@@ -7,8 +7,8 @@ position, so only the memory of this member knows which alarms have passed. The 
 from collections.abc import Iterable
 from typing import TypeAlias
 
+from nacos_core.features.webhooks.events import Event
 from nacos_core.features.webhooks.formats import CHAT_LINES_COUNT
-from nacos_core.replication.events import Event
 
 Batch: TypeAlias = dict[int, Event]
 """The events of one request, by their numbers."""

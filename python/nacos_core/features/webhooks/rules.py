@@ -8,8 +8,8 @@ from urllib.parse import urlsplit
 
 from nacos_core.common.spelling import guess_of
 from nacos_core.errors import InvalidParameter
+from nacos_core.features.webhooks.events import EventType
 from nacos_core.features.webhooks.state import Format, Target
-from nacos_core.replication.events import EventType
 
 TYPES: Final[tuple[str, ...]] = tuple(each for each in get_args(EventType) if each != "webhook.test")
 FORMATS: Final[tuple[Format, ...]] = get_args(Format)

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Final, Literal, TypeAlias
 import msgspec
 
 from nacos_core.common.names import Key
-from nacos_core.replication.events import Event
+from nacos_core.features.webhooks.events import Event
 
 if TYPE_CHECKING:
     from collections.abc import Callable

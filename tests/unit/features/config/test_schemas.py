@@ -21,6 +21,7 @@ from nacos_core.features.config.commands import PublishConfig, RemoveConfig
 from nacos_core.features.config.schema import SCHEMA_FAST_BYTES_MAX, SCHEMA_SLOW_BYTES_MAX, Subject, Verdict
 from nacos_core.features.config.tasks.schemas import CHECKS_WAITING_COUNT_MAX, ContentValidator, SchemaProcess
 from nacos_core.node import Node, run_node
+from nacos_core.node.features import make_state_machine
 from nacos_core.node.runtime import Runtime
 from nacos_core.options import Strictness
 from nacos_core.settings import Settings
@@ -357,7 +358,10 @@ class Gate:
         self.results: list[Any] = []
         self.processed = 0
         hub = _core.Hub(digest_key=bytes(16), abilities={}, require_tokens=False)
-        self.gate = ContentValidator(Strictness.ERROR, hub, self.take, self.process_events, trio.lowlevel.open_process)
+        state = make_state_machine(hub, lambda: 1)
+        self.gate = ContentValidator(
+            Strictness.ERROR, state, self.take, self.process_events, trio.lowlevel.open_process
+        )
 
     def process_events(self) -> None:
         self.processed = len(self.results)

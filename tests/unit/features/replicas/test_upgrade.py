@@ -12,6 +12,7 @@ import pytest
 import trio
 
 from nacos_core import _core, open_node
+from nacos_core._core import Hub
 from nacos_core.consensus.membership.enrolment_driver import Enrolment
 from nacos_core.consensus.raft.configuration import AddMember, Configuration, Member, PromoteMember, RemoveMember
 from nacos_core.errors import CasMismatch, CommandRefused
@@ -23,7 +24,7 @@ from nacos_core.features.replicas.commands import FinishUpgrade
 from nacos_core.features.replicas.tasks.versions import Versions
 from nacos_core.features.review.commands import Override, Permit, Protect, SaveRequest, Unprotect
 from nacos_core.features.webhooks.commands import RemoveTarget
-from nacos_core.node.features import decode_command, make_state_machine
+from nacos_core.node.features import make_state_machine
 from nacos_core.replication.commands import Command, encode, find_needed_version
 from nacos_core.replication.versions import VERSION, MembersTooOld, UpgradeUnfinished, VersionState
 from nacos_core.tools import cluster, doctor, restore
@@ -117,14 +118,17 @@ async def test_removal_that_finds_nothing_leaves_the_way_back(old_folder: Path, 
 
 def test_commands_inside_others_need_their_version(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(PublishConfig, "needed_version", lambda self: 7)
-    inner = PublishConfig(*KEY, b"1", "text")
+    state, inner = (
+        make_state_machine(Hub(digest_key=bytes(16), abilities={}, require_tokens=False), lambda: 0),
+        PublishConfig(*KEY, b"1", "text"),
+    )
     carriers = [
         Permit("ann", inner),
         Override("ann", Transaction(*KEY, "", [inner], []), "urgent"),
         SaveRequest(0, "ann", "why", None, False, [encode(inner)]),
     ]
-    assert [find_needed_version(each, decode_command) for each in carriers] == [7, 7, 7]
-    assert find_needed_version(Permit("ann", CreateNamespace("dev", "dev")), decode_command) == 2
+    assert [find_needed_version(each, state) for each in carriers] == [7, 7, 7]
+    assert find_needed_version(Permit("ann", CreateNamespace("dev", "dev")), state) == 2
 
 
 async def test_optional_field_of_a_new_version_is_dropped_until_the_step(

@@ -22,7 +22,7 @@ from nacos_core.features.review.commands import (
 )
 from nacos_core.features.review.edits import find_edits
 from nacos_core.features.review.state import Reviews
-from nacos_core.node.features import FEATURES, make_state_machine
+from nacos_core.node.features import make_state_machine
 from nacos_core.replication.commands import Command, encode
 from unit.replication.test_state_machine import as_run
 
@@ -95,28 +95,6 @@ def test_shown_difference_is_the_one_that_is_made(commands: list[Command]) -> No
             is_gray = edit.action in ("gray.publish", "gray.remove")
             (now,) = find_edits(state, [config.RemoveGray(*KEY, "g") if is_gray else config.RemoveConfig(*KEY)])
             assert now.before == edit.after
-
-
-def test_every_command_declares_its_configurations_or_is_known() -> None:
-    unrelated = {"accounts", "encryption", "locks", "namespaces", "naming", "review", "webhooks"}
-    undeclared = {
-        each.__struct_config__.tag
-        for feature in FEATURES
-        for each in feature.commands
-        if each.config_changes is Command.config_changes and each.__module__.split(".")[2] not in unrelated
-    }
-    plain = {"config.publish", "config.remove", "config.describe", "config.rollback", "transaction"}
-    plain |= {"gray.publish", "gray.remove", "gray.promote"}
-    assert undeclared == plain | {"history.trim", "quota.set", "quota.defaults"}
-
-
-def test_undeclared_command_is_blocked() -> None:
-    class Future(Command, frozen=True):
-        namespace: str
-
-    state = new_state()
-    run(state, Protect("prod"))
-    assert [len(state[Reviews].find_blocking(Future(name))) for name in ("prod", "dev")] == [1, 0]
 
 
 def test_write_that_follows_the_protection_in_the_log_is_refused() -> None:

@@ -9,6 +9,7 @@ import pytest
 import trio
 
 from nacos_core.features.rollouts.state import Rollouts
+from nacos_core.features.webhooks.state import Webhooks
 from support.distro_nodes import NAMES
 from support.rollout_fleet import OLD, Fleet, with_fleet
 from support.slow import slow_after
@@ -42,7 +43,7 @@ async def test_pause_counts_elapsed_time_while_all_clocks_jump(fleet: Fleet, off
 @story
 async def test_good_version_reaches_1_5_and_20_clients(fleet: Fleet) -> None:
     events = []
-    fleet.nodes["n2"].state_machine.announce = events.append
+    fleet.nodes["n2"].state_machine[Webhooks].announce = events.append
     await fleet.add()
     await fleet.start("new", changeMessage="why")
     for step, count in ((1, 1), (2, 5), (3, 20)):

@@ -13,8 +13,8 @@ from standardwebhooks import Webhook, WebhookVerificationError
 
 from nacos_core.errors import InvalidParameter
 from nacos_core.features.webhooks import answers, formats, rules
+from nacos_core.features.webhooks.events import Event
 from nacos_core.features.webhooks.state import QUEUE_COUNT_MAX, Progress, SavedWebhooks, Target, Webhooks
-from nacos_core.replication.events import Event
 
 SECRET = rules.Secrets(lambda count: b"k" * count).make()
 MARKUP = '<!channel> <@U1> <at user_id="all">x</at> <a href="http://a.test">b</a> @all\nnacos-core: forged'

@@ -1,7 +1,7 @@
 """The order in which the waiting events of a target get their attempts."""
 
+from nacos_core.features.webhooks.events import Event
 from nacos_core.features.webhooks.line import Line
-from nacos_core.replication.events import Event
 
 
 def line_of(*events: str, is_chat: bool = False) -> Line:

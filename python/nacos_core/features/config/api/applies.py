@@ -12,7 +12,7 @@ from nacos_core.features.config.api.parameters import AUTHOR, MESSAGE
 from nacos_core.features.config.attributes import ATTRIBUTES
 from nacos_core.features.config.change_sets import Applied, AppliedChange, Applies, ApplyChanges, Change, build_undo
 from nacos_core.features.config.discretion import hide_usage
-from nacos_core.features.config.protections import find_lost_protection
+from nacos_core.features.config.protections import check_protections
 from nacos_core.features.config.service import ConfigCommands
 from nacos_core.features.config.tasks.schemas import ContentValidator
 from nacos_core.features.namespaces.rules import check_id
@@ -247,8 +247,8 @@ async def _apply(call: Call, command: ApplyChanges) -> ApplySummary:
         check(context, request, "w", "config", change.command.key)
         check(context, request, "r", "config", change.command.key)  # the result confirms a guess of the revision
 
-    def check_protections(change: Change) -> None:
-        if lost := find_lost_protection(context.hub, change.command):
+    def check_change(change: Change) -> None:
+        if lost := check_protections(context.hub, change.command):
             raise lost
         if old := context.hub.configs.get(*change.command.key):
             old_sizes.append(len(old.content) + len(old.schema or ""))
@@ -258,14 +258,14 @@ async def _apply(call: Call, command: ApplyChanges) -> ApplySummary:
     await context.background.proposer.confirm()
     command = msgspec.structs.replace(command, compared_event_id=context.hub.configs.last_event_id)
     await _refuse_conflicts(call, command)
-    await context.background.for_each(command.changes, check_protections)
+    await context.background.for_each(command.changes, check_change)
     command.check_counts(0, 0, 0 if command.undoes else sum(old_sizes), "bytes of old versions to keep for an undo")
-    await context.own(ContentValidator).check_all(command.parts())
+    await context.own(ContentValidator).check_all(command.edits())
     if context.gate is not None and context.gate.is_for_review(request):
         # A request waits, while others work on.
         command = msgspec.structs.replace(command, guards=[], counts={}, compared_event_id=None)
     auditor = context.auditor if request.user is not None else None
-    notes = [auditor.watch(request, each) for each in command.parts()] if auditor is not None else []
+    notes = [auditor.watch(request, each) for each in command.edits()] if auditor is not None else []
     (result,) = await Writes(context, request).apply_all([command], 1)
     if isinstance(result, CasMismatch):
         await _refuse_conflicts(call, command)

@@ -11,7 +11,7 @@ from nacos_core.errors import ConfigRefused
 from nacos_core.features.config import copies
 from nacos_core.features.config.copies import BulkResult, Name, Policy
 from nacos_core.features.config.discretion import hide_usage
-from nacos_core.features.config.protections import find_lost_protection
+from nacos_core.features.config.protections import check_protections
 from nacos_core.features.config.rules import check_key
 from nacos_core.features.config.tasks.schemas import ContentValidator
 from nacos_core.features.namespaces.rules import NamespaceAbsent
@@ -108,7 +108,7 @@ async def write_copies(call: Call, asked: CopyTarget, commands: "list[PublishCon
     refused: list[Name] = []
 
     def add(command: "PublishConfig") -> None:
-        if lost := find_lost_protection(context.hub, command):
+        if lost := check_protections(context.hub, command):
             refused.append(Name(command.data_id, command.group, str(lost)))
         else:
             accepted.append(command)

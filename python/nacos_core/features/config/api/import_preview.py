@@ -8,7 +8,7 @@ from nacos_core.errors import InvalidParameter
 from nacos_core.features.config import copies
 from nacos_core.features.config.api.archives import Import, build_import, describe_refusal, read_upload, unpack_upload
 from nacos_core.features.config.api.copies import NotCopied, check_write
-from nacos_core.features.config.protections import find_lost_protection
+from nacos_core.features.config.protections import check_protections
 from nacos_core.server import responses
 from nacos_core.server.authorization import check
 from nacos_core.server.call import Call
@@ -82,7 +82,7 @@ async def _compare(call: Call, asked: Import, packed: bytes) -> ImportPreview:
         check_write(call, command)
         key = command.namespace, command.group, command.data_id
         check(call.context, call.request, "r", "config", key)  # "equal" would confirm a guess of the content
-        if lost := find_lost_protection(call.context.hub, msgspec.structs.replace(command, create_only=False)):
+        if lost := check_protections(call.context.hub, msgspec.structs.replace(command, create_only=False)):
             found.append(ImportedConfig(each.group, each.data_id, "refused", str(lost)))
             return
         current = configs.get(*key)

@@ -18,15 +18,16 @@ import msgspec
 import trio
 
 from nacos_core.errors import DECODING_ERRORS, ConfigRefused, NacosCoreError, NotReady, Overloaded
-from nacos_core.features.config.protections import find_lost_protection
-from nacos_core.features.config.schema import DOCUMENT_TYPES, Subject, Verdict, build_refusal, find_subject
+from nacos_core.features.config.commands import ConfigEdit, find_config_edits
+from nacos_core.features.config.protections import check_protections
+from nacos_core.features.config.schema import DOCUMENT_TYPES, Subject, Verdict, build_refusal, plan_check
 from nacos_core.options import Strictness
 from nacos_core.system.resources import memory_bytes_max
 
 if TYPE_CHECKING:
-    from nacos_core._core import Hub
     from nacos_core.replication.commands import Command
     from nacos_core.replication.proposals import Complete, Propose
+    from nacos_core.replication.state_machine import StateMachine
     from nacos_core.system.services import OpenProcess
 
 SCHEMA_CPU_SECONDS: Final = 1.0
@@ -165,13 +166,13 @@ class ContentValidator:
     def __init__(
         self,
         strictness: Strictness,
-        hub: "Hub",
+        state: "StateMachine",
         propose: "Propose",
         process_events: Callable[[], None],
         open_process: "OpenProcess",
     ) -> None:
         self._strictness = strictness
-        self._hub = hub
+        self._state, self._hub = state, state.hub
         self._propose = propose
         self._process_events = process_events
         self._small, self._large = _Queue(SchemaProcess(open_process)), _Queue(SchemaProcess(open_process))
@@ -188,21 +189,22 @@ class ContentValidator:
         ``complete`` gets ``ConfigRefused`` for an invalid content or a lost protection, and ``Overloaded`` if too many
         are waiting.
         """
-        entry, command = command, command.unwrap()
-        if lost := find_lost_protection(self._hub, command):
+        edits = find_config_edits(command, self._state)
+        if lost := self._check_protections(edits):
             complete(lost)
             return
-        subject = None if self.is_disabled else find_subject(self._hub, command)
-        if subject is None:
-            self._propose(entry, complete)
+        subjects = () if self.is_disabled else [it for each in edits if (it := plan_check(self._hub, each))]
+        if not subjects:
+            self._propose(command, complete)
             return
-        queue, size = self._queue_of(subject), len(subject.content)
+        queue = self._queue_of(subjects[0]) if len(subjects) == 1 else self._large
+        size = sum(len(each.content) for each in subjects)
 
         def done(refused: NacosCoreError | None) -> None:
             queue.waiting_bytes -= size
-            refused = refused or find_lost_protection(self._hub, command)  # other writes went ahead meanwhile
+            refused = refused or self._check_protections(edits)  # other writes went ahead meanwhile
             if refused is None:
-                self._propose(entry, complete)
+                self._propose(command, complete)
             else:
                 complete(refused)
 
@@ -217,6 +219,12 @@ class ContentValidator:
         except trio.WouldBlock:
             complete(Overloaded("too many contents wait to be checked, please try again later"))
 
+    def _check_protections(self, edits: "Sequence[ConfigEdit]") -> ConfigRefused | None:
+        for each in edits:
+            if lost := check_protections(self._hub, each):
+                return lost
+        return None
+
     async def check_all(self, commands: "Sequence[Command]") -> None:
         """Validate commands without proposing them, so that a bulk write starts only if all contents are valid.
 
@@ -228,8 +236,9 @@ class ContentValidator:
             for number, command in enumerate(() if self.is_disabled else commands):
                 if number % SCHEMA_LOOKS_COUNT == 0:
                     await trio.lowlevel.checkpoint()
-                if (subject := find_subject(self._hub, command)) is not None:
-                    await self._check(self._queue_of(subject), command)
+                for edit in find_config_edits(command, self._state):
+                    if (subject := plan_check(self._hub, edit)) is not None:
+                        await self._check(self._queue_of(subject), edit)
             return
         count = len(commands)
         raise ConfigRefused(f"checking {count} configurations takes more than {CHECKS_SECONDS:g} s: use fewer")
@@ -274,7 +283,13 @@ class ContentValidator:
             self._drain(queue)
 
     async def _verdict(self, process: SchemaProcess, command: "Command") -> NacosCoreError | None:
-        subject = find_subject(self._hub, command)
+        for edit in find_config_edits(command, self._state):
+            if refused := await self._check_edit(process, edit):
+                return refused
+        return None
+
+    async def _check_edit(self, process: SchemaProcess, edit: ConfigEdit) -> NacosCoreError | None:
+        subject = plan_check(self._hub, edit)
         if subject is None:  # the configuration has changed in the meantime
             return None
         too_long = subject.too_long

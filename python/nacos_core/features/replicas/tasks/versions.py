@@ -36,7 +36,7 @@ class Versions:
         self._raft, self._replica = raft, raft.replica
         self._cluster = cluster
         self._state = state = machine[VersionState]
-        self._decode = machine.decode_command
+        self._machine = machine
         self._seen: dict[str, int] = {}
         """Versions from handshakes, by node id. That of a stopped member stays until the log has it."""
         self._unannounced: set[str] = set()
@@ -67,7 +67,7 @@ class Versions:
         """
         state = self._state
         encoded = command.encode_for_older_members() if self._has_older_member else commands.encode(command)
-        needed = 0 if state.used == versions.VERSION else commands.find_needed_version(command, self._decode)
+        needed = 0 if state.used == versions.VERSION else commands.find_needed_version(command, self._machine)
         if needed <= state.used:
             return encoded
         founding_version = self._replica.machine.state.founding_version

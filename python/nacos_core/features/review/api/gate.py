@@ -12,11 +12,12 @@ from nacos_core.errors import Coded, ConfigRefused, Denied, NacosCoreError
 from nacos_core.features.accounts.commands import AddToken
 from nacos_core.features.accounts.state import Accounts
 from nacos_core.features.clocks.rules import TROUBLE_MS_MIN
-from nacos_core.features.config.protections import find_lost_protection
+from nacos_core.features.config.commands import ConfigEdit, find_config_edits
+from nacos_core.features.config.protections import check_protections
 from nacos_core.features.config.rules import read_message
 from nacos_core.features.namespaces.commands import RemoveNamespace
 from nacos_core.features.review.commands import REQUEST_CHANGES_COUNT_MAX, Override, Permit, SaveRequest
-from nacos_core.features.review.edits import Plain, find_edits, find_parts
+from nacos_core.features.review.edits import find_edits, find_plain
 from nacos_core.features.review.state import Reviews, explain_protection
 from nacos_core.replication.commands import Command, encode
 from nacos_core.server import audit
@@ -117,12 +118,12 @@ class ReviewGate:
         changes: list[Command] = []
 
         def add(command: Command) -> None:
-            parts = find_parts(context.state, command)
+            parts = find_plain(context.state, command)
             if not parts:
                 raise ConfigRefused("there is nothing to review: this operation changes no configuration")
             for part in parts:  # the author is shown the difference, and whether there is one
                 check(context, request, "r", "config", part.key)
-            if id or not isinstance(command, Plain) or not find_edits(context.state, [command])[0].is_empty:
+            if id or not isinstance(command, ConfigEdit) or not find_edits(context.state, [command])[0].is_empty:
                 changes.append(command)
 
         await context.background.proposer.confirm()
@@ -177,8 +178,9 @@ def check_not_early(context: "Context", at_ms: int) -> None:
 async def validate(context: "Context", commands: Sequence[Command]) -> None:
     """Raise the error that a direct write of these commands would get from the validation."""
     for each in commands:
-        if lost := find_lost_protection(context.hub, each):
-            raise lost
+        for edit in find_config_edits(each, context.state):
+            if lost := check_protections(context.hub, edit):
+                raise lost
     assert context.validate is not None, "the feature of configurations sets it"
     await context.validate(commands)
 

@@ -26,7 +26,7 @@ from nacos_core.features.webhooks.tasks.sender import Sender
 
 if TYPE_CHECKING:
     from nacos_core._core import HistoryEvent
-    from nacos_core.replication.events import Event
+    from nacos_core.features.webhooks.events import Event
     from nacos_core.server.feature import Host
 
 RETRY_SECONDS: Final = (1.0, 2.0, 5.0, 10.0, 20.0, 30.0, 60.0)

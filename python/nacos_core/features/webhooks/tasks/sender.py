@@ -17,8 +17,8 @@ if TYPE_CHECKING:
 
     import httpx
 
+    from nacos_core.features.webhooks.events import Event
     from nacos_core.features.webhooks.state import Target
-    from nacos_core.replication.events import Event
     from nacos_core.server.context import Context
 
 ATTEMPT_SECONDS: Final = 15.0

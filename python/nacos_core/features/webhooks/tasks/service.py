@@ -10,7 +10,7 @@ from nacos_core.features.webhooks.tasks.differences import Differences
 from nacos_core.features.webhooks.tasks.watches import watch_cluster, watch_services
 
 if TYPE_CHECKING:
-    from nacos_core.replication.events import Event
+    from nacos_core.features.webhooks.events import Event
     from nacos_core.server.feature import Host
 
 

@@ -12,8 +12,8 @@ from nacos_core import _core
 from nacos_core.common.names import Key
 from nacos_core.errors import NacosCoreError
 from nacos_core.features.webhooks.commands import Announce, ReportServices
+from nacos_core.features.webhooks.events import Event
 from nacos_core.features.webhooks.state import DOWN_SERVICES_COUNT_MAX, Webhooks
-from nacos_core.replication.events import Event
 
 if TYPE_CHECKING:
     from nacos_core.server.feature import Host
