@@ -131,7 +131,7 @@ _MODULES: Final = {
 }
 """Modules that define the public names; empty: the name is a module. All others are defined in ``errors``."""
 
-__path__.append(f"{__path__[0]}/moved")  # the import paths of version 0.1.0
+__path__.append(f"{__path__[0]}/moved")  # former import paths
 
 
 def __dir__() -> list[str]:

@@ -7,6 +7,8 @@ This module contains the asynchronous client, its types and its errors, ``nacos_
 and ``nacos_core.client.admin`` the operations of administrators.
 """
 
+from pathlib import Path
+
 from nacos_core.client.config import Config, ConfigClient
 from nacos_core.client.errors import (
     AccessDenied,
@@ -55,3 +57,5 @@ __all__ = [
     "Unreachable",
     "open_client",
 ]
+
+__path__.append(str(Path(__file__).parents[1] / "moved" / "client"))  # former import paths

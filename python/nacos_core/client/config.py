@@ -13,10 +13,10 @@ from anyio.abc import TaskGroup
 
 from nacos_core import limits
 from nacos_core.client.cache import Cache
-from nacos_core.client.configuration import Config as Config
 from nacos_core.client.documents import Format
 from nacos_core.client.errors import ClientError, InvalidSettings, ServerRefused, Unreachable
 from nacos_core.client.live import Layers, LiveSettings
+from nacos_core.client.model import Config as Config
 from nacos_core.client.own_writes import OwnWrites
 from nacos_core.client.session import GrpcResponse, Session
 from nacos_core.common.latest_value import LatestValue

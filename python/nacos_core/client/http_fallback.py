@@ -6,6 +6,7 @@ and ephemeral instances need a connection, so they have no HTTP form.
 
 from collections.abc import Awaitable, Callable
 from email.utils import parsedate_to_datetime
+from functools import partial
 from typing import TYPE_CHECKING, Any, Final, TypeAlias
 
 import msgspec
@@ -22,16 +23,26 @@ if TYPE_CHECKING:
 
 Fields: TypeAlias = dict[str, Any]
 """A gRPC request or response."""
+_Send: TypeAlias = Callable[["Admin", Fields], Awaitable[Fields]]
 
 _CONFIGS: Final = "/nacos/v1/cs/configs"
 _INSTANCE: Final = "/nacos/v1/ns/instance"
 _ABSENT: Final = 300
+_ADMIN_METHODS: Final = {"ConfigPublishRequest": "POST", "ConfigRemoveRequest": "DELETE"}
 
 
 class FallbackSession(Session):
-    """A session that uses HTTP while it has never had a gRPC connection."""
+    """A session that uses HTTP while it has never had a gRPC connection.
 
-    _grpc_failure: Unreachable | None = None
+    Args:
+        writes_as_user: always change configurations with the HTTP API for administrators. Reviews need this: with
+            ``--auth console`` only that API knows the user.
+    """
+
+    def __init__(self, *, writes_as_user: bool = False, **options: Any) -> None:
+        super().__init__(**options)
+        self._writes_as_user = writes_as_user
+        self._grpc_failure: Unreachable | None = None
 
     async def request(
         self,
@@ -43,6 +54,8 @@ class FallbackSession(Session):
         at: Connected | None = None,
     ) -> Response:
         """Send a request as ``Session.request`` does."""
+        if self._writes_as_user and type in _ADMIN_METHODS:
+            return await self._send(partial(_change_as_user, _ADMIN_METHODS[type]), fields, response_type)
         send = _HTTP_FORMS.get(type)
         if send is None or self._grpc_failure is None:
             try:
@@ -51,15 +64,19 @@ class FallbackSession(Session):
                 if send is None or self._connection_count:
                     raise
                 self._grpc_failure = error
+        try:
+            return await self._send(send, fields, response_type)
+        except (Unreachable, NotFound, msgspec.ValidationError) as error:
+            reason = str(error).removeprefix("no server answers: ")
+            raise Unreachable(f"{self._grpc_failure}; over HTTP: {reason}") from None
+
+    async def _send(self, send: _Send, fields: object, response_type: type[Response]) -> Response:
         from nacos_core.client.admin import Admin  # httpx takes long to import
 
         admin = Admin(self.servers, self._namespace, self._login, timeout_seconds=self._timeout_seconds, tls=self._tls)
         try:
             async with admin:
                 return msgspec.convert(await send(admin, msgspec.to_builtins(fields)), response_type)
-        except (Unreachable, NotFound, msgspec.ValidationError) as error:
-            reason = str(error).removeprefix("no server answers: ")
-            raise Unreachable(f"{self._grpc_failure}; over HTTP: {reason}") from None
         except ServerRefused as error:
             if OUTCOME_UNKNOWN in str(error):
                 raise OutcomeUnknown(str(error)) from None
@@ -117,6 +134,13 @@ async def _remove_config(admin: "Admin", fields: Fields) -> Fields:
     return {}
 
 
+async def _change_as_user(method: str, admin: "Admin", fields: Fields) -> Fields:
+    attributes = fields.pop("additionMap", {})
+    form = {name: text for name, text in fields.items() if text} | attributes  # version 3 also takes the names of gRPC
+    await admin.request(method, "/nacos/v3/admin/cs/config", form)
+    return {}
+
+
 def _service_names(fields: Fields) -> dict[str, str]:
     return {"namespaceId": fields["namespace"], "groupName": fields["groupName"], "serviceName": fields["serviceName"]}
 
@@ -150,7 +174,7 @@ def _to_text(value: object) -> str:
     return value if isinstance(value, str) else msgspec.json.encode(value).decode()
 
 
-_HTTP_FORMS: Final[dict[str, Callable[["Admin", Fields], Awaitable[Fields]]]] = {
+_HTTP_FORMS: Final[dict[str, _Send]] = {
     "ConfigQueryRequest": _get_config,
     "ConfigPublishRequest": _publish_config,
     "ConfigRemoveRequest": _remove_config,

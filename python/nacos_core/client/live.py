@@ -13,8 +13,8 @@ from anyio.abc import TaskGroup
 
 from nacos_core.client import documents, threads
 from nacos_core.client.cache import Cache
-from nacos_core.client.configuration import Config
 from nacos_core.client.errors import InvalidSettings, NotFound, Unreachable
+from nacos_core.client.model import Config
 from nacos_core.common.latest_value import LatestValue
 from nacos_core.common.names import Key
 from nacos_core.common.spelling import most_similar

@@ -1,8 +1,10 @@
 """Access tokens: obtained with user name and password, and renewed before they expire (protocol/http.md section 4)."""
 
 import ssl
+from collections.abc import Awaitable, Callable
+from copy import copy
 from importlib import import_module
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Final, TypeAlias
 
 import anyio
 import msgspec
@@ -15,6 +17,8 @@ from nacos_core.client.tls import Tls, http_context
 
 if TYPE_CHECKING:
     import httpx
+
+FindHeaders: TypeAlias = Callable[[ServerAddress], Awaitable[dict[str, str]]]
 
 CLIENT_TOKEN_LIFE: Final = 0.9
 """Fraction of its lifetime after which a token is renewed (protocol/http.md section 4)."""
@@ -68,9 +72,20 @@ class Login:
         self._tokens: dict[ServerAddress, tuple[str, float, float]] = {}
         """Per server: the token, the time when it was obtained, and the time to renew it."""
         self._lock = anyio.Lock()
+        self._find_more_headers: FindHeaders | None = None
+
+    def with_headers(self, find_headers: FindHeaders) -> "Login":
+        """Return a login that shares the tokens of this one, and adds further headers to each request."""
+        extended = copy(self)
+        extended._find_more_headers = find_headers
+        return extended
 
     async def headers(self, server: ServerAddress) -> dict[str, str]:
-        """Return the headers that authenticate a request. Raises as ``token``."""
+        """Return the headers of a request. Raises as ``token``."""
+        more = {} if self._find_more_headers is None else await self._find_more_headers(server)
+        return await self._authenticate(server) | more
+
+    async def _authenticate(self, server: ServerAddress) -> dict[str, str]:
         if server in self.failures:
             return {}
         try:

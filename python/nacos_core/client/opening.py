@@ -2,7 +2,7 @@
 
 import os
 import random
-from collections.abc import AsyncIterator, Iterable, Mapping, Sequence
+from collections.abc import AsyncIterator, Callable, Iterable, Mapping, Sequence
 from contextlib import asynccontextmanager
 from pathlib import Path
 
@@ -125,7 +125,7 @@ async def open_client(
 
 @asynccontextmanager
 async def run_client(
-    session_type: type[Session],
+    session_type: Callable[..., Session],
     servers: Sequence[ServerAddress],
     *,
     namespace: str,

@@ -133,13 +133,9 @@ def connect(args: argparse.Namespace) -> "AbstractAsyncContextManager[Client]":
     from nacos_core.tools.review_options import read_terms
 
     servers, tls, login = _prepare(args)
-    session = Session if args.command in _WATCHING_COMMANDS else FallbackSession
-    if read_terms(args):
-        from nacos_core.tools.review_session import ReviewSession
-
-        session = ReviewSession
+    with_fallback = partial(FallbackSession, writes_as_user=bool(read_terms(args)))
     return run_client(
-        session,
+        Session if args.command in _WATCHING_COMMANDS else with_fallback,
         servers,
         namespace=args.namespace,
         login=login,
@@ -171,7 +167,7 @@ def choose_tls(args: argparse.Namespace, servers: "Sequence[ServerAddress]") -> 
 def _prepare(args: argparse.Namespace) -> "tuple[Sequence[ServerAddress], Tls | None, Login | None]":
     from nacos_core.client.login import Login
     from nacos_core.client.servers import parse_servers
-    from nacos_core.tools.review_options import ReviewLogin, read_terms
+    from nacos_core.tools.review_options import add_terms, read_terms
 
     servers = parse_servers(args.server)
     tls = choose_tls(args, servers)
@@ -181,7 +177,7 @@ def _prepare(args: argparse.Namespace) -> "tuple[Sequence[ServerAddress], Tls | 
     timeout = max(limits.CLIENT_CONNECT_SECONDS, args.timeout)
     origin = credentials.origin_of(args)
     login = Login(args.username, args.password, tls, timeout_seconds=timeout, origin=origin)
-    return servers, tls, ReviewLogin(login, terms, tls, timeout) if terms else login
+    return servers, tls, add_terms(login, terms, tls, timeout) if terms else login
 
 
 def run(name: str, work: Callable[[], Awaitable[int]], *, is_endless: bool = False, key: Key | None = None) -> int:

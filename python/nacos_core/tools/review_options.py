@@ -6,10 +6,10 @@ from typing import TYPE_CHECKING, Final
 from urllib.parse import urlencode
 
 from nacos_core.client.errors import NotFound, ServerRefused
-from nacos_core.client.login import Login
 from nacos_core.errors import SettingsError
 
 if TYPE_CHECKING:
+    from nacos_core.client.login import Login
     from nacos_core.client.servers import ServerAddress
     from nacos_core.client.tls import Tls
 
@@ -58,27 +58,23 @@ def read_terms(args: argparse.Namespace) -> dict[str, str]:
     return terms
 
 
-class ReviewLogin(Login):
-    """A login whose requests carry the terms of a review, to servers that understand them."""
+def add_terms(login: "Login", terms: dict[str, str], tls: "Tls | None", timeout_seconds: float) -> "Login":
+    """Return a login whose requests carry the terms of a review in a header.
 
-    def __init__(self, plain: Login, terms: dict[str, str], tls: "Tls | None", timeout_seconds: float) -> None:
-        vars(self).update(vars(plain))  # both share their tokens
-        self._plain, self._terms, self._tls, self._timeout_seconds = plain, terms, tls, timeout_seconds
-        self._checked: set[ServerAddress] = set()
+    Its requests raise ServerRefused if their server would ignore that header, and make the change at once.
+    """
+    from nacos_core.client.admin import Admin  # httpx takes long to import
 
-    async def headers(self, server: "ServerAddress") -> dict[str, str]:
-        """Return the headers of a request.
+    checked: set[ServerAddress] = set()
 
-        Raises:
-            ServerRefused: the server would ignore the terms, and make the change at once.
-        """
-        from nacos_core.client.admin import Admin  # httpx takes long to import
-
-        if server not in self._checked:
+    async def find_headers(server: "ServerAddress") -> dict[str, str]:
+        if server not in checked:
             try:
-                async with Admin([server], "", self._plain, timeout_seconds=self._timeout_seconds, tls=self._tls) as it:
-                    await it.request("GET", f"{PROTECTIONS_PATH}/list", {})
+                async with Admin([server], "", login, timeout_seconds=timeout_seconds, tls=tls) as admin:
+                    await admin.request("GET", f"{PROTECTIONS_PATH}/list", {})
             except NotFound:
                 raise ServerRefused(f"{server} has no reviews: it is Nacos, or an older version") from None
-            self._checked.add(server)
-        return await super().headers(server) | {"nacos-review": urlencode(self._terms)}
+            checked.add(server)
+        return {"nacos-review": urlencode(terms)}
+
+    return login.with_headers(find_headers)
