@@ -12,6 +12,7 @@ import pytest
 import nacos_core.testing
 from nacos_core.errors import CommandRefused
 from nacos_core.features.accounts.state import Accounts
+from nacos_core.features.webhooks.state import Webhooks
 from nacos_core.node.features import ROUTES as NODE_ROUTES
 from support import api
 from support.accounts import ADMINISTRATOR_PASSWORD
@@ -143,7 +144,7 @@ def test_no_route_changes_a_protected_namespace(server: Server, team: Team) -> N
 
 def test_second_person_approves_the_difference(server: Server, team: Team) -> None:
     events: list[Any] = []
-    in_node(server, lambda node: setattr(node.state_machine, "announce", events.append))
+    in_node(server, lambda node: setattr(node.state_machine[Webhooks], "announce", events.append))
     refused = team.ann.publish(NEW)
     assert (refused.status, refused.json["code"], "--review MESSAGE" in refused.json["data"]) == (403, 20403, True)
     id = team.ann.request(NEW, desc="pool")
