@@ -41,11 +41,13 @@ def build_parser() -> Parser:
     remove.add_argument(
         "--force", action="store_true", help="remove the namespace even if it has configurations, which stay published"
     )
-    protect = command("protect", "demand the approval of a second person for each change of a configuration")
+    protect = command("protect", "demand a second person's approval for changes of configurations and public prompts")
     protect.add_argument("namespace", metavar="NAMESPACE")
     for kind, meaning in (("role", "whose users write"), ("group", "whose configurations are written")):
         help = f"{kind}s {meaning} without a review, separated by commas; '' for none (default: unchanged)"
         protect.add_argument(f"--exempt-{kind}", metavar="NAMES", action="append", help=help)
+    help = "also protect all other resources of the AI registry (default: unchanged; off at first)"
+    protect.add_argument("--ai", choices=("on", "off"), help=help)
     command("unprotect", "allow direct changes again").add_argument("namespace", metavar="NAMESPACE")
     return parser
 
@@ -106,15 +108,22 @@ def _describe(protection: dict[str, Any] | None) -> str:
     if protection is None:
         return ""
     lists = (("roles", protection["exemptRoles"]), ("groups", protection["exemptGroups"]))
-    return "; ".join(["protected", *(f"exempt {kind}: {', '.join(names)}" for kind, names in lists if names)])
+    exemptions = [f"exempt {kind}: {', '.join(names)}" for kind, names in lists if names]
+    return "; ".join(["protected with the AI registry" if protection.get("aiRegistry") else "protected", *exemptions])
 
 
 async def _protect(args: "argparse.Namespace") -> int:
     given = {"exemptRoles": args.exempt_role, "exemptGroups": args.exempt_group}
-    exemptions = {name: ",".join(names) for name, names in given.items() if names is not None}
+    options = {name: ",".join(names) for name, names in given.items() if names is not None}
+    if args.ai is not None:
+        options["aiRegistry"] = "true" if args.ai == "on" else "false"
     async with administer(args, DEFAULT_NAMESPACE) as admin:
-        await admin.request("PUT", _PROTECTION, {"namespaceId": args.namespace, **exemptions})
+        await admin.request("PUT", _PROTECTION, {"namespaceId": args.namespace, **options})
         protection = (await _find_protections(admin)).get(namespace_of(args.namespace))
+    if args.ai == "on" and not (protection and protection.get("aiRegistry")):
+        why = "the server has ignored --ai, which needs version 0.3.0 on all members"
+        remote.print_message("namespace protect", f"{args.namespace} is protected, but its AI registry is not: {why}")
+        return remote.REFUSED
     print_json(protection) if args.json else print_line(f"{args.namespace} is {_describe(protection) or 'protected'}")
     return DONE
 

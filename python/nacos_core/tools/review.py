@@ -27,7 +27,7 @@ def build_parser() -> Parser:
     """Build a parser with one subcommand per operation."""
     parser = Parser(
         prog="nacos-core review",
-        description="Show and decide requests for changes. The option --review of `nacos-core config` opens them.",
+        description="Show and decide requests for changes. The option --review of other commands opens them.",
         epilog=remote.EPILOG,
     )
     common = remote.server_options()
@@ -136,6 +136,13 @@ def _describe_state(request: dict[str, Any]) -> str:
     return f"{request['state']}{time}{', must be renewed' if request['isStale'] else ''}"
 
 
+def _describe_change(change: dict[str, Any]) -> str:
+    if kind := change.get("resourceType"):
+        return f"{kind} {change['namespaceId']}/{change['dataId']}"
+    release = change["grayName"] and f", release {change['grayName']}"
+    return f"{change['action']} {change['namespaceId']}/{change['groupName']}/{change['dataId']}{release}"
+
+
 def _print(shown: dict[str, Any]) -> None:
     """Print a request. Control characters are escaped, so that a content cannot hide a part of the difference."""
     request = shown["request"]
@@ -145,10 +152,9 @@ def _print(shown: dict[str, Any]) -> None:
         if text:
             print_line(f"{name + ':':9} {text}")
     for each in shown["changes"]:
-        release = each["grayName"] and f", release {each['grayName']}"
         effect = " (removed)" if not each["remains"] else "" if each["existed"] else " (new)"
         print_line("")
-        print_line(f"{each['action']} {each['namespaceId']}/{each['groupName']}/{each['dataId']}{release}{effect}")
+        print_line(_describe_change(each) + effect)
         for field in each["fields"]:
             print_line(f"{field['name']}: {field['before'] or '(none)'} -> {field['after'] or '(none)'}")
         for line in each["difference"].split("\n")[:-1]:

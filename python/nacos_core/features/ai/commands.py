@@ -4,7 +4,7 @@ from typing import TYPE_CHECKING, ClassVar, Final
 
 import msgspec
 
-from nacos_core.features.ai.state import Resource, Resources
+from nacos_core.features.ai.state import Key, Resource, Resources
 from nacos_core.features.config.commands import Transaction
 from nacos_core.replication.commands import (
     Command,
@@ -40,14 +40,19 @@ class ChangeResource(Command, frozen=True, tag="ai.change"):
     transaction: Transaction | None = None
     """Changes of the configurations that gateways read. Either both parts are applied, or none."""
 
+    @property
+    def key(self) -> Key:
+        """Namespace, kind and name of the resource before the change."""
+        return self.namespace, self.kind, self.name
+
     def parts(self, state: "StateMachine") -> Parts:
-        parts: list[Command | ResourceKey] = [ResourceKey(AI_RESOURCE, self.namespace, self.kind, self.name)]
-        if self.resource is not None and self.resource.key != (self.namespace, self.kind, self.name):  # a new name
+        parts: list[Command | ResourceKey] = [ResourceKey(AI_RESOURCE, *self.key)]
+        if self.resource is not None and self.resource.key != self.key:  # a new name
             parts.append(ResourceKey(AI_RESOURCE, *self.resource.key))
         return parts if self.transaction is None else [*parts, self.transaction]
 
     def growth(self, state: "StateMachine") -> Growth:
-        stored, resource = state[Resources].get((self.namespace, self.kind, self.name)), self.resource
+        stored, resource = state[Resources].get(self.key), self.resource
         if resource is None:
             return Growth()
         if stored is None or any(each.files or not stored.find(each.name) for each in resource.versions):
@@ -57,7 +62,7 @@ class ChangeResource(Command, frozen=True, tag="ai.change"):
         return Growth(self.growth_by_size().bytes_count, may_use_reserve=True)  # it may withdraw a version or a grant
 
     def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
-        resources, key = state[Resources], (self.namespace, self.kind, self.name)
+        resources, key = state[Resources], self.key
         stored = resources.get(key)
         if (0 if stored is None else stored.revision) != self.revision:
             return Refusal("cas")
@@ -73,7 +78,7 @@ class ChangeResource(Command, frozen=True, tag="ai.change"):
         return f"{self.kind} {self.namespace}/{self.name}", self.action
 
     def digest(self, state: "StateMachine", now_ms: int) -> str | None:
-        return digest_of(state[Resources].get((self.namespace, self.kind, self.name)))
+        return digest_of(state[Resources].get(self.key))
 
 
 COMMANDS: Final = (ChangeResource,)

@@ -2,16 +2,20 @@
 
 from typing import TYPE_CHECKING, Any, Final
 
-from msgspec.structs import replace
+import msgspec
+from msgspec.structs import astuple, replace
 
 from nacos_core.errors import CommandRefused
 from nacos_core.features.accounts.commands import AddToken
 from nacos_core.features.accounts.state import Accounts
+from nacos_core.features.ai.commands import ChangeResource
+from nacos_core.features.ai.state import Resources
 from nacos_core.features.config import commands as config
 from nacos_core.features.config.releases import find_release
 from nacos_core.features.config.rules import MESSAGE_CHARACTERS_MAX
 from nacos_core.features.review.edits import Edit, ReviewCommand, find_edits
-from nacos_core.features.review.state import PENDING, Protection, Request, Reviews, Stage
+from nacos_core.features.review.resources import ResourceChange
+from nacos_core.features.review.state import PENDING, RESOURCES_VERSION, Protection, Request, Reviews, Stage
 from nacos_core.features.webhooks.events import Event, EventType
 from nacos_core.features.webhooks.state import Webhooks
 from nacos_core.replication.commands import (
@@ -69,7 +73,31 @@ class Protect(ReviewCommand, frozen=True, tag="namespace.protect"):
         return f"namespace {self.namespace}", "; ".join(named)
 
     def digest(self, state: "StateMachine", now_ms: int) -> str | None:
-        return digest_of(state[Reviews].protections.get(self.namespace))
+        protection = state[Reviews].protections.get(self.namespace)
+        return digest_of((protection, "ai") if self.namespace in state[Reviews].protected_registries else protection)
+
+
+class ProtectWithAi(Protect, frozen=True, tag="namespace.protect.ai"):
+    """Protect a namespace, and set whether that covers all resources of its AI registry."""
+
+    min_version = RESOURCES_VERSION
+
+    covers_ai: bool = True
+
+    def for_older_members(self) -> Command | None:
+        return None if self.covers_ai else Protect(self.namespace, self.roles, self.groups)  # it cannot be on yet
+
+    def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
+        super().apply(state, index, now_ms)
+        if self.covers_ai:
+            state[Reviews].protected_registries.add(self.namespace)
+        else:
+            state[Reviews].protected_registries.discard(self.namespace)
+        return None
+
+    def describe(self) -> tuple[str, str]:
+        object, exemptions = super().describe()
+        return object, "; ".join(filter(None, (f"AI registry: {'on' if self.covers_ai else 'off'}", exemptions)))
 
 
 class Unprotect(ReviewCommand, frozen=True, tag="namespace.unprotect"):
@@ -168,16 +196,50 @@ class SaveRequest(ReviewCommand, frozen=True, tag="review.save"):
         return Growth(self.growth_by_size().bytes_count + edits_bytes, only_removes)
 
     def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
-        reviews, new = state[Reviews], [state.decode_command(each) for each in self.changes]
-        if self.id:
-            old = _find_own(state, self.id, self.user)
-        else:
-            old = Request(reviews.last_id + 1, self.user, find_person(state, self.user), now_ms)
+        new = [state.decode_command(each) for each in self.changes]
+        old = self._find_or_create(state, now_ms)
         for each in new:
             if (refusal := _check_conditions(state, each)) is not None:
                 return refusal
         commands, edits = _merge(state, old, list(map(_without_conditions, new)))
         return _check_quotas(state, commands) or _revise(state, old, self, commands, edits, now_ms)
+
+    def _find_or_create(self, state: "StateMachine", now_ms: int) -> Request:
+        if self.id:
+            return _find_own(state, self.id, self.user)
+        return Request(state[Reviews].last_id + 1, self.user, find_person(state, self.user), now_ms)
+
+
+class SaveResourceRequest(SaveRequest, frozen=True, tag="review.save.ai"):
+    """Store one ``ChangeResource`` as a request that shows the resource. It replaces a change of the same resource."""
+
+    min_version = RESOURCES_VERSION
+
+    @property
+    def _change(self) -> ChangeResource:
+        return msgspec.msgpack.decode(self.changes[0], type=ChangeResource)
+
+    def for_older_members(self) -> Command | None:
+        return None if self._change.transaction is None else SaveRequest(*astuple(self))  # it shows the configurations
+
+    def growth(self, state: "StateMachine") -> Growth:
+        change = self._change
+        edits_bytes = sum(each.bytes_count for each in ResourceChange(state, change).list_edits())
+        return Growth(self.growth_by_size().bytes_count + edits_bytes, not change.growth(state).bytes_count)
+
+    def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
+        old, command = self._find_or_create(state, now_ms), self._change
+        for kept in state[Reviews].decode(old):
+            if not isinstance(kept, ChangeResource) or kept.key != command.key:
+                raise CommandRefused(f"request {old.id} is about another resource or configuration: open a new request")
+        change = ResourceChange(state, command)
+        if change.is_outdated:
+            return Refusal("cas", "")
+        edits = change.list_edits()
+        if len(edits) == 1 and not change.concerns_clients():
+            raise CommandRefused("there is nothing to review: clients would not notice this change")
+        state[Resources].check(command.key, command.resource)
+        return _revise(state, old, self, [command], edits, now_ms)
 
 
 class ReviseRequest(ReviewCommand, frozen=True, tag="review.revise"):
@@ -423,6 +485,8 @@ def _revise(
 ) -> int:
     others = [each for each in commands if not isinstance(each, config.ConfigEdit)]
     others += [it for each in others if isinstance(each, config.Transaction) for it in each.others]
+    if edits[0].resource_kind:  # its edit shows all that the command does
+        others = []
     request = replace(
         old,
         changed_ms=now_ms,
@@ -487,10 +551,12 @@ def _publish(state: "StateMachine", request: Request, type: EventType, news: str
 
 COMMANDS: Final = (
     Protect,
+    ProtectWithAi,
     Unprotect,
     Permit,
     Override,
     SaveRequest,
+    SaveResourceRequest,
     ReviseRequest,
     ApproveRequest,
     RejectRequest,

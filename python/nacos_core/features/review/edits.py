@@ -17,7 +17,9 @@ if TYPE_CHECKING:
     from nacos_core._core import Configs, ConfigView, GrayView
     from nacos_core.replication.state_machine import StateMachine
 
-Action: TypeAlias = Literal["publish", "remove", "describe", "rollback", "gray.publish", "gray.remove", "gray.promote"]
+Action: TypeAlias = Literal[
+    "publish", "remove", "describe", "rollback", "gray.publish", "gray.remove", "gray.promote", "ai.change"
+]
 
 REQUESTS_BYTES_MAX: Final = 64 * 1024 * 1024
 """Commands and differences of all requests. Closed ones make room for new ones."""
@@ -50,7 +52,10 @@ class Version(msgspec.Struct, frozen=True, array_like=True):
 
 
 class Edit(msgspec.Struct, frozen=True, array_like=True):
-    """The difference that a command makes to one configuration. For a gray release: as its clients see it."""
+    """The difference that a command makes to one configuration. For a gray release: as its clients see it.
+
+    With the action ``ai.change`` it is about a resource of the AI registry (``resources``).
+    """
 
     key: Key
     action: Action
@@ -58,6 +63,16 @@ class Edit(msgspec.Struct, frozen=True, array_like=True):
     """Name of the gray release, or empty."""
     before: Version | None
     after: Version | None
+
+    @property
+    def resource_kind(self) -> str:
+        """The kind of its resource; empty for a configuration."""
+        return self.key[1].removeprefix("ai-") if self.action == "ai.change" else ""
+
+    @property
+    def permission_key(self) -> tuple[str, str, str]:
+        """The key that the permissions of its author and its reviewer must cover."""
+        return permission_key(self.key[0], self.resource_kind, self.key[2]) if self.resource_kind else self.key
 
     @property
     def is_empty(self) -> bool:
@@ -69,6 +84,11 @@ class Edit(msgspec.Struct, frozen=True, array_like=True):
         """The size of its texts."""
         versions = [each for each in (self.before, self.after) if each is not None]
         return sum(map(len, self.key)) + sum(len(it.content) + sum(map(len, it.fields.values())) for it in versions)
+
+
+def permission_key(namespace: str, kind: str, name: str) -> tuple[str, str, str]:
+    """Return the key that permissions must cover for a resource. MCP servers need the whole namespace."""
+    return (namespace, "*", "*") if kind == "mcp" else (namespace, f"ai-{kind}", name)
 
 
 def needs_no_review(command: Command) -> bool:

@@ -1,15 +1,19 @@
 """Protected namespaces and requests for review, as the commands of the log define them."""
 
 from collections.abc import Callable, Iterator
+from enum import Enum, auto
 from typing import TYPE_CHECKING, Final, Literal, TypeAlias
 
 import msgspec
 
 from nacos_core.errors import CommandRefused
+from nacos_core.features.ai.commands import ChangeResource
 from nacos_core.features.config.commands import CONFIGURATION, PublishConfig
 from nacos_core.features.namespaces.commands import RemoveNamespace
 from nacos_core.features.review.edits import REQUESTS_BYTES_MAX, Edit, find_edits, needs_no_review
-from nacos_core.replication.commands import Refusal, find_resources
+from nacos_core.features.review.resources import ResourceChange
+from nacos_core.replication.commands import Refusal, find_resources, walk
+from nacos_core.replication.versions import VersionState
 
 if TYPE_CHECKING:
     from nacos_core.replication.commands import Command, RawOutcome
@@ -23,9 +27,22 @@ CLOSED_COUNT_MAX: Final = 1000
 """Beyond it, the requests that were closed first are deleted."""
 REQUEST_KEPT_MS: Final = 90 * 86_400_000
 """A request is deleted this long after its last change, unless it is scheduled."""
+RESOURCES_VERSION: Final = 3
+"""The first cluster version that reviews resources of the AI registry, instead of their configurations."""
 
 Stage: TypeAlias = Literal["draft", "open", "scheduled", "applied", "rejected", "withdrawn"]
 PENDING: Final = ("draft", "open", "scheduled")
+
+
+class Reach(Enum):
+    """The changes of the AI registry that a check of the protections looks at."""
+
+    CONFIGURATIONS = auto()
+    """Only those that change configurations. Members of 0.2.0 apply the log in this way."""
+    LATEST_PROMPTS = auto()
+    """Also those of the latest version of any public prompt: all that 0.2.0 has promised to protect."""
+    RESOURCES = auto()
+    """All that clients would notice."""
 
 
 class Protection(msgspec.Struct, frozen=True, array_like=True):
@@ -73,9 +90,13 @@ class Request(msgspec.Struct, frozen=True, array_like=True):
 
     def describe_edits(self) -> Iterator[tuple[str, str, str]]:
         """Yield action, object and details of its changes for the audit log."""
+        detail = f"request {self.id} of {self.author}"
         for each in self.edits:
-            action = each.action if each.release else f"config.{each.action}"
-            yield action, "{}:{}:config/{}".format(*each.key), f"request {self.id} of {self.author}"
+            if each.resource_kind:
+                yield each.action, f"{each.resource_kind} {each.key[0]}/{each.key[2]}", detail
+            else:
+                action = each.action if each.release else f"config.{each.action}"
+                yield action, "{}:{}:config/{}".format(*each.key), detail
 
 
 class SavedReviews(msgspec.Struct):
@@ -85,6 +106,7 @@ class SavedReviews(msgspec.Struct):
     review_requests: list[Request] = []
     last_review_id: int = 0
     token_creators: dict[str, tuple[int, str]] = {}
+    protected_registries: list[str] = []
 
 
 class Reviews:
@@ -99,6 +121,8 @@ class Reviews:
     def __init__(self, state: "StateMachine") -> None:
         self._state = state
         self.protections: dict[str, Protection] = {}
+        self.protected_registries: set[str] = set()
+        """The protected namespaces in which all resources of the AI registry need a review."""
         self._requests: dict[int, Request] = {}
         self.last_id = 0
         self.token_creators: dict[str, tuple[int, str]] = {}
@@ -131,13 +155,22 @@ class Reviews:
 
     def is_stale(self, request: Request) -> bool:
         """Return whether the commands of a pending request would no longer make the difference that it shows."""
+        if request.stage not in PENDING:
+            return False
+        commands = self.decode(request)
         try:
-            return request.stage in PENDING and find_edits(self._state, self.decode(request)) != request.edits
+            if request.edits[0].resource_kind and isinstance(commands[0], ChangeResource):
+                return ResourceChange(self._state, commands[0]).list_edits() != request.edits
+            return find_edits(self._state, commands) != request.edits
         except CommandRefused:
             return True
 
-    def find_blocking(self, command: "Command") -> list[Protection]:
-        """Return the protections that a command needs a review or an exempt role for."""
+    def find_blocking(self, command: "Command", reach: Reach | None = None) -> list[Protection]:
+        """Return the protections that a command needs a review or an exempt role for.
+
+        Args:
+            reach: the default is that of the log, which is the same on all members.
+        """
         if type(command) is PublishConfig and command.namespace not in self.protections:  # the frequent case
             return []
         if isinstance(command, RemoveNamespace):
@@ -148,7 +181,25 @@ class Reviews:
             protection = self.protections.get(resource.namespace)
             if protection is not None and resource.kind == CONFIGURATION and resource.group not in protection.groups:
                 blocking[resource.namespace] = protection
+        if reach is None:
+            is_upgraded = self._state[VersionState].used >= RESOURCES_VERSION
+            reach = Reach.RESOURCES if is_upgraded else Reach.CONFIGURATIONS
+        for each in walk(command, self._state, stop=needs_no_review):
+            if isinstance(each, ChangeResource) and self._covers_resource(each, reach):
+                blocking[each.namespace] = self.protections[each.namespace]
         return list(blocking.values())
+
+    def _covers_resource(self, command: ChangeResource, reach: Reach) -> bool:
+        protection = self.protections.get(command.namespace)
+        if protection is None or reach is Reach.CONFIGURATIONS:
+            return False
+        change = ResourceChange(self._state, command)
+        if change.is_outdated or change.exempting_group in protection.groups:
+            return False
+        if reach is Reach.LATEST_PROMPTS:
+            return change.moves_public_latest()
+        is_covered = change.is_of_public_prompt or command.namespace in self.protected_registries
+        return is_covered and change.concerns_clients()
 
     def protect(self, protection: Protection) -> None:
         """Add or replace a protection. Raise ``CommandRefused`` if there are too many."""
@@ -160,6 +211,7 @@ class Reviews:
     def unprotect(self, namespace: str) -> bool:
         """Remove a protection, and return whether there was one. Its requests stay."""
         removed = self.protections.pop(namespace, None)
+        self.protected_registries.discard(namespace)
         self._note_change()
         return removed is not None
 
@@ -206,11 +258,18 @@ class Reviews:
 
     def save(self) -> SavedReviews:
         """Return the state for a snapshot."""
-        return SavedReviews(list(self.protections.values()), list(self), self.last_id, dict(self.token_creators))
+        return SavedReviews(
+            protections=list(self.protections.values()),
+            review_requests=list(self),
+            last_review_id=self.last_id,
+            token_creators=dict(self.token_creators),
+            protected_registries=sorted(self.protected_registries),
+        )
 
     def restore(self, saved: SavedReviews) -> None:
         """Replace the state by that of a snapshot."""
         self.protections = {each.namespace: each for each in saved.protections}
+        self.protected_registries = set(saved.protected_registries)
         self._requests = {each.id: each for each in saved.review_requests}
         self.last_id, self.token_creators = saved.last_review_id, dict(saved.token_creators)
         self._note_change()

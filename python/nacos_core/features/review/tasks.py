@@ -56,4 +56,4 @@ def _find_lost_reviewer(context: "Context", request: Request) -> str:
     user, denial_reason = request.reviewer, context.hub.access.denial_reason
     if request.stage != "scheduled" or context.authenticator is None or user.startswith((f"{OIDC} ", f"{LDAP} ")):
         return ""
-    return user if any(denial_reason(user, "w", "config", *each.key) for each in request.edits) else ""
+    return user if any(denial_reason(user, "w", "config", *each.permission_key) for each in request.edits) else ""

@@ -11,15 +11,23 @@ from nacos_core._core import HttpRequest
 from nacos_core.errors import Coded, ConfigRefused, Denied, NacosCoreError
 from nacos_core.features.accounts.commands import AddToken
 from nacos_core.features.accounts.state import Accounts
+from nacos_core.features.ai.commands import ChangeResource
 from nacos_core.features.clocks.rules import TROUBLE_MS_MIN
 from nacos_core.features.config.commands import ConfigEdit, find_config_edits
 from nacos_core.features.config.protections import check_protections
 from nacos_core.features.config.rules import read_message
 from nacos_core.features.namespaces.commands import RemoveNamespace
-from nacos_core.features.review.commands import REQUEST_CHANGES_COUNT_MAX, Override, Permit, SaveRequest
-from nacos_core.features.review.edits import find_edits, find_plain
-from nacos_core.features.review.state import Reviews, explain_protection
+from nacos_core.features.review.commands import (
+    REQUEST_CHANGES_COUNT_MAX,
+    Override,
+    Permit,
+    SaveRequest,
+    SaveResourceRequest,
+)
+from nacos_core.features.review.edits import find_edits, find_plain, permission_key
+from nacos_core.features.review.state import RESOURCES_VERSION, Reach, Reviews, explain_protection
 from nacos_core.replication.commands import Command, encode
+from nacos_core.replication.versions import VersionState
 from nacos_core.server import audit
 from nacos_core.server.authorization import REFUSED, check, is_administrator
 
@@ -75,7 +83,9 @@ class ReviewGate:
         context, user = self._context, request.user
         if isinstance(command, AddToken) and user is not None and self._reviews.protections:
             return Permit(user, command)
-        blocking = self._reviews.find_blocking(command)
+        # Until the upgrade is finished, a change of a label could not be requested, so it stays free as in 0.2.0.
+        reach = Reach.RESOURCES if reviews_resources(context) else Reach.LATEST_PROMPTS
+        blocking = self._reviews.find_blocking(command, reach)
         if not blocking:
             return command
         if user is not None and not isinstance(command, RemoveNamespace):
@@ -118,6 +128,11 @@ class ReviewGate:
         changes: list[Command] = []
 
         def add(command: Command) -> None:
+            if isinstance(command, ChangeResource):
+                key = permission_key(command.namespace, command.kind, command.name)
+                check(context, request, "r", "config", key)
+                changes.append(command)
+                return
             parts = find_plain(context.state, command)
             if not parts:
                 raise ConfigRefused("there is nothing to review: this operation changes no configuration")
@@ -133,9 +148,8 @@ class ReviewGate:
             limits = f"{REQUEST_CHANGES_COUNT_MAX} configurations and {REQUEST_BYTES_MAX // 1024**2} MiB"
             raise ConfigRefused(f"a request has at most {limits}: split the change")
         await validate(context, changes)
-        saved = await context.background.proposer.apply(
-            SaveRequest(id, user, message, at_ms, stage == "draft", encoded)
-        )
+        save = SaveResourceRequest if changes and isinstance(changes[0], ChangeResource) else SaveRequest
+        saved = await context.background.proposer.apply(save(id, user, message, at_ms, stage == "draft", encoded))
         assert isinstance(saved, int), "refusals are raised"
         audit.note(context, request, "review.save", f"request {saved}", f"{stage}: {message}" if message else stage)
         if stage == "draft":
@@ -143,6 +157,11 @@ class ReviewGate:
         else:
             news = f"waits for a second person: nacos-core review show {saved}"
         return audit.Submitted(saved, stage, f"request {saved} {news}")
+
+
+def reviews_resources(context: "Context") -> bool:
+    """Return whether the cluster may store requests that show resources of the AI registry."""
+    return context.state[VersionState].allows(RESOURCES_VERSION, context.cluster.founding_version)
 
 
 def require_user(context: "Context", request: "Request") -> str:

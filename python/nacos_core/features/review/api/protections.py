@@ -1,5 +1,6 @@
 """Endpoints that protect namespaces (docs/review.md). Nacos has none."""
 
+from contextlib import suppress
 from typing import Final
 
 import msgspec
@@ -8,13 +9,15 @@ from nacos_core.common.names import namespace_of
 from nacos_core.errors import ConfigRefused
 from nacos_core.features.config.rules import check_key
 from nacos_core.features.namespaces.service import NamespaceService
-from nacos_core.features.review.api.gate import require_user
-from nacos_core.features.review.commands import Protect, Unprotect
-from nacos_core.features.review.state import Reviews
+from nacos_core.features.replicas.commands import FinishUpgrade
+from nacos_core.features.review.api.gate import require_user, reviews_resources
+from nacos_core.features.review.commands import Protect, ProtectWithAi, Unprotect
+from nacos_core.features.review.state import RESOURCES_VERSION, Reviews
+from nacos_core.replication.versions import MembersTooOld, VersionState
 from nacos_core.server.authorization import may_enter
 from nacos_core.server.call import Call, Deferred
 from nacos_core.server.endpoint import DELETE, GET, PUT, endpoint
-from nacos_core.server.parameters import ALWAYS, Input, Parameters, optional_text, text
+from nacos_core.server.parameters import ALWAYS, Input, Parameters, optional_flag, optional_text, text
 
 EXEMPTIONS_COUNT_MAX: Final = 100
 """Roles of one namespace, and groups."""
@@ -24,20 +27,23 @@ _PATHS: Final = ("/nacos/v3/admin/review/protection", "/nacos/v3/console/review/
 _NAMESPACE: Final = text("namespaceId", "Namespace id.", required=ALWAYS)
 
 
-class ProtectedNamespace(msgspec.Struct, rename="camel"):
+class ProtectedNamespace(msgspec.Struct, rename="camel", omit_defaults=True):
     """A namespace whose changes need a review."""
 
     namespace_id: str
     exempt_roles: list[str]
     exempt_groups: list[str]
+    ai_registry: bool = False
+    """All resources of its AI registry need a review too. False is omitted."""
 
 
 @endpoint(GET(*(f"{path}/list" for path in _PATHS)), access="identity", response=list[ProtectedNamespace])
 def list_protections(call: Call) -> list[ProtectedNamespace]:
     """Return the protected namespaces in which the user has a permission."""
+    reviews = call.context.state[Reviews]
     return [
-        ProtectedNamespace(name, each.roles, each.groups)
-        for name, each in sorted(call.context.state[Reviews].protections.items())
+        ProtectedNamespace(name, each.roles, each.groups, ai_registry=name in reviews.protected_registries)
+        for name, each in sorted(reviews.protections.items())
         if may_enter(call.context, call.request, name)
     ]
 
@@ -50,17 +56,27 @@ class NewProtection(Parameters):
     groups: str | None = optional_text(
         Input("exemptGroups", "Groups that everyone writes without a review, separated by commas (default: unchanged).")
     )
+    covers_ai: bool | None = optional_flag(
+        "aiRegistry", "Also protect all other resources of the AI registry (default: unchanged; false at first)."
+    )
 
 
 @endpoint(PUT(*_PATHS), access="administrator", response=bool, statuses=(404,))
-def protect_namespace(call: Call, asked: NewProtection) -> Deferred:
-    """Demand a review for all changes of the configurations of a namespace, or change its exemptions."""
+async def protect_namespace(call: Call, asked: NewProtection) -> Deferred:
+    """Demand a review for all changes of the configurations and public prompts of a namespace, or change its terms."""
     context, namespace = call.context, namespace_of(asked.namespace)
     require_user(context, call.request)
     check_key(namespace, "", "")
     if not context.hub.configs.count(namespace) and namespace not in context.state[Reviews].protections:
         context.own(NamespaceService).find(namespace)  # a mistyped id must not pass for a protection
-    return call.propose(Protect(namespace, _read_names(asked.roles), _read_names(asked.groups)))
+    roles, groups = _read_names(asked.roles), _read_names(asked.groups)
+    if reviews_resources(context) and context.state[VersionState].used < RESOURCES_VERSION:
+        # A new cluster has no upgrade to finish, but the members check resources only once the log has this version.
+        with suppress(MembersTooOld):
+            await context.background.proposer.apply(FinishUpgrade(RESOURCES_VERSION))
+    if asked.covers_ai is None:
+        return call.propose(Protect(namespace, roles, groups))
+    return call.propose(ProtectWithAi(namespace, roles, groups, asked.covers_ai))
 
 
 class OneProtection(Parameters):

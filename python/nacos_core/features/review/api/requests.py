@@ -7,13 +7,13 @@ import msgspec
 from nacos_core.errors import CasMismatch, CommandRefused, ConfigRefused, Denied, NacosCoreError, OverQuota
 from nacos_core.features.accounts.external import LDAP, OIDC
 from nacos_core.features.accounts.state import Accounts
-from nacos_core.features.config import hiding
-from nacos_core.features.config.difference import unified
 from nacos_core.features.config.discretion import hide_usage
 from nacos_core.features.config.rules import read_message
+from nacos_core.features.review.api import differences
 from nacos_core.features.review.api.gate import check_not_early, check_time, require_user, validate
 from nacos_core.features.review.commands import ApproveRequest, RejectRequest, ReviseRequest, WithdrawRequest
-from nacos_core.features.review.edits import DATA_KEY, Action, Edit, Version
+from nacos_core.features.review.edits import Edit
+from nacos_core.features.review.resources import is_visible
 from nacos_core.features.review.state import PENDING, Request, Reviews, Stage
 from nacos_core.server.authorization import ANY, REFUSED, config_reader, is_administrator, may, may_view
 from nacos_core.server.call import Call, Deferred
@@ -60,34 +60,11 @@ class ReviewRequest(msgspec.Struct, rename="camel"):
     comment: str
 
 
-class ChangedField(msgspec.Struct):
-    """An attribute that a request changes. Empty: it is not set."""
-
-    name: str
-    before: str
-    after: str
-
-
-class ReviewedChange(msgspec.Struct, rename="camel"):
-    """The difference that a request makes to one configuration."""
-
-    namespace_id: str
-    group_name: str
-    data_id: str
-    action: Action
-    gray_name: str
-    existed: bool
-    remains: bool
-    fields: list[ChangedField]
-    difference: str
-    """Of the content, as ``diff -u`` prints it."""
-
-
 class ShownRequest(msgspec.Struct, rename="camel"):
     """A request with its exact difference."""
 
     request: ReviewRequest
-    changes: list[ReviewedChange]
+    changes: list[differences.ReviewedChange]
     notes: list[str]
     """Its effects beyond these changes, such as the steps of a rollout."""
     why_not_reviewer: str
@@ -141,7 +118,10 @@ async def get_request(call: Call, asked: OneRequest) -> ShownRequest:
         for _, object, detail in request.describe_edits():
             call.note("config.reveal", object, detail)
     summary, why = _summarize(call, request), _find_why_not_reviewer(call, request)
-    changes = [await call.compute(_measure(each), _show, each, asked.reveal) for each in list(request.edits)]
+    changes = [
+        await call.compute(differences.measure(each), differences.show, each, asked.reveal)
+        for each in list(request.edits)
+    ]
     return ShownRequest(summary, changes, [*request.notes, *_describe_releases(call, request)], why)
 
 
@@ -272,11 +252,23 @@ def _is_administrator(call: Call) -> bool:
 def _may_see(call: Call, request: Request) -> bool:
     if request.stage == "draft" and call.request.user != request.author and not _is_administrator(call):
         return False
-    return all(may_view(call.context, call.request, each.key) for each in request.edits)
+    return all(_may_view(call, each) for each in request.edits)
+
+
+def _may_view(call: Call, edit: Edit) -> bool:
+    """Return whether the user may see an edit. The AI registry has no viewers, but private resources."""
+    context, user = call.context, call.request.user or ""
+    if not edit.resource_kind:
+        return may_view(context, call.request, edit.key)
+    if not may(context, call.request, "r", "config", edit.permission_key):
+        return False
+    guard = context.authenticator
+    return guard is None or _is_administrator(call) or guard.accounts.may_read_all(user) or is_visible(edit, user)
 
 
 def _may_all(call: Call, request: Request, *actions: "Right") -> bool:
-    return all(may(call.context, call.request, it, "config", each.key) for each in request.edits for it in actions)
+    keys = [each.permission_key for each in request.edits]
+    return all(may(call.context, call.request, action, "config", key) for key in keys for action in actions)
 
 
 def _find_why_not_reviewer(call: Call, request: Request) -> str:
@@ -319,28 +311,3 @@ def _summarize(call: Call, request: Request) -> ReviewRequest:
         request.reviewer,
         request.comment,
     )
-
-
-def _measure(edit: Edit) -> int:
-    return sum(len(each.content) + len(each.fields.get("schema", "")) for each in (edit.before, edit.after) if each)
-
-
-def _show(edit: Edit, reveals: bool) -> ReviewedChange:
-    old, new = (each or Version(b"", {}) for each in (edit.before, edit.after))
-    data_id, texts = edit.key[2], [each.content.decode(errors="replace") for each in (old, new)]
-    if not reveals:
-        old_type = old.fields.get("type", "")
-        texts = list(hiding.hide_pair(texts[0], texts[1], new.fields.get("type", old_type), data_id, old_type))
-    fields = []
-    for name in sorted(old.fields.keys() | new.fields.keys()):
-        before, after = old.fields.get(name, ""), new.fields.get(name, "")
-        if before == after or edit.after is None:
-            continue
-        if name == DATA_KEY and not reveals:
-            before, after = before and hiding.MASK, after and hiding.MASK
-        elif name == "schema" and not reveals:  # it can have defaults and constants
-            before, after = hiding.hide_pair(before, after, "json", "schema")
-        fields.append(ChangedField(name, before, after))
-    difference = unified(texts[0], texts[1], f"{data_id} before", f"{data_id} after")
-    existed, remains = edit.before is not None, edit.after is not None
-    return ReviewedChange(*edit.key, edit.action, edit.release, existed, remains, fields, difference)

@@ -1,0 +1,109 @@
+"""Shows the edits of a request to its reviewer."""
+
+import hashlib
+from contextlib import suppress
+
+import msgspec
+
+from nacos_core.errors import DECODING_ERRORS
+from nacos_core.features.config import hiding
+from nacos_core.features.config.difference import unified
+from nacos_core.features.review.edits import DATA_KEY, Action, Edit, Version
+from nacos_core.features.review.resources import read_files
+
+
+class ChangedField(msgspec.Struct):
+    """An attribute that a request changes. Empty: it is not set."""
+
+    name: str
+    before: str
+    after: str
+
+
+class ReviewedChange(msgspec.Struct, rename="camel"):
+    """The difference that a request makes to one configuration, or to one resource of the AI registry."""
+
+    namespace_id: str
+    group_name: str
+    """For a resource: ``ai-`` and its kind."""
+    data_id: str
+    """For a resource: its name."""
+    action: Action
+    gray_name: str
+    existed: bool
+    remains: bool
+    fields: list[ChangedField]
+    difference: str
+    """Of the content or the files, as ``diff -u`` prints it."""
+    resource_type: str
+    """The kind of a resource; empty for a configuration."""
+
+
+def measure(edit: Edit) -> int:
+    """Return the number of bytes that ``show`` has to compare."""
+    return sum(len(each.content) + len(each.fields.get("schema", "")) for each in (edit.before, edit.after) if each)
+
+
+def show(edit: Edit, reveals: bool) -> ReviewedChange:
+    """Return the difference of an edit. Secrets are hidden unless ``reveals``."""
+    old, new = (each or Version(b"", {}) for each in (edit.before, edit.after))
+    if edit.resource_kind:
+        difference = _compare_resources(edit, reveals)
+    else:
+        difference = _compare_contents(edit.key[2], old, new, reveals)
+    return ReviewedChange(
+        *edit.key,
+        action=edit.action,
+        gray_name=edit.release,
+        existed=edit.before is not None,
+        remains=edit.after is not None,
+        fields=_compare_fields(old, new, reveals) if edit.after or edit.resource_kind else [],
+        difference=difference,
+        resource_type=edit.resource_kind,
+    )
+
+
+def _compare_fields(old: Version, new: Version, reveals: bool) -> list[ChangedField]:
+    fields = []
+    for name in sorted((old.fields.keys() | new.fields.keys()) - {"revision"}):
+        before, after = old.fields.get(name, ""), new.fields.get(name, "")
+        if before == after:
+            continue
+        if name == DATA_KEY and not reveals:
+            before, after = before and hiding.MASK, after and hiding.MASK
+        elif name == "schema" and not reveals:  # it can have defaults and constants
+            before, after = hiding.hide_pair(before, after, "json", "schema")
+        fields.append(ChangedField(name, before, after))
+    return fields
+
+
+def _compare_contents(data_id: str, old: Version, new: Version, reveals: bool) -> str:
+    before, after = (each.content.decode(errors="replace") for each in (old, new))
+    if not reveals:
+        old_type = old.fields.get("type", "")
+        before, after = hiding.hide_pair(before, after, new.fields.get("type", old_type), data_id, old_type)
+    return unified(before, after, f"{data_id} before", f"{data_id} after")
+
+
+def _compare_resources(edit: Edit, reveals: bool) -> str:
+    new_files = read_files(edit.after)
+    old_files = read_files(edit.before) or [(name, None) for name, _ in new_files]
+    parts = []
+    for (old_name, old), (new_name, new) in zip(old_files, new_files, strict=True):
+        before, after = (_read_text(edit.resource_kind, each or b"") for each in (old, new))
+        if not reveals:
+            before, after = hiding.hide_pair(before, after, "", "")
+        names = ("/dev/null" if old is None else old_name, "/dev/null" if new is None else new_name)
+        parts.append(unified(before, after, *names) or "--- {}\n+++ {}\n".format(*names))  # an empty file has no lines
+    return "".join(parts)
+
+
+def _read_text(kind: str, content: bytes) -> str:
+    """Return the text to compare. The documents of MCP servers and agents are stored in one line."""
+    if kind in ("mcp", "agent"):
+        with suppress(*DECODING_ERRORS):
+            content = msgspec.json.format(content) + b"\n"
+    try:
+        return content.decode()
+    except UnicodeDecodeError:
+        return f"binary file of {len(content)} bytes with SHA-256 {hashlib.sha256(content).hexdigest()}\n"
