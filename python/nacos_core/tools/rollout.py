@@ -150,12 +150,18 @@ def _describe_step(rollout: dict[str, Any]) -> str:
     return f"{step} of {len(steps)} ({steps[step - 1]} %)" if step else f"0 of {len(steps)}"
 
 
+def _describe_health(group: dict[str, int]) -> str:
+    failed_count = sum(count for field, count in group.items() if field != "count")
+    return f"{group['count'] - failed_count} of {group['count']} healthy"
+
+
 def _describe(rollout: dict[str, Any]) -> str:
     text = f"rollout {rollout['id']} of {rollout['dataId']}: {rollout['state']}, step {_describe_step(rollout)}"
     if rollout["step"] and not rollout["endTime"]:
-        for name, group in (("addresses of the step", rollout["selected"]), ("others", rollout["others"])):
-            failed_count = sum(count for field, count in group.items() if field != "count")
-            text += f", {group['count'] - failed_count} of {group['count']} {name} well" if group["count"] else ""
+        groups = {"new version": rollout["selected"], "old version": rollout["others"]}
+        counts = [f"{name}: {_describe_health(group)}" for name, group in groups.items() if group["count"]]
+        if counts:
+            text += ", " + "; ".join(counts)
     return f"{text}: {rollout['reason']}" if rollout["reason"] else text
 
 

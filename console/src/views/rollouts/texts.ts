@@ -44,5 +44,5 @@ export const t = textsOf({
   tolerance: ["Tolerated failures in percent", "可容忍的异常比例（%）"],
   unhealthyCount: ["{count} with failed instances", "{count} 个实例异常"],
   waiting: ["Waits for a person", "等待人工处理"],
-  well: ["{count} of {all} addresses are well", "{all} 个地址中有 {count} 个正常"],
+  well: ["{count} of {all} addresses are healthy", "{all} 个地址中有 {count} 个正常"],
 });

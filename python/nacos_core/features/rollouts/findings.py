@@ -1,6 +1,7 @@
 """Compares the clients of a rollout with those at the start of its round (docs/rollouts.md)."""
 
 from collections import Counter
+from collections.abc import Container
 from math import sqrt
 from typing import Final, Literal, TypeAlias
 
@@ -39,42 +40,56 @@ class Findings:
         """Addresses that cannot be judged because of their member."""
         self.sick: list[str] = []
         """Addresses whose instances fail for the first time in this round."""
-        members = rollout.baseline.members
         disturbing = find_disturbing(rollout, survey)
-        disturbed = sum(1 << place for place, each in enumerate(members) if each in disturbing)
-        silent = sum(1 << place for place, each in enumerate(members) if each in survey.silent)
+        self._is_disturbed = bool(disturbing)
+        self._disturbed_mask = _mask_of(rollout, disturbing)
+        self._silent_mask = _mask_of(rollout, survey.silent)
         # An instance may be registered at another member than the one that its application listens to.
-        are_instances_known = not silent and not is_recovering
+        self._are_instances_known = not self._silent_mask and not is_recovering
+        self._earlier_sick = set(rollout.sick)
         pairs = [(old, survey.addresses.get(old.ip) or Address(old.ip, 0)) for old in rollout.baseline.addresses]
-        have_returned = any(old.members & disturbed and new.listeners_count for old, new in pairs)
-        sick = set(rollout.sick)
-        counts: dict[bool, Counter[str]] = {True: Counter(), False: Counter()}
+        have_returned = any(old.members & self._disturbed_mask and new.listeners_count for old, new in pairs)
+        self._may_still_return = is_recovering or not have_returned
+        self.selected = self._compare([(old, new) for old, new in pairs if old.position < rollout.threshold])
+        self.others = self._compare([(old, new) for old, new in pairs if old.position >= rollout.threshold])
+
+    def _compare(self, pairs: list[tuple[Address, Address]]) -> Tally:
+        """Record and count the troubles of one group. Each pair is an address in the baseline and in the survey."""
+        counts: Counter[str] = Counter()
         for old, new in pairs:
-            is_gone, is_excused = new.listeners_count < old.listeners_count, bool(old.members & disturbed)
-            is_unhealthy = new.healthy_count < old.healthy_count
-            if is_gone and new.listeners_count + new.unjudged_count >= old.listeners_count + old.unjudged_count:
-                continue  # another gray release has taken them
-            if (is_gone and (old.members & silent or (is_excused and (is_recovering or not have_returned)))) or (
-                is_unhealthy and not is_gone and not are_instances_known
-            ):
+            if _is_in_other_release(old, new):
+                continue
+            if self._is_unknown(old, new):
                 self.unknown_count += 1
                 continue
-            if is_unhealthy and are_instances_known and old.ip not in sick:
+            counts["count"] += 1
+            if _is_unhealthy(old, new) and self._are_instances_known and old.ip not in self._earlier_sick:
                 self.sick.append(old.ip)
-            is_interrupted = new.has_broken_poll or not set(old.connections).issubset(new.connections)
-            if is_gone:
-                self.troubles[old.ip] = "gone"
-            elif is_interrupted and not (is_excused or old.members & silent):
-                self.troubles[old.ip] = "interrupted"
-            elif is_unhealthy or (old.ip in sick and not disturbing):
-                self.troubles[old.ip] = "unhealthy"
-            elif new.current_count < old.current_count:
-                self.troubles[old.ip] = "behind"
-            group = counts[old.position < rollout.threshold]
-            group["count"] += 1
-            if old.ip in self.troubles:
-                group[self.troubles[old.ip]] += 1
-        self.selected, self.others = Tally(**counts[True]), Tally(**counts[False])
+            if trouble := self._find_trouble(old, new):
+                self.troubles[old.ip] = trouble
+                counts[trouble] += 1
+        return Tally(**counts)
+
+    def _is_unknown(self, old: Address, new: Address) -> bool:
+        """Return whether the state of a member may explain why an address has lost listeners or instances."""
+        if not _is_gone(old, new):
+            return _is_unhealthy(old, new) and not self._are_instances_known
+        if old.members & self._silent_mask:
+            return True
+        return bool(old.members & self._disturbed_mask) and self._may_still_return
+
+    def _find_trouble(self, old: Address, new: Address) -> Trouble | None:
+        if _is_gone(old, new):
+            return "gone"
+        has_reconnected = new.has_broken_poll or not set(old.connections).issubset(new.connections)
+        is_excused = old.members & (self._disturbed_mask | self._silent_mask)
+        if has_reconnected and not is_excused:
+            return "interrupted"
+        if _is_unhealthy(old, new) or (old.ip in self._earlier_sick and not self._is_disturbed):
+            return "unhealthy"
+        if new.current_count < old.current_count:
+            return "behind"
+        return None
 
     @property
     def _share(self) -> float:
@@ -90,7 +105,7 @@ class Findings:
 
     @property
     def is_well(self) -> bool:
-        """Whether the step is as well as the others, and these are well enough for a comparison."""
+        """Whether the step is as healthy as the others, and these are healthy enough for a comparison."""
         failed_count = self.selected.failed
         return not failed_count or (failed_count <= self._accepted_count and self._share <= CALM_SHARE)
 
@@ -110,6 +125,24 @@ class Findings:
                 parts.append(f"{len(ips)} of {self.selected.count} addresses {text} ({named})")
         others = f"; {self.others.failed} of {self.others.count} others had troubles" if self.others.count else ""
         return f"in the step of {rollout.steps[rollout.step - 1]} %, {', '.join(parts)}{others}"
+
+
+def _is_gone(old: Address, new: Address) -> bool:
+    return new.listeners_count < old.listeners_count
+
+
+def _is_unhealthy(old: Address, new: Address) -> bool:
+    return new.healthy_count < old.healthy_count
+
+
+def _is_in_other_release(old: Address, new: Address) -> bool:
+    """Return whether the missing listeners of an address have moved to another gray release."""
+    return _is_gone(old, new) and new.listeners_count + new.unjudged_count >= old.listeners_count + old.unjudged_count
+
+
+def _mask_of(rollout: Rollout, node_ids: Container[str]) -> int:
+    """Return members in the form of ``Address.members``."""
+    return sum(1 << place for place, each in enumerate(rollout.baseline.members) if each in node_ids)
 
 
 def find_disturbing(rollout: Rollout, survey: Survey) -> set[str]:
