@@ -21,6 +21,7 @@ def _open(host: Host) -> None:
             proposer=host.proposer,
             replica=host.raft.replica,
             random_bytes=host.random_bytes,
+            run_in_thread=host.run_in_thread,
         )
     )
     if host.settings.auth:

@@ -17,6 +17,7 @@ if TYPE_CHECKING:
     from nacos_core.consensus.raft.replica import Replica
     from nacos_core.features.accounts.state import Accounts
     from nacos_core.replication.proposals import Proposer
+    from nacos_core.system.services import ThreadRunner
     from nacos_core.system.supervision import Starter
 
 ADMINISTRATOR_INTERVAL_SECONDS: Final = 0.2
@@ -39,6 +40,7 @@ class AdministratorPassword:
         proposer: "Proposer",
         replica: "Replica",
         random_bytes: Callable[[int], bytes],
+        run_in_thread: "ThreadRunner" = trio.to_thread.run_sync,
     ) -> None:
         self.generated: str | None = None
         """The password, if this start has generated it."""
@@ -47,6 +49,7 @@ class AdministratorPassword:
         self._proposer = proposer
         self._replica = replica
         self._random_bytes = random_bytes
+        self._run_in_thread = run_in_thread
 
     async def start(self, nursery: "Starter") -> None:
         """Set the password. A single node must have it before it serves clients. A member does not wait."""
@@ -70,11 +73,11 @@ class AdministratorPassword:
         administrator = self._accounts.administrator
         given = self._given
         if administrator is not None and (
-            given is None or await trio.to_thread.run_sync(verify_password, given, administrator.password_hash)
+            given is None or await self._run_in_thread(verify_password, given, administrator.password_hash)
         ):
             return None
         password = base64.urlsafe_b64encode(self._random_bytes(18)).decode() if given is None else given
-        password_hash = await trio.to_thread.run_sync(hash_password, password, self._random_bytes(SALT_BYTES))
+        password_hash = await self._run_in_thread(hash_password, password, self._random_bytes(SALT_BYTES))
         token_key = self._random_bytes(limits.KEY_BYTES_MIN)
         await self._proposer.apply(SetAdministrator(ADMINISTRATOR, password_hash, token_key))
         return password if given is None else None

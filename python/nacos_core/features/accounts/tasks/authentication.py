@@ -299,7 +299,13 @@ def make_authenticator(host: "Host", accounts: "Accounts") -> Authenticator:
     """Return the authenticator of a node."""
     settings, nursery, wall_clock = host.settings, host.tasks("logins"), host.context.wall_clock
     renew = HashRenewal(host.proposer, host.random_bytes).renew
-    logins = Logins(nursery=nursery, accounts=accounts, process_events=host.process_events, renew=renew)
+    logins = Logins(
+        nursery=nursery,
+        accounts=accounts,
+        process_events=host.process_events,
+        renew=renew,
+        run_in_thread=host.run_in_thread,
+    )
     nursery.start_soon(partial(run_token_expiry, accounts=accounts, wall_clock=wall_clock))
     provider = directory = None
     if settings.oidc_issuer:

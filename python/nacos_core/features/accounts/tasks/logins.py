@@ -15,6 +15,7 @@ from nacos_core.system.resources import memory_bytes_max
 if TYPE_CHECKING:
     from nacos_core.features.accounts.identity import Password
     from nacos_core.features.accounts.state import Accounts
+    from nacos_core.system.services import ThreadRunner
     from nacos_core.system.supervision import Starter
 
 _MEMORY_BYTES_PER_HASH: Final = 256 * 1024 * 1024
@@ -31,10 +32,12 @@ class Logins:
         accounts: "Accounts",
         process_events: Callable[[], None],
         renew: "Callable[[Password, str], Awaitable[None]] | None" = None,
+        run_in_thread: "ThreadRunner" = trio.to_thread.run_sync,
     ) -> None:
         self._nursery = nursery
         self._accounts = accounts
         self._process_events = process_events
+        self._run_in_thread = run_in_thread
         self._renew = renew
         """Replaces the hash of a correct password that came from Nacos."""
         threads_count = min(usable_processors() // 2, memory_bytes_max() // _MEMORY_BYTES_PER_HASH)
@@ -63,13 +66,9 @@ class Logins:
             assert administrator is not None, "checked before the task was started"
             password_hash = self._accounts.password_hash(login.user)
             # Hash for unknown users as well, so that the response time does not reveal which users exist.
-            is_password = await trio.to_thread.run_sync(
-                verify_password,
-                login.password,
-                password_hash or administrator.password_hash,
-                limiter=self._limiter,
-                abandon_on_cancel=True,
-            )
+            stored = password_hash or administrator.password_hash
+            async with self._limiter:
+                is_password = await self._run_in_thread(verify_password, login.password, stored, abandon_on_cancel=True)
             # The user may have been removed or changed in the meantime.
             is_user = password_hash is not None and password_hash == self._accounts.password_hash(login.user)
             if is_password and is_user and password_hash and is_bcrypt(password_hash) and self._renew is not None:
