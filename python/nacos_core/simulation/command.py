@@ -5,6 +5,7 @@ import sys
 from collections.abc import Sequence
 from typing import Final
 
+from nacos_core.simulation.changes import ChangesSimulation
 from nacos_core.simulation.distro import DistroReport, DistroSimulation
 from nacos_core.simulation.nodes import NodesSimulation
 from nacos_core.simulation.promises import EPISODES, PromisesSimulation
@@ -23,7 +24,7 @@ def main(arguments: Sequence[str]) -> int:
     parser.add_argument("--seed", type=int, default=1, metavar="S", help="seed that determines the whole run (1)")
     parser.add_argument("--seeds", type=int, metavar="COUNT", help="run this number of seeds, starting with --seed")
     parser.add_argument(
-        "--nodes", type=int, metavar="COUNT", help="initial number of members (5; levels distro and promises: 3)"
+        "--nodes", type=int, metavar="COUNT", help="initial number of members (3; levels raft and full: 5)"
     )
     parser.add_argument("--minutes", type=float, default=0.5, help="simulated time with faults (0.5)")
     parser.add_argument(
@@ -31,9 +32,9 @@ def main(arguments: Sequence[str]) -> int:
         choices=[*LEVELS, PROMISES, *LEVEL_ALIASES],
         default="raft",
         metavar="LEVEL",
-        help="raft: the Raft implementation only (default); full: complete nodes; distro: the replication of ephemeral "
-        "instances only; promises: complete nodes and real clients during one long fault. a and b are the former "
-        "names of raft and full",
+        help="raft: the Raft implementation only (default); full: complete nodes; changes: complete nodes with "
+        "reviews, rollouts, applies and webhooks; distro: the replication of ephemeral instances only; promises: "
+        "complete nodes and real clients during one long fault. a and b are the former names of raft and full",
     )
     parser.add_argument(
         "--episode",
@@ -50,8 +51,8 @@ def main(arguments: Sequence[str]) -> int:
     args = parser.parse_args(arguments)
     args.level = LEVEL_ALIASES.get(args.level, args.level)
     if args.nodes is None:
-        args.nodes = 3 if args.level in ("distro", PROMISES) else 5
-    if args.history and args.level in ("distro", PROMISES):
+        args.nodes = 5 if args.level in ("raft", "full") else 3
+    if args.history and args.level not in ("raft", "full"):
         parser.error(f"--history is not available at level {args.level}")
     if args.episode and args.level != PROMISES:
         parser.error("--episode needs --level promises")
@@ -60,8 +61,13 @@ def main(arguments: Sequence[str]) -> int:
     return _run_one(args) if args.seeds is None else _run_many(args)
 
 
-Kind = type[Simulation] | type[NodesSimulation] | type[DistroSimulation]
-LEVELS: Final[dict[str, Kind]] = {"raft": Simulation, "full": NodesSimulation, "distro": DistroSimulation}
+Kind = type[Simulation] | type[NodesSimulation] | type[ChangesSimulation] | type[DistroSimulation]
+LEVELS: Final[dict[str, Kind]] = {
+    "raft": Simulation,
+    "full": NodesSimulation,
+    "changes": ChangesSimulation,
+    "distro": DistroSimulation,
+}
 PROMISES: Final = "promises"
 LEVEL_ALIASES: Final = {"a": "raft", "b": "full"}
 """Former names of the levels."""
@@ -69,7 +75,7 @@ LEVEL_ALIASES: Final = {"a": "raft", "b": "full"}
 
 def _create_simulation(
     args: argparse.Namespace, seed: int, trace: Trace | None = None
-) -> Simulation | NodesSimulation | DistroSimulation | PromisesSimulation:
+) -> Simulation | NodesSimulation | ChangesSimulation | DistroSimulation | PromisesSimulation:
     if args.level == PROMISES:
         return PromisesSimulation(seed, nodes_count=args.nodes, episode=args.episode, trace=trace)
     kind = LEVELS[args.level]

@@ -1,6 +1,6 @@
 """One node: a persistent disk and the processes that use it. It replaces the trio driver of a real node."""
 
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from contextlib import suppress
 from dataclasses import dataclass, field
 from typing import Any, Final, Protocol
@@ -41,6 +41,8 @@ class NodeProfile:
     trailing_entries_count: int = 20
     has_quotas: bool = True
     """Complete nodes limit the number and size of configurations."""
+    settings: Mapping[str, Any] = field(default_factory=dict)
+    """Further ``Settings`` of complete nodes."""
 
 
 class Checker(Protocol):

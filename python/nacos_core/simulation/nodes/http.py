@@ -11,6 +11,8 @@ from nacos_core.simulation.clients import PATIENCE_SECONDS
 from nacos_core.simulation.nodes.machine import CLIENT_PORT, Process
 from nacos_core.simulation.nodes.network import SimulatedNetwork
 
+Method = Literal["GET", "POST", "PUT", "DELETE"]
+
 OK: Final = 200
 ABSENT: Final = 404
 
@@ -24,17 +26,22 @@ class Response(NamedTuple):
 
 async def send_request(
     process: Process,
-    method: Literal["GET", "POST", "PUT", "DELETE"],
+    method: Method,
     path: str,
     fields: dict[str, str],
     *,
     ip: str = "10.0.0.1",
+    json: str = "",
 ) -> Response | None:
-    """Send a request from the address ``ip``. Return None if there is no response."""
-    query, form = (urlencode(fields), "") if method in ("GET", "DELETE") else ("", urlencode(fields))
+    """Send a request from the address ``ip``, with ``json`` as its body if given. None: there is no response."""
+    if json or method in ("GET", "DELETE"):
+        query, body = urlencode(fields), json
+    else:
+        query, body = "", urlencode(fields)
+    content_type = "application/json" if json else "application/x-www-form-urlencoded"
     request = (
         f"{method} {path}?{query} HTTP/1.1\r\nHost: node\r\nConnection: close\r\n"
-        f"Content-Type: application/x-www-form-urlencoded\r\nContent-Length: {len(form)}\r\n\r\n{form}"
+        f"Content-Type: {content_type}\r\nContent-Length: {len(body)}\r\n\r\n{body}"
     )
     host, response = process.host, b""
     with trio.move_on_after(PATIENCE_SECONDS), suppress(OSError, trio.BrokenResourceError):
@@ -42,7 +49,7 @@ async def send_request(
         async with connection.stream as stream:
             await stream.send_all(request.encode())
             response = b"".join([data async for data in stream])
-    host.timeline.note("http", f"{process.node_id} {method} {path} {(query + form)[:200]} of {ip}: {response[-60:]!r}")
+    host.timeline.note("http", f"{process.node_id} {method} {path} {(query + body)[:200]} of {ip}: {response[-60:]!r}")
     first_line, _, rest = response.partition(b"\r\n")
     if not process.is_alive or not first_line:
         return None

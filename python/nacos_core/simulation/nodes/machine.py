@@ -226,6 +226,7 @@ class Machine:
             config_quota=self._profile.has_quotas,
             snapshot_log_bytes=self._profile.snapshot_log_bytes,
             trailing_entries_count=self._profile.trailing_entries_count,
+            **self._profile.settings,
         )
 
     def _runtime(self, show: "Callable[[StateMachine], StateMachine]") -> Runtime:

@@ -222,13 +222,17 @@ class End(trio.abc.Stream):
 
     async def aclose(self) -> None:
         """Implement ``trio.abc.AsyncResource``."""
+        self.close()
+        await trio.lowlevel.checkpoint()
+
+    def close(self) -> None:
+        """Close this end."""
         if not self._is_closed:
             self._is_closed = True
             self._wake()
             self._wiring.closed(self)
             if not self._is_broken and not self._is_dead:
                 self.transmit(None)
-        await trio.lowlevel.checkpoint()
 
     def _check(self) -> None:
         if self._is_closed:

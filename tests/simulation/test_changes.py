@@ -1,0 +1,45 @@
+"""Some seeds of `python -m nacos_core simulate --level changes`: no violations, and reproducible runs."""
+
+from __future__ import annotations
+
+import os
+import subprocess
+import sys
+
+import pytest
+
+from nacos_core.simulation.changes import ChangesSimulation
+from simulation.changes_mutants import races
+from support.patience import PATIENCE_S
+from support.slow import slow_after
+
+
+@pytest.mark.parametrize("seed", slow_after(2, range(1, 7)))
+def test_seed_has_no_violation(seed: int) -> None:
+    report = ChangesSimulation(seed, seconds=12.0).run()
+    replay = f"python -m nacos_core simulate --level changes --seed {seed} --minutes 0.2"
+    assert not report.failure, f"{replay}\n{report.details}"
+
+
+def test_users_reach_every_outcome() -> None:
+    """The checks would also pass if all requests were refused."""
+    simulation = races(1)
+    report = simulation.run()
+    assert not report.failure, report.details
+    assert {"applied", "rejected"} <= set(simulation.reviews.closed.values())
+    assert {"finished", "taken-back"} <= set(simulation.rollouts.ended.values())
+    assert simulation.applies.applied_count >= 5
+    assert simulation.receiver.repeats_count >= 1
+
+
+@pytest.mark.slow
+def test_same_seed_gives_same_trace_in_any_process() -> None:
+    """Use different hash seeds, which change the order of sets. A real thread would change the trace, too."""
+    command = [sys.executable, "-m", "nacos_core", "simulate", "--level", "changes", "--minutes", "0.1", "--trace"]
+    outputs = set()
+    for hash_seed in ("1", "424242"):
+        environment = {**os.environ, "PYTHONHASHSEED": hash_seed}
+        played = subprocess.run(command, env=environment, capture_output=True, timeout=5 * PATIENCE_S, check=True)
+        outputs.add(played.stdout)
+    (output,) = outputs
+    assert b"msg_c1_" in output

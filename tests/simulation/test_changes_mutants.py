@@ -1,0 +1,22 @@
+"""The simulation detects all mutants of reviews, applies, rollouts and webhooks, and passes the unchanged code."""
+
+from __future__ import annotations
+
+import pytest
+
+from simulation.changes_mutants import MUTANTS, Mutant
+from simulation.mutation import assert_found, assert_nothing_found, worlds_of
+
+pytestmark = pytest.mark.slow
+CLEAN_SEEDS_COUNT = 2
+WORLDS = worlds_of(MUTANTS)
+
+
+@pytest.mark.parametrize("mutant", MUTANTS, ids=lambda mutant: mutant.name)
+def test_mutant_is_detected(mutant: Mutant, monkeypatch: pytest.MonkeyPatch) -> None:
+    assert_found(mutant, monkeypatch)
+
+
+@pytest.mark.parametrize("name", WORLDS)
+def test_simulation_of_mutants_passes_unchanged_code(name: str) -> None:
+    assert_nothing_found(WORLDS[name], CLEAN_SEEDS_COUNT)
