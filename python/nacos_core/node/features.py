@@ -27,6 +27,7 @@ from nacos_core.features.webhooks import feature as webhooks
 from nacos_core.replication.state_machine import StateMachine, make_decoder
 from nacos_core.server.feature import Feature
 from nacos_core.server.routes import Catalog, Routes
+from nacos_core.settings import Settings
 from nacos_core.system.clock import WallClock
 
 FEATURES: Final = (
@@ -59,11 +60,15 @@ def make_state_machine(hub: Hub, wall_clock: WallClock, features: Sequence[Featu
     return StateMachine(hub, wall_clock, parts, [command for each in features for command in each.commands])
 
 
-@cache
-def find_routes(features: tuple[Feature, ...]) -> Routes:
-    """Return the endpoints."""
-    return Routes(module for each in features for module in each.endpoints)
+def make_routes(features: Sequence[Feature], settings: Settings) -> Routes:
+    """Return the endpoints of a node."""
+    routes = _find_routes(tuple(each for each in features if each.is_served(settings)))
+    # With this setting the core needs all routes of applications from the start: they need no login.
+    return routes.copy(is_loaded=settings.auth == "console")
 
 
-ROUTES: Final = Catalog(find_routes(FEATURES))
+_find_routes: Final = cache(Routes)
+
+
+ROUTES: Final = Catalog(_find_routes(FEATURES))
 decode_command: Final = make_decoder(tuple(command for each in FEATURES for command in each.commands))

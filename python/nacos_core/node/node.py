@@ -35,7 +35,7 @@ from nacos_core.features.config.tasks.schemas import ContentValidator
 from nacos_core.features.locks.state import Locks
 from nacos_core.features.replicas.commands import FinishUpgrade
 from nacos_core.node.embedded import ConfigService, LockService, Naming
-from nacos_core.node.features import find_routes, make_state_machine
+from nacos_core.node.features import make_routes, make_state_machine
 from nacos_core.node.holdings import count_holdings
 from nacos_core.node.runtime import Runtime, check_runs_on_trio
 from nacos_core.node.stopping import drain, hand_over_leadership
@@ -182,7 +182,7 @@ class Node:
         if self._log.recovery_report:
             _logger.warning("recovery of the log: %s", self._log.recovery_report)
 
-        routes = find_routes(runtime.features).select(settings)
+        routes = make_routes(runtime.features, settings)
         compatibility = Compatibility(settings, routes)
         digest_key = load_digest_key(
             self._storage, settings.cluster_secret, random_bytes, is_alone=self._cluster_settings is None

@@ -1,6 +1,6 @@
 """Declaration of features. Each folder below ``features/`` has one in its ``feature.py`` (docs/contributing.md)."""
 
-from collections.abc import Awaitable, Callable, Iterable, Sequence
+from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, TypeVar
 
 import msgspec
@@ -20,7 +20,6 @@ if TYPE_CHECKING:
     from nacos_core.server.connections.certificates import Certificates
     from nacos_core.server.context import Context
     from nacos_core.server.metrics import Family
-    from nacos_core.server.routes import OnDemand
     from nacos_core.server.samples import Samples
     from nacos_core.settings import Settings
     from nacos_core.system.services import Dial, OpenProcess, RandomBytes, ThreadRunner
@@ -37,8 +36,17 @@ class Feature(msgspec.Struct, frozen=True, kw_only=True, eq=False):
     state: Sequence[Callable[["StateMachine"], object]] = ()
     """Create its parts of the replicated state."""
     commands: Sequence[type["Command"]] = ()
-    endpoints: Sequence["ModuleType | OnDemand"] = ()
+    endpoints: Sequence["ModuleType"] = ()
     """Modules with HTTP and gRPC endpoints. The methods of a path are shown in this order."""
+    rare_endpoints: Sequence[str] = ()
+    """Full names of further modules, which most nodes never need. Only for gRPC and version 3 of the HTTP API.
+
+    A node imports those of all features at the first request that no other endpoint matches.
+    """
+    abilities: Mapping[str, bool] = {}
+    """Additions to the table that clients get when they connect."""
+    is_served: Callable[["Settings"], bool] = lambda settings: True
+    """Returns whether a node has its endpoints and abilities. Every node stores its state."""
     open: Callable[["Host"], None] | None = None
     """Creates its objects, while the node is assembled."""
     start: Callable[["Host"], Awaitable[None]] | None = None

@@ -63,10 +63,10 @@ def _resume(context: Context, routes: Routes, request: "GrpcRequest") -> None:
 
 def _route(context: Context, routes: Routes, request: "GrpcRequest") -> None:
     endpoint = routes.grpc_endpoints.get(request.type)
-    if endpoint is None and routes.hold(request.type, context.background, partial(_resume, context, routes, request)):
+    if endpoint is None and routes.hold(context.background, partial(_resume, context, routes, request)):
         return
-    if endpoint is None and routes.load_type(request.type, context.hub):
-        endpoint = routes.grpc_endpoints[request.type]
+    if endpoint is None and routes.load(context.hub):
+        endpoint = routes.grpc_endpoints.get(request.type)
     if not request.authorized:
         assert context.authenticator is not None, "without authentication the core authorizes everything"
         response_type = _find_response_type(context, routes, request)

@@ -9,8 +9,6 @@ from importlib import import_module
 from types import ModuleType
 from typing import TYPE_CHECKING, Final
 
-import msgspec
-
 from nacos_core._core import RESPONSE_TYPES, __version__
 from nacos_core.server import responses
 from nacos_core.server.call import Call
@@ -21,32 +19,16 @@ from nacos_core.server.responses import Reply
 if TYPE_CHECKING:
     from nacos_core._core import Hub
     from nacos_core.server.background import Background
-    from nacos_core.settings import Settings
+    from nacos_core.server.feature import Feature
 
 HELD_REQUESTS_COUNT_MAX: Final = 1000
-"""Requests that wait while a worker thread imports their endpoints. One more makes the node itself wait."""
-
-
-class OnDemand(msgspec.Struct, frozen=True, kw_only=True, eq=False):
-    """Modules with endpoints that a node imports at the first request for one of them. Only for API version 3."""
-
-    modules: Sequence[str]
-    """Their full names."""
-    prefixes: tuple[str, ...]
-    """Each of their paths begins with one of these."""
-    request_types: Sequence[str] = ()
-    """All their gRPC requests."""
-    client_routes: Sequence[tuple[str, str]] = ()
-    """Method and path of all their routes below ``/nacos/v3/client/``. The core needs these from the start."""
-    abilities: Mapping[str, bool] = {}
-    """Additions to the table that clients get when they connect."""
-    is_on: "Callable[[Settings], bool]" = lambda settings: True
+"""Requests that wait while a worker thread imports the rare endpoints. One more makes the node itself wait."""
 
 
 class Routes:
-    """The endpoints that are loaded, and those that ``load_path`` and ``load_type`` can still add."""
+    """The endpoints of some features. Their ``rare_endpoints`` are missing until ``load``."""
 
-    def __init__(self, sources: Iterable[ModuleType | OnDemand]) -> None:
+    def __init__(self, features: Sequence["Feature"]) -> None:
         self.operations: dict[tuple[str, str], PathOperations] = {}
         """By method and path."""
         self.grpc_endpoints: dict[str, GrpcEndpoint] = {}
@@ -57,72 +39,57 @@ class Routes:
         """By path, in the order of their declarations, those of the core first."""
         self.templates: list[tuple[str, list[str]]] = []
         """Paths with parameters, and their parts."""
-        sources = list(sources)
-        self._waiting = [each for each in sources if isinstance(each, OnDemand)]
-        self._held: dict[OnDemand, list[Callable[[], None]]] = {}
-        """The requests that wait for each import. The list is empty once it has ended."""
-        self.abilities = self._list_abilities()
-        self._add([*_list_values(each for each in sources if isinstance(each, ModuleType)), self._document])
+        self.abilities = {name: value for each in features for name, value in each.abilities.items()}
+        self._unloaded = [name for each in features for name in each.rare_endpoints]
+        self._held: list[Callable[[], None]] | None = None
+        """The requests that wait for the import. None before it has begun, empty once it has ended."""
+        self._add([*_list_values(module for each in features for module in each.endpoints), self._document])
 
     def __iter__(self) -> Iterator[Route]:
         for default, variants in self.operations.values():
             yield from (each.route for each in (default, *variants))
-        yield from (Route(*route, None, None, False) for each in self._waiting for route in each.client_routes)
 
     def measured(self) -> list[tuple[str, str]]:
         """Return all routes that metrics distinguish.
 
         Each is a method with a path, or an empty method with the type of a gRPC request.
         """
-        waiting = (kind for each in self._waiting for kind in each.request_types)
-        types = ("ServerCheckRequest", "HealthCheckRequest", *self.response_types, *waiting)
+        types = ("ServerCheckRequest", "HealthCheckRequest", *self.response_types)
         return [*dict.fromkeys((each.method, each.path) for each in self), *(("", each) for each in types)]
 
-    def select(self, settings: "Settings | None") -> "Routes":
-        """Return a copy for a node with these settings; without settings, a copy with everything loaded."""
+    def copy(self, *, is_loaded: bool) -> "Routes":
+        """Return a copy that can load without a change of this one."""
         own = copy(self)
-        own._waiting = [each for each in self._waiting if settings is None or each.is_on(settings)]
-        own._held, own.abilities = {}, own._list_abilities()
-        own._add([own._document])
-        if settings is None:
-            own._load(own._waiting, None)
+        if is_loaded:
+            own.load(None)
         return own
 
-    def hold(self, subject: str, background: "Background", resume: Callable[[], None]) -> bool:
-        """Import the modules for a path or a request type in a thread, then call ``resume``. Else return False."""
-        for each in self._waiting:
-            if subject.startswith(each.prefixes) or subject in each.request_types:
-                held = self._held.get(each)
-                if held is None and background.start(partial(self._import, each, background)):
-                    self._held[each] = [resume]
-                    return True
-                if held and len(held) < HELD_REQUESTS_COUNT_MAX:
-                    held.append(resume)
-                    return True
+    def hold(self, background: "Background", resume: Callable[[], None]) -> bool:
+        """Import the rare endpoints in a thread, then call ``resume``. Return False if the caller must ``load``."""
+        if self._unloaded and self._held is None and background.start(partial(self._import, background)):
+            self._held = [resume]
+            return True
+        if self._held and len(self._held) < HELD_REQUESTS_COUNT_MAX:
+            self._held.append(resume)
+            return True
         return False
 
-    async def _import(self, source: OnDemand, background: "Background") -> None:
+    async def _import(self, background: "Background") -> None:
         with suppress(Exception):  # each request imports again, and reports the error
-            await background.run_in_thread(lambda: [import_module(name) for name in source.modules])
-        held, self._held[source] = self._held[source], []
+            await background.run_in_thread(lambda: [import_module(name) for name in self._unloaded])
+        held, self._held = self._held or [], []
         for resume in held:
             resume()
 
-    def load_path(self, path: str, hub: "Hub") -> bool:
-        """Load the endpoints that may have this path. Return whether there were any."""
-        return self._load([each for each in self._waiting if path.startswith(each.prefixes)], hub)
-
-    def load_type(self, request_type: str, hub: "Hub") -> bool:
-        """Load the endpoint of a gRPC request. Return whether there was one."""
-        return self._load([each for each in self._waiting if request_type in each.request_types], hub)
-
-    def _load(self, chosen: list[OnDemand], hub: "Hub | None") -> bool:
-        if chosen:
-            self._add(_list_values(import_module(name) for each in chosen for name in each.modules))
-            self._waiting = [each for each in self._waiting if each not in chosen]
-            if hub is not None:
-                hub.connections.measure(self.measured())
-        return bool(chosen)
+    def load(self, hub: "Hub | None") -> bool:
+        """Add the rare endpoints, also to the metrics of the hub. Return whether any were missing."""
+        if not self._unloaded:
+            return False
+        self._add(_list_values(map(import_module, self._unloaded)))
+        self._unloaded = []
+        if hub is not None:
+            hub.connections.measure(self.measured())
+        return True
 
     def _add(self, values: list[object]) -> None:
         """Add the endpoints among some values. The tables are replaced, because copies share them."""
@@ -136,9 +103,6 @@ class Routes:
             if method not in methods.get(path, ()):
                 methods[path] = (*methods.get(path, ()), method)
         self.templates = [(path, path.split("/")) for path in methods if "{" in path]
-
-    def _list_abilities(self) -> dict[str, bool]:
-        return {name: value for each in self._waiting for name, value in each.abilities.items()}
 
     @property
     def _document(self) -> Endpoint:
@@ -157,7 +121,7 @@ class Routes:
     def _encoded_document(self) -> bytes:
         from nacos_core.server.openapi import document  # most nodes are never asked for it
 
-        return responses.to_json(document(self.select(None).operations, __version__))
+        return responses.to_json(document(self.copy(is_loaded=True).operations, __version__))
 
 
 class Catalog:
@@ -186,7 +150,7 @@ class Catalog:
 
     @cached_property
     def _all(self) -> Routes:
-        return self._routes.select(None)
+        return self._routes.copy(is_loaded=True)
 
 
 def _list_values(modules: Iterable[ModuleType]) -> list[object]:

@@ -10,10 +10,8 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
-from nacos_core.features.ai.feature import ENDPOINTS
+from nacos_core.features.ai.feature import FEATURE
 from nacos_core.node.backup_content import BackupContent
-from nacos_core.node.features import ROUTES
-from nacos_core.server.routes import Routes
 from support.accounts import ADMINISTRATOR_PASSWORD, Accounts
 from support.node_process import NodeProcess
 from support.patience import PATIENCE_S
@@ -320,7 +318,7 @@ def test_node_with_ai_off_serves_nothing_and_keeps_the_data(tmp_path: Path) -> N
         connection.call("ServerCheckRequest", {})
         connection.open_stream()
         connection.send("ConnectionSetupRequest", {"clientVersion": "t", "abilityTable": {}})
-        assert not connection.wait_push("SetupAckRequest").body["abilityTable"].keys() & ENDPOINTS.abilities.keys()
+        assert not connection.wait_push("SetupAckRequest").body["abilityTable"].keys() & FEATURE.abilities.keys()
         answer = connection.call("QueryPromptRequest", {"promptKey": "a"})
         assert (answer.kind, answer.body["errorCode"]) == ("QueryPromptResponse", 501)
     with NodeProcess(tmp_path) as node:
@@ -332,15 +330,6 @@ def test_applications_need_no_login_with_auth_console(tmp_path: Path) -> None:
     with NodeProcess(tmp_path, "--auth", "console", environment=environment) as node:
         registry = Registry(node.port, "public")
         assert (registry.served(), registry.ask("GET", "resources/list").status) == ([], 403)
-
-
-def test_declaration_names_all_routes_that_load_later() -> None:
-    added = ROUTES.operations.keys() & Routes([ENDPOINTS]).select(None).operations.keys() - {
-        ("GET", "/nacos/v3/api-docs")
-    }
-    assert all(path.startswith(ENDPOINTS.prefixes) for _, path in added)
-    assert {each for each in added if "/v3/client/" in each[1]} == set(ENDPOINTS.client_routes)
-    assert Routes([ENDPOINTS]).select(None).grpc_endpoints.keys() == set(ENDPOINTS.request_types)
 
 
 def test_unused_registry_loads_only_its_state() -> None:

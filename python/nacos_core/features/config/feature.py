@@ -33,7 +33,6 @@ from nacos_core.features.config.tasks.orphans import OrphanRemover
 from nacos_core.features.config.tasks.quotas import QuotaSettings
 from nacos_core.features.config.tasks.schemas import ContentValidator
 from nacos_core.server.feature import Feature, Host
-from nacos_core.server.routes import OnDemand
 
 
 def _open(host: Host) -> None:
@@ -86,11 +85,8 @@ FEATURE: Final = Feature(
         quotas,
         schemas,
         grpc,
-        OnDemand(
-            modules=("nacos_core.features.config.api.applies",),
-            prefixes=("/nacos/v3/admin/cs/apply", "/nacos/v3/console/cs/apply"),
-        ),
     ],
+    rare_endpoints=[f"{__package__}.api.applies"],
     open=_open,
     start=_start,
     free_surplus=lambda context, missing_bytes: free_history(context.hub.configs, missing_bytes),

@@ -7,7 +7,6 @@ from typing import Final
 from nacos_core.server.context import Context
 from nacos_core.server.feature import Feature, Host
 from nacos_core.server.metrics import Family, Sample, single
-from nacos_core.server.routes import OnDemand
 
 
 def _open(host: Host) -> None:
@@ -44,9 +43,7 @@ def _measure(context: Context) -> Iterator[Family]:
 
 
 FEATURE: Final = Feature(
-    endpoints=[
-        OnDemand(modules=("nacos_core.features.encryption.api",), prefixes=("/nacos/v3/admin/core/encryption",))
-    ],
+    rare_endpoints=[f"{__package__}.api"],
     open=_open,
     start=_start,
     metrics=_measure,

@@ -10,12 +10,6 @@ from nacos_core.features.review.state import Reviews
 from nacos_core.features.review.tasks import run_schedule
 from nacos_core.server.context import Context
 from nacos_core.server.feature import Feature, Host
-from nacos_core.server.routes import OnDemand
-
-_ENDPOINTS: Final = OnDemand(
-    modules=("nacos_core.features.review.api.protections", "nacos_core.features.review.api.requests"),
-    prefixes=("/nacos/v3/admin/review/", "/nacos/v3/console/review/"),
-)
 
 
 def _open(host: Host) -> None:
@@ -45,7 +39,7 @@ def _free_surplus(context: Context, missing_bytes: int) -> Iterator[commands.For
 FEATURE: Final = Feature(
     state=[Reviews],
     commands=commands.COMMANDS,
-    endpoints=[_ENDPOINTS],
+    rare_endpoints=[f"{__package__}.api.protections", f"{__package__}.api.requests"],
     open=_open,
     start=_start,
     count_surplus=_count_surplus,

@@ -5,7 +5,6 @@ from typing import Final
 from nacos_core.features.rollouts import commands
 from nacos_core.features.rollouts.state import Rollouts
 from nacos_core.server.feature import Feature, Host
-from nacos_core.server.routes import OnDemand
 
 
 async def _start(host: Host) -> None:
@@ -24,11 +23,6 @@ async def _start(host: Host) -> None:
 FEATURE: Final = Feature(
     state=[lambda state: Rollouts()],
     commands=commands.COMMANDS,
-    endpoints=[
-        OnDemand(
-            modules=("nacos_core.features.rollouts.api",),
-            prefixes=("/nacos/v3/admin/cs/rollout", "/nacos/v3/console/cs/rollout"),
-        )
-    ],
+    rare_endpoints=[f"{__package__}.api"],
     start=_start,
 )

@@ -12,7 +12,6 @@ from nacos_core.features.webhooks.state import Webhooks
 from nacos_core.server.context import Context
 from nacos_core.server.feature import Feature, Host
 from nacos_core.server.metrics import Family
-from nacos_core.server.routes import OnDemand
 
 
 def _open(host: Host) -> None:
@@ -48,7 +47,7 @@ def _measure(context: Context) -> Iterator[Family]:
 FEATURE: Final = Feature(
     state=[lambda state: Webhooks()],
     commands=commands.COMMANDS,
-    endpoints=[OnDemand(modules=(f"{__package__}.api",), prefixes=("/nacos/v3/admin/core/webhook",))],
+    rare_endpoints=[f"{__package__}.api"],
     open=_open,
     start=_start,
     metrics=_measure,
