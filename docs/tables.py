@@ -26,7 +26,13 @@ NEWER_COMMANDS = {
     "a new access token": "token.add",
     "`config apply` as one change, and its undoing": "config.apply",
     "any step of a [rollout](rollouts.md)": "rollout.*",
-    "protecting a namespace, and all requests for [review](review.md)": "namespace.*protect review.*",
+    "protecting a namespace, and requests for [review](review.md)": (
+        "namespace.*protect review.permit review.override review.save review.revise review.approve review.reject "
+        "review.withdraw review.due"
+    ),
+    "`namespace protect --ai on`, and requests that show a [resource](review.md#ai-registry) of the AI registry": (
+        "namespace.protect.ai review.save.ai"
+    ),
     "[locks](locks.md) of clients since 3.3 and of our Python client": (
         "lock.claim lock.renew lock.unclaim lock.cancel lock.disconnect"
     ),

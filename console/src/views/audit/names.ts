@@ -38,6 +38,7 @@ export const ACTIONS: Record<string, Name> = {
   "namespace.update": "namespaceUpdate",
   "namespace.remove": "namespaceRemove",
   "namespace.protect": "namespaceProtect",
+  "namespace.protect.ai": "namespaceProtect",
   "namespace.unprotect": "namespaceUnprotect",
   "review.save": "reviewSave",
   "review.revise": "reviewRevise",

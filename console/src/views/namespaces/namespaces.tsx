@@ -72,9 +72,9 @@ function Namespaces({ usage, protections }: { usage: Usage; protections: Protect
     </span>
   );
   const review = ({ namespace }: Namespace) => {
-    const isProtected = protections.some((each) => each.namespaceId === namespace);
-    const shown = isProtected && <span class="tag good">{t("protected")}</span>;
-    if (!isAdministrator() || !(isProtected || isLoggedIn.value)) return shown;
+    const protection = protections.find((each) => each.namespaceId === namespace);
+    const shown = protection && <span class="tag good">{t(protection.aiRegistry ? "protectedWithAi" : "protected")}</span>;
+    if (!isAdministrator() || !(protection || isLoggedIn.value)) return shown;
     return (
       <span class="count-link">
         <a href={href("namespaces", { protect: namespace, name: part })}>{shown || t("protect")}</a>
@@ -119,7 +119,7 @@ function Namespaces({ usage, protections }: { usage: Usage; protections: Protect
             cell: (each) => <span class="muted">{each.description}</span>,
             isOptional: true,
           },
-          ...(hasReviews ? [{ name: "review", title: t("review"), width: "minmax(70px, 110px)", cell: review }] : []),
+          ...(hasReviews ? [{ name: "review", title: t("review"), width: "minmax(70px, 130px)", cell: review }] : []),
           {
             name: "configs",
             title: t("configs"),

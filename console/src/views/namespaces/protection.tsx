@@ -4,7 +4,7 @@ import { useState } from "preact/hooks";
 import { api, type Data } from "../../api/client";
 import { ActionButton } from "../../components/buttons";
 import { Dialog } from "../../components/dialog";
-import { TextField } from "../../components/fields";
+import { Checkbox, TextField } from "../../components/fields";
 import { t } from "./texts";
 
 export type Protection = Data<"/nacos/v3/console/review/protection/list">[number];
@@ -22,9 +22,10 @@ interface Props {
 export function ProtectionDialog({ namespaceId, protection, onClose, onDone }: Props) {
   const [roles, setRoles] = useState<string>();
   const [groups, setGroups] = useState<string>();
+  const [aiRegistry, setAiRegistry] = useState<boolean>();
   const protect = async () => {
     const changed = { ...(roles !== undefined && { exemptRoles: roles }), ...(groups !== undefined && { exemptGroups: groups }) };
-    await api.put(PATH, { namespaceId, ...changed });
+    await api.put(PATH, { namespaceId, ...changed, ...(aiRegistry !== undefined && { aiRegistry }) });
     onDone(t("nowProtected", { name: namespaceId }));
   };
   const unprotect = async () => {
@@ -44,6 +45,8 @@ export function ProtectionDialog({ namespaceId, protection, onClose, onDone }: P
       }
     >
       <p>{t("protectionText")}</p>
+      <Checkbox label={t("aiRegistry")} isChecked={aiRegistry ?? protection?.aiRegistry ?? false} onChange={setAiRegistry} />
+      <p class="muted">{t("aiRegistryHelp")}</p>
       <TextField label={t("exemptRoles")} help={t("exemptRolesHelp")} value={roles ?? protection?.exemptRoles.join(", ") ?? ""} onInput={setRoles} isCode />
       <TextField label={t("exemptGroups")} help={t("exemptGroupsHelp")} value={groups ?? protection?.exemptGroups.join(", ") ?? ""} onInput={setGroups} isCode />
     </Dialog>

@@ -1,6 +1,11 @@
 import { textsOf } from "../../texts";
 
 export const t = textsOf({
+  aiRegistry: ["Protect the whole AI registry", "保护整个 AI 注册中心"],
+  aiRegistryHelp: [
+    "Also skills, agent cards, agent specs, private prompts and private MCP servers. Drafts and endpoints need no review.",
+    "同时保护技能、Agent 卡片、Agent 规格、私有提示词和私有 MCP 服务器。草稿和端点无需审核。",
+  ],
   configs: ["Configurations", "配置"],
   create: ["Create", "创建"],
   created: ["{name} is created", "{name} 已创建"],
@@ -30,10 +35,11 @@ export const t = textsOf({
   ],
   protect: ["Protect", "保护"],
   protected: ["Protected", "受保护"],
+  protectedWithAi: ["Protected + AI", "受保护 + AI"],
   protection: ["Protection", "命名空间保护"],
   protectionText: [
-    "A second person must approve each change of a configuration. Applications can no longer publish, unless they are exempt.",
-    "每次配置变更都须由另一人批准。除非获得豁免，应用将无法再发布配置。",
+    "A second person must approve each change of a configuration, a public prompt or a public MCP server. Applications can no longer publish, unless they are exempt.",
+    "配置、公开提示词和公开 MCP 服务器的每次变更都须由另一人批准。除非获得豁免，应用将无法再发布配置。",
   ],
   remove: ["Delete namespace", "删除命名空间"],
   removeText: [

@@ -10,6 +10,7 @@ import { TextField } from "../../components/fields";
 import { NamespaceTag } from "../../components/namespace";
 import { fullTime } from "../../components/time";
 import { isAdministrator, may, session } from "../../session";
+import { kindName } from "../ai/resources";
 import "./review.css";
 import { t } from "./texts";
 import { TimeField } from "./time_field";
@@ -29,6 +30,7 @@ const ACTIONS = {
   "gray.publish": "grayPublish",
   "gray.remove": "grayRemove",
   "gray.promote": "grayPromote",
+  "ai.change": "resource",
 } as const;
 /** Characters that are invisible, or change the direction of the text around them. */
 const UNSEEN = /[^\P{C}\t]|[\u2028\u2029]/gu;
@@ -61,11 +63,12 @@ export function RequestView({ id }: { id: number }) {
   );
 }
 
-function Summary({ shown: { request, notes, whyNotReviewer }, reload }: { shown: Shown; reload: () => void }) {
+function Summary({ shown: { request, changes, notes, whyNotReviewer }, reload }: { shown: Shown; reload: () => void }) {
   const [step, setStep] = useState<Step>();
   const { id, state, isStale } = request;
   const isOwn = request.author === session.value?.username;
   const isPending = ["draft", "open", "scheduled"].includes(state);
+  const isOfResource = changes.some((each) => each.resourceType);
   const revise = (fields: { renew?: boolean; draft?: boolean }) => api.put(PATH, { id, ...fields }).then(reload);
   const facts = [
     [t("author"), request.author],
@@ -90,7 +93,7 @@ function Summary({ shown: { request, notes, whyNotReviewer }, reload }: { shown:
         <span class="space" />
         {isPending && (isOwn || isAdministrator()) && <ActionButton text={t("withdraw")} onClick={() => setStep("withdraw")} />}
         {isPending && isOwn && <ActionButton text={t("schedule")} icon="clock" onClick={() => setStep("schedule")} />}
-        {isOwn && isStale && <ActionButton text={t("renew")} kind="primary" onClick={() => revise({ renew: true })} />}
+        {isOwn && isStale && !isOfResource && <ActionButton text={t("renew")} kind="primary" onClick={() => revise({ renew: true })} />}
         {isOwn && state === "draft" && <ActionButton text={t("submit")} kind="primary" onClick={() => revise({ draft: false })} />}
         {isPending && state !== "draft" && !whyNotReviewer && <ActionButton text={t("reject")} onClick={() => setStep("reject")} />}
         {state === "open" && !whyNotReviewer && (
@@ -98,7 +101,7 @@ function Summary({ shown: { request, notes, whyNotReviewer }, reload }: { shown:
         )}
       </header>
       <p class="review-message">{request.message}</p>
-      {isStale && <div class="notice">{t("staleText", { author: request.author })}</div>}
+      {isStale && <div class="notice">{t(isOfResource ? "staleResourceText" : "staleText", { author: request.author })}</div>}
       {state === "open" && whyNotReviewer && !isStale && (
         <p class="muted">{isOwn ? t("waits") : t("notReviewer", { why: whyNotReviewer })}</p>
       )}
@@ -139,10 +142,10 @@ function StepDialog({ step, request, onClose }: { step: Step; request: Request; 
 function Change({ change }: { change: Shown["changes"][number] }) {
   const lines = [
     ...change.fields.flatMap(({ name, before, after }) => [before && `-[${name}] ${before}`, after && `+[${name}] ${after}`]),
-    ...change.difference.split("\n").slice(2),
+    ...change.difference.split("\n").slice(change.resourceType ? 0 : 2), // a resource has several files, so their names stay
   ].filter(Boolean);
   const kind = (line: string) => ({ "+": "added", "-": "removed", " ": "" })[line.charAt(0)] ?? "muted";
-  const name = `${change.groupName} / ${change.dataId}`;
+  const name = `${change.resourceType ? kindName(change.resourceType) : change.groupName} / ${change.dataId}`;
   return (
     <section class="review-change">
       <header>

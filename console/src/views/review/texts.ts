@@ -10,7 +10,7 @@ export const t = textsOf({
   approveNow: ["The difference is applied at once.", "此差异将立即生效。"],
   author: ["Author", "申请人"],
   changed: ["Changed", "更新时间"],
-  changes: ["Configurations", "配置"],
+  changes: ["Changes", "变更内容"],
   comment: ["Comment", "备注"],
   describe: ["Description", "修改描述"],
   draft: ["Draft", "草稿"],
@@ -42,6 +42,7 @@ export const t = textsOf({
   removed: ["Removed", "将被删除"],
   renew: ["Renew", "更新基准"],
   request: ["Request", "申请"],
+  resource: ["AI registry", "AI 注册中心"],
   reveal: ["Reveal secrets", "显示敏感值"],
   reviewer: ["Decided by", "处理人"],
   revision: ["Revision", "修订号"],
@@ -51,6 +52,10 @@ export const t = textsOf({
   scheduleText: ["It then needs a new approval.", "之后需要重新批准。"],
   scheduled: ["Scheduled", "已排期"],
   stale: ["Must be renewed", "需更新基准"],
+  staleResourceText: [
+    "The resource has changed since this difference was computed. {author} must withdraw the request, and make the change again.",
+    "此差异生成后资源已被修改。{author} 需撤回此申请，并重新提交变更。",
+  ],
   staleText: [
     "A configuration has changed since this difference was computed. {author} must renew the request, and check that the new difference does not undo that change.",
     "此差异生成后配置已被修改。{author} 需更新基准，并确认新的差异不会撤销该修改。",
