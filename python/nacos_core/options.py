@@ -143,8 +143,12 @@ def parse_url(value: object) -> str:
     return text
 
 
+def _as_list(value: object) -> list[object]:
+    return value if isinstance(value, list) else [value]
+
+
 def _items(value: object) -> list[str]:
-    return [item for text in (value if isinstance(value, list) else [value]) for item in parse_text(text).split(",")]
+    return [item for text in _as_list(value) for item in parse_text(text).split(",")]
 
 
 def parse_listed(value: object) -> str:
@@ -204,7 +208,7 @@ def address(*schemes: str) -> Callable[[object], str]:
 
 def parse_group_roles(value: object) -> tuple[tuple[str, str], ...]:
     roles = {}
-    for text in value if isinstance(value, list) else [value]:
+    for text in _as_list(value):
         for pair in _pairs(parse_text(text), is_list_item=isinstance(value, list)):
             group, _, role = pair.rpartition("=")
             if not group.strip() or not role.strip():

@@ -65,8 +65,9 @@ def mount_control_groups() -> None:
             mount_new("cgroup2", place)
         else:
             mount_new("cgroup", place, f"none,{controllers}" if "=" in controllers else controllers)
-        for controller in controllers.split(",") if "," in controllers else ():
-            Path("sys/fs/cgroup", controller).symlink_to(controllers)
+        if "," in controllers:
+            for controller in controllers.split(","):
+                Path("sys/fs/cgroup", controller).symlink_to(controllers)
 
 
 def main() -> None:

@@ -105,9 +105,10 @@ class _Disks(trio.abc.Instrument):
     nodes: Nodes | None = None
 
     def after_task_step(self, task: trio.lowlevel.Task) -> None:
-        for machine in self.nodes.machines.values() if self.nodes else ():
-            if machine.process is not None:
-                machine.process.wake_sync()
+        if self.nodes:
+            for machine in self.nodes.machines.values():
+                if machine.process is not None:
+                    machine.process.wake_sync()
 
 
 def play(story: Callable[[Nodes], Awaitable[None]]) -> None:

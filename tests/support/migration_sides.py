@@ -100,7 +100,8 @@ class Side:
             ("auth/role", {"role": name, "username": name}),
             ("auth/permission", {"role": name, "resource": f"{self.namespace}:*:*", "action": "r"}),
         ]
-        for path, fields in steps if method == "POST" else reversed(steps):
+        ordered = steps if method == "POST" else reversed(steps)
+        for path, fields in ordered:
             self.call(method, path, None, **fields)
 
     def accounts(self, name: str) -> set[str]:

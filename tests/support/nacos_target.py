@@ -132,10 +132,11 @@ class Nacos:
 
     def _remove_service(self, service: dict[str, str]) -> None:
         found = self.http.get("v3/admin/ns/service", params=service).json().get("data")
-        for cluster in found["clusterMap"] if isinstance(found, dict) else ():
-            for each in self._list("v3/admin/ns/instance/list", clusterName=cluster, **service):
-                instance = {name: each[name] for name in ("ip", "port", "clusterName", "ephemeral")}
-                self.http.delete("v3/admin/ns/instance", params=service | instance)
+        if isinstance(found, dict):
+            for cluster in found["clusterMap"]:
+                for each in self._list("v3/admin/ns/instance/list", clusterName=cluster, **service):
+                    instance = {name: each[name] for name in ("ip", "port", "clusterName", "ephemeral")}
+                    self.http.delete("v3/admin/ns/instance", params=service | instance)
         self.http.delete("v3/admin/ns/service", params=service)
 
     def _list(self, path: str, **fields: str) -> list[Any]:

@@ -406,7 +406,8 @@ class GrpcConnection:
         data = self._h2.data_to_send()
         if data:
             try:
-                for piece in [data] if not self._pieces else [bytes([byte]) for byte in data]:
+                pieces = [bytes([byte]) for byte in data] if self._pieces else [data]
+                for piece in pieces:
                     self._socket.sendall(piece)
             except OSError as error:
                 self._closed = f"sending failed: {error}"

@@ -310,8 +310,9 @@ _abandoned: Final[list[_Background]] = []
 
 def _pause_all() -> None:
     for client in list(_open_clients):
-        for loop in client._background.loops if client._background else ():
-            loop.pause()
+        if client._background:
+            for loop in client._background.loops:
+                loop.pause()
 
 
 def _close_all() -> None:

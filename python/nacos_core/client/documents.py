@@ -69,7 +69,9 @@ def merge(lower: Document, upper: Document) -> Document:
 
 def select(document: Document, section: str) -> Document:
     """Return the part below a dotted name; the whole document for an empty one."""
-    for name in section.split(".") if section else ():
+    if not section:
+        return document
+    for name in section.split("."):
         found = document.get(name)
         if not isinstance(found, dict):
             raise InvalidSettings(f"there is no section {section}")

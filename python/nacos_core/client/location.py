@@ -45,8 +45,11 @@ async def locate(server: "ServerAddress", tls: "Tls | None") -> "ServerAddress":
     async with httpx.AsyncClient(
         timeout=limits.CLIENT_CONNECT_SECONDS, trust_env=False, verify=http_context(tls)
     ) as http:
+        candidates = [usual]
+        if server.may_be_at_root:
+            candidates.append(replace(usual, context_path=""))
         try:
-            for candidate in (usual, replace(usual, context_path="")) if server.may_be_at_root else (usual,):
+            for candidate in candidates:
                 if parse_state(await request_state(http, candidate)) is not None:
                     return candidate
         except (httpx.HTTPError, ssl.SSLError) as error:

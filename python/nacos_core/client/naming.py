@@ -454,9 +454,10 @@ class NamingClient:
     async def _change(self, type: str, key: Key, fields: dict[str, object], at: Connected | None = None) -> None:
         """Change the instances of this client, also at the servers that it has just left."""
         fields = self._names(key) | fields
-        for previous in () if at else tuple(self._session.previous):
-            with suppress(NacosCoreError):  # that server removes the instances when the connection ends
-                await self._session.request(type, fields, GrpcResponse, at=previous)
+        if not at:
+            for previous in tuple(self._session.previous):
+                with suppress(NacosCoreError):  # that server removes the instances when the connection ends
+                    await self._session.request(type, fields, GrpcResponse, at=previous)
         await self._write(type, key, fields, at)
 
     async def _persist(self, type: str, service: str, group: str, instance: Instance) -> None:
@@ -534,8 +535,9 @@ class NamingClient:
         if known is None:
             return True
         is_changed = (found.hosts, found.is_stale) != (known.hosts, known.is_stale)
-        for value in subscribed.values if is_changed else ():
-            value.notify()
+        if is_changed:
+            for value in subscribed.values:
+                value.notify()
         return is_changed
 
     def _names(self, key: Key) -> dict[str, object]:

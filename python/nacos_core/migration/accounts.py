@@ -68,6 +68,8 @@ async def remove(server: Server, kind: str, key: tuple[str, ...]) -> None:
         return
     role_name, resource, action = key
     # Nacos stores the default namespace as it was given, and confirms the removal of the other spelling, too.
-    has_two = resource.startswith("public:") and not server.is_own
-    for spelling in (resource, resource.removeprefix("public")) if has_two else (resource,):
+    spellings = [resource]
+    if resource.startswith("public:") and not server.is_own:
+        spellings.append(resource.removeprefix("public"))
+    for spelling in spellings:
         await server.admin.request("DELETE", path, {"role": role_name, "resource": spelling, "action": action})

@@ -37,7 +37,8 @@ async def list_configs(server: Server, namespace: str) -> AsyncIterator[dict[Key
     path = f"{_CONFIG[3]}/list" if server.version == 3 else _CONFIG[1]
     # In a search with "blur", Nacos reads the namespace as a pattern of SQL: dev_1 also finds dev-1.
     query = {"search": "blur" if server.is_rnacos else "accurate", "dataId": ""} | server.place(namespace, "")
-    async for items in server.pages(path, query, PAGE_COUNT * 2 if server.is_own else PAGE_COUNT):
+    page_count = PAGE_COUNT * 2 if server.is_own else PAGE_COUNT
+    async for items in server.pages(path, query, page_count):
         yield {_key(each): _read_listed(each) for each in items}
 
 

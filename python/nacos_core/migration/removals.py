@@ -103,7 +103,8 @@ class Remover:
             self._state.admit_unknown_run()  # an empty source may have taken the place of another one
         is_suspect, found = self._state.has_unknown_run(), list[Item]()
         for kind in kinds:
-            for namespace in [""] if kind in (*ACCOUNT_KINDS, "namespaces") else copied:
+            namespaces_of_kind = [""] if kind in (*ACCOUNT_KINDS, "namespaces") else copied
+            for namespace in namespaces_of_kind:
                 if not self._state.is_surveyed(kind, namespace) and (is_suspect or self._target.is_own):
                     found += filter(is_wanted, await self._list_unknown(kind, namespace))
         found = await self._confirm(found)

@@ -258,11 +258,13 @@ class _Copy:
                 changes.append(partial(request, "PUT", "/version", version=name, status=statuses[name], latest=False))
         if labels != {label: name for label, name in there["labels"].items() if label != "latest" or label in labels}:
             changes.append(partial(request, "PUT", labels=labels))
-        for user in () if resource.grants is None else sorted(resource.grants | there["grants"]):
-            if resource.grants is not None and resource.grants.get(user) != there["grants"].get(user):
-                changes.append(partial(self._remote.grant, user, resource.grants.get(user, "")))
-        for change in () if is_trial else changes:
-            await change()
+        if resource.grants is not None:
+            for user in sorted(resource.grants | there["grants"]):
+                if resource.grants.get(user) != there["grants"].get(user):
+                    changes.append(partial(self._remote.grant, user, resource.grants.get(user, "")))
+        if not is_trial:
+            for change in changes:
+                await change()
         # By default, it is the one in the files of the latest version, which is known only now.
         if description in (None, (there if is_trial else await request("GET"))["description"]):
             return bool(changes)

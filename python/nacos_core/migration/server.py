@@ -176,7 +176,8 @@ async def _is_own(admin: Admin) -> bool:
     """Return whether a server that has just answered has the front page of nacos-core."""
     # Only paths below /nacos/ follow the context path of an address.
     is_usual = all(each.context_path == DEFAULT_CONTEXT_PATH and not each.may_be_at_root for each in admin.servers)
-    for path in ("/nacos", "/nacos/") if is_usual else ("/nacos/",):
+    paths = ("/nacos", "/nacos/") if is_usual else ("/nacos/",)
+    for path in paths:
         try:
             front = await admin.request("GET", path, {}, {"Accept": "application/json"})
         except Unreachable:  # Nacos and proxies redirect to the path with a slash, and Nacos 2 has a web page there

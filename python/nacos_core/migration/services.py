@@ -120,8 +120,9 @@ async def list_instances(server: Server, namespace: str, key: Key) -> list[Insta
             return [read_instance(each) for each in found.get("hosts") or []]
         service = await get_service(server, namespace, key)
         instances: list[Instance] = []
-        for cluster in () if service is None else service.clusters:  # Nacos lists one cluster at a time
-            instances += await _list_cluster(server, query | {"clusterName": cluster})
+        if service is not None:
+            for cluster in service.clusters:  # Nacos lists one cluster at a time
+                instances += await _list_cluster(server, query | {"clusterName": cluster})
         return instances
     except NotFound:
         return []

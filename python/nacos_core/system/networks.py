@@ -83,7 +83,8 @@ def parse_networks(text: str) -> Networks:
     names = [name.strip() for name in text.split(",") if name.strip()]
     found: list[Network] = []
     for name in names:
-        for each in _EVERYTHING if name.lower() == ANY else (name,):
+        texts = _EVERYTHING if name.lower() == ANY else (name,)
+        for each in texts:
             try:
                 found.append(ip_network(each))
             except ValueError:

@@ -314,7 +314,8 @@ def _read_version(args: "argparse.Namespace") -> Selection:
         if main not in files:
             raise InvalidParameter(f"it has no {main}")
         package = {"skill": SKILL, "agentspec": AGENT_SPEC}.get(args.kind)
-        for name in [main] if package else files:
+        text_names = [main] if package else list(files)
+        for name in text_names:
             files[name] = remote.decode_text(files[name], name, "ai publish").encode()
         archives.check_files(files)
         if package:

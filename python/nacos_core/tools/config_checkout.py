@@ -49,7 +49,10 @@ def find_doubts(folder: SeedFolder, removed: list[Key]) -> Iterator[str]:
     left_out = _list_left_out(folder.path) if removed else set()
     for key in removed:
         base, (group, data_id) = locate_configs(folder.path, key[0]), key[1:]
-        for path in (base / group / data_id, base / data_id)[: 2 if group == DEFAULT_GROUP else 1]:
+        paths = [base / group / data_id]
+        if group == DEFAULT_GROUP:
+            paths.append(base / data_id)
+        for path in paths:
             if os.path.isfile(path):
                 is_read = is_file_name(group) and is_file_name(data_id)
                 why = "its name differs only in case" if is_read else "files with such names are ignored"

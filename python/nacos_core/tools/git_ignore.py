@@ -83,7 +83,10 @@ def _find_user_file(root: Path | None) -> Path:
     home = Path(os.path.expanduser("~"))  # Path.home raises for a user without a home
     settings = Path(os.environ.get("XDG_CONFIG_HOME") or home / ".config", "git")
     found = str(settings / "ignore")
-    for each in (settings / "config", home / ".gitconfig", *([_find_repository(root) / "config"] if root else [])):
+    config_files = [settings / "config", home / ".gitconfig"]
+    if root:
+        config_files.append(_find_repository(root) / "config")
+    for each in config_files:
         with suppress(OSError):
             *_, found = found, *_find_excludes_file(os.fsdecode(each.read_bytes()))
     return Path(os.path.expanduser(found))

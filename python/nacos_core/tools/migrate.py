@@ -272,8 +272,9 @@ def _print_report(report: "Report", *, is_dry_run: bool) -> None:
 
     rows = [(kind, *(str(report.counts[kind][result]) for result in RESULTS)) for kind in KINDS if report.counts[kind]]
     remote.print_table(("", *(result.upper() for result in RESULTS)), rows)
+    named_results = ("new", "changed", "removed", "refused") if is_dry_run else ("removed", "refused")
     for kind in KINDS:
-        for result in ("new", "changed", "removed", "refused") if is_dry_run else ("removed", "refused"):
+        for result in named_results:
             names = report.names[kind, result]
             for each in names[:_SHOWN_COUNT]:
                 detail = f": {each['reason']}" if "reason" in each else f" ({kind})" if result == "removed" else ""

@@ -118,9 +118,10 @@ def _inspect(args: argparse.Namespace, content: BackupContent) -> int:
                 print_line(f"{name}: {description[name]}")
         print_table(("KIND", "COUNT"), [(kind, str(count)) for kind, count in counts.items()])
         return DONE
+    kinds = [args.kind] if args.kind else KINDS
     found = [
         (kind, name)
-        for kind in ([args.kind] if args.kind else KINDS)
+        for kind in kinds
         for name in content.names(kind)
         if args.match is None or fnmatchcase(name, args.match)
     ]

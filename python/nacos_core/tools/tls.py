@@ -57,8 +57,9 @@ def main(arguments: list[str]) -> int:
         return USAGE
     if args.json:
         print_json([str(path) for path in written])
-    for path in () if args.json else written:
-        print_line(str(path))
+    else:
+        for path in written:
+            print_line(str(path))
     return DONE
 
 

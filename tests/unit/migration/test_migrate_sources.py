@@ -248,8 +248,9 @@ def test_check_port_of_nacos_1_arrives(node: Node, old: Side, monkeypatch: pytes
 
     async def leave_default(*arguments: Any) -> Any:
         found = await request(*arguments)
-        for each in found["clusters"] if arguments[2].endswith("/catalog/service") else ():
-            each |= {"defCkport": each["defaultCheckPort"], "defaultCheckPort": 80}
+        if arguments[2].endswith("/catalog/service"):
+            for each in found["clusters"]:
+                each |= {"defCkport": each["defaultCheckPort"], "defaultCheckPort": 80}
         return found
 
     treat_as_nacos(monkeypatch, old.url, 1)

@@ -30,7 +30,8 @@ def test_health_paths_answer_without_a_reason_when_ready(node: NodeProcess) -> N
 
 def without_time(shown: Any) -> Any:
     """Check and remove the time of the last contact with each member."""
-    for member in shown if isinstance(shown, list) else [shown]:
+    members = shown if isinstance(shown, list) else [shown]
+    for member in members:
         if isinstance(member, dict):
             assert abs(member["extendInfo"].pop("lastRefreshTime") / 1000 - time.time()) < 60
     return shown

@@ -73,7 +73,9 @@ def all_writes(team: Team) -> Iterator[tuple[str, Callable[[User, dict[str, str]
     values |= {"ip": "127.0.0.1", "port": port, "grayRuleExp": "env=test", "grayVersion": "1.0.0"}
     bodies = {"clone": json.dumps([{"cfgId": id, "dataId": "copy"}]).encode(), "import": upload_of({"b": "new"})}
     for (method, path), operations in NODE_ROUTES.operations.items():
-        for operation in () if method == "GET" else (operations.default, *operations.variants):
+        if method == "GET":
+            continue
+        for operation in (operations.default, *operations.variants):
             if operation.endpoint.access == "administrator":
                 continue
             names = api.parameters(method, path)

@@ -91,7 +91,8 @@ class Lookout:
         """Return the other nodes that can be asked, by name: contacts from the settings, and known members."""
         own = self._introduce()
         known = {contact.name: contact.peer_address for contact in self._contacts}
-        for member in (*(() if own.configuration is None else own.configuration.members), *self._reported):
+        stored = () if own.configuration is None else own.configuration.members
+        for member in (*stored, *self._reported):
             if member.peer_port:  # a single node without peers has none
                 known.setdefault(member.address, peer_address(member))
         known.pop(own.address, None)

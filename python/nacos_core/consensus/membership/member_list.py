@@ -73,7 +73,10 @@ def differences(
             kind, problem = "not_a_member", "is no member"
         remedy = "move any data folder of it aside and start it, or take it off the list"
         yield Trouble(kind, f"{name} is in the member list, but {problem}: {remedy}", (name,))
-    for name in (member.address for member in (_unlisted(configuration, listed, found) if listed else ())):
+    if not listed:
+        return
+    for member in _unlisted(configuration, listed, found):
+        name = member.address
         if name not in changed:
             remedy = f"add it to the list, or run `nacos-core cluster remove {name}`"
             yield Trouble("not_listed", f"{name} is a member, but is not in the member list: {remedy}", (name,))

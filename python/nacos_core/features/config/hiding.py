@@ -107,7 +107,8 @@ def _labels(texts: list[str]) -> Iterator[_Label]:
     parents = [(-2, 0)]
     for number, text in enumerate(texts[:-1]):
         *lines, last = text.split("\n")
-        for line in (*lines, last)[1 if number else 0 :]:
+        first = 1 if number else 0
+        for line in (*lines, last)[first:]:
             if name := line.lstrip():
                 indent = -1 if name.startswith("[") and name.rstrip().endswith("]") else len(line) - len(name)
                 while parents[-1][0] >= indent:

@@ -34,9 +34,11 @@ def build_endings(configs: "Configs", command: "Command", after_id: int) -> list
     if isinstance(command, PublishConfig) and not configs.grays(*command.key):  # the frequent case
         return []
     last_id = configs.last_event_id
+    if last_id <= after_id:
+        return []
     keys = {
         (each.namespace, each.group, each.data_id)
-        for each in (configs.events_before(last_id + 1, last_id - after_id) if last_id > after_id else ())
+        for each in configs.events_before(last_id + 1, last_id - after_id)
         if each.id > after_id and each.gray is None and each.operation != "U"
     }
     return [ending for key in sorted(keys) if configs.grays(*key) for ending in _end_orphans(configs, key)]

@@ -309,9 +309,10 @@ def _scan_addresses(text: str) -> Iterator[Span]:
         if user := _user.search(text, max(at, host.start() - _PAIR_DISTANCE_CHARACTERS), host.start()):
             yield user.span(1)
         at = host.end()
-    for found in _go_address.finditer(text) if "@tcp(" in text or "@unix(" in text else ():
-        if (colon := text.find(":", *found.span())) >= 0:
-            yield colon + 1, text.rfind("@", *found.span())
+    if "@tcp(" in text or "@unix(" in text:
+        for found in _go_address.finditer(text):
+            if (colon := text.find(":", *found.span())) >= 0:
+                yield colon + 1, text.rfind("@", *found.span())
 
 
 def _scan_elements(text: str) -> Iterator[Span]:

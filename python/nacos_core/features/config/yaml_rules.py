@@ -123,7 +123,8 @@ class _Document:
         return [*own.values(), *(each for (number, _), each in merged.items() if each.is_inline or number not in own)]
 
     def _merge(self, value: yaml.Node) -> Iterator[_Entry]:
-        for source in value.value if isinstance(value, yaml.SequenceNode) else [value]:
+        sources = value.value if isinstance(value, yaml.SequenceNode) else [value]
+        for source in sources:
             if not isinstance(source, yaml.MappingNode):
                 raise Malformed.at(value.start_mark, "<< needs a mapping or a list of mappings")
             if source in self._entries:

@@ -154,7 +154,8 @@ async def _receive(stream: trio.SocketStream, count: int) -> bytes:
 def _bind(address: str, port: int) -> tuple[socket.socket, socket.socket]:
     """Bind both sockets to the same port. Port 0 selects a free one."""
     family = socket.AF_INET6 if ":" in address else socket.AF_INET
-    for _ in range(limits.FREE_PAIR_TRIES_COUNT if port == 0 else 1):
+    tries_count = limits.FREE_PAIR_TRIES_COUNT if port == 0 else 1
+    for _ in range(tries_count):
         datagrams = socket.socket(family, socket.SOCK_DGRAM)
         listener = socket.socket(family, socket.SOCK_STREAM)
         try:

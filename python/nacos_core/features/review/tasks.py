@@ -45,8 +45,9 @@ async def run_schedule(context: "Context", writes: "Proposer", is_leader: Callab
                 if stage and context.auditor is not None:
                     detail = stage if stage != "open" else (reviews.get(request.id) or request).comment
                     context.auditor.note(None, "review.due", f"request {request.id}", str(detail))
-                    for action, object, detail in request.describe_edits() if stage == "applied" else ():
-                        context.auditor.note(None, action, object, detail)
+                    if stage == "applied":
+                        for action, object, detail in request.describe_edits():
+                            context.auditor.note(None, action, object, detail)
         with trio.move_on_after(min(seconds, CLOCK_CHECK_SECONDS) if seconds > 0 else DUE_RETRY_SECONDS):
             await changed.wait()
 

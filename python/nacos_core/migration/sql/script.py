@@ -418,7 +418,8 @@ class Script:
             tokens.expect_end()
             rows = self.session.select(query)
             if len(rows) <= 1:
-                for name, (_, value) in zip(query.into, rows[0] if rows else [], strict=False):
+                row = rows[0] if rows else []
+                for name, (_, value) in zip(query.into, row, strict=False):
                     self._assign(name, value)
                 return
         self._forget(_words(into[1]))

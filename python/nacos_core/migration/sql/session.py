@@ -128,10 +128,11 @@ class Session:
             if any(row != found[0] for row in found):
                 raise NotUnderstood("the database decides which rows LIMIT takes")
             del found[query.limit :]
-        for row in [] if query.rest is None else self.select(query.rest, outer):
-            if len(row) != len(items):
-                raise NotUnderstood("the parts of UNION have different columns")
-            found.append([(name, value) for (name, _), (_, value) in zip(items, row, strict=True)])
+        if query.rest is not None:
+            for row in self.select(query.rest, outer):
+                if len(row) != len(items):
+                    raise NotUnderstood("the parts of UNION have different columns")
+                found.append([(name, value) for (name, _), (_, value) in zip(items, row, strict=True)])
         return found
 
     def _source_rows(self, query: Query, outer: Scope) -> tuple[list[Fields], list[str]]:

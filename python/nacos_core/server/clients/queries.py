@@ -153,18 +153,20 @@ class ClusterQuery:
     async def remote_by_member(self, query: ClientQuery) -> dict[str, list[Row]]:
         """Return the results of the other members by their ids, without those that do not respond in time."""
         rows: dict[str, list[Row]] = {}
+        cluster = self._cluster
+        if cluster is None:
+            return rows
 
         async def ask(node_id: str) -> None:
-            assert self._cluster is not None, "only a cluster has other members"
             try:
-                result: ClientQueryResult = await self._cluster.ask(node_id, query, limits.OBSERVE_SECONDS)
+                result: ClientQueryResult = await cluster.ask(node_id, query, limits.OBSERVE_SECONDS)
             except NacosCoreError as error:
                 _logger.debug("cannot query the clients of a member: %s: node=%s", error, node_id)
             else:
                 rows[node_id] = result.rows
 
         async with trio.open_nursery() as nursery:
-            for node_id in self._others() if self._cluster is not None else ():
+            for node_id in self._others():
                 nursery.start_soon(ask, node_id)
         return rows
 

@@ -103,10 +103,11 @@ class LongPolls:
     def drop_connection(self, connection: int) -> None:
         """Drop the requests of a closed connection."""
         for request in list(self._by_connection.get(connection, ())):
-            for key in request.keys if self.broken else ():
-                addresses = self.broken.get(_store_key(key))
-                if addresses is not None and len(addresses) < LONG_POLLS_COUNT_MAX:
-                    addresses.add(request.client_ip)
+            if self.broken:
+                for key in request.keys:
+                    addresses = self.broken.get(_store_key(key))
+                    if addresses is not None and len(addresses) < LONG_POLLS_COUNT_MAX:
+                        addresses.add(request.client_ip)
             self._forget(request)
 
     def next_deadline(self) -> float:

@@ -296,9 +296,10 @@ class Standing:
         self.redirect([(each, ids[each]) for each in step.asked], _BETTER_MEMBER)
         for connection in step.closed:
             connections.close(connection)
-        for poll in self._pushes.long_polls.take_expired(inf) if step.ends_long_polls else ():
-            text = b"This member is out of date, please try another one."
-            connections.reply_http(poll.connection, poll.call, 503, responses.TEXT, text)
+        if step.ends_long_polls:
+            for poll in self._pushes.long_polls.take_expired(inf):
+                text = b"This member is out of date, please try another one."
+                connections.reply_http(poll.connection, poll.call, 503, responses.TEXT, text)
         return True
 
     def _describe_client(self, connection_id: str) -> Client:

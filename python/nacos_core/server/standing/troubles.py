@@ -183,7 +183,9 @@ def _troubles_of_members(facts: Facts) -> Iterator[Trouble]:
 def _relay(facts: Facts) -> Iterator[Trouble]:
     """Yield the troubles that other members report, unless this member has found the same."""
     for peer in facts.others:
-        for each in () if peer.report is None else peer.report.troubles:
+        if peer.report is None:
+            continue
+        for each in peer.report.troubles:
             if each not in facts.reported:
                 yield Trouble(each.kind, f"at {peer.address}, {each.text}", each.members, origin=peer.address)
 

@@ -173,7 +173,8 @@ async def restart_all(day: Day) -> None:
                 day.kill(host)
             else:
                 host.stop()
-        for host in (early, *others) if is_crash else (early,):  # a graceful stop is followed by a start
+        to_restart = [early, *others] if is_crash else [early]  # a graceful stop is followed by a start
+        for host in to_restart:
             day.cluster.restart_later(host, day.rng.random() * 2)
         await trio.sleep(LONG_SECONDS)
 

@@ -69,7 +69,8 @@ def select_service(target: Target, version: str) -> Key:
 def find_registered(target: Target, version: str) -> Iterator[Key]:
     """Yield the services that may have an endpoint. Clients deregister without its version."""
     server = target.get()
-    for name in [version] if version else ["", *(each.name for each in server.versions)]:
+    versions = [version] if version else ["", *(each.name for each in server.versions)]
+    for name in versions:
         with suppress(Refused):  # this version has no endpoints
             yield target.namespace, *servers.find_service(target.context.state, server, name)
 

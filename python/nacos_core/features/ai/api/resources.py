@@ -247,9 +247,10 @@ def get_files(call: Call, asked: ShownVersion) -> AiContent:
     version = lifecycle.select(asked.target.kind, resource, asked.version, asked.label)
     kind, stored, modes = asked.target.kind, asked.target.files(resource, version), version.modes
     files = [_show_file(*each) for each in sorted(stored.items())]
-    for each in files if kind.has_modes else ():
-        if (is_executable := archives.is_executable(modes, each.path, stored[each.path])) or each.path in modes:
-            each.executable = is_executable
+    if kind.has_modes:
+        for each in files:
+            if (is_executable := archives.is_executable(modes, each.path, stored[each.path])) or each.path in modes:
+                each.executable = is_executable
     warnings = kind.list_warnings(stored)
     return AiContent(**msgspec.structs.asdict(_show_version(version)), files=files, warnings=warnings or msgspec.UNSET)
 

@@ -104,12 +104,13 @@ async def find_contents(call: Call, asked: FindContents) -> FoundContents:
             break
         bytes_count += len(config.content)
         found.configs.append(ConfigContent(key[0], key[1], key[2], describe_version(config)))
-    for each in found.configs if asked.secrets else ():
-        places = await call.compute(len(each.version.content), _locate_secrets, each)
-        if asked.secrets == "hide":
-            each.secrets = places
-        elif places:
-            note_reveal(call, (each.namespace_id, each.group_name, each.data_id), "search")
+    if asked.secrets:
+        for each in found.configs:
+            places = await call.compute(len(each.version.content), _locate_secrets, each)
+            if asked.secrets == "hide":
+                each.secrets = places
+            elif places:
+                note_reveal(call, (each.namespace_id, each.group_name, each.data_id), "search")
     next = asked.first + len(found.configs)
     if next < search.total_count and next > asked.first:
         found.next = next

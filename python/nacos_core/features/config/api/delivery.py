@@ -128,7 +128,8 @@ class _Versions:
                 self._replaced.setdefault(event.config.md5, event.stamped_ms)
         current = [(each.config, each.name) for each in configs.grays(*key)]
         self._releases: dict[str, str | None] = {}
-        for version, name in [*current, *([(config, None)] if config is not None else [])]:
+        formal = [] if config is None else [(config, None)]
+        for version, name in [*current, *formal]:
             self._releases[version.md5] = name
             self._published.setdefault(version.md5, version.last_modified_ms)
 

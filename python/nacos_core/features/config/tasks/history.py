@@ -37,8 +37,9 @@ async def run_retention(
         before_ms = retention.before_ms(wall_clock())
         if before_ms is None:
             continue
+        setback_ids = setbacks.event_ids if setbacks else ()
         try:
-            for after_id in (0, *(setbacks.event_ids if setbacks else ())):
+            for after_id in (0, *setback_ids):
                 await _trim(hub, writes, retention, before_ms, after_id)
         except NacosCoreError as error:
             _logger.debug("cannot trim the history now: %s", error)

@@ -232,8 +232,10 @@ class ContentValidator:
             ConfigRefused: a content is invalid, or the checks take too long.
             NotReady: the node is stopping.
         """
+        if self.is_disabled:
+            return
         with trio.move_on_after(CHECKS_SECONDS):
-            for number, command in enumerate(() if self.is_disabled else commands):
+            for number, command in enumerate(commands):
                 if number % SCHEMA_LOOKS_COUNT == 0:
                     await trio.lowlevel.checkpoint()
                 for edit in find_config_edits(command, self._state):

@@ -59,16 +59,18 @@ class Loads:
     async def everywhere(self) -> dict[str, ClientCount]:
         """Return the counts by member id, without members that do not serve clients or do not respond in time."""
         counts = {self._node_id: self._count_local()}
+        cluster = self._cluster
+        if cluster is None:
+            return counts
 
         async def ask(node_id: str) -> None:
-            assert self._cluster is not None, "only a cluster has other members"
             try:
-                counts[node_id] = await self._cluster.ask(node_id, CountClients(), limits.OBSERVE_SECONDS)
+                counts[node_id] = await cluster.ask(node_id, CountClients(), limits.OBSERVE_SECONDS)
             except NacosCoreError as error:
                 _logger.debug("cannot get the number of clients: %s: node=%s", error, node_id)
 
         async with trio.open_nursery() as nursery:
-            for node_id in self._others() if self._cluster is not None else ():
+            for node_id in self._others():
                 nursery.start_soon(ask, node_id)
         return dict(sorted(counts.items()))
 

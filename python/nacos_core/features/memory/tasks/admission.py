@@ -121,8 +121,9 @@ class MemoryAdmission:
         self._measured_bytes, self._surplus_bytes = footprint.bytes_count, footprint.surplus_bytes + surplus_bytes
         self._measured_index, self._measured_applied_bytes = index, applied_bytes
         self._rests_until = trio.current_time() + _RESTS_COUNT * (trio.current_time() - began)
-        for each in () if had_troubles else self.troubles():
-            _logger.warning("%s: bytes=%d limit=%d", each.text, self.stored_bytes, self.limits.room.limit_bytes)
+        if not had_troubles:
+            for each in self.troubles():
+                _logger.warning("%s: bytes=%d limit=%d", each.text, self.stored_bytes, self.limits.room.limit_bytes)
 
     def _find_growth(self, command: Command | msgspec.Raw) -> Growth:
         try:

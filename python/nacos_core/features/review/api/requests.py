@@ -127,10 +127,12 @@ async def get_request(call: Call, asked: OneRequest) -> ShownRequest:
 
 def _describe_releases(call: Call, request: Request) -> list[str]:
     """Return what a pending request means for the gray releases that run now."""
+    if request.stage not in PENDING:
+        return []
     return [
         f"the gray release {release.name} of {'/'.join(edit.key)} "
         + ("ends with the removal" if edit.after is None else "runs, and its clients do not get this change")
-        for edit in (request.edits if request.stage in PENDING else ())
+        for edit in request.edits
         if edit.action in ("publish", "remove", "rollback")
         for release in call.context.hub.configs.grays(*edit.key)
     ]
@@ -178,8 +180,9 @@ async def approve_request(call: Call, asked: Approval) -> Deferred:
     check_not_early(call.context, request.at_ms)
 
     def record(stage: "Result") -> None:
-        for entry in request.describe_edits() if stage == "applied" else ():
-            call.note(*entry)
+        if stage == "applied":
+            for entry in request.describe_edits():
+                call.note(*entry)
 
     return _propose(
         call, request, ApproveRequest(request.id, user, asked.revision, read_message(asked.comment)), record
