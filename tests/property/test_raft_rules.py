@@ -24,7 +24,7 @@ from nacos_core.consensus.raft.configuration import (
 )
 from nacos_core.consensus.raft.entries import Request
 from nacos_core.consensus.raft.events import LogSynced, Proposed, Tick
-from nacos_core.consensus.raft.sessions import Sessions, Verdict
+from nacos_core.consensus.raft.sessions import Disposition, Sessions
 from nacos_core.consensus.raft.state import Role
 from support.raft_machine import a_follower, a_leader, a_server
 
@@ -95,7 +95,7 @@ def test_sessions_decide_like_model_that_forgets_nothing(history: list[Request],
         if at == snapshot_at:  # restore a snapshot
             data = msgspec.msgpack.encode(sessions.to_data())
             sessions = Sessions.from_data(msgspec.msgpack.decode(data, type=dict[str, tuple[int, int, dict[int, Any]]]))
-        is_new = sessions.begin(request) is Verdict.APPLY
+        is_new = sessions.begin(request) is Disposition.APPLY
         assert is_new == model.begin(request)
         if is_new:
             sessions.remember(request, at)

@@ -14,7 +14,7 @@ from nacos_core.consensus.raft import entries
 from nacos_core.consensus.raft.configuration import Configuration, Member
 from nacos_core.consensus.raft.entries import Entry
 from nacos_core.consensus.raft.replica import Replica
-from nacos_core.consensus.raft.sessions import Sessions, Verdict
+from nacos_core.consensus.raft.sessions import Disposition, Sessions
 from nacos_core.simulation.nodes.requests import Requests
 from support.raft_cluster import Words
 
@@ -49,7 +49,7 @@ def test_sessions_apply_same_entries_as_model(log: list[Entry | Configuration | 
                 sessions.members_are(members.node_ids)
                 requests.members_are(members)
             case Entry():
-                applies = item.origin_id in members.node_ids and sessions.begin(item) is Verdict.APPLY
+                applies = item.origin_id in members.node_ids and sessions.begin(item) is Disposition.APPLY
                 assert applies == requests.counts(item)
                 if applies:
                     sessions.remember(item, None)
@@ -84,7 +84,7 @@ def test_restart_applies_each_write_of_the_log_once(parts: list[list[Entry | Con
                 log.append(1, [item.encode()])
             case Entry():
                 log.append(1, [entries.encode(item)])
-                if item.origin_id in members.node_ids and sessions.begin(item) is Verdict.APPLY:
+                if item.origin_id in members.node_ids and sessions.begin(item) is Disposition.APPLY:
                     stamped_ms = max(stamped_ms, item.stamped_ms)
                     expected.append((index, stamped_ms, bytes(item.command)))
                     sessions.remember(item, index)

@@ -23,7 +23,7 @@ from nacos_core.consensus.raft.pending_reads import PendingReads
 from nacos_core.consensus.raft.read_index import ReadIndex
 from nacos_core.consensus.raft.replica import Replica
 from nacos_core.consensus.raft.server import Server
-from nacos_core.consensus.raft.sessions import Sessions, Verdict
+from nacos_core.consensus.raft.sessions import Disposition, Sessions
 from nacos_core.consensus.raft.state import State
 from nacos_core.consensus.raft.writes import Writes
 from nacos_core.errors import NotReady
@@ -368,7 +368,7 @@ def sessions_missing_in_snapshots(patch: pytest.MonkeyPatch) -> None:
 def sessions_of_earlier_incarnations(patch: pytest.MonkeyPatch) -> None:
     original = Sessions.begin
 
-    def ignore_incarnation(self: Sessions, request: Any) -> Verdict:
+    def ignore_incarnation(self: Sessions, request: Any) -> Disposition:
         changed = {name: getattr(request, name) for name in ("origin_id", "oldest_open", "sequence")}
         return original(self, SimpleNamespace(incarnation=1, **changed))  # type: ignore[arg-type]
 
@@ -378,9 +378,9 @@ def sessions_of_earlier_incarnations(patch: pytest.MonkeyPatch) -> None:
 def apply_what_was_applied(patch: pytest.MonkeyPatch) -> None:
     original = Sessions.begin
 
-    def forgetful(self: Sessions, request: Any) -> Verdict:
+    def forgetful(self: Sessions, request: Any) -> Disposition:
         original(self, request)
-        return Verdict.APPLY
+        return Disposition.APPLY
 
     patch.setattr(Sessions, "begin", forgetful)
 

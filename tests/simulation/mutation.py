@@ -11,13 +11,13 @@ if TYPE_CHECKING:
 
     import pytest
 
-    from nacos_core.simulation.verdict import Verdict
+    from nacos_core.simulation.result import RunResult
 
 
 class World(Protocol):
     """A simulation."""
 
-    def run(self) -> Verdict: ...
+    def run(self) -> RunResult: ...
 
 
 class Mutant(Protocol):

@@ -242,7 +242,7 @@ def enter_locks_of_other_owners(patch: pytest.MonkeyPatch) -> None:
 
 
 def use_tickets_as_tokens(patch: pytest.MonkeyPatch) -> None:
-    rewrite(patch, Locks.claim, 'Verdict("done", index, 1)', 'Verdict("done", ticket or index, 1)')
+    rewrite(patch, Locks.claim, 'LockResult("done", index, 1)', 'LockResult("done", ticket or index, 1)')
 
 
 def count_repeated_acquisitions(patch: pytest.MonkeyPatch) -> None:

@@ -68,7 +68,7 @@ def restore_any_saved_instances(patch: pytest.MonkeyPatch) -> None:
 
 
 def expect_no_moves_after_refusals(patch: pytest.MonkeyPatch) -> None:
-    rewrite(patch, standing.Standing._set_refusal, "self._hub.distro.expect_move(connection)", "pass")
+    rewrite(patch, standing.MemberHealth._set_refusal, "self._hub.distro.expect_move(connection)", "pass")
 
 
 # --- clients and readiness --------------------------------------------------------------------------------------------
@@ -87,7 +87,7 @@ def serve_after_removal(patch: pytest.MonkeyPatch) -> None:
 
 
 def be_unready_without_majority(patch: pytest.MonkeyPatch) -> None:
-    rewrite(patch, standing.Standing._judge, 'cause if prospects is Prospects.CERTAIN else ""', "cause")
+    rewrite(patch, standing.MemberHealth._judge, 'cause if prospects is Prospects.CERTAIN else ""', "cause")
 
 
 def serve_before_catching_up(patch: pytest.MonkeyPatch) -> None:

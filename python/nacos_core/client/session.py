@@ -61,7 +61,7 @@ class GrpcResponse(msgspec.Struct, rename="camel", kw_only=True):
     message: str | None = None
 
 
-class _Standing(GrpcResponse):
+class _MemberHealthResponse(GrpcResponse):
     is_current: bool = True
 
 
@@ -336,7 +336,7 @@ class Session:
     async def _is_current(self, connected: Connected) -> bool:
         """Return whether a server learns of all changes. A server that cannot tell counts as current."""
         try:
-            return (await self.request("MemberStandingRequest", {}, _Standing, at=connected)).is_current
+            return (await self.request("MemberStandingRequest", {}, _MemberHealthResponse, at=connected)).is_current
         except ClientError as error:
             return isinstance(error, ServerRefused) and error.code == NO_HANDLER
 

@@ -59,7 +59,7 @@ from nacos_core.server.feature import Host
 from nacos_core.server.push.driver import Pushes
 from nacos_core.server.push.udp_port import UdpPort
 from nacos_core.server.samples import Samples
-from nacos_core.server.standing.driver import Standing
+from nacos_core.server.standing.driver import MemberHealth
 from nacos_core.settings import Settings, check
 from nacos_core.system.clock import SteppingClock
 from nacos_core.system.data_keys import open_keyring
@@ -227,7 +227,7 @@ class Node:
             visible_index=lambda: self._raft.visible_index,
             is_threaded_member=self._cluster is not None and settings.threads > 1,
         )
-        self._standing = Standing(
+        self._standing = MemberHealth(
             hub=self._hub,
             replica=self._raft.replica,
             cluster=self._cluster,
@@ -335,7 +335,7 @@ class Node:
         return f"{self.host}:{self.http_port}"
 
     @property
-    def standing(self) -> Standing:
+    def standing(self) -> MemberHealth:
         """Return whether this node is current, and its troubles, for inspection."""
         return self._standing
 

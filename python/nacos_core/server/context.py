@@ -20,7 +20,7 @@ if TYPE_CHECKING:
     from nacos_core.server.clients.queries import ClusterQuery
     from nacos_core.server.push.driver import Pushes
     from nacos_core.server.samples import Sample
-    from nacos_core.server.standing.driver import Standing
+    from nacos_core.server.standing.driver import MemberHealth
     from nacos_core.settings import Settings
     from nacos_core.system.clock import WallClock
 
@@ -109,7 +109,7 @@ class Context(msgspec.Struct, kw_only=True):
     pushes: "Pushes"
     is_ready: Callable[[], bool]
     """Returns whether the node answers the requests of clients."""
-    standing: "Standing"
+    standing: "MemberHealth"
     samples: "Iterable[Sample]" = ()
     """The last hour of this node, the oldest first."""
     authenticator: Guard | None = None

@@ -13,8 +13,8 @@ from nacos_core.simulation.history import History
 from nacos_core.simulation.invariants import Invariants
 from nacos_core.simulation.links import LinkProfile
 from nacos_core.simulation.node import NodeProfile
+from nacos_core.simulation.result import RunResult
 from nacos_core.simulation.timeline import Timeline, Trace
-from nacos_core.simulation.verdict import Verdict
 
 CALLS_PER_SECOND_MIN: Final = 100 / 30
 """A run makes at least 100 calls in 30 simulated seconds."""
@@ -50,7 +50,7 @@ class Profile:
 
 
 @dataclass(slots=True)
-class Report(Verdict):
+class Report(RunResult):
     """Result of a seed, with the numbers of responses and elections."""
 
     answered_count: int = 0

@@ -255,7 +255,7 @@ async def find_mistakes(plan: Plan) -> tuple[list[str], list[str]]:
         type, text = new.type if new.type in schema.TYPES else "", new.schema.strip()
         subject = schema.Subject(*key, type, text, new.content.encode(), True)
         if text and type not in schema.DOCUMENT_TYPES and old and old.config.type in schema.DOCUMENT_TYPES:
-            errors.append(f"{key[0]}: {schema.build_refusal(subject, schema.Verdict.EVADED, new.type)}")
+            errors.append(f"{key[0]}: {schema.build_refusal(subject, schema.ValidationResult.EVADED, new.type)}")
         elif text and find_spec("jsonschema_rs") is None:
             errors.append(f"{'/'.join(key)} has a schema: install nacos-core[schema] to check it")
         elif subject.too_long or len(subject.content) > schema.TYPES.get(type, schema.CONTENT_BYTES_MAX):
@@ -263,7 +263,7 @@ async def find_mistakes(plan: Plan) -> tuple[list[str], list[str]]:
         elif type or text:
             subjects.append(subject)
     for subject, verdict, why in await anyio.to_thread.run_sync(trio.run, _check, subjects):
-        found = warnings if verdict is schema.Verdict.UNKNOWN else errors
+        found = warnings if verdict is schema.ValidationResult.UNKNOWN else errors
         found.append(f"{subject.namespace}: {schema.build_refusal(subject, verdict, why)}")
     return errors, warnings
 
@@ -283,7 +283,7 @@ def find_losses(plan: Plan) -> Iterator[str]:
             yield f"{'/'.join(key)} {_MASKED}"
 
 
-async def _check(subjects: list[schema.Subject]) -> list[tuple[schema.Subject, schema.Verdict, str]]:
+async def _check(subjects: list[schema.Subject]) -> list[tuple[schema.Subject, schema.ValidationResult, str]]:
     import trio
 
     from nacos_core.features.config.tasks.schemas import SchemaProcess
@@ -293,4 +293,4 @@ async def _check(subjects: list[schema.Subject]) -> list[tuple[schema.Subject, s
         results = [(each, *await process.check(each)) for each in subjects]
     finally:
         await process.close()
-    return [each for each in results if each[1] is not schema.Verdict.FITS]
+    return [each for each in results if each[1] is not schema.ValidationResult.FITS]

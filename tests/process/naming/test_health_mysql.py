@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING
 import pytest
 
 from nacos_core.features.naming.changes import HealthChecker
-from nacos_core.features.naming.health import Verdict
+from nacos_core.features.naming.health import CheckResult
 from nacos_core.features.naming.tasks.health_mysql import check_mysql
 from support.patience import PATIENCE_S
 from support.ports import free_ports
@@ -31,7 +31,9 @@ pytestmark = [
 ]
 
 
-async def run_inline(call: Callable[..., Verdict], *arguments: object, abandon_on_cancel: bool = False) -> Verdict:
+async def run_inline(
+    call: Callable[..., CheckResult], *arguments: object, abandon_on_cancel: bool = False
+) -> CheckResult:
     """Call the function without a thread, because no other task runs in these tests."""
     return call(*arguments)
 
@@ -97,30 +99,30 @@ def database(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Database]:
         running.stop()
 
 
-async def check_database(database: Database, **fields: str) -> Verdict:
+async def check_database(database: Database, **fields: str) -> CheckResult:
     checker = HealthChecker("MYSQL", **{"user": "checker", "pwd": "secret", "cmd": "select 1"} | fields)
     return await check_mysql(run_inline, checker, "127.0.0.1", database.port)
 
 
 async def test_responding_server_is_healthy(database: Database) -> None:
-    assert await check_database(database) is Verdict.PASSED
-    assert await check_database(database, cmd="select user, host from mysql.global_priv") is Verdict.PASSED
+    assert await check_database(database) is CheckResult.PASSED
+    assert await check_database(database, cmd="select user, host from mysql.global_priv") is CheckResult.PASSED
 
 
 async def test_wrong_password_or_statement_fails_the_check(database: Database) -> None:
-    assert await check_database(database, pwd="wrong") is Verdict.FAILED
-    assert await check_database(database, cmd="select nothing from nowhere") is Verdict.FAILED
-    assert await check_database(database, cmd="") is Verdict.PASSED
+    assert await check_database(database, pwd="wrong") is CheckResult.FAILED
+    assert await check_database(database, cmd="select nothing from nowhere") is CheckResult.FAILED
+    assert await check_database(database, cmd="") is CheckResult.PASSED
 
 
 async def test_read_only_replica_fails_the_check_for_a_writer(database: Database) -> None:
-    assert await check_database(database, cmd=MASTER_COMMAND) is Verdict.PASSED
+    assert await check_database(database, cmd=MASTER_COMMAND) is CheckResult.PASSED
     database.execute("set global read_only = 1")
-    assert await check_database(database, cmd=MASTER_COMMAND) is Verdict.FAILED_DEFINITELY
-    assert await check_database(database) is Verdict.PASSED, "this check does not require a writer"
+    assert await check_database(database, cmd=MASTER_COMMAND) is CheckResult.FAILED_DEFINITELY
+    assert await check_database(database) is CheckResult.PASSED, "this check does not require a writer"
     database.execute("set global read_only = 0")
 
 
 async def test_stopped_server_is_unhealthy_at_once(database: Database) -> None:
     database.stop()
-    assert await check_database(database) is Verdict.FAILED_DEFINITELY
+    assert await check_database(database) is CheckResult.FAILED_DEFINITELY

@@ -13,7 +13,7 @@ from nacos_core.consensus.raft.entries import Request
 from nacos_core.consensus.raft.jobs import RestoreSnapshot
 from nacos_core.consensus.raft.messages import Forward, ForwardRefused
 from nacos_core.consensus.raft.pending_reads import READ_RETRY_SECONDS, READ_WAIT_SECONDS, PendingReads
-from nacos_core.consensus.raft.sessions import REMOVED_MEMBERS_SESSIONS_COUNT_MAX, Sessions, Verdict
+from nacos_core.consensus.raft.sessions import REMOVED_MEMBERS_SESSIONS_COUNT_MAX, Disposition, Sessions
 from nacos_core.consensus.raft.snapshots import Outgoing
 from nacos_core.consensus.raft.writes import WRITE_RETRY_SECONDS, WRITE_WAIT_SECONDS, Writes
 from nacos_core.errors import NotReady, OutcomeUnknown, Overloaded
@@ -118,7 +118,7 @@ def applied(
     sessions: Sessions, sequence: int, *, incarnation: int = 1, oldest_open: int = 1, origin: str = "a"
 ) -> bool:
     request = Request(origin, incarnation, sequence, oldest_open)
-    if sessions.begin(request) is Verdict.DUPLICATE:
+    if sessions.begin(request) is Disposition.DUPLICATE:
         return False
     sessions.remember(request, f"result {sequence}")
     return True
@@ -172,7 +172,7 @@ def test_result_below_oldest_open_is_not_stored() -> None:
     sessions = Sessions()
     first, second, third = Request("a", 1, 1, 1), Request("a", 1, 5, 5), Request("b", 1, 1, 1)
     for request in (first, second, third, msgspec.structs.replace(third, incarnation=2, sequence=9)):
-        assert sessions.begin(request) is Verdict.APPLY
+        assert sessions.begin(request) is Disposition.APPLY
     for request in (first, second, third):
         sessions.remember(request, "result")
     assert sessions.to_data() == {"a": (1, 5, {5: "result"}), "b": (2, 1, {})}

@@ -51,7 +51,7 @@ from nacos_core.consensus.raft.machine import BOOTSTRAP_INDEX, Machine
 from nacos_core.consensus.raft.messages import Forward, ForwardRefused, NotMember, ReplicaMessage
 from nacos_core.consensus.raft.pending_reads import PendingReads, ReadCallback
 from nacos_core.consensus.raft.progress import ProgressState
-from nacos_core.consensus.raft.sessions import Outcome, Sessions, Verdict
+from nacos_core.consensus.raft.sessions import Disposition, Outcome, Sessions
 from nacos_core.consensus.raft.state import RandomFloat, Timing
 from nacos_core.consensus.raft.writes import Complete, Writes
 from nacos_core.errors import DiskFull, MembershipRefused, NacosCoreError, NotReady
@@ -624,7 +624,7 @@ class Replica:
                 self._step(Received(self.node_id, NotMember(self.machine.current_term, index)), now)
             return
         entry = entries.decode(payload)
-        if entry.origin_id not in self._origin_ids or self.sessions.begin(entry) is Verdict.DUPLICATE:
+        if entry.origin_id not in self._origin_ids or self.sessions.begin(entry) is Disposition.DUPLICATE:
             return
         self.last_stamp_ms = max(self.last_stamp_ms, entry.stamped_ms)
         (outcome,) = self._state_machine.apply([(index, self.last_stamp_ms, entry.command)])

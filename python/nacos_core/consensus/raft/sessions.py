@@ -20,7 +20,7 @@ Outcome: TypeAlias = Any
 """The result of a command from the state machine."""
 
 
-class Verdict(Enum):
+class Disposition(Enum):
     """How to handle a request in the log."""
 
     APPLY = "apply"
@@ -42,20 +42,20 @@ class Sessions:
         self._of_removed: dict[str, _Session] = {}
         """Sessions of removed members, in the order of their removal."""
 
-    def begin(self, request: Request) -> Verdict:
+    def begin(self, request: Request) -> Disposition:
         """Decide whether to apply the next request in the log."""
         session = self._by_origin.get(request.origin_id)
         if session is None or request.incarnation > session.incarnation:
             # A restarted origin no longer waits for requests of its earlier incarnation.
             session = self._by_origin[request.origin_id] = _Session(request.incarnation, request.oldest_open, {})
         elif request.incarnation < session.incarnation:
-            return Verdict.DUPLICATE
+            return Disposition.DUPLICATE
         if request.oldest_open > session.oldest_open:
             session.oldest_open = request.oldest_open
             for sequence in [known for known in session.results if known < request.oldest_open]:
                 del session.results[sequence]
         is_known = request.sequence < session.oldest_open or request.sequence in session.results
-        return Verdict.DUPLICATE if is_known else Verdict.APPLY
+        return Disposition.DUPLICATE if is_known else Disposition.APPLY
 
     def begin_all(self, origin_id: str, incarnation: int, sequences: Sequence[int], oldest_open: int) -> bool:
         """Begin several requests of one origin. Return False if some may not be new; then begin them one by one.
@@ -67,9 +67,9 @@ class Sessions:
         first = Request(origin_id, incarnation, sequences[0], 0)
         last = Request(origin_id, incarnation, sequences[-1], oldest_open)
         return (
-            self.begin(first) is Verdict.APPLY
+            self.begin(first) is Disposition.APPLY
             and self.results(origin_id, incarnation).keys().isdisjoint(sequences)
-            and self.begin(last) is Verdict.APPLY
+            and self.begin(last) is Disposition.APPLY
         )
 
     def remember(self, request: Request, outcome: Outcome) -> None:

@@ -53,7 +53,7 @@ DOCUMENT_TYPES: Final = {
 """Types that can be validated against a JSON Schema, with the maximum length of the content."""
 
 
-class Verdict(StrEnum):
+class ValidationResult(StrEnum):
     """Result of a check."""
 
     FITS = "fits"
@@ -138,24 +138,24 @@ class StoredSchemaRefused(ConfigRefused):
         self.key = key
 
 
-def build_refusal(subject: Subject, verdict: Verdict, why: str) -> ConfigRefused:
+def build_refusal(subject: Subject, verdict: ValidationResult, why: str) -> ConfigRefused:
     """Build the error for a failed check."""
     text = _describe_failure(subject, verdict, why)
-    if subject.schema and not subject.sets_schema and verdict not in (Verdict.TYPE, Verdict.EVADED):
+    if subject.schema and not subject.sets_schema and verdict not in (ValidationResult.TYPE, ValidationResult.EVADED):
         return StoredSchemaRefused(text, (subject.namespace, subject.group, subject.data_id))
     return ConfigRefused(text)
 
 
-def _describe_failure(subject: Subject, verdict: Verdict, why: str) -> str:
+def _describe_failure(subject: Subject, verdict: ValidationResult, why: str) -> str:
     name = f"{subject.group}/{subject.data_id}"
     match verdict:
-        case Verdict.TYPE:
+        case ValidationResult.TYPE:
             return f"content is not {subject.type}: {why} (in {name})"
-        case Verdict.SCHEMA:
+        case ValidationResult.SCHEMA:
             return f"the schema of {name} cannot be used: {why}"
-        case Verdict.CONTENT:
+        case ValidationResult.CONTENT:
             return f"the content of {name} does not conform to its schema: {why}"
-        case Verdict.EVADED:
+        case ValidationResult.EVADED:
             text = f"keep its type, use one of {', '.join(DOCUMENT_TYPES)}, or remove the schema"
             return f"the schema of {name} does not apply to the type {why}: {text}"
         case _:

@@ -2,7 +2,7 @@
 
 from typing import TYPE_CHECKING, ClassVar, Final
 
-from nacos_core.features.locks.model import MUTEX, Claimant, Link, Name, Verdict
+from nacos_core.features.locks.model import MUTEX, Claimant, Link, LockResult, Name
 from nacos_core.features.locks.state import Locks
 from nacos_core.replication.commands import Command, Parts, RawOutcome, ResourceKey, digest_of
 
@@ -67,7 +67,7 @@ class ExpireLocks(_OfLocks, frozen=True, tag="lock.expire"):
 
 
 class ClaimantCommand(_OfLocks, frozen=True):
-    """A request of a claimant. The outcome is an encoded ``Verdict``. ``Locks`` explains the fields."""
+    """A request of a claimant. The outcome is an encoded ``LockResult``. ``Locks`` explains the fields."""
 
     min_version: ClassVar[int] = 2
     name: Name
@@ -75,7 +75,7 @@ class ClaimantCommand(_OfLocks, frozen=True):
 
     def was_refused(self, outcome: RawOutcome) -> bool:
         if isinstance(outcome, str):
-            return Verdict.decode(outcome).status not in ("done", "waiting")
+            return LockResult.decode(outcome).status not in ("done", "waiting")
         return super().was_refused(outcome)
 
 

@@ -85,7 +85,7 @@ class Waiter(msgspec.Struct, frozen=True, array_like=True):
     until_ms: int
 
 
-class Verdict(msgspec.Struct, frozen=True, array_like=True):
+class LockResult(msgspec.Struct, frozen=True, array_like=True):
     """The outcome of a request of a claimant."""
 
     status: Literal["done", "waiting", "taken", "own", "absent"]
@@ -100,10 +100,10 @@ class Verdict(msgspec.Struct, frozen=True, array_like=True):
         return msgspec.json.encode(self).decode()
 
     @staticmethod
-    def decode(outcome: object) -> "Verdict":
+    def decode(outcome: object) -> "LockResult":
         """Read the outcome of a command."""
         assert isinstance(outcome, str), "the commands of claimants return an encoded verdict"
-        return msgspec.json.decode(outcome, type=Verdict)
+        return msgspec.json.decode(outcome, type=LockResult)
 
 
 def owner_name(user: str, address: str) -> str:

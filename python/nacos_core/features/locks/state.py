@@ -22,8 +22,8 @@ from nacos_core.features.locks.model import (
     Claimant,
     ClaimedLock,
     Link,
+    LockResult,
     Name,
-    Verdict,
     Waiter,
     owner_name,
 )
@@ -154,7 +154,7 @@ class Locks:
         wait_ms: int = 0,
         is_retry: bool = False,
         request_id: str = "",
-    ) -> Verdict:
+    ) -> LockResult:
         """Acquire a lock or enter it again. Otherwise wait for ``wait_ms`` from now, without losing an earlier place.
 
         Args:
@@ -172,10 +172,10 @@ class Locks:
             if is_copy or lock.kind == REENTRANT:
                 count, expires_ms = lock.count + (not is_copy), max(lock.expires_ms, now_ms + held_ms)
                 self._hold(replace(_join(lock, claimant), count=count, expires_ms=expires_ms, last_request=request))
-                return Verdict("done", lock.token, count)
+                return LockResult("done", lock.token, count)
             if lock.kind == NON_REENTRANT:
                 self._hold(replace(lock, last_request=""))  # its next retry is no copy
-                return Verdict("own")
+                return LockResult("own")
         queue = self._queues.get(name, {})
         ticket = queue.get(claimant.identity)
         if lock is None and ticket == self._turns.get(name):
@@ -184,49 +184,49 @@ class Locks:
                 self._remove(self._waiters[ticket])
             held = name[1], index, now_ms + held_ms, owner_name(claimant.user, claimant.address), now_ms
             self._hold(ClaimedLock(*held, kind=name[0], claimant=claimant, last_request=request))
-            return Verdict("done", index, 1)
+            return LockResult("done", index, 1)
         if not wait_ms:
-            return Verdict("taken")
+            return LockResult("taken")
         if ticket is not None:
             self._queue(replace(self._waiters[ticket], claimant=claimant, until_ms=now_ms + wait_ms))
-            return Verdict("waiting", position=list(queue.values()).index(ticket))
+            return LockResult("waiting", position=list(queue.values()).index(ticket))
         if len(queue) >= QUEUE_COUNT_MAX or len(self._waiters) >= WAITERS_COUNT_MAX:
             raise TooManyLocks(
                 f"too many clients wait: at most {QUEUE_COUNT_MAX} for one lock, and {WAITERS_COUNT_MAX} in all"
             )
         self._queue(Waiter(name, claimant, index, now_ms, now_ms + wait_ms))
-        return Verdict("waiting", position=len(self._queues[name]) - 1)
+        return LockResult("waiting", position=len(self._queues[name]) - 1)
 
-    def renew(self, name: Name, claimant: Claimant, now_ms: int, held_ms: int, token: int = 0) -> Verdict:
+    def renew(self, name: Name, claimant: Claimant, now_ms: int, held_ms: int, token: int = 0) -> LockResult:
         """Let the lock of a claimant expire ``held_ms`` from now. The connection of this request keeps it, too."""
         lock = self._own(name, claimant, now_ms, token)
-        if isinstance(lock, Verdict):
+        if isinstance(lock, LockResult):
             return lock
         if not isinstance(lock, ClaimedLock):
             self._hold(replace(lock, expires_ms=now_ms + held_ms))
-            return Verdict("done", lock.token, 1)
+            return LockResult("done", lock.token, 1)
         self._hold(replace(_join(lock, claimant), expires_ms=now_ms + held_ms))
-        return Verdict("done", lock.token, lock.count)
+        return LockResult("done", lock.token, lock.count)
 
-    def unclaim(self, name: Name, claimant: Claimant, now_ms: int, token: int = 0, request_id: str = "") -> Verdict:
+    def unclaim(self, name: Name, claimant: Claimant, now_ms: int, token: int = 0, request_id: str = "") -> LockResult:
         """Undo one acquisition of a claimant. The last one frees the lock."""
         lock = self._own(name, claimant, now_ms, token)
-        if isinstance(lock, Verdict):
+        if isinstance(lock, LockResult):
             return lock
         if isinstance(lock, ClaimedLock):
             request = request_id and f"-{request_id}"
             if count := lock.count - (not request or request != lock.last_request):
                 self._hold(replace(_join(lock, claimant), count=count, last_request=request))
-                return Verdict("done", count=count)
+                return LockResult("done", count=count)
         self._free(lock, now_ms)
-        return Verdict("done")
+        return LockResult("done")
 
-    def cancel(self, name: Name, claimant: Claimant, now_ms: int) -> Verdict:
+    def cancel(self, name: Name, claimant: Claimant, now_ms: int) -> LockResult:
         """Take a claimant out of a queue, if it is there."""
         if (ticket := self._queues.get(name, {}).get(claimant.identity)) is not None:
             self._remove(self._waiters[ticket])
         self._settle(name, now_ms)
-        return Verdict("done")
+        return LockResult("done")
 
     # --- time and connections
 
@@ -312,18 +312,18 @@ class Locks:
                 self._turns[waiter.name] = waiter.ticket
                 self.on_turn(waiter)
 
-    def _own(self, name: Name, claimant: Claimant, now_ms: int, token: int) -> Lock | Verdict:
+    def _own(self, name: Name, claimant: Claimant, now_ms: int, token: int) -> Lock | LockResult:
         """Return the lock if the claimant holds it, with ``token`` unless that is 0.
 
         For a ``NACOS_LOCK`` the token is enough, because the member has checked that it is the caller's.
         """
         lock = self._settle(name, now_ms)
         if lock is None:
-            return Verdict("absent")
+            return LockResult("absent")
         is_own = isinstance(lock, ClaimedLock) and lock.claimant.identity == claimant.identity
         if token:
             is_own = token == lock.token and (is_own or name[0] == MUTEX)
-        return lock if is_own else Verdict("taken")
+        return lock if is_own else LockResult("taken")
 
     def _settle(self, name: Name, now_ms: int) -> Lock | None:
         """Return the lock if it is held. Otherwise delete its record, and give the first waiter its turn."""

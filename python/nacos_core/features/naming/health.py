@@ -25,7 +25,7 @@ Key: TypeAlias = tuple[str, str, str, str, int, str]
 """Namespace, group, service, ip, port, cluster."""
 
 
-class Verdict(Enum):
+class CheckResult(Enum):
     """Result of one check."""
 
     PASSED = "passed"
@@ -132,16 +132,16 @@ class HealthSchedule:
         self._schedule(watched, now)
 
     def record_result(
-        self, watched: Watched, verdict: Verdict, took_ms: float, switches: Switches, now: float
+        self, watched: Watched, verdict: CheckResult, took_ms: float, switches: Switches, now: float
     ) -> bool | None:
         """Record a result. Return the new health if it has to change, otherwise None."""
         settings = interval_settings(watched.target.health_checker, switches)
         smooth = settings.factor * watched.interval_ms + (1 - settings.factor) * took_ms
         watched.interval_ms = min(max(smooth, settings.min_ms), settings.max_ms)
-        passes = verdict is Verdict.PASSED
+        passes = verdict is CheckResult.PASSED
         watched.equal_results_count = watched.equal_results_count + 1 if passes == watched.is_passing else 1
         watched.is_passing = passes
-        if verdict is Verdict.FAILED_DEFINITELY:
+        if verdict is CheckResult.FAILED_DEFINITELY:
             watched.equal_results_count = _CHANGES_AT_ONCE
         self._schedule(watched, now)
         if watched.target.healthy == passes or watched.equal_results_count < switches.check_times:
@@ -214,18 +214,18 @@ def http_request(checker: HealthChecker, host: str) -> bytes:
     return ("\r\n".join(lines) + "\r\n\r\n").encode()
 
 
-def http_verdict(status_line: bytes) -> Verdict:
+def http_verdict(status_line: bytes) -> CheckResult:
     """Return the result for a status line. 200 passes, 503 and 302 may be temporary, all others are definite."""
     words = status_line.split(b" ", 2)
     if len(words) < 2 or not words[0].startswith(b"HTTP/1."):
-        return Verdict.FAILED_DEFINITELY
+        return CheckResult.FAILED_DEFINITELY
     match words[1].strip():
         case b"200":
-            return Verdict.PASSED
+            return CheckResult.PASSED
         case b"503" | b"302":
-            return Verdict.FAILED
+            return CheckResult.FAILED
         case _:
-            return Verdict.FAILED_DEFINITELY
+            return CheckResult.FAILED_DEFINITELY
 
 
 def _without_controls(path: str) -> str:

@@ -26,7 +26,7 @@ class Report(msgspec.Struct, frozen=True, array_like=True):
     """It has loaded a leader's snapshot since all members last agreed, so it may only repeat that leader's fault."""
 
 
-class Verdict(msgspec.Struct, frozen=True, array_like=True):
+class ComparisonResult(msgspec.Struct, frozen=True, array_like=True):
     """The result of a comparison, with node ids. Members that did not report are in none of the lists."""
 
     right: tuple[str, ...] = ()
@@ -37,7 +37,9 @@ class Verdict(msgspec.Struct, frozen=True, array_like=True):
     """Names of the parts of the state that differ."""
 
 
-def judge(reports: Mapping[str, Report], members_count: int, voters: Collection[str], leader_id: str) -> Verdict:
+def judge(
+    reports: Mapping[str, Report], members_count: int, voters: Collection[str], leader_id: str
+) -> ComparisonResult:
     """Compare the reports of the same log index, by node id.
 
     Args:
@@ -46,13 +48,13 @@ def judge(reports: Mapping[str, Report], members_count: int, voters: Collection[
     """
     groups = _group(reports)
     if len(groups) <= 1:
-        return Verdict(right=groups[0]) if len(reports) > 1 else Verdict()
+        return ComparisonResult(right=groups[0]) if len(reports) > 1 else ComparisonResult()
     names = {name for report in reports.values() for name in report.digests}
     parts = tuple(sorted(name for name in names if len({each.digests.get(name) for each in reports.values()}) > 1))
     right = _find_right(reports, groups, members_count - len(reports), leader_id)
     if not any(node_id in voters for node_id in right):
-        return Verdict(disputed=tuple(sorted(reports)), parts=parts)
-    return Verdict(right=right, wrong=tuple(sorted(reports.keys() - right)), parts=parts)
+        return ComparisonResult(disputed=tuple(sorted(reports)), parts=parts)
+    return ComparisonResult(right=right, wrong=tuple(sorted(reports.keys() - right)), parts=parts)
 
 
 def _group(reports: Mapping[str, Report]) -> list[tuple[str, ...]]:

@@ -72,8 +72,8 @@ _OPERATORS_PATHS: Final = (
 """Beginnings of the paths that show why a node has stopped serving."""
 
 
-class Standing:
-    """The standing of this node. It sends clients away while other members can serve them better.
+class MemberHealth:
+    """The health of this member. It redirects clients while other members can serve them better.
 
     Args:
         cluster: None for a single node.

@@ -10,8 +10,8 @@ from nacos_core.simulation.distro.faults import FaultProfile, Faults
 from nacos_core.simulation.distro.healing import Healing
 from nacos_core.simulation.distro.node import NodeProfile
 from nacos_core.simulation.links import LinkProfile
+from nacos_core.simulation.result import RunResult
 from nacos_core.simulation.timeline import Timeline, Trace
-from nacos_core.simulation.verdict import Verdict
 
 
 @dataclass(frozen=True, slots=True)
@@ -45,7 +45,7 @@ class DistroProfile:
 
 
 @dataclass(slots=True)
-class DistroReport(Verdict):
+class DistroReport(RunResult):
     """Result of a seed, with the numbers of pushes and repairs."""
 
     pushes_count: int = 0

@@ -19,7 +19,7 @@ from nacos_core.features.locks.commands import (
     RenewLock,
     UnclaimLock,
 )
-from nacos_core.features.locks.model import NON_REENTRANT, REENTRANT, Link, Verdict
+from nacos_core.features.locks.model import NON_REENTRANT, REENTRANT, Link, LockResult
 from nacos_core.features.locks.state import LINKS_COUNT_MAX, PROLONG_MS_MIN, TURN_MS
 from nacos_core.simulation.clients import PATIENCE_SECONDS
 from nacos_core.simulation.invariants import Violation
@@ -147,7 +147,7 @@ class ClaimsCheck:
         elif isinstance(command, CancelWait):
             self.places.pop(command.claimant.name, None)
         elif isinstance(command, ClaimLock | RenewLock | UnclaimLock):
-            verdict = Verdict.decode(record.expected)
+            verdict = LockResult.decode(record.expected)
             if now_ms < self.until_ms and self.owner == command.claimant.name:
                 rule = self._follow_holder(command, verdict, now_ms)
             else:
@@ -164,7 +164,7 @@ class ClaimsCheck:
         if record.expected:
             self.until_ms = now_ms + command.grace_ms
 
-    def _follow_holder(self, command: ClaimLock | RenewLock | UnclaimLock, verdict: Verdict, now_ms: int) -> str:
+    def _follow_holder(self, command: ClaimLock | RenewLock | UnclaimLock, verdict: LockResult, now_ms: int) -> str:
         if isinstance(command, RenewLock):
             self.until_ms = now_ms + command.held_ms
         else:
@@ -185,7 +185,7 @@ class ClaimsCheck:
         return "" if isinstance(command, UnclaimLock) or verdict.token == self.token else "Tokens Are Indexes"
 
     def _follow_other(
-        self, command: ClaimLock | RenewLock | UnclaimLock, verdict: Verdict, index: int, now_ms: int
+        self, command: ClaimLock | RenewLock | UnclaimLock, verdict: LockResult, index: int, now_ms: int
     ) -> str:
         is_done, claimant = verdict.status == "done", command.claimant
         if not isinstance(command, ClaimLock) or (is_done and now_ms < self.until_ms):

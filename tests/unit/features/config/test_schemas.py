@@ -18,7 +18,7 @@ from nacos_core import _core
 from nacos_core.errors import ConfigRefused, NacosCoreError, NotReady, Overloaded
 from nacos_core.features.config.attributes import ATTRIBUTES
 from nacos_core.features.config.commands import PublishConfig, RemoveConfig
-from nacos_core.features.config.schema import SCHEMA_FAST_BYTES_MAX, SCHEMA_SLOW_BYTES_MAX, Subject, Verdict
+from nacos_core.features.config.schema import SCHEMA_FAST_BYTES_MAX, SCHEMA_SLOW_BYTES_MAX, Subject, ValidationResult
 from nacos_core.features.config.tasks.schemas import CHECKS_WAITING_COUNT_MAX, ContentValidator, SchemaProcess
 from nacos_core.node import Node, run_node
 from nacos_core.node.features import make_state_machine
@@ -75,7 +75,7 @@ async def a_process() -> AsyncIterator[SchemaProcess]:
         await process.close()
 
 
-async def checked(type: str, schema: str | dict[str, Any], content: str) -> tuple[Verdict, str]:
+async def checked(type: str, schema: str | dict[str, Any], content: str) -> tuple[ValidationResult, str]:
     async with a_process() as process:
         return await process.check(subject(type, schema if isinstance(schema, str) else json.dumps(schema), content))
 
@@ -126,7 +126,7 @@ NO_SCHEMAS = [
 
 @pytest.mark.parametrize(("type", "schema", "content"), FITTING)
 async def test_matching_content_is_accepted(type: str, schema: str | dict[str, Any], content: str) -> None:
-    assert await checked(type, schema, content) == (Verdict.FITS, "")
+    assert await checked(type, schema, content) == (ValidationResult.FITS, "")
 
 
 @pytest.mark.parametrize(("type", "schema", "content", "why"), UNFIT)
@@ -134,7 +134,7 @@ async def test_error_names_the_position_but_not_the_value(
     type: str, schema: str | dict[str, Any], content: str, why: str
 ) -> None:
     verdict, reason = await checked(type, schema, content)
-    assert verdict is Verdict.CONTENT
+    assert verdict is ValidationResult.CONTENT
     assert why in reason
     assert "secret" not in reason
     assert len(reason) < 400
@@ -143,14 +143,14 @@ async def test_error_names_the_position_but_not_the_value(
 @pytest.mark.parametrize(("type", "content", "why"), UNREADABLE)
 async def test_unreadable_content_does_not_match_its_type(type: str, content: str, why: str) -> None:
     verdict, reason = await checked(type, PORT, content)
-    assert verdict is Verdict.TYPE
+    assert verdict is ValidationResult.TYPE
     assert why in reason
 
 
 @pytest.mark.parametrize(("schema", "why"), NO_SCHEMAS)
 async def test_invalid_schema_is_refused_with_the_reason(schema: str, why: str) -> None:
     verdict, reason = await checked("", schema, "")
-    assert verdict is Verdict.SCHEMA
+    assert verdict is ValidationResult.SCHEMA
     assert why in reason
 
 
@@ -160,10 +160,10 @@ async def test_schema_references_are_never_fetched() -> None:
         address = f"http://127.0.0.1:{server.getsockname()[1]}/a.json"
         for reference in (address, "file:///etc/hostname"):
             verdict, reason = await checked("json", {"$ref": reference}, "1")
-            assert verdict is Verdict.SCHEMA
+            assert verdict is ValidationResult.SCHEMA
             assert f"{reference} is not part of the schema: external references are not supported" in reason
         verdict, reason = await checked("json", {"$schema": address}, "1")
-        assert verdict is Verdict.SCHEMA
+        assert verdict is ValidationResult.SCHEMA
         assert address in reason
         with pytest.raises(TimeoutError):
             server.accept()
@@ -194,10 +194,10 @@ async def test_expensive_check_ends_the_process_and_the_next_one_works(
     async with a_process() as process, trio.open_nursery() as nursery:
         nursery.start_soon(stand_by)
         verdict, reason = await process.check(subject(type, schema, content))
-        assert verdict is Verdict.UNKNOWN
+        assert verdict is ValidationResult.UNKNOWN
         assert why in reason
         assert turns > 5, "the check blocked the event loop"
-        assert await process.check(subject("json", PORT, '{"port": 1}')) == (Verdict.FITS, "")
+        assert await process.check(subject("json", PORT, '{"port": 1}')) == (ValidationResult.FITS, "")
         nursery.cancel_scope.cancel()
 
 
@@ -207,16 +207,19 @@ async def test_killed_or_stopped_process_is_replaced(monkeypatch: pytest.MonkeyP
         await process.check(fitting)
         assert os.getsid(pid_of(process)) == pid_of(process), "Ctrl+C at the node's terminal must not reach it"
         os.kill(pid_of(process), signal.SIGTERM)
-        assert await process.check(fitting) == (Verdict.UNKNOWN, "the validation process ended with -15")
-        assert await process.check(fitting) == (Verdict.FITS, "")
+        assert await process.check(fitting) == (ValidationResult.UNKNOWN, "the validation process ended with -15")
+        assert await process.check(fitting) == (ValidationResult.FITS, "")
         monkeypatch.setattr("nacos_core.features.config.tasks.schemas.SCHEMA_ANSWER_SECONDS", 0.1)
         stopped = pid_of(process)
         os.kill(stopped, signal.SIGSTOP)
-        assert await process.check(fitting) == (Verdict.UNKNOWN, "the validation process did not respond within 0.1 s")
+        assert await process.check(fitting) == (
+            ValidationResult.UNKNOWN,
+            "the validation process did not respond within 0.1 s",
+        )
         monkeypatch.undo()
         with pytest.raises(ProcessLookupError):
             os.kill(stopped, 0)
-        assert await process.check(fitting) == (Verdict.FITS, "")
+        assert await process.check(fitting) == (ValidationResult.FITS, "")
 
 
 def pid_of(process: SchemaProcess) -> int:
@@ -227,7 +230,10 @@ def pid_of(process: SchemaProcess) -> int:
 async def test_check_without_an_interpreter_has_no_verdict(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(sys, "executable", "")
     verdict, reason = await checked("json", PORT, "{}")
-    assert (verdict, reason) == (Verdict.UNKNOWN, "there is no Python interpreter to start the validation process")
+    assert (verdict, reason) == (
+        ValidationResult.UNKNOWN,
+        "there is no Python interpreter to start the validation process",
+    )
 
 
 # --- validation before the log

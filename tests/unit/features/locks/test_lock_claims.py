@@ -7,7 +7,7 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from nacos_core.features.locks.model import KINDS, MUTEX, NON_REENTRANT, REENTRANT, Claimant, Link, Verdict
+from nacos_core.features.locks.model import KINDS, MUTEX, NON_REENTRANT, REENTRANT, Claimant, Link, LockResult
 from nacos_core.features.locks.state import LINKS_COUNT_MAX, TURN_MS, Locks, SavedLocks, TooManyLocks
 
 NAME = REENTRANT, "k"
@@ -48,10 +48,10 @@ def log():
 
 
 def test_reentrant_lock_counts_and_keeps_its_token(log):
-    assert [log.claim(A), log.claim(A)] == [Verdict("done", 1, 1), Verdict("done", 1, 2)]
-    assert log.claim(B) == log.unclaim(B) == log.claim(who("a", user="other")) == Verdict("taken")
+    assert [log.claim(A), log.claim(A)] == [LockResult("done", 1, 1), LockResult("done", 1, 2)]
+    assert log.claim(B) == log.unclaim(B) == log.claim(who("a", user="other")) == LockResult("taken")
     assert log.claim(B, (NON_REENTRANT, "k")).status == "done", "another type is another lock"
-    assert [log.unclaim(A) for _ in range(3)] == [Verdict("done", count=1), Verdict("done"), Verdict("absent")]
+    assert [log.unclaim(A) for _ in range(3)] == [LockResult("done", count=1), LockResult("done"), LockResult("absent")]
     assert log.claim(B).token == log.index
 
 
@@ -60,7 +60,7 @@ def test_renewal_sets_the_end_only_for_the_holder(log):
     log.advance(HELD_MS - 1)
     assert log.locks.renew(NAME, B, log.now_ms, HELD_MS, token).status == "taken"
     assert log.locks.renew(NAME, A, log.now_ms, HELD_MS, token + 1).status == "taken"
-    assert log.locks.renew(NAME, A, log.now_ms, 500) == Verdict("done", token, 1)
+    assert log.locks.renew(NAME, A, log.now_ms, 500) == LockResult("done", token, 1)
     log.advance(499)
     assert log.claim(B).status == "taken"
     log.now_ms += 1
@@ -105,13 +105,13 @@ def test_copies_of_a_request_count_once(log):
 def test_retry_of_a_waiter_over_a_new_connection_counts_once(log, kind):
     name = kind, "k"
     token = log.wait(A, name, is_retry=True).token
-    assert log.wait(who("a", 2), name, is_retry=True) == Verdict("done", token, 1)
+    assert log.wait(who("a", 2), name, is_retry=True) == LockResult("done", token, 1)
 
 
 def test_non_reentrant_lock_is_not_entered_by_retries(log):
     name = NON_REENTRANT, "k"
     log.wait(A, name, is_retry=True)
-    assert log.wait(A, name, is_retry=True) == log.wait(who("a", 2), name, is_retry=True) == Verdict("own")
+    assert log.wait(A, name, is_retry=True) == log.wait(who("a", 2), name, is_retry=True) == LockResult("own")
 
 
 def test_closed_connection_frees_its_locks_and_places(log):
@@ -127,7 +127,7 @@ def test_holder_of_a_lost_member_can_come_back_in_time(log):
         log.claim(A, name)
     log.locks.disconnect([A.link], log.now_ms, 1000, 10)
     log.advance(999)
-    assert log.locks.renew(kept, who("a", 2), log.now_ms, HELD_MS) == Verdict("done", 1, 1)
+    assert log.locks.renew(kept, who("a", 2), log.now_ms, HELD_MS) == LockResult("done", 1, 1)
     log.advance(1)
     assert [log.claim(B, name).status for name in (kept, lost, plain)] == ["taken", "done", "taken"]
 

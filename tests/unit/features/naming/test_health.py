@@ -9,9 +9,9 @@ import pytest
 
 from nacos_core.features.naming.changes import HealthChecker
 from nacos_core.features.naming.health import (
+    CheckResult,
     HealthSchedule,
     Target,
-    Verdict,
     Watched,
     http_request,
     http_verdict,
@@ -20,7 +20,7 @@ from nacos_core.features.naming.health import (
 from nacos_core.features.naming.switches import Switches
 
 TCP = HealthChecker("TCP")
-PASSED, FAILED, SURELY = Verdict.PASSED, Verdict.FAILED, Verdict.FAILED_DEFINITELY
+PASSED, FAILED, SURELY = CheckResult.PASSED, CheckResult.FAILED, CheckResult.FAILED_DEFINITELY
 
 
 def target(port: int = 80, *, healthy: bool = True, checker: HealthChecker = TCP) -> Target:
@@ -41,7 +41,7 @@ class World:
         (watched,) = self.schedule.take_due(self.now, 10)
         return watched
 
-    def results(self, *verdicts: Verdict, took_ms: float = 1.0) -> list[bool | None]:
+    def results(self, *verdicts: CheckResult, took_ms: float = 1.0) -> list[bool | None]:
         return [self.schedule.record_result(self.take(), each, took_ms, self.switches, self.now) for each in verdicts]
 
 
@@ -181,7 +181,7 @@ def test_http_check_cannot_inject_headers() -> None:
         (b"", SURELY),
     ],
 )
-def test_status_line_determines_the_result(line: bytes, verdict: Verdict) -> None:
+def test_status_line_determines_the_result(line: bytes, verdict: CheckResult) -> None:
     assert http_verdict(line) is verdict
 
 

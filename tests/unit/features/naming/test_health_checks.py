@@ -14,7 +14,7 @@ import trio.testing
 
 from nacos_core import _core
 from nacos_core.errors import NotReady
-from nacos_core.features.naming.health import Verdict
+from nacos_core.features.naming.health import CheckResult
 from nacos_core.features.naming.switches import ClusterSwitches, Switches
 from nacos_core.features.naming.tasks import health
 from nacos_core.features.naming.tasks.health import HEALTH_CONNECT_SECONDS, HEALTH_LOOK_SECONDS, HealthChecks
@@ -301,13 +301,13 @@ def test_number_of_parallel_mysql_checks_is_limited(monkeypatch: pytest.MonkeyPa
     """Each check occupies a thread as long as its server delays the response."""
     asked = {"now": 0, "most": 0, "all": 0}
 
-    async def ask(*_arguments: object) -> Verdict:
+    async def ask(*_arguments: object) -> CheckResult:
         asked["now"] += 1
         asked["all"] += 1
         asked["most"] = max(asked["most"], asked["now"])
         await trio.sleep(1)
         asked["now"] -= 1
-        return Verdict.PASSED
+        return CheckResult.PASSED
 
     monkeypatch.setattr(health, "check_mysql", ask)
     monkeypatch.setattr(health, "is_available", lambda: True)
@@ -344,8 +344,8 @@ def test_checks_can_be_switched_off(switches: Switches) -> None:
 
 
 def test_mysql_check_needs_its_library(monkeypatch: pytest.MonkeyPatch) -> None:
-    async def ask(*_arguments: object) -> Verdict:
-        return Verdict.FAILED_DEFINITELY
+    async def ask(*_arguments: object) -> CheckResult:
+        return CheckResult.FAILED_DEFINITELY
 
     monkeypatch.setattr(health, "check_mysql", ask)
 

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING
 import pytest
 
 from nacos_core.features.naming.changes import HealthChecker
-from nacos_core.features.naming.health import Verdict
+from nacos_core.features.naming.health import CheckResult
 from nacos_core.features.naming.tasks import health_mysql
 from nacos_core.features.naming.tasks.health_mysql import check_mysql
 from nacos_core.system.networks import NotAllowed
@@ -23,11 +23,11 @@ if TYPE_CHECKING:
 pytest.importorskip("pymysql")
 
 
-async def inline(call: Callable[..., Verdict], *arguments: object, abandon_on_cancel: bool = False) -> Verdict:
+async def inline(call: Callable[..., CheckResult], *arguments: object, abandon_on_cancel: bool = False) -> CheckResult:
     return call(*arguments)
 
 
-async def check_server(*responses: bytes) -> Verdict | NotAllowed:
+async def check_server(*responses: bytes) -> CheckResult | NotAllowed:
     """Check a server that sends the first response as its greeting, and one more after each request."""
     with socket.create_server(("127.0.0.1", 0)) as server:
 
@@ -54,7 +54,7 @@ def packet(number: int, body: bytes) -> bytes:
 @pytest.mark.parametrize("greeting", [b"", b"\0\0\0\0", b"\1\0\0\0\x0a", b"\5\0\0\0\x0a8.0\0", b"HTTP/1.1 400\r\n\r\n"])
 async def test_invalid_greeting_is_a_failed_check(greeting: bytes, caplog: pytest.LogCaptureFixture) -> None:
     caplog.set_level("INFO")
-    assert await check_server(greeting) is Verdict.FAILED
+    assert await check_server(greeting) is CheckResult.FAILED
     assert "MySQL health check failed: " in caplog.text
 
 

@@ -14,7 +14,7 @@ from nacos_core.features.config import commands as config
 from nacos_core.features.locks.commands import AcquireLock, ExpireLocks
 from nacos_core.features.namespaces.commands import CreateNamespace
 from nacos_core.features.naming import commands as naming
-from nacos_core.features.replicas.verdicts import Report, Verdict, judge
+from nacos_core.features.replicas.verdicts import ComparisonResult, Report, judge
 from nacos_core.node.features import FEATURES, decode_command, make_state_machine
 from nacos_core.replication import versions
 from nacos_core.replication.commands import Command, encode
@@ -206,4 +206,4 @@ def reports_of(members: str) -> dict[str, Report]:
 
 
 def test_comparison_without_any_report_has_no_result() -> None:
-    assert judge({}, 3, ("a", "b", "c"), "a") == Verdict()
+    assert judge({}, 3, ("a", "b", "c"), "a") == ComparisonResult()

@@ -20,7 +20,7 @@ import trio
 from nacos_core.errors import DECODING_ERRORS, ConfigRefused, NacosCoreError, NotReady, Overloaded
 from nacos_core.features.config.commands import ConfigEdit, find_config_edits
 from nacos_core.features.config.protections import check_protections
-from nacos_core.features.config.schema import DOCUMENT_TYPES, Subject, Verdict, build_refusal, plan_check
+from nacos_core.features.config.schema import DOCUMENT_TYPES, Subject, ValidationResult, build_refusal, plan_check
 from nacos_core.options import Strictness
 from nacos_core.system.resources import memory_bytes_max
 
@@ -54,7 +54,7 @@ _PROGRAM: Final = Path(__file__).with_name("schema_process.py")
 _LENGTH_BYTES: Final = 4
 _STOPPING: Final = "the node is stopping"
 _LIBRARY_MISSING: Final = "this server has no library for schemas: install nacos-core[schema]"
-_read_answer = msgspec.msgpack.Decoder(tuple[Verdict, str]).decode
+_read_answer = msgspec.msgpack.Decoder(tuple[ValidationResult, str]).decode
 
 Done = Callable[[NacosCoreError | None], None]
 
@@ -70,15 +70,15 @@ class SchemaProcess:
         self._open_process = open_process
         self._process: trio.Process | None = None
 
-    async def check(self, subject: Subject) -> tuple[Verdict, str]:
+    async def check(self, subject: Subject) -> tuple[ValidationResult, str]:
         """Return the verdict and its reason. Cancellation ends the process."""
         if subject.schema and self._process is None and find_spec("jsonschema_rs") is None:
-            return Verdict.SCHEMA, _LIBRARY_MISSING
+            return ValidationResult.SCHEMA, _LIBRARY_MISSING
         request = msgspec.msgpack.encode((subject.type, subject.schema, subject.content if subject.type else b""))
         try:
             return _read_answer(await self._ask(request))
         except (_NoAnswer, OSError, *DECODING_ERRORS) as error:
-            return Verdict.UNKNOWN, str(error)
+            return ValidationResult.UNKNOWN, str(error)
 
     async def close(self) -> None:
         """End the process."""
@@ -296,17 +296,17 @@ class ContentValidator:
             return None
         too_long = subject.too_long
         verdict, why = await process.check(subject if too_long is None else msgspec.structs.replace(subject, type=""))
-        if verdict is Verdict.FITS and too_long is not None:
-            verdict, why = Verdict.UNKNOWN, too_long
-        if verdict is Verdict.FITS and subject.evading_type:
-            verdict, why = Verdict.EVADED, subject.evading_type
+        if verdict is ValidationResult.FITS and too_long is not None:
+            verdict, why = ValidationResult.UNKNOWN, too_long
+        if verdict is ValidationResult.FITS and subject.evading_type:
+            verdict, why = ValidationResult.EVADED, subject.evading_type
         key = (subject.namespace, subject.group, subject.data_id)
-        if verdict is Verdict.FITS:
+        if verdict is ValidationResult.FITS:
             if subject.sets_schema and subject.schema and subject.type not in DOCUMENT_TYPES:
                 _logger.warning("the schema does not apply to the type of its configuration: config=%s/%s/%s", *key)
             return None
         refused = build_refusal(subject, verdict, why)
-        if self._strictness is Strictness.ERROR or (verdict is Verdict.SCHEMA and subject.sets_schema):
+        if self._strictness is Strictness.ERROR or (verdict is ValidationResult.SCHEMA and subject.sets_schema):
             return refused
         _logger.warning("validation failed: %s config=%s/%s/%s", refused, *key)
         return None

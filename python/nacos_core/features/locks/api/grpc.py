@@ -10,7 +10,7 @@ from nacos_core.errors import NacosCoreError, OutcomeUnknown
 from nacos_core.features.locks import rules
 from nacos_core.features.locks.acquisitions import NOT_KNOWN, Acquisitions
 from nacos_core.features.locks.commands import CancelWait, ClaimLock, ReleaseLock, RenewLock, UnclaimLock
-from nacos_core.features.locks.model import MUTEX, Claimant, Name, Verdict, owner_name
+from nacos_core.features.locks.model import MUTEX, Claimant, LockResult, Name, owner_name
 from nacos_core.features.locks.state import NOT_ACQUIRED, Locks
 from nacos_core.features.locks.tasks import Claimants, Outages, is_outage
 from nacos_core.replication.versions import MembersTooOld
@@ -221,12 +221,12 @@ def operate_lock(call: GrpcCall, asked: LockOperation) -> None:
     operation(_Operation(call, asked.lock_instance or Lock()))
 
 
-def _verdict_of(outcome: object) -> Verdict:
+def _verdict_of(outcome: object) -> LockResult:
     """Read the outcome of any command for locks."""
     match outcome:
         case bool():
-            return Verdict("done" if outcome else "taken")
+            return LockResult("done" if outcome else "taken")
         case int():
-            return Verdict("taken") if outcome == NOT_ACQUIRED else Verdict("done", outcome, 1)
+            return LockResult("taken") if outcome == NOT_ACQUIRED else LockResult("done", outcome, 1)
         case _:
-            return Verdict.decode(outcome)
+            return LockResult.decode(outcome)

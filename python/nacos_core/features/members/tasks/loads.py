@@ -20,7 +20,7 @@ if TYPE_CHECKING:
     from nacos_core.consensus.peers.handshake import Identity
     from nacos_core.consensus.raft.replica import Replica
     from nacos_core.server.samples import Samples
-    from nacos_core.server.standing.driver import Standing
+    from nacos_core.server.standing.driver import MemberHealth
 
 _logger = logging.getLogger(__name__)
 
@@ -42,7 +42,7 @@ class Loads:
         others: Callable[[], list[str]],
         is_ready: Callable[[], bool],
         samples: "Samples",
-        standing: "Standing",
+        standing: "MemberHealth",
     ) -> None:
         self._hub = hub
         self._replica = replica

@@ -14,7 +14,14 @@ import trio
 from nacos_core.errors import NacosCoreError
 from nacos_core.features.naming.changes import SetHealth, write_change
 from nacos_core.features.naming.commands import ChangeMetadata
-from nacos_core.features.naming.health import HealthSchedule, Verdict, Watched, http_request, http_verdict, read_targets
+from nacos_core.features.naming.health import (
+    CheckResult,
+    HealthSchedule,
+    Watched,
+    http_request,
+    http_verdict,
+    read_targets,
+)
 from nacos_core.features.naming.limits import HEALTH_HTTP_HEAD_BYTES_MAX
 from nacos_core.features.naming.tasks.health_mysql import check_mysql, is_available
 from nacos_core.system.networks import Networks, NotAllowed
@@ -127,7 +134,7 @@ class HealthChecks:
                 self._schedule.reschedule(watched, now)
                 return
             self.checks_count += 1
-            self.failures_count += verdict is not Verdict.PASSED
+            self.failures_count += verdict is not CheckResult.PASSED
             healthy = self._schedule.record_result(watched, verdict, (now - started) * 1000, switches, now)
             if healthy is not None and switches.auto_change_health_check_enabled:
                 self._change_health(watched, healthy)
@@ -143,26 +150,26 @@ class HealthChecks:
             self._log_once(watched, found.reason)
         return found
 
-    async def _run_check(self, watched: Watched, address: "Address") -> Verdict | NotAllowed:
+    async def _run_check(self, watched: Watched, address: "Address") -> CheckResult | NotAllowed:
         checker, port = watched.target.health_checker, watched.target.check_port
         if port == 0:
-            return Verdict.FAILED_DEFINITELY
+            return CheckResult.FAILED_DEFINITELY
         if checker.type == "MYSQL":
             async with self._mysql_slots:
                 return await check_mysql(self._run_in_thread, checker, str(address), port)
-        verdict = Verdict.FAILED  # result after a timeout
+        verdict = CheckResult.FAILED  # result after a timeout
         with trio.move_on_after(HEALTH_CONNECT_SECONDS) as connecting:
             try:
                 stream = await self._dial(address, port)
             except ConnectionRefusedError:
-                return Verdict.FAILED_DEFINITELY
+                return CheckResult.FAILED_DEFINITELY
             except OSError as error:
-                return NotAllowed(SHORTAGE) if is_shortage(error) else Verdict.FAILED
+                return NotAllowed(SHORTAGE) if is_shortage(error) else CheckResult.FAILED
         if connecting.cancelled_caught:
             return verdict
         async with stream:
             if checker.type == "TCP":
-                return Verdict.PASSED
+                return CheckResult.PASSED
             host = f"[{address}]:{port}" if address.version == 6 else f"{address}:{port}"
             with trio.move_on_after(HEALTH_ANSWER_SECONDS):
                 verdict = await _check_http(stream, http_request(checker, host))
@@ -192,7 +199,7 @@ class HealthChecks:
             _logger.warning("health checks are skipped: %s instance=%s", reason, watched.target.ip)
 
 
-async def _check_http(stream: trio.abc.Stream, request: bytes) -> Verdict:
+async def _check_http(stream: trio.abc.Stream, request: bytes) -> CheckResult:
     received = b""
     try:
         await stream.send_all(request)
@@ -202,7 +209,7 @@ async def _check_http(stream: trio.abc.Stream, request: bytes) -> Verdict:
                 break
             received += more
     except (trio.BrokenResourceError, OSError):
-        return Verdict.FAILED_DEFINITELY
+        return CheckResult.FAILED_DEFINITELY
     return http_verdict(received.partition(b"\n")[0])
 
 

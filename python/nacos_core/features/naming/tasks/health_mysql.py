@@ -4,7 +4,7 @@ import logging
 from importlib.util import find_spec
 from typing import TYPE_CHECKING, Final
 
-from nacos_core.features.naming.health import Verdict
+from nacos_core.features.naming.health import CheckResult
 from nacos_core.system.networks import NotAllowed
 from nacos_core.system.resources import SHORTAGE, is_shortage
 
@@ -33,7 +33,7 @@ def is_available() -> bool:
 
 async def check_mysql(
     run_in_thread: "ThreadRunner", checker: "HealthChecker", host: str, port: int
-) -> Verdict | NotAllowed:
+) -> CheckResult | NotAllowed:
     """Check a server in a worker thread.
 
     Every step has a timeout, but a server that sends byte by byte can take long. The caller must limit parallel checks.
@@ -41,7 +41,7 @@ async def check_mysql(
     return await run_in_thread(_ask, checker, host, port, abandon_on_cancel=True)
 
 
-def _ask(checker: "HealthChecker", host: str, port: int) -> Verdict | NotAllowed:
+def _ask(checker: "HealthChecker", host: str, port: int) -> CheckResult | NotAllowed:
     import pymysql
 
     try:
@@ -66,11 +66,11 @@ def _ask(checker: "HealthChecker", host: str, port: int) -> Verdict | NotAllowed
         if is_shortage(error):
             return NotAllowed(SHORTAGE)
         _report(host, port, f"{type(error).__name__}: {error}")
-        return Verdict.FAILED_DEFINITELY if _is_refusal(error) else Verdict.FAILED
+        return CheckResult.FAILED_DEFINITELY if _is_refusal(error) else CheckResult.FAILED
     _reasons.pop((host, port), None)
     is_replica = any(str(value).upper() in ("ON", "1") for _, value in _pairs(rows))
     asks_for_writer = (checker.cmd or "").strip().lower().startswith(_VARIABLES)
-    return Verdict.FAILED_DEFINITELY if asks_for_writer and is_replica else Verdict.PASSED
+    return CheckResult.FAILED_DEFINITELY if asks_for_writer and is_replica else CheckResult.PASSED
 
 
 def _report(host: str, port: int, reason: str) -> None:

@@ -14,7 +14,7 @@ import trio
 from nacos_core._core import __version__
 from nacos_core.consensus.peers.declarations import Notice, Question
 from nacos_core.errors import NacosCoreError, NotReady, OutcomeUnknown
-from nacos_core.features.replicas.verdicts import Report, Verdict, judge
+from nacos_core.features.replicas.verdicts import ComparisonResult, Report, judge
 from nacos_core.replication.versions import FIRST_TRACKED_VERSION
 from nacos_core.system.troubles import Trouble
 
@@ -55,7 +55,7 @@ class Judged(Notice, frozen=True, tag="replicas.judged"):
     """The leader's verdict on the reports for ``index``."""
 
     index: int
-    verdict: Verdict
+    verdict: ComparisonResult
 
 
 class WantComparison(Notice, frozen=True, tag="replicas.compare"):
@@ -238,7 +238,7 @@ class Comparisons:
             self._disputed = verdict.disputed
         self._changed()
 
-    def _start_repair(self, index: int, verdict: Verdict) -> None:
+    def _start_repair(self, index: int, verdict: ComparisonResult) -> None:
         _logger.error("%s: %s", _DIFFERS, self._log_fields(index, verdict.parts, verdict.right))
         self._differs, self._is_faulty, self._disputed = True, True, ()
         configuration = self._replica.machine.state.configuration

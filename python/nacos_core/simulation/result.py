@@ -10,7 +10,7 @@ from nacos_core.simulation.timeline import Timeline, Trace
 
 
 @dataclass(slots=True)
-class Verdict:
+class RunResult:
     """Whether an invariant was violated, with statistics of the run."""
 
     seed: int
