@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import ast
 import importlib
+import re
 import sys
 from functools import cache
 from pathlib import Path
@@ -95,6 +96,29 @@ def test_features_import_only_rules_of_other_features_without_cycles() -> None:
             needs.setdefault(user[1], set()).add(used[1])
     assert len(needs) > 2
     assert in_cycles(needs) == []
+
+
+def test_replication_names_no_feature() -> None:
+    """It may name only the stores of the core, and what 0.1.0 has fixed in snapshots and in the log."""
+    features = {path.name.removesuffix("s") for path in (SOURCE / "features").iterdir() if path.name[0] != "_"}
+    common = {"backup", "clock", "config", "member", "memory", "namespace"}  # these words also have a general meaning
+    words = (features - common) | {"quota", "announce", "changes"}
+    found = set()
+    for path in (SOURCE / "replication").glob("*.py"):
+        tree = ast.parse(path.read_text())
+        for node in ast.walk(tree):
+            if isinstance(node, ast.Expr) and isinstance(node.value, ast.Constant):
+                node.value.value = None  # a docstring may give examples
+        used = re.findall("[a-z]+", ast.unparse(tree).lower())
+        found |= {(path.name, each) for each in used if each.removesuffix("s") in words or each in words}
+    fixed = {("snapshot.py", each) for each in ("accounts", "locks", "quota", "quotas")}
+    assert found == fixed | {("versions.py", "lock")}
+
+
+def test_no_decision_depends_on_the_name_of_a_module() -> None:
+    for folder in ("features", "replication"):
+        for path in (SOURCE / folder).rglob("*.py"):
+            assert "__module__" not in [each.attr for each in nodes_of(path) if isinstance(each, ast.Attribute)], path
 
 
 def test_every_feature_is_in_the_list() -> None:

@@ -55,6 +55,10 @@ class RemoveNamespace(_OfNamespace, frozen=True, tag="namespace.remove"):
 
     need = "nothing"
 
+    def parts(self, state: "StateMachine") -> Parts:
+        """Return the namespace, and its requests for review, which are deleted with it."""
+        return *super().parts(state), ResourceKey("request", self.namespace)
+
     def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
         return state[Namespaces].remove(self.namespace)
 

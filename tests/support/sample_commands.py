@@ -1,0 +1,196 @@
+"""A story in which every replicated command occurs, and changes something unless a comment says otherwise."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from nacos_core import _core
+from nacos_core.features.accounts import commands as accounts
+from nacos_core.features.ai.commands import ChangeResource
+from nacos_core.features.ai.state import Resource, Resources, Version
+from nacos_core.features.clocks.commands import ShiftTime
+from nacos_core.features.config import commands as config
+from nacos_core.features.config.change_sets import ApplyChanges, Change, revision_of
+from nacos_core.features.locks import commands as locks
+from nacos_core.features.locks.model import Claimant, Link
+from nacos_core.features.namespaces import commands as namespaces
+from nacos_core.features.naming import commands as naming
+from nacos_core.features.naming.changes import CreateService, Selector, write_change
+from nacos_core.features.replicas.commands import FinishUpgrade
+from nacos_core.features.review import commands as review
+from nacos_core.features.review.state import Reviews
+from nacos_core.features.rollouts import commands as rollouts
+from nacos_core.features.rollouts.state import Baseline, Rollouts, Tally
+from nacos_core.features.rollouts.survey import RELEASE
+from nacos_core.features.webhooks import commands as webhooks
+from nacos_core.features.webhooks.events import Event
+from nacos_core.features.webhooks.state import Progress, Target, Webhooks
+from nacos_core.node.features import make_state_machine
+from nacos_core.replication.commands import Command, StoredOutcome, encode
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+    from nacos_core.replication.state_machine import StateMachine
+
+SERVICE = ("dev", "G", "shop")
+INSTANCE = b'{"ip":"10.0.0.1","port":80,"ephemeral":false}'
+CREATION = naming.ChangeMetadata(*SERVICE, write_change(CreateService(False, 0.0, {}, Selector("none"))))
+
+
+class Log:
+    """An empty state. Each entry is one second later than the one before."""
+
+    def __init__(self) -> None:
+        hub = _core.Hub(digest_key=bytes(16), abilities={}, require_tokens=False)
+        self.state = make_state_machine(hub, lambda: 0)
+        self.index = 0
+
+    def apply(self, command: Command) -> StoredOutcome:
+        self.index += 1
+        return self.state.apply([(self.index, self.index * 1000, encode(command))])[0]
+
+
+def publish(name: str, content: bytes = b"1") -> config.PublishConfig:
+    return config.PublishConfig("dev", "G", name, content, "text")
+
+
+def release(name: str, content: bytes = b"2") -> config.PublishGray:
+    return config.PublishGray("dev", "G", name, RELEASE, 0, "percent", "0", content, "text")
+
+
+def transact(*parts: Command) -> config.Transaction:
+    publications = [each for each in parts if isinstance(each, config.PublishConfig)]
+    return config.Transaction("dev", "G", "absent", "", publications, [it for it in parts if it not in publications])
+
+
+def change_prompt(name: str, transaction: config.Transaction | None = None) -> ChangeResource:
+    return ChangeResource("dev", "prompt", name, 0, Resource("dev", "prompt", name), "create", transaction)
+
+
+def request(*commands: Command, at_ms: int | None = None) -> review.SaveRequest:
+    return review.SaveRequest(0, "ann", "why", at_ms, False, list(map(encode, commands)))
+
+
+def tell_story(state: StateMachine) -> Iterator[Command]:
+    """Yield commands. The caller applies each to ``state`` before it takes the next."""
+    for chapter in (_configs, _registry, _accounts, _locks, _rollouts, _reviews, _webhooks):
+        yield from chapter(state)
+    yield namespaces.CreateNamespace("dev", "Development")
+    yield namespaces.UpdateNamespace("dev", "Dev")
+    yield namespaces.RemoveNamespace("dev")
+    yield CREATION
+    yield naming.RegisterPersistent(*SERVICE, INSTANCE)
+    yield naming.DeregisterPersistent(*SERVICE, INSTANCE)
+    yield naming.SetSwitch("clientBeatInterval", "6000")
+    yield ShiftTime(1)
+    yield FinishUpgrade(3)  # only the entry around it changes something
+
+
+def _configs(state: StateMachine) -> Iterator[Command]:
+    configs, key = state.hub.configs, publish("a").key
+    yield publish("a")
+    yield publish("a", b"2")
+    yield config.RollbackConfig(*key, configs.last_event_id)
+    yield config.DescribeConfig(*key, "text", None)
+    yield release("a")
+    yield config.RemoveGray(*key, RELEASE)
+    yield release("a")
+    yield config.PromoteGray(*key, RELEASE)
+    yield transact(publish("b"), config.RemoveConfig(*key), naming.RegisterPersistent("dev", "G", "b", INSTANCE))
+    removal = Change(config.RemoveConfig("dev", "G", "b"), revision_of(configs.get("dev", "G", "b")))
+    yield ApplyChanges([Change(publish("a"), ""), removal], new_namespaces=["new"])
+    yield config.RemoveConfig(*key)
+    yield config.TrimHistory(2**40, 0, 0, 100)
+    yield config.SetQuotaDefaults(True, 1000, 100, 1000)
+    yield config.SetConfigQuota("dev", "G", 50, None)
+
+
+def _registry(state: StateMachine) -> Iterator[Command]:
+    yield change_prompt("greeting", transact(publish("greeting")))
+    revision = state[Resources].get(("dev", "prompt", "greeting")).revision
+    yield ChangeResource("dev", "prompt", "greeting", revision, Resource("dev", "prompt", "hello"), "rename")
+
+
+def _accounts(state: StateMachine) -> Iterator[Command]:
+    yield accounts.SetAdministrator("nacos", "hash", bytes(32))
+    yield accounts.CreateUser("ann", "hash")
+    yield accounts.SetPassword("ann", "other hash")
+    yield accounts.BindRole("team", "ann")
+    yield accounts.PermitRole("team", "dev:*:*", "r")
+    yield accounts.ForbidRole("team", "dev:*:*", "r")
+    yield accounts.AddToken("ci", "team", bytes(32), 2**40)
+    yield accounts.RemoveToken("ci")
+    yield accounts.AddToken("ci", "team", bytes(32), 2**40)
+    yield accounts.UnbindRole("team", "")
+    yield accounts.BindRole("team", "ann")
+    yield accounts.RemoveUser("ann")
+
+
+def _locks(state: StateMachine) -> Iterator[Command]:
+    name, link = ("REENTRANT", "job"), Link("n1", 1, 1)
+    ann, bob = Claimant("ann", "", "", link), Claimant("bob", "", "", link)
+    yield locks.AcquireLock("a", 60_000)
+    yield locks.ReleaseLock("a")
+    yield locks.AcquireLock("a", 1)
+    yield locks.ExpireLocks(10)
+    yield locks.ClaimLock(name, ann, 60_000)
+    yield locks.RenewLock(name, ann, 60_000)
+    yield locks.ClaimLock(name, bob, 60_000, wait_ms=60_000)
+    yield locks.CancelWait(name, bob)
+    yield locks.ProlongLocks(600_000)
+    yield locks.UnclaimLock(name, ann)
+    yield locks.ClaimLock(name, ann, 60_000)
+    yield locks.DisconnectLocks((link,), 0, 10)
+
+
+def _rollouts(state: StateMachine) -> Iterator[Command]:
+    key = release("c").key
+
+    def survey() -> tuple:
+        return key, 0, state[Rollouts].active[key].revision, Tally(), Tally()
+
+    yield rollouts.StartRollout(release("c"), [100], 1, 0)
+    yield rollouts.PauseRollout(key, 0, "ann")
+    yield rollouts.ContinueRollout(key, 0, "ann")
+    yield rollouts.AbortRollout(key, 0, "ann")
+    yield rollouts.StartRollout(release("c"), [100], 1, 0)
+    yield rollouts.BeginRound(*survey(), step=1, threshold=10_000, baseline=Baseline())
+    yield rollouts.NoteRollout(*survey(), reason="a client is missing")
+    yield rollouts.EndRollout(*survey(), ending="finished", reason="all are healthy")
+
+
+def _reviews(state: StateMachine) -> Iterator[Command]:
+    reviews = state[Reviews]
+    yield review.Protect("dev")
+    yield review.Permit("ann", change_prompt("d", transact(publish("d"))))
+    yield review.Permit("ann", accounts.AddToken("deploy", "", bytes(32), 2**40))
+    yield review.Override("nacos", ApplyChanges([Change(publish("e"), "")]), "urgent")
+    yield request(change_prompt("f", transact(publish("f"))))
+    yield review.ReviseRequest(reviews.last_id, "ann", 1, "better", None, False, False)
+    yield review.ApproveRequest(reviews.last_id, "bob", 2, "")
+    yield request(publish("g"))
+    yield review.RejectRequest(reviews.last_id, "bob", 1, "no")
+    yield request(publish("g"))
+    yield review.WithdrawRequest(reviews.last_id, "ann", 1, "")
+    yield review.ForgetRequests([reviews.last_id])
+    yield request(publish("g"))
+    after_approval_ms = reviews.get(reviews.last_id).created_ms + 2500
+    yield review.ReviseRequest(reviews.last_id, "ann", 1, "", after_approval_ms, False, False)
+    yield review.ApproveRequest(reviews.last_id, "bob", 2, "")
+    yield review.RunDueRequest(reviews.last_id)
+    yield review.ProtectWithAi("dev")
+    prompt = Resource("dev", "prompt", "h", labels={"latest": "1"}, versions=(Version("1", "online", files={}),))
+    change = ChangeResource(*prompt.key, 0, prompt, "create")
+    yield review.SaveResourceRequest(0, "ann", "why", None, False, [encode(change)])
+    yield review.ApproveRequest(reviews.last_id, "bob", 1, "")
+    yield review.Unprotect("dev")
+
+
+def _webhooks(state: StateMachine) -> Iterator[Command]:
+    yield webhooks.AddTarget(Target("chat", "http://chat.invalid/a", "slack", "secret"))
+    yield webhooks.ChangeTarget(Target("chat", "http://chat.invalid/b", "slack", ""))
+    yield webhooks.Announce(Event("webhook.test", 1, "", "A test."))
+    yield webhooks.ReportServices([SERVICE], [], [])
+    yield webhooks.Advance("chat", Progress(state[Webhooks].progress["chat"].added_index, 1, 2**40))
+    yield webhooks.RemoveTarget("chat")
