@@ -1,17 +1,15 @@
 """Faults and their schedule, both chosen by the seed."""
 
+from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Final, cast
 
-from nacos_core.simulation import cuts
 from nacos_core.simulation.cuts import Link
 from nacos_core.simulation.interfaces import Cluster, Host
 from nacos_core.simulation.invariants import NOTICE_SECONDS
 from nacos_core.simulation.schedule import Schedule
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Sequence
-
     from nacos_core.consensus.raft.configuration import Configuration
 
 LEADER_SHARE: Final = 0.4
@@ -25,7 +23,7 @@ class FaultProfile:
     pause_seconds: float = 1.5
     lasting_seconds: float = 5.0
     """Maximum duration of faults of links and disks, and of the downtime of a node."""
-    kinds: "Sequence[str] | None" = None
+    kinds: Sequence[str] | None = None
     """None: all kinds."""
 
 
@@ -33,9 +31,8 @@ class Faults(Schedule[Host]):
     """Schedule of faults. Each fault ends by itself; ``stop`` ends all of them."""
 
     def __init__(self, cluster: Cluster, profile: FaultProfile) -> None:
-        super().__init__(cluster.timeline, profile.pause_seconds)
+        super().__init__(cluster.timeline, profile.pause_seconds, profile.lasting_seconds)
         self._cluster = cluster
-        self._lasting_seconds = profile.lasting_seconds
         self._paused_until = 0.0
         every: dict[str, tuple[int, Callable[[Host], bool]]] = {
             "kill": (10, self._kill),
@@ -81,7 +78,7 @@ class Faults(Schedule[Host]):
             cluster.restart_later(host, self._rng.random())
         return max(self._paused_until, self._timeline.now)
 
-    def _inject(self, kind: str, fault: "Callable[[Host], bool]") -> None:
+    def _inject(self, kind: str, fault: Callable[[Host], bool]) -> None:
         host = self._victim()
         if host is not None and fault(host):
             self._count(kind, host)
@@ -96,13 +93,6 @@ class Faults(Schedule[Host]):
             return cast("Host", leader.host)
         hosts = list(self._cluster.hosts.values())
         return self._rng.choice(hosts) if hosts else None
-
-    def _seconds(self, low: float) -> float:
-        return self._share(low, max(low, self._lasting_seconds))
-
-    def _share(self, low: float, high: float) -> float:
-        """Return a random value that is more often low than high."""
-        return low + (high - low) * self._rng.random() ** 2
 
     # --- processes -------------------------------------------------------------------------------------------------
 
@@ -148,11 +138,8 @@ class Faults(Schedule[Host]):
 
     # --- links -----------------------------------------------------------------------------------------------------
 
-    def _others(self, host: Host) -> list[str]:
-        return [node_id for node_id in self._cluster.hosts if node_id != host.node_id]
-
-    def _links_of(self, host: Host) -> list[Link]:
-        return cuts.both_ways(host.node_id, self._others(host))
+    def _node_ids(self) -> Iterable[str]:
+        return self._cluster.hosts
 
     def _cut(self, links: list[Link]) -> bool:
         cluster = self._cluster
@@ -169,18 +156,6 @@ class Faults(Schedule[Host]):
     def _mend_later(self, links: list[Link], seconds: float) -> None:
         for link in links:
             self._timeline.after(seconds, self._cluster.links.mend, *link)
-
-    def _isolate(self, host: Host) -> bool:
-        return self._cut(self._links_of(host))
-
-    def _split(self, host: Host) -> bool:
-        return self._cut(cuts.split(self._rng, host.node_id, self._others(host)))
-
-    def _cut_one_way(self, host: Host) -> bool:
-        return self._cut(cuts.one_way(self._rng, host.node_id, self._others(host)))
-
-    def _cut_link(self, host: Host) -> bool:
-        return self._cut(cuts.single(self._rng, host.node_id, self._others(host)))
 
     def _slow_links(self, host: Host) -> bool:
         links = self._links_of(host)
@@ -248,7 +223,7 @@ class Faults(Schedule[Host]):
             self._timeline.after(self._seconds(0.3), self._stop_for_copy, host, host.copy_folder(), configuration)
         return False
 
-    def _stop_for_copy(self, host: Host, restore: "Callable[[], None]", configuration: "Configuration") -> None:
+    def _stop_for_copy(self, host: Host, restore: Callable[[], None], configuration: "Configuration") -> None:
         if self._is_over or host.process is None:
             return
         cluster, incarnation = self._cluster, host.incarnation

@@ -5,31 +5,27 @@ from typing import Final
 
 from nacos_core.simulation.clients import Clients, ReadCall, WriteCall
 from nacos_core.simulation.cluster import Cluster
+from nacos_core.simulation.conditions import SERVE_SECONDS, STEP_SECONDS, Conditions
 from nacos_core.simulation.invariants import Violation
 from nacos_core.simulation.node import Process
 
-LEADER_SECONDS: Final = 5.0
 REPAIR_SECONDS: Final = 15.0
-SERVE_SECONDS: Final = 8.0
-EQUAL_SECONDS: Final = 5.0
-STEP_SECONDS: Final = 0.05
 
 
-class Healing:
+class Healing(Conditions[Cluster]):
     """A sequence of conditions. Each must become true within its time limit."""
 
     def __init__(self, cluster: Cluster, clients: Clients) -> None:
-        self._cluster = cluster
+        super().__init__(cluster, REPAIR_SECONDS)
         self._clients = clients
 
     def check(self) -> None:
         """Raise Violation if the cluster does not recover."""
-        self._wait("one leader that all members follow", LEADER_SECONDS, self._cluster.has_one_leader)
-        self._wait("all lost nodes replaced and all membership changes made", REPAIR_SECONDS, self._is_repaired)
-        self._wait("one leader that all members follow", LEADER_SECONDS, self._cluster.has_one_leader)
+        for condition in self._members_recover():
+            self._wait(*condition)
         self._clients.is_open = False
         self._serve()
-        self._wait("all members with all entries", EQUAL_SECONDS, self._are_equal)
+        self._wait(*self._entries_spread())
         self._check_states()
 
     def _wait(self, condition: str, seconds: float, is_so: Callable[[], bool]) -> None:
@@ -37,18 +33,8 @@ class Healing:
         end = timeline.now + seconds
         while not is_so():
             if timeline.now >= end:
-                raise Violation(
-                    "Heals",
-                    f"not reached within {seconds:g} s after the faults: {condition}: {self._cluster.describe()}",
-                )
+                raise self._not_reached(condition, seconds)
             timeline.run_until(timeline.now + STEP_SECONDS)
-
-    def _is_repaired(self) -> bool:
-        configuration = self._cluster.configuration()
-        if configuration is None or self._cluster.tasks:
-            return False
-        members = configuration.members
-        return all(member.node_id not in self._cluster.lost_ids and member.part != "joining" for member in members)
 
     def _serve(self) -> None:
         """Write and read linearizably at every member."""
@@ -68,19 +54,13 @@ class Healing:
         call = begin()
         while not call.is_done:
             if timeline.now >= end:
-                now = self._cluster.describe()
-                raise Violation("Heals", f"{operation} did not succeed within {SERVE_SECONDS:g} s: {now}")
+                raise self._not_served(operation)
             timeline.run_until(timeline.now + STEP_SECONDS / 10)
             if call.is_answered and not call.is_done:
                 call = begin()
 
     def _are_equal(self) -> bool:
-        leader = self._cluster.leader()
-        return (
-            leader is not None
-            and self._cluster.has_one_leader()
-            and all(process.replica.last_applied == leader.log.last_index for process in self._cluster.members())
-        )
+        return self._cluster.has_one_leader() and super()._are_equal()
 
     def _check_states(self) -> None:
         """Check that all members have the same state, with every acknowledged write."""

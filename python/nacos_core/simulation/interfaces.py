@@ -109,6 +109,15 @@ class Cluster(Protocol):
     def leader(self) -> Any:
         """Return the process of the leader; None if there is none."""
 
+    def members(self) -> Sequence[Any]:
+        """Return the processes of the members."""
+
+    def has_one_leader(self) -> bool:
+        """Return whether all members follow one leader."""
+
+    def describe(self) -> str:
+        """Return the state of the cluster, for an error."""
+
     def configuration(self) -> Configuration | None:
         """Return the leader's configuration if it is committed."""
 

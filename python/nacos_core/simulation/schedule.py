@@ -1,22 +1,40 @@
-"""The random schedule of faults, for every kind of simulation."""
+"""The random schedule of faults, and the partitions, for every kind of simulation."""
 
-from collections.abc import Callable, Mapping, Sequence
-from typing import Generic, TypeVar
+from abc import ABC, abstractmethod
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from typing import Generic, Protocol, TypeVar
 
+from nacos_core.simulation import cuts
+from nacos_core.simulation.cuts import Link
 from nacos_core.simulation.timeline import Timeline
 
-Host = TypeVar("Host")
+
+class _Named(Protocol):
+    @property
+    def node_id(self) -> str: ...
 
 
-class Schedule(Generic[Host]):
+Host = TypeVar("Host", bound=_Named)
+
+
+class Schedule(ABC, Generic[Host]):
     """Chooses faults by their weights, at random times until ``_is_over``. Each fault ends by itself."""
 
-    def __init__(self, timeline: Timeline, pause_seconds: float) -> None:
+    def __init__(self, timeline: Timeline, pause_seconds: float, lasting_seconds: float) -> None:
         self.counts: dict[str, int] = {}
         self._timeline = timeline
         self._rng = timeline.rng("faults")
         self._pause_seconds = pause_seconds
+        self._lasting_seconds = lasting_seconds
         self._is_over = False
+
+    @abstractmethod
+    def _node_ids(self) -> Iterable[str]:
+        """Return the ids of all hosts, in a defined order."""
+
+    @abstractmethod
+    def _cut(self, links: list[Link]) -> bool:
+        """Cut links for a while. Return whether there were any."""
 
     def _begin(
         self,
@@ -36,3 +54,28 @@ class Schedule(Generic[Host]):
 
         if self._kinds:
             self._timeline.after(delay_seconds + self._rng.expovariate(1 / self._pause_seconds), choose)
+
+    def _seconds(self, low: float) -> float:
+        return self._share(low, max(low, self._lasting_seconds))
+
+    def _share(self, low: float, high: float) -> float:
+        """Return a random value that is more often low than high."""
+        return low + (high - low) * self._rng.random() ** 2
+
+    def _others(self, host: Host) -> list[str]:
+        return [node_id for node_id in self._node_ids() if node_id != host.node_id]
+
+    def _links_of(self, host: Host) -> list[Link]:
+        return cuts.both_ways(host.node_id, self._others(host))
+
+    def _isolate(self, host: Host) -> bool:
+        return self._cut(self._links_of(host))
+
+    def _split(self, host: Host) -> bool:
+        return self._cut(cuts.split(self._rng, host.node_id, self._others(host)))
+
+    def _cut_one_way(self, host: Host) -> bool:
+        return self._cut(cuts.one_way(self._rng, host.node_id, self._others(host)))
+
+    def _cut_link(self, host: Host) -> bool:
+        return self._cut(cuts.single(self._rng, host.node_id, self._others(host)))

@@ -1,6 +1,6 @@
 """Faults and their schedule, chosen by the seed. Their durations are similar to the grace periods."""
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass
 from typing import Final
 
@@ -30,9 +30,8 @@ class Faults(Schedule[Host]):
     """Schedule of faults. Each fault ends by itself; ``stop`` ends all of them."""
 
     def __init__(self, cluster: Cluster, profile: FaultProfile, seconds: float) -> None:
-        super().__init__(cluster.timeline, profile.pause_seconds)
+        super().__init__(cluster.timeline, profile.pause_seconds, profile.lasting_seconds)
         self._cluster = cluster
-        self._profile = profile
         self._seconds_max = seconds
         every: dict[str, tuple[int, Callable[[Host], bool]]] = {
             "crash": (10, self._crash),
@@ -78,12 +77,8 @@ class Faults(Schedule[Host]):
             self.counts[kind] = self.counts.get(kind, 0) + 1
             self._cluster.disturbed_at = self._timeline.now
 
-    def _seconds(self, low: float) -> float:
-        """Return a random duration that is more often short than long."""
-        return low + max(0.0, self._profile.lasting_seconds - low) * self._rng.random() ** 2
-
     def _long_seconds(self) -> float:
-        return self._profile.lasting_seconds * self._rng.uniform(0.5, 1.0)
+        return self._lasting_seconds * self._rng.uniform(0.5, 1.0)
 
     # --- processes -------------------------------------------------------------------------------------------------
 
@@ -109,7 +104,7 @@ class Faults(Schedule[Host]):
         if host.process is None or not host.process.is_running:
             return False
         seconds = self._rng.choice((0.5, 2.0, 5.0, 12.0, 25.0)) * (0.5 + self._rng.random())
-        host.process.stall(min(seconds, self._profile.lasting_seconds, self._seconds_max - self._timeline.now))
+        host.process.stall(min(seconds, self._lasting_seconds, self._seconds_max - self._timeline.now))
         return True
 
     def _remove(self, host: Host) -> bool:
@@ -137,11 +132,8 @@ class Faults(Schedule[Host]):
 
     # --- links -----------------------------------------------------------------------------------------------------
 
-    def _others(self, host: Host) -> list[str]:
-        return [node_id for node_id in self._cluster.hosts if node_id != host.node_id]
-
-    def _links_of(self, host: Host) -> list[Link]:
-        return cuts.both_ways(host.node_id, self._others(host))
+    def _node_ids(self) -> Iterable[str]:
+        return self._cluster.hosts
 
     def _cut(self, links: list[Link], seconds: float | None = None) -> bool:
         network = self._cluster.network
@@ -169,7 +161,7 @@ class Faults(Schedule[Host]):
     def _isolate(self, host: Host) -> bool:
         if self._rng.random() < 0.3:
             self._cut_clients_off(host)
-        return self._cut(self._links_of(host))
+        return super()._isolate(host)
 
     def _isolate_long(self, host: Host) -> bool:
         """Isolate one node of an otherwise healthy cluster."""
@@ -177,20 +169,8 @@ class Faults(Schedule[Host]):
             return False
         seconds = self._long_seconds()
         if seconds > REDIRECT_SECONDS:
-            self._timeline.after(REDIRECT_SECONDS, self._redirect_isolated, host)
+            self._timeline.after(REDIRECT_SECONDS, self._redirect, host)
         return self._cut(self._links_of(host), seconds)
-
-    def _redirect_isolated(self, host: Host) -> None:
-        self._redirect(host)
-
-    def _split(self, host: Host) -> bool:
-        return self._cut(cuts.split(self._rng, host.node_id, self._others(host)))
-
-    def _cut_one_way(self, host: Host) -> bool:
-        return self._cut(cuts.one_way(self._rng, host.node_id, self._others(host)))
-
-    def _cut_link(self, host: Host) -> bool:
-        return self._cut(cuts.single(self._rng, host.node_id, self._others(host)))
 
     def _break_link(self, host: Host) -> bool:
         return self._cut(cuts.single(self._rng, host.node_id, self._others(host)), self._long_seconds())
