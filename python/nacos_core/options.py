@@ -101,7 +101,16 @@ class Group:
     ) -> T:
         """Declare a field of the settings. ``shown`` replaces the default in the help."""
         shown = shown or (show(default) if metavar and default not in (None, ()) else "")
-        declared = Option(self, parse, metavar, meaning, shown, more, is_list, is_common)
+        declared = Option(
+            group=self,
+            parse=parse,
+            metavar=metavar,
+            meaning=meaning,
+            default=shown,
+            more=more,
+            is_list=is_list,
+            is_common=is_common,
+        )
         return field(default=default, metadata={"option": declared})
 
 

@@ -249,10 +249,11 @@ async def _check_login(
             text = "clients must log in: give them a user, and this command --username to check its password"
             findings.append(_note("login", text))
         return
+    user, password = credentials
     try:
-        await Login(*credentials, tls, timeout_seconds=timeout_seconds).token(server)
+        await Login(user, password, tls, timeout_seconds=timeout_seconds).token(server)
     except AccessDenied:
-        text = f"user name or password of {credentials[0]} is wrong: `nacos-core user password` sets a new password"
+        text = f"user name or password of {user} is wrong: `nacos-core user password` sets a new password"
         findings.append(_problem("login", text))
     except Unreachable as error:
         if is_required:
@@ -260,7 +261,7 @@ async def _check_login(
         else:
             findings.append(_note("login", "the server has authentication off and ignores users"))
     else:
-        findings.append(_ok("login", f"{credentials[0]} can log in"))
+        findings.append(_ok("login", f"{user} can log in"))
 
 
 # --- gRPC ------------------------------------------------------------------------------------------------------------

@@ -72,7 +72,8 @@ def tls_for(
             _load_own(context, os.fspath(cert_file), None if key_file is None else os.fspath(key_file))
     grpc.set_alpn_protocols(["h2"])
     ca_name, cert_name = (None if file is None else os.fspath(file) for file in (ca_file, cert_file))
-    return Tls(http, grpc, ca_name, cert_name, *option_names)
+    ca_option, cert_option = option_names
+    return Tls(http, grpc, ca_file=ca_name, cert_file=cert_name, ca_option=ca_option, cert_option=cert_option)
 
 
 def _pin(certificate_file: str | os.PathLike[str]) -> ssl.SSLContext:

@@ -99,7 +99,10 @@ def say(text: str) -> None:
     """Print a message to the log of the container."""
     line = f"nacos-core: {text}"
     if os.environ.get("NACOS_CORE_LOG_FORMAT", "").lower() == "json":
-        line = JsonLine().format(logging.LogRecord("nacos_core.container", logging.WARNING, "", 0, text, (), None))
+        record = logging.LogRecord(
+            "nacos_core.container", logging.WARNING, pathname="", lineno=0, msg=text, args=(), exc_info=None
+        )
+        line = JsonLine().format(record)
     print(line, file=sys.stderr, flush=True)
 
 

@@ -34,7 +34,17 @@ def register(
 
     The application is registered when the first worker has loaded it, and removed before the workers stop.
     """
-    presence = Presence(service, client, ip, port, group, cluster, weight, metadata, drain_seconds)
+    presence = Presence(
+        service,
+        client,
+        ip,
+        port=port,
+        group=group,
+        cluster=cluster,
+        weight=weight,
+        metadata=metadata,
+        drain_seconds=drain_seconds,
+    )
 
     def when_ready(master: Any) -> None:
         presence.open()

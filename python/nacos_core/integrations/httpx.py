@@ -43,7 +43,9 @@ class ServiceTransport(httpx.BaseTransport, httpx.AsyncBaseTransport):
         attempts: int = 3,
         transport: httpx.BaseTransport | httpx.AsyncBaseTransport | None = None,
     ) -> None:
-        self._balancer = Balancer(client, group, services, prefer_cluster, attempts, NoInstance)
+        self._balancer = Balancer(
+            client, group, services, prefer_cluster=prefer_cluster, attempts=attempts, error_type=NoInstance
+        )
         self._blocking = self._asynchronous = transport
         if transport is None:
             context = httpx.create_ssl_context()

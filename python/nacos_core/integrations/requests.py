@@ -48,7 +48,9 @@ class ServiceAdapter(HTTPAdapter):
         attempts: int = 3,
         pool_maxsize: int = DEFAULT_POOLSIZE,
     ) -> None:
-        self._balancer = Balancer(client, group, services, prefer_cluster, attempts, NoInstance)
+        self._balancer = Balancer(
+            client, group, services, prefer_cluster=prefer_cluster, attempts=attempts, error_type=NoInstance
+        )
         super().__init__(pool_connections=100, pool_maxsize=pool_maxsize)  # a pool for each instance
 
     def session(self) -> requests.Session:

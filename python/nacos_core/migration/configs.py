@@ -318,12 +318,12 @@ def read_gray(key: Key, item: dict[str, Any]) -> Gray:
         rule = {}
     return Gray(
         *key,
-        str(item.get("grayName") or "beta"),
-        str(rule.get("type") or "beta"),
-        str(rule.get("expr") or item.get("betaIps") or ""),
-        int(rule.get("priority") or 0),
-        str(item.get("content") or ""),
-        str(item.get("encryptedDataKey") or ""),
+        name=str(item.get("grayName") or "beta"),
+        kind=str(rule.get("type") or "beta"),
+        rule=str(rule.get("expr") or item.get("betaIps") or ""),
+        priority=int(rule.get("priority") or 0),
+        content=str(item.get("content") or ""),
+        encrypted_data_key=str(item.get("encryptedDataKey") or ""),
     )
 
 
@@ -386,7 +386,7 @@ async def load_quotas(server: Server, namespaces: Iterable[str]) -> list[Quota]:
             raise
         limits = (int((found or {}).get("quota") or 0), int((found or {}).get("maxSize") or 0))
         own = [0 if limit == default else limit for limit, default in zip(limits, _DEFAULT_QUOTA, strict=True)]
-        return Quota(namespace, "", *own) if any(own) else None
+        return Quota(namespace, group="", count_max=own[0], bytes_max=own[1]) if any(own) else None
 
     return [each for each in await run_all(load, namespaces) if each is not None]
 

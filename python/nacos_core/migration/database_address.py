@@ -77,7 +77,16 @@ def parse_address(url: str, user: str | None, password: str | None, ca_file: str
         raise SettingsError(f"{text}. Remove it; sslmode and --source-ca-file set up TLS")
     if mode := _read_mode(kind, given, options):
         options["sslmode"] = mode
-    return DatabaseAddress(kind, parts.hostname, port, name, user, password, given.get("currentschema", ""), options)
+    return DatabaseAddress(
+        kind,
+        host=parts.hostname,
+        port=port,
+        name=name,
+        user=user,
+        password=password,
+        schema=given.get("currentschema", ""),
+        options=options,
+    )
 
 
 def _plain(name: str) -> str:

@@ -55,7 +55,9 @@ class Migration:
         self._with_grays = with_grays
         self._with_instances = with_instances
         self._ledger = ledger = Ledger(target, state, report, options)
-        copier = ConfigCopier(source, target, state, report, options, self._advance, ledger)
+        copier = ConfigCopier(
+            source, target, state, report=report, options=options, progress=self._advance, ledger=ledger
+        )
         self._resources = ResourceCopier(source, target, ledger, copier)
         self._services = ServiceCopier(source, target, ledger, with_instances=with_instances)
         self._remover = Remover(source, target, ledger, copier, login)

@@ -88,7 +88,17 @@ class ResourceTables:
     def _read(self, kind: str, name: str, *row: str | None) -> Resource:
         description, status, tags, ext, info, scope, owner = row
         labels = msgspec.convert(msgspec.json.decode(info or "{}").get("labels") or {}, dict[str, str])
-        found = Resource(kind, name.strip(), [], labels, None, read_tags(tags), scope, owner, status != "disable")
+        found = Resource(
+            kind,
+            name=name.strip(),
+            versions=[],
+            labels=labels,
+            description=None,
+            tags=read_tags(tags),
+            scope=scope,
+            owner=owner,
+            enabled=status != "disable",
+        )
         if kind in ("prompt", "agentspec"):  # the others have it in their files
             found.description = description
         if kind == "mcp":

@@ -139,8 +139,8 @@ async def _load_own(server: Server, namespace: str) -> Found:
             Version(each["version"], each["status"], partial(read, each["version"]), each["author"], each["message"])
             for each in found["versions"]
         ]
-        settings = (found[each] for each in ("labels", "description", "tags", "scope", "owner", "enabled", "grants"))
-        return Resource(kind, name, versions, *settings)
+        fields = ("labels", "description", "tags", "scope", "owner", "enabled", "grants")
+        return Resource(kind, name, versions, **{field: found[field] for field in fields})
 
     try:
         return await run_all(load, await list_resources(server.admin, namespace))

@@ -60,11 +60,11 @@ async def get_service(server: Server, namespace: str, key: Key) -> Service | Non
     selector = found.get("selector") or {}
     return Service(
         *key,
-        float(found.get("protectThreshold") or 0),
-        _texts(found.get("metadata")),
-        (str(selector.get("type") or "none"), str(selector.get("expression") or "")),
-        found.get("ephemeral") is not False,
-        {name: _read_cluster(each) for name, each in listed.items()},
+        threshold=float(found.get("protectThreshold") or 0),
+        metadata=_texts(found.get("metadata")),
+        selector=(str(selector.get("type") or "none"), str(selector.get("expression") or "")),
+        ephemeral=found.get("ephemeral") is not False,
+        clusters={name: _read_cluster(each) for name, each in listed.items()},
     )
 
 
@@ -144,14 +144,14 @@ async def _list_cluster(server: Server, query: dict[str, str]) -> list[Instance]
 def read_instance(item: dict[str, Any]) -> Instance:
     """Return an instance of a list of any version."""
     return Instance(
-        str(item["ip"]),
-        int(item["port"]),
-        str(item.get("clusterName") or "DEFAULT"),
-        float(item.get("weight", 1.0)),
-        item.get("enabled") is not False,
-        item.get("healthy", item.get("valid")) is not False,
-        item.get("ephemeral") is not False,
-        _texts(item.get("metadata")),
+        ip=str(item["ip"]),
+        port=int(item["port"]),
+        cluster=str(item.get("clusterName") or "DEFAULT"),
+        weight=float(item.get("weight", 1.0)),
+        enabled=item.get("enabled") is not False,
+        healthy=item.get("healthy", item.get("valid")) is not False,
+        ephemeral=item.get("ephemeral") is not False,
+        metadata=_texts(item.get("metadata")),
     )
 
 

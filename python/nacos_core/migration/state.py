@@ -249,7 +249,14 @@ class State:
         source_digest, target_digest, *stamps = self._ordered(row)
         sides = (side for side, stamp in zip(("source", "target"), stamps, strict=True) if _COPY_SIGN in stamp)
         source_stamp, target_stamp = (each.lstrip(_COPY_SIGN + _DOUBT_SIGN) for each in stamps)
-        return Base(source_digest, target_digest, source_stamp, target_stamp, next(sides, ""), _DOUBT_SIGN in stamps[0])
+        return Base(
+            source_digest,
+            target_digest,
+            source_stamp,
+            target_stamp=target_stamp,
+            copy=next(sides, ""),
+            is_doubted=_DOUBT_SIGN in stamps[0],
+        )
 
     def _ordered(self, row: Iterable[str]) -> tuple[str, str, str, str]:
         first, second, third, fourth = row

@@ -158,10 +158,16 @@ def query_of(key: Key) -> dict[str, str]:
 def _read_version(key: Key, version: dict[str, Any]) -> Current:
     if version.get("isHidden"):
         raise AccessDenied(f"{'/'.join(key)} can only be viewed with hidden secrets: this needs the right 'r'", 403)
-    texts = version["content"], version["type"], version["encryptedDataKey"]
-    return Current(
-        Config(*key[1:], *texts, **by_field(version["attributes"])), version["md5"], version.get("revision", "")
+    _, group, data_id = key
+    config = Config(
+        group,
+        data_id,
+        content=version["content"],
+        type=version["type"],
+        encrypted_data_key=version["encryptedDataKey"],
+        **by_field(version["attributes"]),
     )
+    return Current(config, version["md5"], version.get("revision", ""))
 
 
 def _read_foreign(config: Config, listed_md5: str) -> Current:
@@ -216,7 +222,7 @@ async def _has_applies(server: Server) -> bool:
 def _complete(server: Server, folder: SeedFolder, key: Key, old: Config | None) -> Config:
     """Return the version that the folder asks for. Attributes that it does not manage are those of the old version."""
     given, item = folder.seeds.configs[key], folder.items.get(key)
-    new = old or Config(*key[1:], "", type_of_name(key[2]))
+    new = old or Config(group=key[1], data_id=key[2], content="", type=type_of_name(key[2]))
     fields: dict[str, Any] = {"content": given.content}
     if item is not None or given.content != new.content:
         fields["encrypted_data_key"] = given.encrypted_data_key or ""
@@ -253,7 +259,7 @@ async def find_mistakes(plan: Plan) -> tuple[list[str], list[str]]:
         if old is None and hiding.writes_mask("", new.content, new.type, key[2]):
             errors.append(f"{'/'.join(key)} {_MASKED}")
         type, text = new.type if new.type in schema.TYPES else "", new.schema.strip()
-        subject = schema.Subject(*key, type, text, new.content.encode(), True)
+        subject = schema.Subject(*key, type=type, schema=text, content=new.content.encode(), sets_schema=True)
         if text and type not in schema.DOCUMENT_TYPES and old and old.config.type in schema.DOCUMENT_TYPES:
             errors.append(f"{key[0]}: {schema.build_refusal(subject, schema.ValidationResult.EVADED, new.type)}")
         elif text and find_spec("jsonschema_rs") is None:

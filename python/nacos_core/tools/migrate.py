@@ -187,7 +187,8 @@ async def _follow(
             remote.print_line(f"{event.change} {event.kind} {event.name}".rstrip() + place + reason)
 
     remote.print_message("migrate", "following both servers; Ctrl-C ends, and copied instances stay for 5 minutes")
-    await Follower(source, target, state, args.namespace, notify, skipped).run()
+    follower = Follower(source, target, state, wanted=args.namespace, notify=notify, skipped=skipped)
+    await follower.run()
 
 
 def _source_name(source: str) -> str:

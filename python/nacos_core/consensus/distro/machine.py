@@ -337,7 +337,13 @@ class Machine:
         for member in members:
             reports = self.members.routes.make_reports(member.node_id, self.incarnation)
             heartbeat = Heartbeat(
-                self.incarnation, status, revision, _milliseconds(self._now), self.is_current, reports, saved_ms
+                self.incarnation,
+                status,
+                revision,
+                clock_ms=_milliseconds(self._now),
+                is_current=self.is_current,
+                reports=reports,
+                saved_ms=saved_ms,
             )
             if member.detour:
                 self._effects.append(Send(member.node_id, heartbeat))  # to find out when the link works again

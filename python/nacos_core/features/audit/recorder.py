@@ -76,16 +76,16 @@ class Recorder:
         # The thread that writes the entry adds the time: applications publish often.
         self._entries.add(
             AuditEntry(
-                number,
-                "",
-                user or "",
-                address,
-                action,
-                object,
-                detail,
-                forwarded_for,
-                before,
-                after,
-                is_unconfirmed,
+                id=number,
+                time="",
+                user=user or "",
+                address=address,
+                action=action,
+                object=object,
+                detail=detail,
+                forwarded_for=forwarded_for,
+                before=before,
+                after=after,
+                unconfirmed=is_unconfirmed,
             )
         )

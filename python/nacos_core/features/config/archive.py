@@ -419,5 +419,8 @@ def _read_v2(texts: _Texts, metadata: str) -> Archive:
             continue
         type = item.get("type") or None  # Nacos omits the type of configurations that were published without one
         data_key = item.get("encryptedDataKey") or None
-        archive.configs.append(ArchivedConfig(*key, texts.contents[key], type, data_key, **by_field(item)))
+        config = ArchivedConfig(
+            *key, content=texts.contents[key], type=type, encrypted_data_key=data_key, **by_field(item)
+        )
+        archive.configs.append(config)
     return archive

@@ -104,7 +104,16 @@ class Applies:
     def add(self, now_ms: int, command: "ApplyChanges", changes: list[AppliedChange]) -> int:
         """Add a record, forget the oldest ones beyond the limits, and return the new id."""
         id = self.records[-1].id + 1 if self.records else 1
-        self.records.append(Applied(id, now_ms, command.source_user, command.message, changes, command.undoes))
+        self.records.append(
+            Applied(
+                id,
+                applied_ms=now_ms,
+                user=command.source_user,
+                message=command.message,
+                changes=changes,
+                undoes=command.undoes,
+            )
+        )
         count = sum(len(each.changes) for each in self.records)
         while len(self.records) > APPLIES_KEPT_COUNT or (count > APPLIED_CHANGES_KEPT_COUNT and len(self.records) > 1):
             count -= len(self.records.pop(0).changes)

@@ -444,7 +444,7 @@ class SetQuotaDefaults(Command, frozen=True, tag="quota.defaults"):
         return (ResourceKey("quota"),)
 
     def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
-        state[Quotas].set_defaults(QuotaDefaults(*msgspec.structs.astuple(self)))
+        state[Quotas].set_defaults(QuotaDefaults(**msgspec.structs.asdict(self)))
         return None
 
 

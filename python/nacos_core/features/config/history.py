@@ -44,7 +44,7 @@ def build_rollback(
     config = event.config
     keeps_schema = current is not None and bool(current.schema) and not (config.schema or "").strip()
     if event.operation != "I" and not keeps_schema:
-        return RollbackConfig(*key, event.id, source_user, source_ip, message)
+        return RollbackConfig(*key, event_id=event.id, source_user=source_user, source_ip=source_ip, message=message)
     attributes: dict[str, Any] = config.attributes()
     for name, each in ATTRIBUTES.items():
         if not each.omitted:

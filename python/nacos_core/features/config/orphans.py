@@ -27,10 +27,19 @@ def build_endings(configs: "Configs", command: "Command", after_id: int) -> list
         after_id: the last event of the history before the command was proposed.
     """
     if isinstance(command, RemoveConfig) and not configs.md5(*command.key):  # also if it did not exist before
-        by = command.source_user, command.source_ip, command.message
         names = [each.name for each in configs.grays(*command.key)]
         newer = _find_newer(configs, command.key, after_id) if names else ()
-        return [RemoveGray(*command.key, name, *by) for name in names if name not in newer]
+        return [
+            RemoveGray(
+                *command.key,
+                name=name,
+                source_user=command.source_user,
+                source_ip=command.source_ip,
+                message=command.message,
+            )
+            for name in names
+            if name not in newer
+        ]
     if isinstance(command, PublishConfig) and not configs.grays(*command.key):  # the frequent case
         return []
     last_id = configs.last_event_id
@@ -63,7 +72,12 @@ def _end_orphans(configs: "Configs", key: "Key") -> list[RemoveGray]:
         elif event.operation == "D":
             # A publication that repeats a release has no event, but sets its time.
             names = [name for name, each in releases.items() if each.config.last_modified_ms <= event.stamped_ms]
-            return [RemoveGray(*key, name, event.source_user, event.source_ip, event.message) for name in names]
+            return [
+                RemoveGray(
+                    *key, name=name, source_user=event.source_user, source_ip=event.source_ip, message=event.message
+                )
+                for name in names
+            ]
     for name in releases:
         text = "the gray release %s is older than its new configuration and keeps its clients: config=%s/%s/%s"
         _logger.warning(text, name, *key)

@@ -116,7 +116,9 @@ def plan_check(hub: "Hub", edit: ConfigEdit) -> Subject | None:
     is_evading = formal is not None and formal.type in DOCUMENT_TYPES and type not in DOCUMENT_TYPES
     evading_type = type if is_evading else ""
     type = type if type in TYPES else ""
-    return Subject(*key, type, schema, content, sets_schema, evading_type) if type or schema else None
+    if not type and not schema:
+        return None
+    return Subject(*key, type=type, schema=schema, content=content, sets_schema=sets_schema, evading_type=evading_type)
 
 
 def explain_unenforced(strictness: Strictness, type: str) -> str | None:

@@ -108,7 +108,16 @@ class ConfigCommands:
         rules.check_attributes({"description": description, "tags": tags})
         if description is None and tags is None:
             raise ConfigRefused("neither description nor tags are given: there is nothing to change")
-        return DescribeConfig(namespace, group, data_id, description, tags, source_user, source_ip, message)
+        return DescribeConfig(
+            namespace,
+            group,
+            data_id,
+            description=description,
+            tags=tags,
+            source_user=source_user,
+            source_ip=source_ip,
+            message=message,
+        )
 
     def build_remove(
         self,
@@ -129,4 +138,4 @@ class ConfigCommands:
         namespace = namespace_of(tenant)
         rules.check_key(namespace, group, data_id)
         rules.check_key_present(group, data_id)
-        return RemoveConfig(namespace, group, data_id, source_user, source_ip, message)
+        return RemoveConfig(namespace, group, data_id, source_user=source_user, source_ip=source_ip, message=message)

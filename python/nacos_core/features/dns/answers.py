@@ -219,7 +219,7 @@ def _add_targets(
         if target is None:
             continue
         share = max(1, round(weight * steps))
-        records.append(SRV(_IN, dns.rdatatype.SRV, 0, share, port, target))  # type: ignore[no-untyped-call]
+        records.append(SRV(rdclass=_IN, rdtype=dns.rdatatype.SRV, priority=0, weight=share, port=port, target=target))  # type: ignore[no-untyped-call]
         if (address := _address(ip)) is not None:
             _add_addresses(response.additional, target, [address], dns.rdatatype.ANY)
     response.additional[:] = {rrset.name: rrset for rrset in response.additional}.values()

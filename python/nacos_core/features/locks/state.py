@@ -182,8 +182,17 @@ class Locks:
             self._make_room(now_ms)
             if ticket is not None:
                 self._remove(self._waiters[ticket])
-            held = name[1], index, now_ms + held_ms, owner_name(claimant.user, claimant.address), now_ms
-            self._hold(ClaimedLock(*held, kind=name[0], claimant=claimant, last_request=request))
+            claimed = ClaimedLock(
+                key=name[1],
+                token=index,
+                expires_ms=now_ms + held_ms,
+                owner=owner_name(claimant.user, claimant.address),
+                since_ms=now_ms,
+                kind=name[0],
+                claimant=claimant,
+                last_request=request,
+            )
+            self._hold(claimed)
             return LockResult("done", index, 1)
         if not wait_ms:
             return LockResult("taken")

@@ -56,9 +56,18 @@ class StartRollout(WithGray, frozen=True, tag="rollout.start"):
         outcome = from_core(configs.check_quotas([(*key, release.content)])) or release.apply(state, index, now_ms)
         if isinstance(outcome, Refusal):
             return outcome
-        digests = digest_formal(configs.get(*key)), digest_release(find_release(state.hub.configs, key, RELEASE))
-        plan = self.steps, self.pause_seconds, self.tolerance_percent
-        rollouts.put(Rollout(rollouts.last_id + 1, replace(release, content=b""), *plan, now_ms, new_md5, *digests))
+        rollout = Rollout(
+            id=rollouts.last_id + 1,
+            release=replace(release, content=b""),
+            steps=self.steps,
+            pause_seconds=self.pause_seconds,
+            tolerance_percent=self.tolerance_percent,
+            started_ms=now_ms,
+            md5=new_md5,
+            formal_digest=digest_formal(configs.get(*key)),
+            release_digest=digest_release(find_release(configs, key, RELEASE)),
+        )
+        rollouts.put(rollout)
         return rollouts.last_id
 
     def _check(self, state: "StateMachine", new_md5: str) -> None:
@@ -232,7 +241,14 @@ class EndRollout(Decision, frozen=True, tag="rollout.end"):
     def _decide(self, state: "StateMachine", index: int, now_ms: int, rollout: Rollout) -> Rollout:
         if self.ending == "finished":
             by = rollout.release
-            promotion = PromoteGray(*rollout.key, RELEASE, "", by.source_user, by.source_ip, message=by.message)
+            promotion = PromoteGray(
+                *rollout.key,
+                name=RELEASE,
+                cas_md5="",
+                source_user=by.source_user,
+                source_ip=by.source_ip,
+                message=by.message,
+            )
             if isinstance(outcome := promotion.apply(state, index, now_ms), Refusal):
                 return _hold(rollout, f"the new version cannot become the formal one: {outcome.text}")
         return _end(state, index, now_ms, rollout, self.ending, self.reason)

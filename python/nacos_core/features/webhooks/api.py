@@ -71,14 +71,14 @@ def list_webhooks(call: Call) -> list[ListedWebhook]:
         listed.append(
             ListedWebhook(
                 name,
-                rules.show_url(target.url),
-                target.format,
-                list(target.types),
-                list(target.namespaces),
-                sum(min(each, QUEUE_COUNT_MAX) for each in counts),
-                progress.delivered_count,
-                progress.dropped_count,
-                progress.error,
+                address=rules.show_url(target.url),
+                format=target.format,
+                events=list(target.types),
+                namespaces=list(target.namespaces),
+                waiting_count=sum(min(each, QUEUE_COUNT_MAX) for each in counts),
+                delivered_count=progress.delivered_count,
+                dropped_count=progress.dropped_count,
+                error=progress.error,
             )
         )
     return listed
@@ -144,12 +144,12 @@ async def _read(call: Call, params: DescribedWebhook, old: Target) -> Target:
     kept_secret = old.robot_secret if format == old.format else ""
     target = Target(
         old.name,
-        old.url if params.url is None else params.url.strip(),
-        format,
-        old.secret,
-        kept_secret if params.robot_secret is None else params.robot_secret,
-        old.types if params.events is None else rules.read_types(params.events),
-        old.namespaces if params.namespaces is None else rules.read_list(params.namespaces),
+        url=old.url if params.url is None else params.url.strip(),
+        format=format,
+        secret=old.secret,
+        robot_secret=kept_secret if params.robot_secret is None else params.robot_secret,
+        types=old.types if params.events is None else rules.read_types(params.events),
+        namespaces=old.namespaces if params.namespaces is None else rules.read_list(params.namespaces),
     )
     rules.check(target)
     for each in sorted({*target.namespaces} - {*old.namespaces, DEFAULT_NAMESPACE}):

@@ -153,18 +153,21 @@ class OneResource(Parameters):
 
 
 def _summarize(target: Target, each: Resource) -> AiSummary:
-    settings = (list(each.tags), each.scope, each.owner, each.is_enabled, each.labels)
-    versions = (each.labels.get(lifecycle.LATEST), each.draft.name if each.draft else None, len(each.online))
-    description = lifecycle.description_of(each)
     return AiSummary(
-        each.namespace,
-        each.kind,
-        each.name,
-        description,
-        *settings,
-        *versions,
-        each.updated_ms,
-        target.is_writable(each),
+        namespace_id=each.namespace,
+        resource_type=each.kind,
+        name=each.name,
+        description=lifecycle.description_of(each),
+        tags=list(each.tags),
+        scope=each.scope,
+        owner=each.owner,
+        enabled=each.is_enabled,
+        labels=each.labels,
+        latest=each.labels.get(lifecycle.LATEST),
+        draft=each.draft.name if each.draft else None,
+        online_count=len(each.online),
+        update_time=each.updated_ms,
+        writable=target.is_writable(each),
     )
 
 

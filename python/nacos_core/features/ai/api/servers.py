@@ -64,8 +64,14 @@ class Server(Target):
 
 
 def _read_name(call: Call, namespace: str | None, server_id: str | None, name: str | None) -> Server:
-    key = (namespace_of(namespace), (name or "").strip(), (server_id or "").strip())
-    server = Server(call.context, call.request, action_of(call.request), *key)
+    server = Server(
+        call.context,
+        call.request,
+        action=action_of(call.request),
+        namespace=namespace_of(namespace),
+        name=(name or "").strip(),
+        id=(server_id or "").strip(),
+    )
     if server.id and (found := server.find()) is not None:  # an id stands for the name that its server has now
         server.name = found.name
     return server

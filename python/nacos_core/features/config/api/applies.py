@@ -122,7 +122,14 @@ async def apply_changes(call: Call, asked: Apply) -> ApplySummary:
         wanted = await context.background.run_in_thread(partial(msgspec.json.decode, asked.body, type=ChangeSet))
     except DECODING_ERRORS as error:
         raise RequestError(400, VALIDATION, f"the body is not a set of changes in JSON: {error}") from None
-    command = ApplyChanges([], asked.message, asked.author, [], {}, wanted.new_namespaces)
+    command = ApplyChanges(
+        changes=[],
+        message=asked.message,
+        source_user=asked.author,
+        guards=[],
+        counts={},
+        new_namespaces=wanted.new_namespaces,
+    )
     command.check_counts(len(wanted.publish) + len(wanted.remove), len(wanted.unchanged) + len(wanted.counts))
     command.counts.update((namespace_of(name), count) for name, count in wanted.counts.items())
     for namespace in command.counts:
@@ -314,14 +321,14 @@ async def _describe(call: Call, record: Applied) -> ApplyDetails:
     later = (each.id for each in call.context.state[Applies].records[::-1] if each.undoes == record.id)
     summary = ApplySummary(
         record.id,
-        record.applied_ms,
-        record.user,
-        record.message,
-        sorted({each.namespace_id for each in changes}),
-        created,
-        changed,
-        removed,
-        record.undoes or None,
-        next(later, None),
+        time=record.applied_ms,
+        user=record.user,
+        message=record.message,
+        namespaces=sorted({each.namespace_id for each in changes}),
+        created_count=created,
+        changed_count=changed,
+        removed_count=removed,
+        undoes=record.undoes or None,
+        undone_by=next(later, None),
     )
     return ApplyDetails(summary, changes)

@@ -229,7 +229,9 @@ async def remove_configs_by_ids(call: Call, asked: RemovedConfigs) -> RestResult
     background = call.context.background
     search = await find_by_ids(call, "w", asked.namespace, asked.ids)
     commands = (
-        RemoveConfig(namespace, group, data_id, asked.author, call.request.client_ip, asked.message)
+        RemoveConfig(
+            namespace, group, data_id, source_user=asked.author, source_ip=call.request.client_ip, message=asked.message
+        )
         for namespace, group, data_id, _ in each_found(search)
     )
     for result in await Writes(call.context, call.request).apply_all(commands, _WRITES_AT_ONCE_COUNT):

@@ -109,11 +109,11 @@ def _describe(call: Call, key: Key, release: "GrayView") -> GrayRelease:
     config = release.config
     return GrayRelease(
         *key,
-        release.name,
-        release.kind,
-        release.rule,
-        release.priority,
-        config.md5 if may_read(call, key) else "",
-        config.last_modified_ms,
-        config.source_user,
+        gray_name=release.name,
+        kind=release.kind,
+        rule=release.rule,
+        priority=release.priority,
+        md5=config.md5 if may_read(call, key) else "",
+        time=config.last_modified_ms,
+        user=config.source_user,
     )

@@ -37,12 +37,23 @@ def list_quotas(call: Call) -> QuotasOverview:
     context, configs = call.context, call.context.hub.configs
     own = {(each.namespace, each.group): (each.count_max, each.content_bytes_max) for each in context.state[Quotas]}
     places = own.keys() | {(each.namespace, "") for each in context.own(NamespaceService).all()}
+
+    def describe(namespace: str, group: str) -> QuotaUsage:
+        usage, count_max, bytes_max = configs.quota(namespace, group or None)
+        own_count_max, own_bytes_max = own.get((namespace, group), (0, 0))
+        return QuotaUsage(
+            namespace,
+            group,
+            usage=usage,
+            count_max=count_max,
+            bytes_max=bytes_max,
+            own_count_max=own_count_max,
+            own_bytes_max=own_bytes_max,
+        )
+
     return QuotasOverview(
         context.state[Quotas].defaults.is_enforced,
         configs.count(),
         context.state[Quotas].defaults.cluster_count_max,
-        [
-            QuotaUsage(*place, *configs.quota(place[0], place[1] or None), *own.get(place, (0, 0)))
-            for place in sorted(places)
-        ],
+        [describe(namespace, group) for namespace, group in sorted(places)],
     )

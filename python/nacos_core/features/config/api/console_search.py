@@ -116,16 +116,16 @@ def containing(part: str) -> str:
 def _summary(call: Call, found: "Found") -> ConfigSummary:
     namespace, group, data_id, config = found
     return ConfigSummary(
-        namespace,
-        group,
-        data_id,
-        str(config.id),
-        config.type,
-        config.md5 if may(call.context, call.request, "r", "config", found[:3]) else "",
-        config.last_modified_ms,
-        config.source_user,
-        config.description,
-        config.application,
-        config.tags,
-        len(call.context.hub.configs.grays(namespace, group, data_id)),
+        namespace_id=namespace,
+        group_name=group,
+        data_id=data_id,
+        id=str(config.id),
+        type=config.type,
+        md5=config.md5 if may(call.context, call.request, "r", "config", found[:3]) else "",
+        modify_time=config.last_modified_ms,
+        create_user=config.source_user,
+        desc=config.description,
+        app_name=config.application,
+        config_tags=config.tags,
+        gray_count=len(call.context.hub.configs.grays(namespace, group, data_id)),
     )

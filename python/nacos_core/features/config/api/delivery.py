@@ -198,7 +198,7 @@ async def find_deliveries(call: Call, asked: FindDeliveries) -> FoundDeliveries:
         if key not in found:
             if not may(call.context, call.request, "r", "config", key):
                 return
-            found[key] = DeliverySummary(*key, False, 0, 0, 0)
+            found[key] = DeliverySummary(*key, exists=False, modify_time=0, client_count=0, behind_count=0)
         found[key].client_count += int(row[3])
         found[key].behind_count += int(row[4])
 

@@ -68,7 +68,9 @@ def get_beta_or_null(call: Call, asked: OneConfig) -> RestResult[dict[str, objec
 )
 def remove_beta(call: Call, asked: ConfigChange) -> Deferred:
     """End the beta release of a configuration. This also succeeds if there is none."""
-    command = RemoveGray(*asked.key, gray.BETA, asked.author, call.request.client_ip, asked.message)
+    command = RemoveGray(
+        *asked.key, name=gray.BETA, source_user=asked.author, source_ip=call.request.client_ip, message=asked.message
+    )
     return call.propose(command, lambda _: rest_result(True, "stop beta ok"))
 
 
@@ -116,7 +118,15 @@ class RemovedGrayRelease(Parameters):
 )
 def remove_gray_release(call: Call, asked: RemovedGrayRelease) -> Deferred:
     """End a gray release. Its clients get the formal version. This also succeeds if the release does not exist."""
-    return call.propose(RemoveGray(*asked.key, asked.name, asked.author, call.request.client_ip, asked.message))
+    return call.propose(
+        RemoveGray(
+            *asked.key,
+            name=asked.name,
+            source_user=asked.author,
+            source_ip=call.request.client_ip,
+            message=asked.message,
+        )
+    )
 
 
 class PromotedGrayRelease(Parameters):
@@ -138,7 +148,14 @@ def promote_gray_release(call: Call, asked: PromotedGrayRelease) -> Deferred:
     context, request = call.context, call.request
     if asked.cas_md5:
         check(context, request, "r", "config", asked.key)  # the result confirms or refutes a guess of the content
-    command = PromoteGray(*asked.key, asked.name, asked.cas_md5, asked.author, request.client_ip, asked.message)
+    command = PromoteGray(
+        *asked.key,
+        name=asked.name,
+        cas_md5=asked.cas_md5,
+        source_user=asked.author,
+        source_ip=request.client_ip,
+        message=asked.message,
+    )
     return propose_stored(call, command)
 
 

@@ -82,8 +82,17 @@ def describe_version(config: "ConfigView") -> ConfigVersion:
     """Return a version with its plain content."""
     values = config.attributes()
     attributes = {each.name: values[name] or "" for name, each in ATTRIBUTES.items()}
-    plain = config.text, config.md5, config.type, config.encrypted_data_key, attributes, revision_of(config)
-    return ConfigVersion(*plain, False, config.last_modified_ms, config.source_user)
+    return ConfigVersion(
+        content=config.text,
+        md5=config.md5,
+        type=config.type,
+        encrypted_data_key=config.encrypted_data_key,
+        attributes=attributes,
+        revision=revision_of(config),
+        is_hidden=False,
+        time=config.last_modified_ms,
+        user=config.source_user,
+    )
 
 
 def note_reveal(call: Call, key: Key, detail: str = "") -> None:

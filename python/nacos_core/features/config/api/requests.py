@@ -76,4 +76,6 @@ def build_remove_command(
     )
     own_key = command.namespace, command.group, command.data_id
     check(context, request, "w", "config", own_key)
-    return RemoveGray(*own_key, gray.tag_name(tag), user, request.client_ip, message) if tag else command
+    if not tag:
+        return command
+    return RemoveGray(*own_key, name=gray.tag_name(tag), source_user=user, source_ip=request.client_ip, message=message)

@@ -80,7 +80,16 @@ def _read_filter(
     is_exact = mode == "accurate"
     check_key(namespace, group if is_exact else "", data_id if is_exact else "")
     check(call.context, call.request, "r", "config", (namespace, group or ANY, data_id or ANY))
-    return Filter(namespace, data_id, group, is_exact, application or "", content or "", wanted_tags, _split(types))
+    return Filter(
+        namespace,
+        data_id,
+        group,
+        is_exact=is_exact,
+        application=application or "",
+        content=content or "",
+        tags=wanted_tags,
+        types=_split(types),
+    )
 
 
 def _split(text: str | None) -> list[str]:

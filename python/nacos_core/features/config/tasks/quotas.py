@@ -57,5 +57,5 @@ class QuotaSettings:
 
     async def _set(self) -> None:
         if self._quotas.defaults != self._wanted:
-            await self._writes.apply(SetQuotaDefaults(*msgspec.structs.astuple(self._wanted)))
+            await self._writes.apply(SetQuotaDefaults(**msgspec.structs.asdict(self._wanted)))
             _logger.info("configuration quotas changed: %s", self._wanted)

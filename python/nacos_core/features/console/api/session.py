@@ -57,7 +57,14 @@ def get_session(call: Call, asked: OpenNamespace) -> Session:
         for id, name in _namespaces(call, asked.namespace).items()
         if may_enter(context, call.request, id)
     ]
-    return Session(user, is_administrator, reads_all, context.version, namespaces, context.settings.ai)
+    return Session(
+        username=user,
+        global_admin=is_administrator,
+        reads_all=reads_all,
+        version=context.version,
+        namespaces=namespaces,
+        ai=context.settings.ai,
+    )
 
 
 class NamespaceContents(msgspec.Struct):

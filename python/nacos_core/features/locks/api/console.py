@@ -79,8 +79,19 @@ async def list_locks(call: Call, asked: FindLocks) -> FoundLocks:
             LockWaiter(owner_name(each.claimant.user, each.claimant.address), each.claimant.name, each.since_ms)
             for each in queue[:WAITERS_SHOWN_COUNT_MAX]
         ]
-        held = lock.key, lock.owner, lock.since_ms, lock.expires_ms, lock.token
-        shown.append(HeldLock(*held, lock.name[0], owner_id, count, len(queue), waiters))
+        held = HeldLock(
+            key=lock.key,
+            owner=lock.owner,
+            since=lock.since_ms,
+            expires=lock.expires_ms,
+            token=lock.token,
+            type=lock.name[0],
+            owner_id=owner_id,
+            count=count,
+            waiter_count=len(queue),
+            waiters=waiters,
+        )
+        shown.append(held)
 
     await context.background.for_each(list(locks), add)
     found.sort(key=lambda each: each.key)

@@ -9,7 +9,7 @@ import msgspec
 from nacos_core.errors import NacosCoreError, OutcomeUnknown
 from nacos_core.features.locks import rules
 from nacos_core.features.locks.acquisitions import NOT_KNOWN, Acquisitions
-from nacos_core.features.locks.commands import CancelWait, ClaimLock, ReleaseLock, RenewLock, UnclaimLock
+from nacos_core.features.locks.commands import AcquireLock, CancelWait, ClaimLock, ReleaseLock, RenewLock, UnclaimLock
 from nacos_core.features.locks.model import MUTEX, Claimant, LockResult, Name, owner_name
 from nacos_core.features.locks.state import NOT_ACQUIRED, Locks
 from nacos_core.features.locks.tasks import Claimants, Outages, is_outage
@@ -66,11 +66,16 @@ class _Operation:
         lock, request = self._lock, self._call.request
         held_ms, wait_ms = rules.lease_ms(lock.expired_time), rules.wait_ms(lock.wait_time)
         plain = rules.acquisition(self._key, MUTEX, held_ms, owner_name(request.user or "", request.client_ip))
-        command = (
-            plain
-            if self._is_of_old_client
-            else ClaimLock(self._name, self._claimant(), held_ms, wait_ms, bool(lock.waiter_retry), self._request_id())
-        )
+        command: AcquireLock | ClaimLock = plain
+        if not self._is_of_old_client:
+            command = ClaimLock(
+                self._name,
+                claimant=self._claimant(),
+                held_ms=held_ms,
+                wait_ms=wait_ms,
+                is_retry=bool(lock.waiter_retry),
+                request_id=self._request_id(),
+            )
         if self._kind != MUTEX:
             self._propose(command, self._answer)
             return

@@ -234,7 +234,14 @@ def _describe(call: Call, member: "Member") -> MemberDetail:
         part=member.part,
         leader=member.node_id == cluster.leader_id,
     )
-    return MemberDetail(host, int(port or 0), cluster.state_of(member.node_id), info, member.address, _ABILITIES)
+    return MemberDetail(
+        ip=host,
+        port=int(port or 0),
+        state=cluster.state_of(member.node_id),
+        extend_info=info,
+        address=member.address,
+        abilities=_ABILITIES,
+    )
 
 
 def _raft_group(call: Call) -> RaftGroup:

@@ -37,12 +37,12 @@ async def get_usage(call: Call) -> NamespacesUsage:
     known = {each.namespace: each for each in context.own(NamespaceService).all()}
     found = [
         NamespaceUsage(
-            id,
-            known[id].name if id in known else id,
-            known[id].description if id in known and id != DEFAULT_NAMESPACE else None,
-            id in known and id != DEFAULT_NAMESPACE,
-            configs.count(id),
-            services[id],
+            namespace=id,
+            name=known[id].name if id in known else id,
+            description=known[id].description if id in known and id != DEFAULT_NAMESPACE else None,
+            is_created=id in known and id != DEFAULT_NAMESPACE,
+            configs=configs.count(id),
+            services=services[id],
         )
         for id in [*known, *sorted(services.keys() - known.keys())]
     ]

@@ -242,7 +242,14 @@ async def _describe(call: Call, namespace: "Namespace") -> NamespaceDetail:
     usage, quota, _ = call.context.hub.configs.quota(own_id)
     readable = await find_readable_ids(call, own_id)
     count = usage if readable is None else len(readable)
-    return NamespaceDetail(id, namespace.name, namespace.description, quota, count, _GLOBAL if is_default else _CUSTOM)
+    return NamespaceDetail(
+        namespace=id,
+        namespace_show_name=namespace.name,
+        namespace_desc=namespace.description,
+        quota=quota,
+        config_count=count,
+        type=_GLOBAL if is_default else _CUSTOM,
+    )
 
 
 def _build_update(call: Call, id: str, name: str, description: str | None) -> "UpdateNamespace":

@@ -159,7 +159,16 @@ async def get_client_details(call: Call, asked: OneClient) -> ClientDetails:
     for kind, namespace, group, name, *rest in rows:
         match kind, rest:
             case "published", (ip, port, cluster):
-                details.instances.append(UsedService(namespace, group, name, cluster, ip, int(port)))
+                details.instances.append(
+                    UsedService(
+                        namespace_id=namespace,
+                        group_name=group,
+                        service_name=name,
+                        cluster_name=cluster,
+                        ip=ip,
+                        port=int(port),
+                    )
+                )
             case "subscribed", (clusters,):
                 details.subscriptions.append(UsedService(namespace, group, name, clusters))
             case "listened", (md5,):
@@ -171,7 +180,16 @@ def _client(node_address: str, row: "Row") -> ConnectedClient:
     client_id, ip, port, version, application, *numbers = row
     heard_time, instances, subscriptions, listeners = map(int, numbers)
     return ConnectedClient(
-        client_id, ip, int(port), version, application, heard_time, instances, subscriptions, listeners, node_address
+        client_id,
+        ip,
+        port=int(port),
+        version=version,
+        app_name=application,
+        heard_time=heard_time,
+        instances=instances,
+        subscriptions=subscriptions,
+        listeners=listeners,
+        node_address=node_address,
     )
 
 

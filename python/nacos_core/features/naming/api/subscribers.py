@@ -104,7 +104,7 @@ def list_subscribers(call: Call, asked: Subscribers) -> Deferred:
 
     def show(rows: list[Row]) -> Page:
         shown = [
-            Subscriber(*asked.service, ip, port, f"{ip}:{port}", agent, application)
+            Subscriber(*asked.service, ip=ip, port=port, address=f"{ip}:{port}", agent=agent, app_name=application)
             for _, ip, port, agent, application, _ in _merge(rows)
         ]
         return cut_page(shown, asked.page_no, asked.page_size)

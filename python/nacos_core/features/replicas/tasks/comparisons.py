@@ -214,7 +214,14 @@ class Comparisons:
         if self._last is not None and self._last[:2] == (index, restorations_count):
             self._is_faulty |= self._last[2].digests != digests
         is_copy = restorations_count != self._agreed_restorations_count
-        report = Report(__version__, digests, failed_indexes, since_index, self._is_faulty, is_copy)
+        report = Report(
+            program=__version__,
+            digests=digests,
+            failed_indexes=failed_indexes,
+            since_index=since_index,
+            is_faulty=self._is_faulty,
+            is_copy=is_copy,
+        )
         self._last = (index, restorations_count, report)
         self._is_unchecked = False  # also if the report comes too late: asking again would keep all members hashing
         return report

@@ -60,8 +60,9 @@ async def watch_services(host: "Host") -> None:
         suspects = idle
         with suppress(NacosCoreError):  # the next scan finds them again
             for first in range(0, max(len(down), len(recovered), len(forgotten)), _REPORT_COUNT):
-                parts = (each[first : first + _REPORT_COUNT] for each in (down, recovered, forgotten))
-                await host.proposer.apply(ReportServices(*parts))
+                batch = slice(first, first + _REPORT_COUNT)
+                report = ReportServices(down=down[batch], recovered=recovered[batch], forgotten=forgotten[batch])
+                await host.proposer.apply(report)
 
 
 async def _scan(host: "Host") -> tuple[set[Key], set[Key]]:
