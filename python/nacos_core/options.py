@@ -21,7 +21,7 @@ _logger = logging.getLogger(__name__)
 
 T = TypeVar("T")
 Auth: TypeAlias = bool | Literal["console"]
-"""Who must log in: everyone, nobody, or only people."""
+"""Whether logins are required: True for all clients, ``"console"`` only for people."""
 
 LOG_LEVELS: Final = ("debug", "info", "warning", "error")
 LOG_FORMATS: Final = ("text", "json")

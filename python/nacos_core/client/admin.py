@@ -338,7 +338,7 @@ class Admin:
         return ""
 
     async def _explain_absence(self, path: str, error: _NoSuchPath) -> str:
-        """Return why the server lacks a path. Only a server that does not tell what it is may have a wrong address."""
+        """Return why the server lacks a path. The address can be wrong only if the server does not identify itself."""
         kind = await self.identify()
         if kind.startswith("Nacos"):
             return f"this server cannot do that: it is {kind}, which has no {path}"

@@ -147,7 +147,7 @@ def _validate_with_msgspec(schema: type[Value], document: Document) -> Value:
 
 
 def _show_name(name: object) -> str:
-    """Withhold what is no ordinary name: without its space, ``{password:secret}`` is a name."""
+    """Mask a name that may contain a secret: without its space, ``{password:secret}`` is a name."""
     return "*" if re.search(r"[:=]", str(name)) else str(name)
 
 

@@ -42,7 +42,7 @@ class NotFound(ServerRefused):
 
 
 class NoSuchRoute(NotFound):
-    """The server does not have a path of the HTTP API. ``explain`` asks it what it is, and returns a better message."""
+    """The server does not have a path of the HTTP API. ``explain`` identifies the server for a better message."""
 
     def __init__(self, message: str, explain: Callable[[], Awaitable[str]]) -> None:
         super().__init__(message, 404)

@@ -1,1 +1,1 @@
-"""What the members of a cluster agree on: Raft, Distro, their connections, and who is a member."""
+"""Agreement between the members of a cluster: Raft, Distro, peer connections and membership."""

@@ -1,1 +1,1 @@
-"""One folder for each thing that users know by name. Its ``feature.py`` declares what it adds to a node."""
+"""One folder for each thing that users know by name. Its ``feature.py`` declares its parts to the node."""

@@ -1,4 +1,4 @@
-"""Copies configurations: compares both sides with the last run, and writes only what changed on the source."""
+"""Copies configurations: compares both sides with the last run, and writes only the changes of the source."""
 
 from collections.abc import Iterable, Sequence
 from typing import TYPE_CHECKING, Final, NamedTuple

@@ -176,7 +176,7 @@ class Database:
             yield Remark("tables", "config_tags_relation", f"these tags name no configuration: {names}")
 
     async def remarks(self) -> list[Remark]:
-        """Return what the tables lack, and the rows that cannot be copied."""
+        """Return remarks on data that the tables lack, and on rows that cannot be copied."""
         return self._remarks
 
     def _select(self, query: str, *values: object) -> list[Any]:

@@ -1,4 +1,4 @@
-"""What a server holds of each kind of object, and how each is removed."""
+"""Lists and removes the objects of a server, for each kind of object."""
 
 from collections.abc import Awaitable, Callable, Collection, Sequence
 from contextlib import suppress

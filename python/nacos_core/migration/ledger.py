@@ -31,7 +31,7 @@ class Options(NamedTuple):
     overwrites: bool = False
     history_count: int = 0
     is_following: bool = False
-    """Compare MD5s if a server does not list the time of changes, and remove what was removed on the source."""
+    """Compare MD5s if a server does not list the time of changes, and copy the removals of the source."""
     missing: str = ""
     """For objects that the source no longer has: "keep" removes none, and "remove" also those in doubt."""
 

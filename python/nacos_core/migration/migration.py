@@ -68,7 +68,7 @@ class Migration:
         self._there = RunningServer(target)
 
     async def run(self) -> None:
-        """Copy everything and remove what the source has removed. The report gets what cannot be done.
+        """Copy all objects and removals of the source. Record failures in the report.
 
         Raises:
             Unreachable, OutcomeUnknown, AccessDenied: a server fails. The next run continues.

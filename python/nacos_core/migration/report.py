@@ -23,7 +23,7 @@ RESULTS: Final = ("new", "changed", "equal", "refused", "removed")
 
 
 class Report:
-    """Counts what is new, changed, equal, refused and removed."""
+    """The counts of new, changed, equal, refused and removed objects."""
 
     def __init__(self) -> None:
         self.counts: Final[defaultdict[str, Counter[str]]] = defaultdict(Counter)

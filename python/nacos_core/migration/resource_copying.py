@@ -162,7 +162,7 @@ class _Copy:
         return await find_resource(self._remote)
 
     async def look(self) -> None:
-        """Note what the target has before this run, or why it does not tell."""
+        """Record the state of the target before this run, or the reason why it cannot be read."""
         try:
             self.before = await self.find()
         except ServerRefused as error:

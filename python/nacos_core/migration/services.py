@@ -206,7 +206,7 @@ async def write_service(server: Server, namespace: str, service: Service, before
         "ephemeral": str(service.ephemeral).lower(),
     }
     if service.selector[0] == "none":
-        if before is not None and before.selector[0] != "none":  # an update keeps what it leaves out
+        if before is not None and before.selector[0] != "none":  # an update keeps omitted fields
             form["selector"] = json.dumps({"type": "none"})
     else:
         form["selector"] = json.dumps({"type": service.selector[0], "expression": service.selector[1]})

@@ -1,4 +1,4 @@
-"""What a migration reads from: a running server here, a database or a dump in ``database.py``."""
+"""The source of a migration. A running server is read here; a database or a dump in ``database.py``."""
 
 from collections.abc import AsyncIterator, Iterable
 from typing import Protocol
@@ -47,7 +47,7 @@ class Source(Protocol):
         """Return all namespaces that the source lists."""
 
     async def remarks(self) -> list[Remark]:
-        """Return what the source has or lacks, but cannot give."""
+        """Return remarks on data that the source cannot supply."""
 
     def list_configs(self, namespace: str) -> AsyncIterator[dict[Key, Listed]]:
         """Yield the configurations of a namespace in parts."""

@@ -23,7 +23,7 @@ _has_trailer = re.compile(r"Dump completed|PostgreSQL database (?:cluster )?dump
 def read_rows(
     path: Path, tables: Mapping[str, Sequence[str]], dialect: str = "", database: str = ""
 ) -> Iterator[Row | Remark]:
-    """Yield the rows that these tables have after the script, and remarks about what the file lacks.
+    """Yield the rows that these tables have after the script, and remarks on data that the file lacks.
 
     Args:
         dialect: ``mysql`` or ``postgresql``. If it is empty, the dump must show it.

@@ -1,4 +1,4 @@
-"""What earlier runs copied between two servers, so that later changes on either side can be told apart.
+"""The record of earlier runs between two servers. It shows which side has changed an object since.
 
 It is a file on the machine that runs the command, and the same for both directions. It holds digests, no contents.
 The entries belong to the ids of the clusters, so a new cluster at an old address starts without any. Nacos has no id.

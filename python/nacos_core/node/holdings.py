@@ -15,7 +15,7 @@ if TYPE_CHECKING:
 
 
 def count_holdings(context: "Context") -> Holdings:
-    """Return what the applied state holds. Locks and ephemeral instances are no data: their clients renew them."""
+    """Count the user data of the applied state, without locks and ephemeral instances: clients renew those."""
     state, counts = context.state, context.hub.counts()
     accounts = state[Accounts]
     # The core does not count stored services apart from those of clients, which exist only after the start.

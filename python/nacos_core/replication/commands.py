@@ -87,11 +87,11 @@ class Command(msgspec.Struct, frozen=True, array_like=True, tag_field="command",
     and gets a row in docs/tables.py."""
 
     need: ClassVar[Literal["room", "reserve", "nothing"]] = "room"
-    """What it needs of the memory for stored data (docs/limits.md). Commands that keep applications and accounts
+    """Its need of the memory for stored data (docs/limits.md). Commands that keep applications and accounts
     working may use the reserve. Removals and upkeep of a bounded size need nothing."""
 
     is_follow_up: ClassVar[bool] = False
-    """Whether it only continues what an earlier command began. That one has passed the checks in its place."""
+    """Whether it only continues the work of an earlier command, which has already passed the checks."""
 
     def parts(self, state: Any) -> Parts:
         """Return the commands that it contains, and the resources that it may change apart from them.
@@ -101,7 +101,7 @@ class Command(msgspec.Struct, frozen=True, array_like=True, tag_field="command",
         raise TypeError(f"{type(self).__name__} must declare its parts")
 
     def growth(self, state: Any) -> Growth:
-        """Return what it adds to the state: as much as the commands that it contains, or else its own size."""
+        """Return the growth of the state: that of the contained commands, or else the size of this one."""
         contained = [each for each in self.parts(state) if isinstance(each, Command)]
         return sum_growth(contained, state) if contained else self.growth_by_size()
 

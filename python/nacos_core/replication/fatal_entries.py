@@ -10,7 +10,7 @@ import msgspec
 
 
 class FatalRecord(msgspec.Struct, frozen=True):
-    """What a node remembers about such entries."""
+    """A node's record of such entries."""
 
     program: str = ""
     """The release that they have stopped. Another one tries them again."""

@@ -26,7 +26,7 @@ class Consensus(Protocol):
         """Queue a linearizable read."""
 
     def flush(self) -> None:
-        """Send what is queued."""
+        """Send the queued commands."""
 
 
 class Proposer:

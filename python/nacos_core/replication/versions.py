@@ -164,7 +164,7 @@ class VersionState:
         self.on_change()
 
     def apply(self, entry: bytes | msgspec.Raw) -> bytes | msgspec.Raw | None:
-        """Apply what an entry says about versions. Return the command in it, or None if it contains none.
+        """Apply the version information of an entry. Return the command in it, or None if it contains none.
 
         Raises:
             ApplyFailed: the command needs a newer program.

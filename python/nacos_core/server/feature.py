@@ -31,7 +31,7 @@ T = TypeVar("T")
 
 
 class Feature(msgspec.Struct, frozen=True, kw_only=True, eq=False):
-    """What a feature adds to a node."""
+    """The parts that a feature adds to a node."""
 
     state: Sequence[Callable[["StateMachine"], object]] = ()
     """Create its parts of the replicated state."""

@@ -9,7 +9,7 @@ class Trouble(msgspec.Struct, frozen=True):
     kind: str
     """A fixed name in snake_case."""
     text: str
-    """What is wrong, and what to do. It is a label of a metric and needs no login: no counters, and no secrets."""
+    """The problem and its remedy. It is a label of a metric and needs no login: no counters, and no secrets."""
     members: tuple[str, ...] = ()
     """Addresses of the members that the text names."""
     stops_serving: bool = False

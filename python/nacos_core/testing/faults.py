@@ -1,4 +1,4 @@
-"""Faults that tests inject: which requests they apply to, how often, and what they do."""
+"""Faults that tests inject: the affected requests, their number, and the effect."""
 
 from collections.abc import Callable, Iterator
 from enum import Enum, auto
@@ -13,7 +13,7 @@ if TYPE_CHECKING:
 
 
 class Effect(Enum):
-    """What a fault does."""
+    """The effect of a fault."""
 
     REFUSE = auto()
     DELAY = auto()

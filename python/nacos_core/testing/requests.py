@@ -219,7 +219,7 @@ def _grpc_kind(type: str, body: Mapping[str, Any]) -> str:
 
 
 def _key(kind: str, given: Mapping[str, Any]) -> Key:
-    """Return what a request is about, under the names of any version, with the defaults of the server."""
+    """Return the key in the parameters of a request of any API version, with the defaults of the server."""
 
     def find(*names: str) -> str:
         return next((str(given[name]) for name in names if given.get(name)), "")

@@ -151,7 +151,7 @@ async def _list(args: argparse.Namespace) -> int:
 
 
 async def _with_disabled(service: "Service", args: argparse.Namespace) -> "Service":
-    """Add what clients do not get: disabled instances, and the health that the protection threshold hides."""
+    """Add the data that clients do not get: disabled instances, and the health that the protection threshold hides."""
     names = {"namespaceId": namespace_of(args.namespace), "groupName": args.group, "serviceName": args.service}
     wanted = [name for part in args.clusters.split(",") if (name := part.strip())]
     found: dict[tuple[str, int, str], Instance] = {}

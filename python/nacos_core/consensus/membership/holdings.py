@@ -1,4 +1,4 @@
-"""How much of users' data a node holds. It decides between rivals, and operators see it before they move a folder."""
+"""A summary of the user data of a node. It decides between rivals, and operators see it before they move a folder."""
 
 from enum import IntEnum
 from typing import Annotated, Final
@@ -12,7 +12,7 @@ LAST_DATE_MS: Final = 253_402_300_799_000
 
 
 class Worth(IntEnum):
-    """What is lost with a data folder."""
+    """The rank of a data folder by the data that would be lost with it."""
 
     NOTHING = 0
     TRACES = 1
@@ -21,7 +21,7 @@ class Worth(IntEnum):
 
 
 class Holdings(msgspec.Struct, frozen=True, array_like=True, gc=False):
-    """The data that users have stored in a node. What a node creates itself, such as its administrator, is none."""
+    """Counts of the user data of a node. Data that the node creates itself, such as its administrator, is excluded."""
 
     configs_count: int = 0
     others_count: int = 0
@@ -33,7 +33,7 @@ class Holdings(msgspec.Struct, frozen=True, array_like=True, gc=False):
 
     @property
     def worth(self) -> Worth:
-        """What is lost with this data."""
+        """The rank of this data."""
         if self.configs_count or self.others_count:
             return Worth.DATA
         return Worth.TRACES if self.changed_ms or self.unapplied_count else Worth.NOTHING

@@ -6,7 +6,7 @@ from typing import Final
 from nacos_core.features.accounts.rules import AccountRefused
 
 _BYTES_MAX: Final = 72
-"""bcrypt ignores what follows."""
+"""bcrypt ignores further bytes."""
 _COST_MAX: Final = 14
 """Each step doubles the time. Nacos uses 10, about 0.1 s."""
 _is_hash = re.compile(r"\$2[abxy]\$(\d\d)\$[./A-Za-z0-9]{53}").fullmatch

@@ -65,7 +65,7 @@ class _OfPermission(Command, frozen=True):
 
 
 class SetAdministrator(_OfUser, frozen=True, tag="administrator.set"):
-    """Set the only administrator. ``password_hash`` is created by ``auth.passwords``.
+    """Set the only administrator. ``password_hash`` is created by ``passwords.py``.
 
     ``token_key`` signs tokens. All nodes of the cluster share it, and a new password invalidates all tokens.
     """

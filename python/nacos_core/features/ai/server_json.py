@@ -175,7 +175,7 @@ def read_version(specification: bytes) -> str:
 
 
 def list_warnings(specification: bytes, *, has_endpoint: bool) -> list[str]:
-    """Return what the publisher of a document should know about its conversion."""
+    """Return the warnings about the conversion of a document, for its publisher."""
     if not is_standard(specification, has_endpoint=has_endpoint):
         return []
     try:

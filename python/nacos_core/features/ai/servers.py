@@ -88,7 +88,7 @@ class McpKind(Kind):
         return versions[-1]
 
     def read_version(self, files: Files) -> str:
-        with suppress(*DECODING_ERRORS):  # ``prepare`` reports what is wrong
+        with suppress(*DECODING_ERRORS):  # ``prepare`` reports the error
             return read_version(files.get(SERVER, b""))
         return ""
 

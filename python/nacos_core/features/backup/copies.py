@@ -23,7 +23,7 @@ def find_paused(state: "StateMachine") -> list[str]:
 
 
 def explain_pause(paused: Sequence[str]) -> str:
-    """Return the lines that tell the user of ``restore`` what is paused, and how to allow it."""
+    """Return the message of ``restore`` that lists the paused activities and explains how to resume them."""
     names = [*paused, "scheduled backups, if their folder has backups of another cluster"]
     remedy = f"If this cluster replaces the original, start it and run `{RESUME_COMMAND}`"
     return "\n".join(["Paused, because the original may still run:", *(f"  {each}" for each in names), remedy])

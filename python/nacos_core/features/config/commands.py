@@ -92,7 +92,7 @@ class ConfigEdit(_OfConfig, frozen=True):
         return (ResourceKey(CONFIGURATION, self.namespace, self.group, self.data_id),)
 
     def new_version(self, configs: "Configs") -> NewVersion | None:
-        """Return what clients would get, for validation and protections; None if it gives them no content."""
+        """Return the version that clients would get, for validation and protections; None if there is none."""
         raise TypeError(f"{type(self).__name__} must declare its new version")
 
     def replaced_versions(self, configs: "Configs") -> list["ConfigView"]:

@@ -262,13 +262,13 @@ class Locks:
         return len(claims)
 
     def find_ending(self, before_ms: int) -> Iterator[ClaimedLock]:
-        """Yield the locks of claimants whose lease ends before a time, or has ended without anybody noticing."""
+        """Yield the locks of claimants whose lease ends before a time, or has ended unnoticed."""
         return (each for each in self if each.expires_ms < before_ms and isinstance(each, ClaimedLock))
 
     def prolong(self, until_ms: int) -> int:
         """Let no lock of a claimant expire before a time, and return the number of changed ones.
 
-        An expired lock that still has its record is held again: nobody has taken it, or was told that it is free.
+        An expired lock that still has its record is held again: no client has taken it, or has seen it free.
         """
         ending = list(self.find_ending(until_ms - PROLONG_MS_MIN))
         for lock in ending:

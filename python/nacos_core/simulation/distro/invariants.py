@@ -1,6 +1,6 @@
 """Invariants of ephemeral instances, checked after every change of a list and every half second.
 
-The checks use only facts: the actions of clients, and which links and processes worked. They ignore what nodes claim.
+The checks use only facts: the actions of clients, and which links and processes worked. They ignore nodes' claims.
 ``client_view.py`` has those that also ignore which messages a node has received.
 """
 

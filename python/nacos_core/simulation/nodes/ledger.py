@@ -1,6 +1,6 @@
 """The expected effects of the log, compared with each node whenever it applies entries.
 
-Which entries take effect, and what they change, is implemented separately for this check (``requests``,
+This check has its own implementation of duplicate detection and of the commands (``requests``,
 ``reference_model``). It shares no code with the nodes.
 """
 

@@ -1,6 +1,6 @@
 """The users of a cluster, and the promises that hold for them during every episode.
 
-The checks use only the actions of clients and the answers that they get. They ignore what nodes know of each other.
+The checks use only the actions of clients and the answers that they get. They ignore the nodes' views.
 """
 
 from collections.abc import AsyncIterator

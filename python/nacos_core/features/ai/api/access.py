@@ -197,7 +197,7 @@ class Target:
 
 
 def _describe(action: str, before: Resource, after: Resource | None) -> str:
-    """Return the details of an audit entry: the action, and what has become different."""
+    """Return the details of an audit entry: the action and the changed fields."""
     if after is None:
         return action
     old, new = ({each.name: each for each in resource.versions} for resource in (before, after))

@@ -166,7 +166,7 @@ async def upload_skills(call: Call, asked: SkillUpload) -> object:
 
 @endpoint(POST(*both("/skills/upload/precheck")), access="permission")
 async def precheck_skills(call: Call, asked: SkillUpload) -> object:
-    """Report what an upload would do with each skill in an archive. Nothing is changed."""
+    """Report the effect that an upload would have on each skill in an archive. Nothing is changed."""
     results: list[object] = []
     async with _open(call, SKILL, asked.body) as found:
         await call.context.background.for_each(found.items(), lambda each: results.append(_precheck(asked, *each)))

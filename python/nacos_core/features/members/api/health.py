@@ -29,7 +29,7 @@ class ShownTrouble(msgspec.Struct):
 
     kind: str
     text: str
-    """What is wrong, and what to do."""
+    """The problem and its remedy."""
     members: list[str]
     """Addresses of the members that the text names."""
     origin: str

@@ -134,7 +134,7 @@ class MemoryAdmission:
             return Growth()  # it cannot be applied either
 
     def _estimate(self) -> int:
-        """Return the measured bytes, and generously what may have come since, also from earlier leaders."""
+        """Return the measured bytes plus an upper bound of later writes, including those of earlier leaders."""
         replica = self._replica
         entries_count = replica.last_log_index - self._measured_index
         log_bytes = 2 * (replica.applied_bytes - self._measured_applied_bytes) + ITEM_BYTES * entries_count

@@ -40,7 +40,7 @@ class MemberLimits:
         self._saved: Table = {}
         self._table: Table = {}
         self._sent: dict[str, Table] = {}
-        """By member: what it has got over its present connection."""
+        """The table that each member has received over its present connection."""
         if self._cluster is not None:
             self._saved = self._load()
             self._table = dict(self._saved)

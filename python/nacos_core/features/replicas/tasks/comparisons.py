@@ -106,7 +106,7 @@ class Comparisons:
         cluster.listen(WantComparison, self._handle_want_comparison)
 
     def troubles(self) -> list[Trouble]:
-        """Return what is wrong with the data of this member."""
+        """Return the troubles that concern the data of this member."""
         if self._differs:
             return [Trouble("state_differs", _DIFFERS, stops_serving=True)]
         if len(disputed := self._addresses(self._disputed)) > 1:

@@ -126,7 +126,7 @@ async def get_request(call: Call, asked: OneRequest) -> ShownRequest:
 
 
 def _describe_releases(call: Call, request: Request) -> list[str]:
-    """Return what a pending request means for the gray releases that run now."""
+    """Describe the effect of a pending request on each running gray release."""
     if request.stage not in PENDING:
         return []
     return [
